@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { HistoryRecorder, readHistory } from '../../../src/chaos/index.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 
-test('what was recorded reads back the same, and is one JSON object a line', async () => {
+test('a recorded history is stored as one JSON object per line and reads back unchanged', async () => {
   await using folder = await tempFolder('history')
   const file = join(folder.path, 'h.jsonl')
   let ns = 0
@@ -25,7 +25,7 @@ test('what was recorded reads back the same, and is one JSON object a line', asy
   ])
 })
 
-test('an operation ends once: what comes later is not believed', () => {
+test('a result that arrives after an operation has ended is ignored', () => {
   using recorder = new HistoryRecorder()
   const operation = recorder.begin('a', 'read', '/x')
   operation.unknown()
@@ -33,7 +33,7 @@ test('an operation ends once: what comes later is not believed', () => {
   expect(recorder.operations()).toMatchObject([{ output: null, return: null }])
 })
 
-test('the default clock is of nanoseconds and never goes back', () => {
+test('the default clock gives monotonic integer timestamps', () => {
   using recorder = new HistoryRecorder()
   for (let i = 0; i < 100; i++) recorder.begin('a', 'read', '/x').end({ ok: null })
   const times = recorder.operations().flatMap(({ call, return: returned }) => [call, returned!])
@@ -42,13 +42,13 @@ test('the default clock is of nanoseconds and never goes back', () => {
 })
 
 test.each([
-  ['no JSON', 'hello'],
+  ['invalid JSON', 'hello'],
   [
     'a return before the call',
     '{"process":"a","op":"read","key":"k","input":null,"output":{"ok":1},"call":9,"return":8}',
   ],
   [
-    'an answer without a time',
+    'an output but no return time',
     '{"process":"a","op":"read","key":"k","input":null,"output":{"ok":1},"call":9,"return":null}',
   ],
   [
@@ -56,13 +56,13 @@ test.each([
     '{"process":"a","op":"read","key":"k","input":null,"output":null,"call":9,"return":null,"x":1}',
   ],
   ['a missing process', '{"op":"read","key":"k","input":null,"output":null,"call":9,"return":null}'],
-])('a line with %s is refused with its place', async (_name, line) => {
+])('a line with %s is rejected with its file name and line number', async (_name, line) => {
   await using folder = await tempFolder('history')
   const file = join(folder.path, 'h.jsonl')
   await writeFile(file, `\n${line}\n`)
   await expect(readHistory(file)).rejects.toThrow(`${file}:2 is no operation`)
 })
 
-test('a file that is not there is named', async () => {
+test('reading a missing history file fails with LOCAL_FILE', async () => {
   await expect(readHistory('/nowhere/h.jsonl')).rejects.toMatchObject({ code: 'LOCAL_FILE' })
 })

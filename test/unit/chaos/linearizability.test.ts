@@ -41,16 +41,16 @@ describe('a register', () => {
     expect(verdict([write('0-10', 1), read('20-30', null)])).toBe('violated')
   })
 
-  test('a read beside a write may see it or not, but not first it and then not', () => {
+  test('a read concurrent with a write may see either value, but not the new one and then the old', () => {
     expect(verdict([write('0-100', 1), read('10-20', null), read('30-40', 1)])).toBe('linearizable')
     expect(verdict([write('0-100', 1), read('10-20', 1), read('30-40', null)])).toBe('violated')
   })
 
-  test('what touches at one instant overlaps', () => {
+  test('operations whose intervals touch at one instant count as concurrent', () => {
     expect(verdict([write('0-10', 1), read('10-20', null)])).toBe('linearizable')
   })
 
-  test('an unknown write may take effect long after its call, or never, but not twice', () => {
+  test('a write of unknown outcome may take effect late or never, but not twice', () => {
     expect(verdict([write('0-?', 1), read('50-60', null), read('1000-1010', 1)])).toBe('linearizable')
     expect(verdict([write('0-?', 1), write('5-6', 2), read('50-60', 2)])).toBe('linearizable')
     expect(
@@ -59,38 +59,38 @@ describe('a register', () => {
     expect(verdict([read('0-5', 1), write('10-?', 1)])).toBe('violated')
   })
 
-  test('a refused write did nothing', () => {
+  test('a rejected write has no effect', () => {
     const refused = at('0-10', { op: 'write', input: 1, output: { error: 'NO_QUORUM' } })
     expect(verdict([refused, read('20-30', null)])).toBe('linearizable')
     expect(verdict([refused, read('20-30', 1)])).toBe('violated')
   })
 
-  test('of two swaps from the same value one succeeds', () => {
+  test('only one of two compare-and-swaps from the same value succeeds', () => {
     expect(verdict([cas('0-10', null, 1, true), cas('0-10', null, 2, false)])).toBe('linearizable')
     expect(verdict([cas('0-10', null, 1, true), cas('0-10', null, 2, true)])).toBe('violated')
   })
 
-  test('keys stand for themselves: a violation names its own', () => {
+  test('keys are checked independently, and a violation names its key', () => {
     const other = { ...read('20-30', 7), key: 'y' }
     const result = checkLinearizable(registerModel, [write('0-10', 1), read('20-30', 1), other])
     expect(result).toMatchObject({ verdict: 'violated', parts: 2, undecided: [] })
     expect(result.violations).toEqual([{ part: 'y', prefix: [], stuck: [other], state: 'null' }])
   })
 
-  test('a violation shows how far an order goes and what did not fit', () => {
+  test('a violation reports the longest valid prefix and the operations that cannot follow it', () => {
     const history = [write('0-10', 1), write('20-30', 2), read('40-50', 1)]
     const { violations } = checkLinearizable(registerModel, history)
     expect(violations).toEqual([{ part: 'x', prefix: history.slice(0, 2), stuck: [history[2]], state: '2' }])
   })
 
-  test('an operation that the model does not know is an error, not a verdict', () => {
+  test('an operation that the model does not support throws an error', () => {
     expect(() => checkLinearizable(registerModel, [at('0-1', { op: 'delete' })])).toThrow(
       /no operation|not know/,
     )
   })
 })
 
-test('a search that is too long says undecided rather than yes or no', () => {
+test('a search that exceeds configurationsMax returns undecided', () => {
   const history = Array.from({ length: 14 }, (_, i) => write('0-100', i))
   history.push(read('200-210', 99))
   expect(checkLinearizable(registerModel, history, { configurationsMax: 500 })).toMatchObject({
@@ -101,7 +101,7 @@ test('a search that is too long says undecided rather than yes or no', () => {
   expect(verdict(history)).toBe('violated')
 })
 
-test('a long history of many processes is decided by a search that grows no faster than it', () => {
+test('the search cost for a long history of 8 processes is linear in its length', () => {
   const { history } = simulated(seededRandom(7), {
     processes: 8,
     operations: runs(4_000, 20_000),
@@ -116,7 +116,7 @@ test('a long history of many processes is decided by a search that grows no fast
 describe('a set', () => {
   const op = (times: string, name: string, ok: boolean): Operation => at(times, { op: name, output: { ok } })
 
-  test('is added to once', () => {
+  test('accepts only one of two concurrent adds of the same element', () => {
     expect(checkLinearizable(setModel, [op('0-9', 'add', true), op('0-9', 'add', false)]).verdict).toBe(
       'linearizable',
     )
@@ -125,7 +125,7 @@ describe('a set', () => {
     )
   })
 
-  test('what was removed is not there', () => {
+  test('does not contain an element after its removal', () => {
     const removed = [op('0-9', 'add', true), op('10-19', 'remove', true)]
     expect(checkLinearizable(setModel, [...removed, op('20-29', 'has', false)]).verdict).toBe('linearizable')
     expect(checkLinearizable(setModel, [...removed, op('20-29', 'has', true)]).verdict).toBe('violated')
@@ -144,7 +144,7 @@ describe('a namespace', () => {
     at(times, { op: 'list', key: '/d', output: { ok: names } })
   const check = (...history: Operation[]): string => checkLinearizable(namespaceModel, history).verdict
 
-  test('a file is created once', () => {
+  test('only one of two concurrent creates of a file succeeds', () => {
     expect(check(file('0-9', 'create', 'v'), file('0-9', 'create', 'w', { error: 'ALREADY_EXISTS' }))).toBe(
       'linearizable',
     )
@@ -152,7 +152,7 @@ describe('a namespace', () => {
     expect(check(file('0-9', 'create', 'w', { error: 'ALREADY_EXISTS' }))).toBe('violated')
   })
 
-  test('reads and sizes are those of the last content', () => {
+  test('read and stat must reflect the latest content', () => {
     const written = [file('0-9', 'create', 'é'), file('10-19', 'overwrite', 'new')]
     expect(check(...written, file('20-29', 'read', null, { ok: 'new' }))).toBe('linearizable')
     expect(check(...written, file('20-29', 'read', null, { ok: 'é' }))).toBe('violated')
@@ -160,7 +160,7 @@ describe('a namespace', () => {
     expect(check(written[0]!, file('10-19', 'stat', null, { ok: 1 }))).toBe('violated')
   })
 
-  test('a file is deleted once, and gone then', () => {
+  test('a deleted file can be neither read nor deleted again', () => {
     const gone = [file('0-9', 'create', 'v'), file('10-19', 'delete', null)]
     expect(check(...gone, file('20-29', 'read', null, { error: 'NOT_FOUND' }))).toBe('linearizable')
     expect(check(...gone, file('20-29', 'read', null, { ok: 'v' }))).toBe('violated')
@@ -168,18 +168,18 @@ describe('a namespace', () => {
     expect(check(gone[0]!, file('20-29', 'read', null, { error: 'NOT_FOUND' }))).toBe('violated')
   })
 
-  test('an unknown delete explains a file that is gone, and one that is there', () => {
+  test('after a delete of unknown outcome the file may be present or absent', () => {
     const history = [file('0-9', 'create', 'v'), file('10-?', 'delete', null)]
     expect(check(...history, file('20-29', 'read', null, { error: 'NOT_FOUND' }))).toBe('linearizable')
     expect(check(...history, file('20-29', 'read', null, { ok: 'v' }))).toBe('linearizable')
   })
 
-  test('a rename moves the content at one moment', () => {
+  test('a rename is atomic', () => {
     const created = file('0-9', 'create', 'v')
     const renamed = file('20-29', 'rename', '/d/b')
     expect(check(created, renamed, on('/d/b', file('30-39', 'read', null, { ok: 'v' })))).toBe('linearizable')
     expect(check(created, renamed, file('30-39', 'read', null, { ok: 'v' }))).toBe('violated')
-    // Neither name has it: no moment of one rename shows that.
+    // The file is under neither name, which an atomic rename never allows.
     const beside = [
       created,
       { ...renamed, return: 100 },
@@ -193,7 +193,7 @@ describe('a namespace', () => {
   const absent = (times: string): Operation => file(times, 'read', null, { error: 'NOT_FOUND' })
   const both = [file('0-9', 'create', 'v'), on('/d/b', file('0-9', 'create', 'w'))]
 
-  test('a create that was refused, or lost a race with an unknown outcome, never shows', () => {
+  test('the content of a create that was rejected or lost a race is never read', () => {
     const won = file('0-9', 'create', 'v')
     expect(check(won, file('0-9', 'create', 'w', { error: 'ALREADY_EXISTS' }), read('10-19', 'w'))).toBe(
       'violated',
@@ -202,14 +202,14 @@ describe('a namespace', () => {
     expect(check(won, file('0-?', 'create', 'w'), read('10-19', 'w'))).toBe('violated')
   })
 
-  test('a name that is replaced is never absent', () => {
+  test('a path is never absent while a rename replaces it', () => {
     const replaced = [...both, on('/d/b', file('10-50', 'replace', '/d/a'))]
     expect(check(...replaced, read('20-29', 'v'), read('30-39', 'w'))).toBe('linearizable')
     expect(check(...replaced, read('20-29', 'w'), read('30-39', 'v'))).toBe('violated')
     expect(check(...replaced, absent('20-29'))).toBe('violated')
   })
 
-  test('an append shows whole, and once', () => {
+  test('an append is atomic and takes effect at most once', () => {
     const appended = [...both, file('10-?', 'append', 'xy')]
     for (const seen of ['v', 'vxy']) expect(check(...appended, read('20-29', seen))).toBe('linearizable')
     for (const seen of ['vx', 'xy', 'vxyxy']) expect(check(...appended, read('20-29', seen))).toBe('violated')
@@ -227,7 +227,7 @@ describe('a namespace', () => {
     expect(check(...late)).toBe('violated')
   })
 
-  test('a concat removes its sources when their bytes appear', () => {
+  test('a concat atomically extends its target and removes its sources', () => {
     const joined = [...both, file('10-50', 'concat', ['/d/b'])]
     expect(check(...joined, read('20-29', 'vw'), on('/d/b', absent('30-39')))).toBe('linearizable')
     expect(check(...joined, read('20-29', 'vw'), on('/d/b', read('30-39', 'w')))).toBe('violated')
@@ -235,7 +235,7 @@ describe('a namespace', () => {
     expect(check(...both, file('10-19', 'concat', ['/d/b'], { error: 'NOT_FOUND' }))).toBe('violated')
   })
 
-  test('a truncate keeps the beginning, also of a write of unknown outcome', () => {
+  test('a truncate keeps a prefix of the content, even after a write of unknown outcome', () => {
     const cut = [file('0-?', 'create', 'abc'), file('10-19', 'truncate', 2)]
     expect(check(...cut, read('20-29', 'ab'))).toBe('linearizable')
     expect(check(...cut, read('20-29', 'abc'))).toBe('violated')
@@ -244,7 +244,7 @@ describe('a namespace', () => {
     expect(check(...cut, file('20-29', 'truncate', 2, { error: 'CONFIG_INVALID' }))).toBe('violated')
   })
 
-  test('a list shows what was there, all of it and nothing else', () => {
+  test('a listing must contain exactly the files that exist', () => {
     const created = file('0-9', 'create', 'v')
     expect(check(created, list('10-19', 'a'))).toBe('linearizable')
     expect(check(created, list('10-19'))).toBe('violated')
@@ -257,14 +257,14 @@ describe('a namespace', () => {
     )
   })
 
-  test('an error that is none of the namespace says only that nothing was changed', () => {
+  test('an operation that fails with NO_QUORUM must have no effect', () => {
     const refused = file('0-9', 'create', 'v', { error: 'NO_QUORUM' })
     expect(check(refused, file('10-19', 'read', null, { error: 'NOT_FOUND' }))).toBe('linearizable')
     expect(check(refused, file('10-19', 'read', null, { ok: 'v' }))).toBe('violated')
   })
 })
 
-// ---- the checker itself, against a naive one and against planted lies ----
+// ---- the checker itself, against a brute-force search and injected anomalies ----
 
 interface Plan {
   processes: number
@@ -274,7 +274,7 @@ interface Plan {
   unknown: number
 }
 
-/** What concurrent processes would see of one real register: each operation takes effect at a moment of its own. */
+/** Simulates concurrent processes on an atomic register: each operation takes effect at one instant. */
 function simulated(random: Random, plan: Plan): { history: Operation[] } {
   const pending: { operation: Operation; effectNs: number; isLost: boolean }[] = []
   const freeNs = Array.from({ length: plan.processes }, () => 0)
@@ -317,7 +317,7 @@ function simulated(random: Random, plan: Plan): { history: Operation[] } {
   return { history: pending.map(({ operation }) => operation) }
 }
 
-/** Every order of every choice of unknown operations, each tried to the end. */
+/** Brute force: tries every order, with every subset of the operations of unknown outcome. */
 function naive<State>(model: Model<State>, history: readonly Operation[]): boolean {
   const go = (state: State, left: readonly Operation[]): boolean => {
     if (left.every(({ output }) => output === null)) return true
@@ -341,7 +341,7 @@ function naive<State>(model: Model<State>, history: readonly Operation[]): boole
 
 const seeds = fc.integer({ min: 0, max: 2 ** 31 - 1 })
 
-test('what one real register shows is always linearizable', () => {
+test('a history simulated from an atomic register is always linearizable', () => {
   fc.assert(
     fc.property(seeds, fc.integer({ min: 1, max: 6 }), (seed, processes) => {
       const plan = { processes, operations: 60, keys: 2, unknown: 0.1 }
@@ -352,7 +352,7 @@ test('what one real register shows is always linearizable', () => {
   )
 })
 
-test('on small histories of anything it agrees with trying every order', () => {
+test('the checker agrees with a brute-force search on small random register histories', () => {
   const outcomes = { linearizable: 0, violated: 0 }
   const anything = fc.array(
     fc.record({
@@ -381,11 +381,11 @@ test('on small histories of anything it agrees with trying every order', () => {
     }),
     { numRuns: 3_000 },
   )
-  // Neither answer is a rarity among them, or the agreement would say little.
+  // Both verdicts must be common, or the agreement would prove little.
   expect(Math.min(outcomes.linearizable, outcomes.violated)).toBeGreaterThan(300)
 })
 
-test('on small histories of files, with renames and lists, it agrees with trying every order', () => {
+test('the checker agrees with a brute-force search on small histories with renames and listings', () => {
   const outcomes = { linearizable: 0, violated: 0 }
   const paths = fc.constantFrom('/d/a', '/d/b')
   const anything = fc.array(
@@ -404,7 +404,7 @@ test('on small histories of files, with renames and lists, it agrees with trying
   )
   fc.assert(
     fc.property(anything, shapes => {
-      // One rename joins both files, so that the whole is one part and a list one moment: as the naive one sees it.
+      // A rename links both files, so the history is one part and a listing is atomic, as `naive` assumes.
       const joined = at('0-?', { op: 'rename', key: '/d/a', input: '/d/a' })
       const bound = at('99-?', { op: 'rename', key: '/d/a', input: '/d/b' })
       const history = shapes.map(({ op, key, other, value, error, names, call, lasts, isUnknown }) =>
@@ -432,7 +432,7 @@ test('on small histories of files, with renames and lists, it agrees with trying
   expect(Math.min(outcomes.linearizable, outcomes.violated)).toBeGreaterThan(300)
 })
 
-test('dozens of unknown outcomes on one file do not stop the search', () => {
+test('the checker reaches a verdict on a history with 40 operations of unknown outcome', () => {
   const history: Operation[] = []
   let ns = 0
   for (let i = 0; i < 40; i++) {
@@ -449,15 +449,15 @@ test('dozens of unknown outcomes on one file do not stop the search', () => {
     ns += 10
   }
   expect(checkLinearizable(namespaceModel, history).verdict).toBe('linearizable')
-  // Nobody can have seen this: so every order has to be looked at, and is.
+  // An impossible read forces an exhaustive search.
   history.push(at(`${ns}-${ns + 5}`, { op: 'read', key: '/d/a', output: { ok: 'never written' } }))
   const { verdict, configurations } = checkLinearizable(namespaceModel, history)
   expect(verdict).toBe('violated')
   expect(configurations).toBeLessThan(500_000)
 })
 
-describe('a planted lie is found', () => {
-  /** A history in which each lie can be placed: writes of distinct values, and one read after each. */
+describe('the checker detects an injected anomaly', () => {
+  /** A valid history to inject anomalies into: writes of distinct values, each followed by reads. */
   function honest(seed: number): Operation[] {
     const random = seededRandom(seed)
     const history: Operation[] = []
@@ -478,12 +478,12 @@ describe('a planted lie is found', () => {
   const lies: [string, (history: Operation[]) => Operation[]][] = [
     ['a stale read', h => h.with(readsOf(h, 9), { ...h[readsOf(h, 9)]!, output: { ok: 8 } })],
     [
-      'a read of what is not written yet',
+      'a read of a value that is not yet written',
       h => h.with(readsOf(h, 9), { ...h[readsOf(h, 9)]!, output: { ok: 10 } }),
     ],
     ['a lost write', h => h.filter(({ op, input }) => !(op === 'write' && input === 9))],
     [
-      'an acknowledged write that never shows',
+      'an acknowledged write that is never read',
       h =>
         h.map(o =>
           o.op === 'read' && o.output !== null && 'ok' in o.output && o.output.ok === 9
@@ -507,18 +507,18 @@ describe('a planted lie is found', () => {
         ),
     ],
     [
-      'a refusal that did happen',
+      'a rejected write that took effect',
       h => h.map(o => (o.op === 'write' && o.input === 9 ? { ...o, output: { error: 'NO_QUORUM' } } : o)),
     ],
     [
-      'an answer before the call it depends on',
+      'a read that returns before its write is called',
       h =>
         h.map(o =>
           o.op === 'write' && o.input === 9 ? { ...o, call: o.call + 1_000, return: o.call + 1_010 } : o,
         ),
     ],
   ]
-  test('the history without it is fine', () => {
+  test('the history without an anomaly is linearizable', () => {
     for (let seed = 0; seed < 20; seed++) expect(verdict(honest(seed))).toBe('linearizable')
   })
   test.each(lies)('%s', (_name, lie) => {

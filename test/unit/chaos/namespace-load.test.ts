@@ -15,14 +15,14 @@ import { waitFor } from '../../support/wait-for.ts'
 
 type Fs = Attachment['fs']
 
-/** A namespace that is right, unless it is told to lie. */
+/** A correct namespace with optional injected faults. */
 class FakeMesh {
   readonly files = new Map<string, string>()
   /** Every n-th acknowledged create is forgotten at once. @default never */
   loseEvery = 0
-  /** Every n-th read gives bytes that nobody wrote. @default never */
+  /** Every n-th read returns corrupt bytes. @default never */
   corruptEvery = 0
-  /** Every n-th read gives what was there before. @default never */
+  /** Every n-th read returns the previous content. @default never */
   staleEvery = 0
   /** Every n-th change is carried out and then ends without an answer. @default never */
   unknownEvery = 0
@@ -135,8 +135,8 @@ async function played(mesh: FakeMesh, count = 400): Promise<Operation[]> {
 
 const verdict = (history: Operation[]): string => checkLinearizable(namespaceModel, history).verdict
 
-describe('clients of a namespace', () => {
-  test('find nothing wrong with one that is right, and do everything', async () => {
+describe('the namespace workload', () => {
+  test('runs every kind of operation and finds no anomaly in a correct namespace', async () => {
     const history = await played(new FakeMesh())
     expect(verdict(history)).toBe('linearizable')
     expect([lostFiles(history), wrongReads(history)]).toEqual([[], []])
@@ -146,7 +146,7 @@ describe('clients of a namespace', () => {
     expect([...done].toSorted()).toEqual([...namespaceModel.operations].toSorted())
   })
 
-  test('an answer that got lost is unknown, and the next peer is asked', async () => {
+  test('records a lost reply as an unknown outcome and attaches again', async () => {
     const mesh = new FakeMesh()
     mesh.unknownEvery = 5
     const history = await played(mesh)
@@ -156,19 +156,19 @@ describe('clients of a namespace', () => {
     expect(verdict(history)).toBe('linearizable')
   })
 
-  test('find files that were acknowledged and are lost', async () => {
+  test('detects the loss of acknowledged files', async () => {
     const mesh = new FakeMesh()
     mesh.loseEvery = 20
     expect(verdict(await played(mesh))).toBe('violated')
   })
 
-  test('find stale reads', async () => {
+  test('detects stale reads', async () => {
     const mesh = new FakeMesh()
     mesh.staleEvery = 10
     expect(verdict(await played(mesh))).toBe('violated')
   })
 
-  test('find wrong bytes', async () => {
+  test('detects corrupt reads', async () => {
     const mesh = new FakeMesh()
     mesh.corruptEvery = 10
     const history = await played(mesh)
@@ -177,7 +177,7 @@ describe('clients of a namespace', () => {
   })
 })
 
-describe('plainly lost', () => {
+describe('lostFiles', () => {
   const op = (
     call: number,
     name: string,
@@ -196,17 +196,17 @@ describe('plainly lost', () => {
   const created = op(0, 'create', '/d/a', { ok: null }, 'x')
   const list = (call: number, ...names: string[]) => op(call, 'list', '/d', { ok: names })
 
-  test('is what the last list lacks though it was acknowledged before', () => {
+  test('reports acknowledged files that are missing from the last listing', () => {
     expect(lostFiles([created, list(10)])).toEqual(['/d/a'])
     expect(lostFiles([created, list(10), list(20, 'a')])).toEqual([])
   })
 
-  test('is not what somebody removed or renamed, or may have', () => {
+  test('ignores files that may have been deleted or renamed', () => {
     expect(lostFiles([created, op(5, 'delete', '/d/a', null), list(10)])).toEqual([])
     expect(lostFiles([created, op(5, 'rename', '/d/b', null, '/d/a'), list(10)])).toEqual([])
   })
 
-  test('is not what was never acknowledged, or only after the list', () => {
+  test('ignores files that were never acknowledged, or only after the listing', () => {
     expect(lostFiles([op(0, 'create', '/d/a', null, 'x'), list(10)])).toEqual([])
     expect(lostFiles([list(0), { ...created, call: 5, return: 6 }])).toEqual([])
   })

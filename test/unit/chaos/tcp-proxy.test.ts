@@ -63,7 +63,7 @@ async function roundTripMs(socket: Socket): Promise<number> {
   return performance.now() - startMs
 }
 
-test('without faults every byte goes through, both ways, and the end too', async () => {
+test('without faults the proxy forwards all bytes and the end of stream in both directions', async () => {
   const { socket, got, ended } = await dial()
   const bytes = randomBytes(8 << 20)
   socket.end(bytes)
@@ -72,7 +72,7 @@ test('without faults every byte goes through, both ways, and the end too', async
   await waitFor('the connection to be forgotten', () => proxy.connections === 0)
 })
 
-test('a delay is of one direction, and goes when it is taken away', async () => {
+test('a delay applies per direction and ends when the link is healed', async () => {
   const { socket } = await dial()
   faults.set('alice', 'bob', { delayMs: 150 })
   expect(await roundTripMs(socket)).toBeGreaterThan(145)
@@ -82,7 +82,7 @@ test('a delay is of one direction, and goes when it is taken away', async () => 
   expect(await roundTripMs(socket)).toBeLessThan(145)
 })
 
-test('who has no name has no faults', async () => {
+test('faults do not apply to a connection from an unknown address', async () => {
   faults.between(['alice'], ['bob'], { cut: true })
   const { socket } = await dial('127.0.0.3')
   expect(await roundTripMs(socket)).toBeLessThan(1_000)
@@ -102,7 +102,7 @@ test('jitter never changes the order of bytes', async () => {
   expect(got().equals(whole)).toBe(true)
 })
 
-test('a stall holds one direction and loses nothing', async () => {
+test('a stall blocks one direction and loses no data', async () => {
   const { socket, got } = await dial()
   const [served] = await Promise.all([
     waitFor('the far end', () => sockets.find(other => other !== socket)),
@@ -118,7 +118,7 @@ test('a stall holds one direction and loses nothing', async () => {
   await waitFor('what was held', () => got().toString() === 'xfreeheld')
 })
 
-test('a stalled sender is stopped rather than buffered without end', async () => {
+test('a stall applies backpressure to the sender instead of buffering without limit', async () => {
   const { socket } = await dial()
   faults.set('alice', 'bob', { stall: true })
   const [piece, pieces] = [randomBytes(256 << 10), 256]
@@ -133,7 +133,7 @@ test('a stalled sender is stopped rather than buffered without end', async () =>
   expect(socket.writableLength).toBeGreaterThan((piece.length * pieces) / 2)
 })
 
-test('the rate limit holds', async () => {
+test('bytesPerSecond limits the throughput', async () => {
   const { socket, got } = await dial()
   faults.set('alice', 'bob', { bytesPerSecond: 400_000 })
   const startMs = performance.now()
@@ -144,7 +144,7 @@ test('the rate limit holds', async () => {
   expect(tookMs).toBeLessThan(2_000)
 })
 
-test('a cut resets what is open and refuses what is new, until it heals', async () => {
+test('a cut link resets open and new connections until it is healed', async () => {
   const { socket, ended } = await dial()
   await roundTripMs(socket)
   faults.set('bob', 'alice', { cut: true })
@@ -157,7 +157,7 @@ test('a cut resets what is open and refuses what is new, until it heals', async 
   expect(await roundTripMs(healed)).toBeLessThan(1_000)
 })
 
-test('a target that does not answer closes the connection', async () => {
+test('the client connection is reset when the target is not listening', async () => {
   echo.close()
   const { ended } = await dial()
   await waitFor('the reset', () => ended() === 'ECONNRESET')

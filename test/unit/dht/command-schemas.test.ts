@@ -89,7 +89,7 @@ const commands: DhtCommand[] = [
 ]
 
 describe('command schema', () => {
-  it('passes every command as it is, and the sub-machines carry it out', () => {
+  it('accepts every valid command unchanged, and the state machines apply it', () => {
     const [namespace, slots] = [new Namespace(), new SlotTable()]
     for (const [index, command] of commands.entries()) {
       const received = dhtCommandSchema.parse(unpack(pack(command)))
@@ -102,7 +102,7 @@ describe('command schema', () => {
     }
   })
 
-  it('lets nothing pass that makes a sub-machine throw', () => {
+  it('accepts no mutated command that makes a state machine throw', () => {
     const junk = fc.oneof(
       fc.anything(),
       fc.constantFrom('/a', '/', fileId, blockId, [], {}, -1, 0, 1, Number.NaN, 1e300),

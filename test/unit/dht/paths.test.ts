@@ -9,7 +9,7 @@ describe('paths', () => {
     ['/./a/./b/.', '/a/b'],
     ['/a b/ü=?#%', '/a b/ü=?#%'],
     ['/...', '/...'],
-  ])('%s is %s', (path, normal) => {
+  ])('normalises %s to %s', (path, normal) => {
     expect(normalisePath(path)).toBe(normal)
   })
 
@@ -28,7 +28,7 @@ describe('paths', () => {
     )
   })
 
-  it('counts bytes as UTF-8 does', () => {
+  it('measures name length in UTF-8 bytes', () => {
     expect(pathNames(`/${'x'.repeat(255)}`)).toHaveLength(1)
     expect(pathNames(`/${'ü'.repeat(127)}`)).toHaveLength(1)
     expect(pathNames(`/${'🐟'.repeat(63)}`)).toHaveLength(1)
@@ -36,7 +36,7 @@ describe('paths', () => {
     expect(() => pathNames(`/${'語'.repeat(86)}`)).toThrow('258 bytes')
   })
 
-  it('keeps two spellings of one letter apart', () => {
+  it('does not apply Unicode normalisation', () => {
     expect(normalisePath('/e\u0301')).not.toBe(normalisePath('/\u00e9'))
   })
 })

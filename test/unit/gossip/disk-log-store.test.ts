@@ -53,7 +53,7 @@ describe('log on disk', () => {
   })
   afterEach(async () => {
     await rm(directory, { recursive: true })
-    // Their files are gone, so that the mark of a clean end cannot be written: only the handles are closed.
+    // The files are gone, so writing the clean-shutdown mark fails; this only closes the handles.
     for (const store of opened) await store.close().catch(() => undefined)
     opened = []
   })
@@ -78,11 +78,11 @@ describe('log on disk', () => {
     await writeFile(file, bytes)
   }
 
-  test('a blank directory is a blank log', async () => {
+  test('an empty directory loads as an empty log', async () => {
     expect(await reload()).toEqual({ state: { hardState: { term: 0 }, entries: [] } })
   })
 
-  test('term, vote and entries of every kind survive', async () => {
+  test('term, vote and entries of every kind survive a restart', async () => {
     const all: RaftEntry[] = [
       { kind: 'config', index: 1, term: 1, timeMs: 5, voters: VOTERS },
       { kind: 'no-op', index: 2, term: 2, timeMs: 5 },
@@ -98,12 +98,12 @@ describe('log on disk', () => {
     expect((await reload()).state.entries).toEqual(entries(1, 100))
   })
 
-  test('a truncation across segments takes the later entries back', async () => {
+  test('a truncation across segments removes the later entries', async () => {
     await written({ entries: entries(1, 100) }, { truncateFrom: 30, entries: entries(30, 40, 2) })
     expect((await reload()).state.entries).toEqual([...entries(1, 29), ...entries(30, 40, 2)])
   })
 
-  test('a record torn at any byte is cut off and the log goes on from before it', async () => {
+  test('a torn last record is truncated, and appends continue after the previous one', async () => {
     await written({ entries: entries(1, 3) })
     await powerFails()
     const file = await lastSegment()
@@ -126,7 +126,7 @@ describe('log on disk', () => {
     expect((await reload()).state.entries).toEqual(entries(1, 3))
   })
 
-  test('damage before a whole record is refused, never cut off', async () => {
+  test('a corrupt record followed by a valid one fails with LOG_CORRUPT and is not truncated', async () => {
     await written({ entries: entries(1, 10) })
     const file = await lastSegment()
     const size = (await stat(file)).size
@@ -140,20 +140,20 @@ describe('log on disk', () => {
     expect((await reload()).state.entries).toEqual(entries(1, 10))
   })
 
-  test('damage at the end of a file that others follow is refused', async () => {
+  test('a truncated segment other than the last fails with LOG_CORRUPT', async () => {
     await written({ entries: entries(1, 100) })
     const first = path.join(directory, (await segments())[0]!)
     await truncate(first, (await stat(first)).size - 5)
     await expect(reload()).rejects.toMatchObject({ code: 'LOG_CORRUPT' })
   })
 
-  test('a lost file in the middle is refused', async () => {
+  test('a missing middle segment fails with LOG_CORRUPT', async () => {
     await written({ entries: entries(1, 100) })
     await rm(path.join(directory, (await segments())[1]!))
     await expect(reload()).rejects.toMatchObject({ code: 'LOG_CORRUPT' })
   })
 
-  test('after a clean end even the last record may not be missing', async () => {
+  test('after a clean shutdown, a truncated last record fails with LOG_CORRUPT', async () => {
     const store = await written({ entries: entries(1, 3) })
     await store.close()
     const file = await lastSegment()
@@ -161,13 +161,13 @@ describe('log on disk', () => {
     await expect(reload()).rejects.toMatchObject({ code: 'LOG_CORRUPT' })
   })
 
-  test('an unreadable term and vote are refused: the peer could vote twice', async () => {
+  test('a corrupt term and vote fail with LOG_CORRUPT, because the peer could vote twice', async () => {
     await written({ hardState: { term: 3, votedFor: VOTERS[0] } })
     await flip(path.join(directory, 'hard'), 6)
     await expect(reload()).rejects.toMatchObject({ code: 'LOG_CORRUPT' })
   })
 
-  test('own snapshots drop what only the older of two needs no more', async () => {
+  test('compaction retains two snapshots and the entries after the older one', async () => {
     const store = await written(
       { entries: entries(1, 100) },
       { snapshot: snapshot(40), log: { keepFrom: 36 } },
@@ -183,7 +183,7 @@ describe('log on disk', () => {
     expect((await readdir(directory)).filter(name => name.startsWith('snap-'))).toHaveLength(2)
   })
 
-  test('a snapshot that is written beforehand counts only when the log installs it', async () => {
+  test('a staged snapshot takes effect only when the log installs it', async () => {
     const store = await written({ hardState: { term: 1 }, entries: entries(1, 40) })
     const made = snapshot(20)
     await store.stageSnapshot(made)
@@ -200,7 +200,7 @@ describe('log on disk', () => {
     expect((await reload()).snapshot).toEqual(made)
   })
 
-  test('another snapshot than the one written beforehand is written itself', async () => {
+  test('a snapshot that differs from the staged one is written from scratch', async () => {
     const store = await written({ hardState: { term: 1 }, entries: entries(1, 40) })
     await store.stageSnapshot(snapshot(20))
     const other = snapshot(20, 1, 77)
@@ -208,7 +208,7 @@ describe('log on disk', () => {
     expect((await reload()).snapshot).toEqual(other)
   })
 
-  test('a damaged newest snapshot is replaced by the older one and the log', async () => {
+  test('loading falls back to the older snapshot and the log when the newest snapshot is corrupt', async () => {
     await written(
       { entries: entries(1, 100) },
       { snapshot: snapshot(40), log: { keepFrom: 36 } },
@@ -221,7 +221,7 @@ describe('log on disk', () => {
     expect(state.entries[0]!.index).toBeLessThanOrEqual(41)
   })
 
-  test('a damaged snapshot that the log does not replace is refused', async () => {
+  test('a corrupt snapshot that the log cannot rebuild fails with LOG_CORRUPT', async () => {
     await written({ entries: entries(1, 10) }, { snapshot: snapshot(50), log: 'reset' })
     await flip(path.join(directory, 'snap-0000000000000050'), 60)
     await expect(reload()).rejects.toMatchObject({ code: 'LOG_CORRUPT' })
@@ -237,7 +237,7 @@ describe('log on disk', () => {
     expect(state.entries).toEqual(entries(51, 60, 3))
   })
 
-  test('a crash between taking in a snapshot and dropping the old log is finished at the start', async () => {
+  test('a snapshot install that crashed before deleting the old log is completed at startup', async () => {
     await written({ entries: entries(1, 20) })
     const old = new Map<string, Buffer>()
     for (const name of await segments()) old.set(name, await readFile(path.join(directory, name)))
@@ -248,7 +248,7 @@ describe('log on disk', () => {
     expect(await segments()).toEqual([])
   })
 
-  test('a directory that was put in place of the log is left as it is, by votes and by the end', async () => {
+  test('neither a vote nor close writes to a directory that has replaced the log directory', async () => {
     const store = await written({ hardState: { term: 3 } }, { entries: entries(1, 5, 3) })
     const moved = `${directory}-moved`
     await rename(directory, moved)
@@ -265,14 +265,14 @@ describe('log on disk', () => {
     await rm(moved, { recursive: true })
   })
 
-  test('files of an unfinished replacement are ignored and removed', async () => {
+  test('leftover temporary files are ignored and removed', async () => {
     await written({ hardState: { term: 4 } })
     await writeFile(path.join(directory, 'hard.tmp'), 'half')
     expect((await reload()).state.hardState.term).toBe(4)
     expect(await readdir(directory)).not.toContain('hard.tmp')
   })
 
-  test('any run of writes, flushed together or apart, reads back as it does from memory', async () => {
+  test('random batches of writes read back the same as from the in-memory store', async () => {
     for (let seed = 1; seed <= runs(2, 100); seed++) {
       const random = seededRandom(seed)
       await rm(directory, { recursive: true })

@@ -18,11 +18,11 @@ function entry(index: number, bytes = 1_000): RaftEntry {
   return { kind: 'command', index, term: 1, timeMs: index, data: new Uint8Array(bytes).fill(index) }
 }
 
-/** A disk with so many bytes of room for the log, of which it takes what is written and gives back what is not kept. */
+/** A fake disk on which a write fails with ENOSPC beyond `roomBytes`. */
 class SmallDisk {
   roomBytes = Infinity
   failure: 'EIO' | undefined
-  /** It takes every write, and says only when it syncs that there is no room: then the bytes are gone. */
+  /** Accepts every write and reports ENOSPC only at sync, dropping the unsynced bytes. */
   isLate = false
 
   readonly openFile: OpenFile = async (...parameters) => {
@@ -61,7 +61,7 @@ class SmallDisk {
   }
 }
 
-describe('space on the disk of the log', () => {
+describe('disk space for the log', () => {
   let directory = ''
   let stores: DiskLogStore[] = []
   const disk = new SmallDisk()
@@ -100,13 +100,13 @@ describe('space on the disk of the log', () => {
   const reserve = () => stat(path.join(directory, 'reserve')).catch(() => undefined)
   const reserveIsWhole = async (): Promise<boolean> => (await reserve())?.size === SPACE.reserveBytes
 
-  test('the reserve takes real space, not a hole in a file', async () => {
+  test('the reserve file is allocated, not sparse', async () => {
     await opened()
     await waitFor('the reserve', reserveIsWhole, 30_000)
     await waitFor('its blocks', async () => (await reserve())!.blocks * 512 >= SPACE.reserveBytes, 30_000)
   })
 
-  test('a full disk gives the reserve up, and the write goes on as if nothing were', async () => {
+  test('on a full disk the reserve is released and the write succeeds', async () => {
     const { store, states } = await opened()
     await waitFor('the reserve', reserveIsWhole, 30_000)
     disk.roomBytes = 300
@@ -121,7 +121,7 @@ describe('space on the disk of the log', () => {
     expect(state.entries).toEqual([entry(1), entry(2)])
   })
 
-  test('the reserve comes back when there is space, and all is well again', async () => {
+  test('the reserve is recreated and the state returns to ok when space is freed', async () => {
     const { store, now } = await opened()
     await waitFor('the reserve', reserveIsWhole, 30_000)
     disk.roomBytes = 300
@@ -133,7 +133,7 @@ describe('space on the disk of the log', () => {
     expect(await reserveIsWhole()).toBe(true)
   })
 
-  test('a disk that says only when it syncs that it is full is waited for, and what it dropped is written again', async () => {
+  test('after ENOSPC at sync, the write waits for space and rewrites the dropped bytes', async () => {
     const { store, now } = await opened({ space: { ...SPACE, reserveBytes: 0 } })
     disk.isLate = true
     await store.write([{ type: 'persist', seq: 1, hardState: { term: 1 }, entries: [entry(1)] }])
@@ -168,7 +168,7 @@ describe('space on the disk of the log', () => {
     expect(state.entries).toEqual([entry(1), entry(2), entry(3)])
   })
 
-  test('a write goes on although somebody has deleted the reserve', async () => {
+  test('a write recovers from a full disk even if the reserve file was deleted externally', async () => {
     const { store, now } = await opened({ space: { ...SPACE, lowShare: 1, lowBytesMax: Infinity } })
     // The first check ends with this state, once it holds the reserve.
     await waitFor('the reserve', () => now() === 'low', 30_000)
@@ -182,7 +182,7 @@ describe('space on the disk of the log', () => {
     expect(state.entries).toEqual([entry(1)])
   })
 
-  test('a peer that stops does not wait for space', async () => {
+  test('stopping the peer cancels a write that waits for space', async () => {
     const { store, now } = await opened()
     disk.roomBytes = 0
     const written = store.write([{ type: 'persist', seq: 1, hardState: { term: 1 }, entries: [entry(1)] }])
@@ -192,7 +192,7 @@ describe('space on the disk of the log', () => {
     await refused
   })
 
-  test('a sync that fails is final: nothing is tried again', async () => {
+  test('a sync that fails with EIO is not retried', async () => {
     const { store, states } = await opened()
     disk.failure = 'EIO'
     await expect(
@@ -201,12 +201,12 @@ describe('space on the disk of the log', () => {
     expect(states).not.toContain('full')
   })
 
-  test('a disk that is nearly full says so before it is', async () => {
+  test('a nearly full disk is reported as low', async () => {
     const { now } = await opened({ space: { ...SPACE, lowShare: 1, lowBytesMax: Infinity } })
     await waitFor('low', () => now() === 'low', 30_000)
   })
 
-  test('on a real full file system the log goes on from the reserve, then waits, then recovers', async ctx => {
+  test('on a real full file system the log uses the reserve, then waits, then recovers', async ctx => {
     const mount = path.join(directory, 'mnt')
     try {
       execFileSync('mkdir', [mount])

@@ -12,9 +12,9 @@ import { runs } from '../../support/seeds.ts'
 const A = asPeerId('a')
 const B = asPeerId('b')
 const C = asPeerId('c')
-/** Of the last 64 KiB of the log, every so manyth byte is damaged; `npm run test:full` takes more, and `SHOAL_STRIDE=1` each. */
+/** Every STRIDE-th byte of the last 64 KiB of the log is damaged; `npm run test:full` takes more, and `SHOAL_STRIDE=1` each. */
 const STRIDE = Number(process.env['SHOAL_STRIDE'] ?? runs(4_999, 499))
-/** Which one first. */
+/** The offset of the first damaged byte. */
 const FIRST = Number(process.env['SHOAL_SEED'] ?? 0) % STRIDE
 const TAIL_BYTES = 64 * 1024
 
@@ -28,7 +28,7 @@ function history(voters: PeerId[], count: number, bytes: number): RaftEntry[] {
   return [first, ...Array.from({ length: count - 1 }, (_, at) => command(at + 2, bytes))]
 }
 
-describe('a log that is damaged', () => {
+describe('a corrupt log', () => {
   let directory = ''
   let wallMs = 1_700_000_000_000
   let killed: DiskLogStore[] = []
@@ -74,7 +74,7 @@ describe('a log that is damaged', () => {
     await writeFile(file, bytes)
   }
 
-  test('is set aside whole, and the peer starts over, without a vote', async () => {
+  test('is moved aside, and the peer restarts with an empty log and no vote', async () => {
     await written(history([A, B, C], 100, 500))
     const before = await segments()
     await damageMiddle()
@@ -91,7 +91,7 @@ describe('a log that is damaged', () => {
     expect(await segments()).toEqual([])
   })
 
-  test('is not forgotten by a restart, nor by one after entries came in', async () => {
+  test('leaves the peer marked as having lost its log across restarts and new entries', async () => {
     await written(history([A, B, C], 10, 50))
     await damageMiddle()
     for (let start = 0; start < 3; start++) {
@@ -106,7 +106,7 @@ describe('a log that is damaged', () => {
     }
   })
 
-  test('is forgiven only when that is durable, and a second damage is a later life, even if the clock went back', async () => {
+  test('stays marked until that is durably cleared; a second loss gets a higher life number on any clock', async () => {
     await written(history([A, B, C], 10, 50))
     await damageMiddle()
     const store = open()
@@ -123,7 +123,7 @@ describe('a log that is damaged', () => {
     wallMs += 3_600_000
   })
 
-  test('a crash while it is set aside leaves it set aside', async () => {
+  test('is fully moved aside at the next start after a crash during the move', async () => {
     await written(history([A, B, C], 100, 500))
     await damageMiddle()
     const { damages } = await loaded()
@@ -139,7 +139,7 @@ describe('a log that is damaged', () => {
     expect(await segments(folder)).toContain(first)
   })
 
-  test('of the only voter is refused and left as it is: nobody else is sure to have it', async () => {
+  test('of the only voter fails to load and is left untouched, because no other copy may exist', async () => {
     await written(history([A], 100, 500))
     await damageMiddle()
     const content = async (): Promise<Record<string, string>> => {
@@ -154,25 +154,25 @@ describe('a log that is damaged', () => {
     expect(await content()).toEqual(before)
   })
 
-  test('a peer that only learnt from the one voter fetches it again from there', async () => {
+  test('of a learner is discarded even when the mesh has only one voter', async () => {
     await written(history([B], 100, 500))
     await damageMiddle()
     expect((await loaded()).state.life).toMatchObject({ forgot: true })
   })
 
-  test.each(['hard', 'life'])('an unreadable or lost `%s` is damage like any other', async name => {
+  test.each(['hard', 'life'])('is detected when the `%s` file is unreadable', async name => {
     await written(history([A, B, C], 10, 50))
     await writeFile(path.join(directory, name), 'nonsense')
     expect((await loaded()).state).toMatchObject({ entries: [], life: { forgot: true } })
   })
 
-  test('entries without a term and a vote are no log', async () => {
+  test('is detected when there are entries but no term and vote', async () => {
     await written(history([A, B, C], 10, 50))
     await unlink(path.join(directory, 'hard'))
     expect((await loaded()).state).toMatchObject({ entries: [], life: { forgot: true } })
   })
 
-  test('an acknowledged last record that is damaged or missing is no torn one', async () => {
+  test('is detected when an acknowledged last record is truncated, unlike a torn write', async () => {
     await written(history([A, B, C], 10, 50))
     const file = path.join(directory, (await segments()).at(-1)!)
     const whole = await readFile(file)
@@ -186,7 +186,7 @@ describe('a log that is damaged', () => {
   })
 
   test(
-    'flipped or cut at any place of its last 64 KiB, it is the same log, or it is set aside: never another log',
+    'never loads with wrong entries after a bit flip or truncation in its last 64 KiB',
     async () => {
       const entries = history([A, B, C], 160, 500)
       await written(entries)
@@ -213,7 +213,7 @@ describe('a log that is damaged', () => {
             expect(state).toMatchObject({ entries: [], life: { forgot: true } })
             outcomes.aside++
           } else if (how === 'machine crash and cut') {
-            // Torn: what was there before it, whole.
+            // A torn write leaves an intact prefix.
             expect(state.entries).toEqual(entries.slice(0, state.entries.length))
             outcomes.same++
           } else {

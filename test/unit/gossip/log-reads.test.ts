@@ -3,7 +3,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import { replicatedLogDefaults } from '../../../src/gossip/config.ts'
 import { LogReads } from '../../../src/gossip/log/log-reads.ts'
 
-/** @param onAsked Gets the ids of all questions so far. */
+/** @param onAsked Gets the ids of all requests so far. */
 function readsWith(onAsked) {
   const asked: string[] = []
   return new LogReads(
@@ -16,12 +16,12 @@ function readsWith(onAsked) {
   )
 }
 
-test('a read succeeds when each answer comes after its question was repeated', async () => {
+test('a read succeeds when each reply arrives only after its request was retried', async () => {
   const reads = readsWith(asked => asked.length > 1 && reads.answered(asked.at(-2), 7))
   expect(await reads.read({})).toBe(7)
 })
 
-test('an answer to a question from before a read began does not count', async () => {
+test('a read ignores the reply to a request sent before the read began', async () => {
   const reads = readsWith(asked => {
     reads.answered(asked[0], 1)
     reads.answered(asked.at(-1), asked.length)

@@ -49,7 +49,7 @@ describe('members in the log', () => {
     expect(members.snapshot()).toEqual(before)
   })
 
-  it('a join repeated because its answer was lost is no amnesia', () => {
+  it('a retried join is idempotent and does not fail with PEER_AMNESIA', () => {
     const members = new Members()
     members.apply(join('a'), at(1))
     expect(members.apply(join('a'), at(2))).toMatchObject({
@@ -66,7 +66,7 @@ describe('members in the log', () => {
     expect(members.apply(join('a', 'another'), at(3)).ok).toBe(true)
   })
 
-  it('what concerns a stranger is refused and changes nothing; removal of one is no change', () => {
+  it('state changes of an unknown peer are rejected, and its removal is a no-op', () => {
     const members = new Members()
     for (const type of ['peer-up', 'peer-down', 'peer-leave'] as const) {
       expect(members.apply(to(type, 'x'), at(1))).toMatchObject({
@@ -89,7 +89,7 @@ describe('members in the log', () => {
     })
   })
 
-  it('a snapshot restores the same state, through the wire', () => {
+  it('a serialized snapshot restores the same state', () => {
     const members = new Members()
     members.apply(join('a'), at(1))
     members.apply(join('b'), at(2))
@@ -130,7 +130,7 @@ describe('members in the log', () => {
     })
   })
 
-  it('a drain is marked, taken back, outlasts a death and ends when a peer that left comes back', () => {
+  it('a drain can be cancelled, survives a crash, and ends when the peer leaves and rejoins', () => {
     const members = new Members()
     const drain = (cancel?: boolean): MemberCommand => ({
       type: 'peer-drain',
@@ -155,7 +155,7 @@ describe('members in the log', () => {
     })
   })
 
-  it('a weight is the one of the join, changes while the peer runs, and stays when a later join names none', () => {
+  it('a weight is set by a join or peer-weigh, and is preserved by a join without a weight', () => {
     const members = new Members()
     const weight = (): number => members.member(asPeerId('a'))!.weight
     members.apply(join('a'), at(1))

@@ -4,7 +4,7 @@ import { MembershipDriver } from '../../../src/gossip/membership/membership-driv
 import { MEMBERS_TOPIC } from '../../../src/gossip/messages.ts'
 import { MemoryNetwork } from '../../support/net/memory-transport.ts'
 
-/** Ten times the pace of real life. */
+/** Timers ten times as fast as in production. */
 const FAST = {
   tickMs: 10,
   probeIntervalMs: 100,
@@ -54,7 +54,7 @@ describe('the membership driver', () => {
   const agreed = (names: string[]) => (): boolean =>
     names.every(name => alive(drivers.get(name)!).join() === names.join())
 
-  it('peers that know one of them get to know all', async () => {
+  it('peers that join through one seed discover each other', async () => {
     startMesh(4)
     await until('all four know each other', agreed(['p0', 'p1', 'p2', 'p3']))
     expect(drivers.get('p3')!.member(asPeerId('p1'))).toMatchObject({
@@ -63,7 +63,7 @@ describe('the membership driver', () => {
     })
   })
 
-  it('a member that nobody has heard of is looked for once it is introduced, found dead, and accused by all', async () => {
+  it('an introduced member that is unreachable is probed, declared dead, and can join later', async () => {
     const [first] = startMesh(3)
     await until('all three know each other', agreed(['p0', 'p1', 'p2']))
     const info = { name: 'lost', addresses: ['/memory/p2p/lost'], labels: { host: 'there', zone: '' } }
@@ -87,7 +87,7 @@ describe('the membership driver', () => {
     expect(first!.member(asPeerId('p1'))).toEqual(before)
   })
 
-  it('new addresses of a member replace the old ones everywhere, as many as fit', async () => {
+  it('new addresses of a member replace the old ones on all peers, up to the limit of 8', async () => {
     const [first, second, moved] = startMesh(3)
     await until('all three know each other', agreed(['p0', 'p1', 'p2']))
     const addresses = Array.from({ length: 20 }, (_, i) => `/memory/${i}/p2p/p2`)
@@ -120,7 +120,7 @@ describe('the membership driver', () => {
     expect(heard).toEqual(['left'])
   })
 
-  it('two halves cut off from each other find each other again by themselves', async () => {
+  it('both sides of a network partition rediscover each other after it heals', async () => {
     startMesh(3)
     await until('all three know each other', agreed(['p0', 'p1', 'p2']))
     network.block('p0', 'p2')
@@ -134,7 +134,7 @@ describe('the membership driver', () => {
     await until('all are back', agreed(['p0', 'p1', 'p2']))
   })
 
-  it('a host with more addresses than are advertised is known all the same; a name too long is refused at start', async () => {
+  it('only 8 addresses of a peer are advertised, and an overlong name is rejected at startup', async () => {
     const first = start('p0', [])
     const addresses = Array.from({ length: 30 }, (_, index) => `/memory/${index}/p2p/p1`)
     start('p1', ['p0'], addresses)

@@ -43,7 +43,7 @@ const digest = fc.array(fc.tuple(peer, fc.integer({ min: 0, max: 6 }), fc.intege
   maxLength: 6,
 })
 
-/** Anything that peers, well-meaning or not, may make happen to a machine. */
+/** Any event that correct or faulty peers can cause. */
 const event: fc.Arbitrary<MembershipEvent> = fc.oneof(
   { arbitrary: fc.constant<MembershipEvent>({ type: 'tick' }), weight: 4 },
   fc.record({ type: fc.constant('updates-published' as const), updates }),
@@ -72,8 +72,8 @@ const event: fc.Arbitrary<MembershipEvent> = fc.oneof(
   }),
 )
 
-describe('membership, whatever it is told', () => {
-  it('keeps its invariants, never goes back on a version, never believes itself dead, says only what fits the wire', () => {
+describe('membership under arbitrary events', () => {
+  it('keeps its invariants, never lowers a version, stays alive itself, and sends only valid messages', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(event, fc.integer({ min: 0, max: 3_000 })), { maxLength: 60 }), steps => {
         let nowMs = 1_000
@@ -123,7 +123,7 @@ describe('the bounds of membership', () => {
       return { peerId, incarnation: 1, state: 'alive', accusers: [], info: info(peerId.slice(-8)) }
     })
 
-  it('a table larger than one message spreads by itself, message by message', () => {
+  it('a member table larger than one message is synchronized over several messages', () => {
     const from = asPeerId('from')
     const full = machineAt(0)
     full.step({ type: 'updates-published', updates: crowd(1_000) }, 0)
@@ -149,14 +149,14 @@ describe('the bounds of membership', () => {
     expect(messages).toBeLessThan(30)
   })
 
-  it('takes in no more than membersMax', () => {
+  it('tracks at most membersMax members', () => {
     const machine = machineAt(0, { membersMax: 50 })
     machine.step({ type: 'updates-published', updates: crowd(200) }, 0)
     machine.assertInvariants()
     expect(machine.members().length).toBe(50)
   })
 
-  it('a batch keeps to its size, and an update is sent a bounded number of times', () => {
+  it('a piggyback batch respects its size limit, and an update is sent a bounded number of times', () => {
     const rumours = new PiggybackQueue()
     for (const each of crowd(40)) rumours.add(each)
     const told = new Map<string, number>()
@@ -169,7 +169,7 @@ describe('the bounds of membership', () => {
     expect([...told.values()].every(times => times === 8)).toBe(true)
   })
 
-  it('the estimate of an update is not below what it takes when packed', () => {
+  it('the estimated size of an update is at least its packed size', () => {
     for (const each of crowd(3)) expect(estimatedBytes(each)).toBeGreaterThanOrEqual(pack(each).length)
   })
 })

@@ -49,7 +49,7 @@ class Mesh {
     return this.checker.machine(at).member(of)?.state
   }
 
-  /** The first moment at which every other running peer says so. */
+  /** Runs until every other running peer sees `of` in `state`. Returns the elapsed time. */
   untilAll(state: string, of: PeerId, timeoutMs: number): number {
     const startMs = this.world.time.nowMs
     const others = this.world.running().filter(peer => peer !== of)
@@ -71,7 +71,7 @@ class Mesh {
 }
 
 describe('membership', () => {
-  it('a killed peer is suspect, then dead, at everybody within 12 s', () => {
+  it('a killed peer is suspected, and all peers declare it dead within 12 s', () => {
     for (const [count, seed] of [
       [2, 1],
       [3, 2],
@@ -92,7 +92,7 @@ describe('membership', () => {
     }
   })
 
-  it('a peer that has moved does not blame the others while its connections are replaced', () => {
+  it('a peer whose address changed does not suspect others while it reconnects', () => {
     const mesh = new Mesh(5)
     const [moved, ...others] = mesh.peers
     mesh.world.network.partition([moved!], others)
@@ -103,21 +103,21 @@ describe('membership', () => {
     expect(mesh.changesTo('suspect').some(({ at }) => at === moved)).toBe(true)
   })
 
-  it('in a calm mesh nobody is ever suspected', () => {
+  it('no peer is suspected in a mesh without faults', () => {
     const mesh = new Mesh(7)
     mesh.checker.calm = true
     mesh.run(120_000)
     expect(mesh.changes).toEqual([])
   })
 
-  it('a peer cut off from one other is saved by helpers: no suspicion', () => {
+  it('indirect probes prevent suspicion when the link between two peers is cut', () => {
     const mesh = new Mesh(5)
     mesh.world.network.cutBoth(mesh.peers[1]!, mesh.peers[2]!)
     mesh.run(60_000)
     expect(mesh.changes).toEqual([])
   })
 
-  it('a peer that is heard but not reached directly is no reason to accuse it either', () => {
+  it('a link that is cut in one direction causes no suspicion', () => {
     const mesh = new Mesh(5)
     mesh.world.network.cut(mesh.peers[1]!, mesh.peers[2]!)
     mesh.run(60_000)
@@ -145,7 +145,7 @@ describe('membership', () => {
     const togetherMs = killed.untilAll('dead', victim, 20_000)
     expect(togetherMs).toBeLessThan(8_000)
 
-    // Cut off from everybody and alone in thinking so, a peer waits the longest before it declares the first one dead.
+    // An isolated peer is the only accuser, so it waits the maximum timeout before declaring a peer dead.
     const cut = new Mesh(7)
     const lonely = cut.peers[2]!
     const others = cut.peers.filter(peer => peer !== lonely)
@@ -155,7 +155,7 @@ describe('membership', () => {
     expect(cut.world.time.nowMs - startMs).toBeGreaterThan(12_000)
   })
 
-  it('everybody knows who accuses a dead peer, so that the leader may propose PeerDown', () => {
+  it('the leader learns the accusers of a dead peer, and may then propose PeerDown', () => {
     const mesh = new Mesh(5)
     const [leader, victim] = [mesh.peers[0]!, mesh.peers[4]!]
     mesh.world.crash(victim)
@@ -167,7 +167,7 @@ describe('membership', () => {
     expect(mesh.checker.machine(leader).mayProposeDown(victim)).toBe(true)
   })
 
-  it('a death that nobody alive has seen gets accusers enough for the leader to act on', () => {
+  it('a peer reported dead without accusers gains enough of them for the leader to propose PeerDown', () => {
     const mesh = new Mesh(5)
     const [leader, , , , victim] = mesh.peers as [PeerId, PeerId, PeerId, PeerId, PeerId]
     mesh.world.destroy(victim)
@@ -182,7 +182,7 @@ describe('membership', () => {
     expect(mesh.world.time.runUntilTrue(mayPropose, 60_000, 500)).toBe(true)
   })
 
-  it('a leader that alone cannot reach a peer may not propose it down', () => {
+  it('an isolated leader may not propose PeerDown as the only accuser', () => {
     const mesh = new Mesh(5)
     const leader = mesh.peers[0]!
     const machine = mesh.checker.machine(leader)
@@ -193,7 +193,7 @@ describe('membership', () => {
     expect(machine.mayProposeDown(dead()!)).toBe(false)
   })
 
-  it('leaving is not dying', () => {
+  it('a peer that leaves is never reported as suspect or dead', () => {
     const mesh = new Mesh(5)
     const leaver = mesh.peers[2]!
     mesh.program(leaver).step({ type: 'leave-requested' })
@@ -204,7 +204,7 @@ describe('membership', () => {
     expect(mesh.changesTo('suspect')).toEqual([])
   })
 
-  it('a peer that is stopped says so: nobody suspects it, and restarts are no failures', () => {
+  it('a peer that announces its stop is not suspected, and its restarts cause no quarantine', () => {
     const mesh = new Mesh(5)
     const stopping = mesh.peers[2]!
     const others = mesh.peers.filter(peer => peer !== stopping)
@@ -227,7 +227,7 @@ describe('membership', () => {
     expect(others.every(peer => mesh.checker.machine(peer).mayProposeDown(stopping))).toBe(true)
   })
 
-  it('a restarted peer that begins at incarnation 0 overtakes what is remembered of its earlier life', () => {
+  it('a peer that restarts at incarnation 0 raises its incarnation to refute its death', () => {
     const mesh = new Mesh(5)
     const victim = mesh.peers[3]!
     mesh.world.crash(victim)
@@ -238,7 +238,7 @@ describe('membership', () => {
     expect(mesh.checker.agreed(mesh.peers)).toBe(true)
   })
 
-  it('one that left may come back', () => {
+  it('a peer that left can rejoin', () => {
     const mesh = new Mesh(3)
     const leaver = mesh.peers[2]!
     mesh.program(leaver).step({ type: 'leave-requested' })
@@ -249,7 +249,7 @@ describe('membership', () => {
     mesh.untilAll('alive', leaver, 3_000)
   })
 
-  it('the two sides of a partition bury each other, and find each other by themselves when it heals', () => {
+  it('the two sides of a partition declare each other dead, and merge again when it heals', () => {
     const mesh = new Mesh(6)
     const left = mesh.peers.slice(0, 2)
     const right = mesh.peers.slice(2)
@@ -264,7 +264,7 @@ describe('membership', () => {
     expect(mesh.changesTo('dead')).toEqual([])
   })
 
-  it('a peer stopped for 10 s accuses nobody when it wakes, and is back within seconds', () => {
+  it('a peer paused for 10 s suspects no other peer when it resumes, and is back within seconds', () => {
     const mesh = new Mesh(5)
     const sleeper = mesh.peers[1]!
     mesh.world.pause(sleeper)
@@ -291,7 +291,7 @@ describe('membership', () => {
     expect(many).toBeLessThan(few * 1.5)
   })
 
-  it('a member that only the log knows is gossiped with its info until it speaks, so an accusation introduces it', () => {
+  it('gossip about a member known only from the log carries its info, so other peers learn of it', () => {
     const machine = (name: string): Membership => {
       const info = { name, addresses: [], labels: { host: '', zone: '' } }
       const init = { self: asPeerId(name), info, incarnation: 1, nowMs: 0 }
@@ -307,7 +307,7 @@ describe('membership', () => {
     for (let nowMs = 100; leader.member(lost)!.state !== 'dead'; nowMs += 100) {
       expect(nowMs).toBeLessThan(60_000)
       for (const effect of leader.step({ type: 'tick' }, nowMs)) {
-        // Pings to this one go lost.
+        // Pings are dropped; only published updates are delivered.
         if (effect.type === 'publish')
           other.step({ type: 'updates-published', updates: effect.updates }, nowMs)
       }

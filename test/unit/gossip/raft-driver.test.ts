@@ -45,7 +45,7 @@ class Journal implements StateMachine {
   }
 }
 
-/** Its snapshots are made elsewhere, when the test says so. */
+/** Builds snapshots in the background; the test decides when they finish. */
 class SlowJournal extends Journal {
   readonly asked: {
     base: string[]
@@ -117,14 +117,14 @@ class Mesh {
     return [...this.peers.values()].find(peer => peer.log.status().ready)
   }
 
-  /** Once, whoever leads meanwhile: on a busy machine a leader may lose its lead at any moment. No two texts are the same. */
+  /** Proposes exactly once across leader changes, which a busy machine can cause. Texts must be unique. */
   async propose(text: string): Promise<unknown> {
     const deadlineMs = performance.now() + 10_000
     for (let isUnsure = false; ;) {
       await this.until('a leader', () => this.leader() !== undefined)
       const { log, journal } = this.leader()!
       try {
-        // What a leader does not know after an answer was lost can never be committed any more.
+        // After a read barrier, an earlier attempt that the leader lacks can no longer commit.
         if (isUnsure) await log.waitApplied(await log.readIndex())
         const line = isUnsure ? journal.lines.indexOf(text) : -1
         return line === -1 ? (await log.propose(Buffer.from(text))).result : line + 1
@@ -160,7 +160,7 @@ describe('replicated log over a transport', () => {
     mesh = new Mesh()
   })
 
-  test('what was proposed is copied: its caller may use the buffer again at once', async () => {
+  test('propose copies its buffer, so the caller may reuse it immediately', async () => {
     await mesh.grow(['a'])
     await mesh.propose('one')
     const buffer = Buffer.from('two')
@@ -170,13 +170,13 @@ describe('replicated log over a transport', () => {
     expect(mesh.leader()!.journal.lines).toEqual(['one', 'two'])
   })
 
-  test('a sole founder leads and answers with what apply returned', async () => {
+  test('a single founding peer becomes leader, and propose returns the result of apply', async () => {
     await mesh.grow(['a'])
     expect(await mesh.propose('one')).toBe(1)
     expect(await mesh.propose('two')).toBe(2)
   })
 
-  test('a restarted leader is ready only when it has replayed its log, also for a listener that comes meanwhile', async () => {
+  test('a restarted leader is ready only after replaying its log, even for a listener added meanwhile', async () => {
     await mesh.grow(['a'])
     for (const text of ['one', 'two']) await mesh.propose(text)
     await mesh.kill('a')
@@ -200,7 +200,7 @@ describe('replicated log over a transport', () => {
     }
   })
 
-  test('a proposal at another peer is refused with the name of the leader', async () => {
+  test('a follower rejects a proposal with NOT_LEADER and the id of the leader', async () => {
     await mesh.grow(['a', 'b', 'c'])
     const follower = [...mesh.peers.values()].find(peer => peer !== mesh.leader())!
     await expect(follower.log.propose(Buffer.from('x'))).rejects.toMatchObject({
@@ -221,7 +221,7 @@ describe('replicated log over a transport', () => {
     expect(back.journal.lines).toEqual(['before', 'after'])
   })
 
-  test('peers that are about to stop do not take the lead', async () => {
+  test('peers that are about to stop do not become leader', async () => {
     await mesh.grow(['a', 'b', 'c'])
     await mesh.until('a leader', () => mesh.leader() !== undefined)
     const leader = mesh.leader()!.id
@@ -254,7 +254,7 @@ describe('replicated log over a transport', () => {
     expect(joiner.log.role()).toBe('learner')
   })
 
-  test('while a snapshot is made elsewhere the log goes on; the next one is made from it and what came since', async () => {
+  test('the log keeps committing during a background snapshot, and the next snapshot builds on it', async () => {
     const journal = new SlowJournal()
     const raft = { snapshotEntries: 20, trailingEntries: 2 }
     const { log } = await mesh.start('a', { genesis: true, raft }, journal)
@@ -276,7 +276,7 @@ describe('replicated log over a transport', () => {
     await mesh.kill('a')
   })
 
-  test('what a peer knows is as old as its last word from a leader with a majority, also when it leads itself', async () => {
+  test('asOf().ageMs grows on a follower or leader that is cut off from the quorum', async () => {
     await mesh.grow(['a', 'b', 'c'])
     const leader = mesh.leader()!
     const cut = [...mesh.peers.values()].find(({ id }) => id !== leader.id)!
@@ -289,13 +289,13 @@ describe('replicated log over a transport', () => {
     await mesh.until('its knowledge to be old', () => (cut.log.asOf().ageMs ?? 0) > 1_000)
     expect(cut.log.asOf().index).toBe(index)
     await mesh.until('the others to know more', () => isFresh(mesh.leader()))
-    // The same of one that led when it was cut off.
+    // The same holds for a leader that is cut off.
     for (const other of mesh.peers.keys()) if (other !== leader.id) mesh.network.block(leader.id, other)
     await mesh.until('what the leader knows to be old', () => (leader.log.asOf().ageMs ?? 0) > 1_000)
     await mesh.until('it to lead no more', () => leader.log.role() !== 'leader')
   })
 
-  test('a snapshot that could not be made elsewhere is made on the spot', async () => {
+  test('a failed background snapshot falls back to an inline snapshot', async () => {
     const journal = new SlowJournal()
     const raft = { snapshotEntries: 20, trailingEntries: 2 }
     const { log, store } = await mesh.start('a', { genesis: true, raft }, journal)
@@ -307,7 +307,7 @@ describe('replicated log over a transport', () => {
     expect(unpack(store.snapshot!.data)).toEqual(journal.lines)
   })
 
-  test('a dead voter is replaced by a learner that stands ready', async () => {
+  test('a dead voter is replaced by an available learner', async () => {
     await mesh.grow(['a', 'b', 'c', 'd'])
     const voters = mesh.leader()!.log.status().voters
     expect(voters).toHaveLength(3)
@@ -353,7 +353,7 @@ describe('replicated log over a transport', () => {
     expect(old.journal.lines).toEqual(['kept'])
   })
 
-  test('disks that stall for four quorum windows cost the leader nothing but time', async () => {
+  test('the leader keeps its term and commits after follower disks stall for four quorum windows', async () => {
     await mesh.grow(['a', 'b', 'c'])
     const leader = mesh.leader()!
     const { term } = leader.log.status()
@@ -370,7 +370,7 @@ describe('replicated log over a transport', () => {
     expect(leader.log.status()).toMatchObject({ role: 'leader', term })
   })
 
-  test('a failed write is fatal: the peer says no more, and says why', async () => {
+  test('a failed disk write is fatal: the peer reports DISK_FAILED and rejects further proposals', async () => {
     await mesh.grow(['a'])
     const peer = mesh.leader()!
     const told = Promise.withResolvers<string>()
@@ -394,7 +394,7 @@ describe('replicated log over a transport', () => {
     expect({ term, leader }).toEqual({ term: before.term, leader: before.leader })
   })
 
-  test('all peers stop together: what was acknowledged is back from their disks', async () => {
+  test('acknowledged entries are recovered from disk after all peers stop at once', async () => {
     const directory = await mkdtemp(path.join(os.tmpdir(), 'shoal-raft-'))
     const names = ['a', 'b', 'c']
     const onDisk = (name: string) => ({
@@ -426,7 +426,7 @@ describe('replicated log over a transport', () => {
     }
   })
 
-  test('a planned hand-over moves leadership to a voter without waiting for a timeout', async () => {
+  test('transferLeadership makes another voter the leader', async () => {
     await mesh.grow(['a', 'b', 'c'])
     await mesh.propose('one')
     const old = mesh.leader()!

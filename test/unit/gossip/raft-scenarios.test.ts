@@ -57,7 +57,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
       }
     },
   },
-  'answers reads alone': {
+  'answers reads without confirming a quorum': {
     scenario: 'a-read-waits-for-a-majority-that-still-follows',
     mutant: class extends RaftMachine {
       protected override mayAnswerRead(): boolean {
@@ -65,7 +65,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
       }
     },
   },
-  'counts itself before it is durable': {
+  'counts its own entries before they are durable': {
     scenario: 'nothing-is-said-before-it-is-durable',
     mutant: class extends RaftMachine {
       protected override ownMatch(): number {
@@ -73,7 +73,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
       }
     },
   },
-  'lets anybody depose a live leader': {
+  'lets any candidate depose a live leader': {
     scenario: 'whoever-heard-a-leader-refuses-votes',
     mutant: class extends RaftMachine {
       protected override mayDisturbLeader(): boolean {
@@ -91,7 +91,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   },
 }
 
-describe('a machine that breaks a rule does not pass its scenario', () => {
+describe('a scenario detects a Raft mutant that', () => {
   for (const [claim, { scenario, mutant }] of Object.entries(MUTANTS)) {
     test(claim, () => {
       const transcript = readFileSync(path.join(DIRECTORY, `${scenario}.txt`), 'utf8')

@@ -31,19 +31,19 @@ interface ScriptPeer {
 const TIMEOUT_SHARE: Record<string, number> = { a: 0, b: 0.3, c: 0.6, d: 0.8, e: 0.9 }
 
 /**
- * A few machines under a script: every message waits until it is delivered, every effect is told. Commands:
+ * A few machines under a script: every message waits until it is delivered, every effect is printed. Commands:
  *
  *   voters a b c          founders of one mesh, with all of them as voters
  *   joiner d              a peer with an empty log
  *   peers a b c d         tells all of them that these are live
  *   option NAME VALUE     of the machines that are made later
- *   tick MS [a b]         lets time pass, then tells it (to these)
+ *   tick MS [a b]         advances time, then ticks all peers (or these)
  *   deliver [a->b]        one round of what is under way (on that link); what it causes waits
  *   settle                delivers until nothing is under way
  *   drop [a->b]           loses what is under way
  *   cut a b c->d / heal   loses all that these send and get, or all on that link, from now on
- *   run MS [a b]          time passes in ticks of 100 ms, each followed by `settle`; says nothing of it
- *   quietly COMMAND       without saying what it causes
+ *   run MS [a b]          time passes in ticks of 100 ms, each followed by `settle`; prints nothing
+ *   quietly COMMAND       without printing its effects
  *   slow a / flush a      the disk of a is busy until flushed
  *   propose a TEXT        · change a VOTERS… · read a ID · closed a b · transfer a b
  *   crash a / restart a   what is not flushed and what is on its way to it is lost
@@ -54,7 +54,7 @@ export class RaftScript {
   #wire: { from: PeerId; to: PeerId; message: RaftMessage }[] = []
   #cut = new Set<string>()
   #nowMs = 0
-  /** Time passes in leaps: `stallMs` would take them for standing still. */
+  /** Scripts advance time in jumps, which `stallMs` would treat as stalls. */
   #options: RaftOptions = { ...raftDefaults, stallMs: Infinity }
   #out: string[] = []
   #proposalId = 0
@@ -217,7 +217,7 @@ export class RaftScript {
     this.#goOn(peer)
   }
 
-  /** What effects lead to comes after all effects of their step. */
+  /** Events caused by effects run after all effects of their step. */
   #goOn(peer: ScriptPeer): void {
     for (let event = peer.next.shift(); event !== undefined; event = peer.next.shift()) {
       const effects = peer.machine.step(event, this.#nowMs)

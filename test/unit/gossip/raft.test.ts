@@ -21,7 +21,7 @@ function machineOf(state: RaftState, options: Partial<typeof raftDefaults> = {})
     self: A,
     state,
     random: { next: () => 0 },
-    // Time passes in leaps here.
+    // These tests advance time in jumps, which must not count as stalls.
     options: { ...raftDefaults, stallMs: Infinity, ...options },
     nowMs: 0,
     wallMs: WALL_MS,
@@ -72,7 +72,7 @@ describe('election and log', () => {
     expect(appendsTo(effects).map(message => message.entries.length)).toEqual([100])
   })
 
-  test("the leader's appends leave before its own persist, a follower's answer after it", () => {
+  test('the leader sends appends before it persists, and a follower replies after it persists', () => {
     const effects = propose(leaderOfThree(), 1)
     expect(effects.findIndex(effect => effect.type === 'send')).toBeLessThan(
       effects.findIndex(effect => effect.type === 'persist'),
@@ -91,7 +91,7 @@ describe('election and log', () => {
     expect(answer.map(effect => effect.type)).toEqual(['persist', 'send', 'role-changed'])
   })
 
-  test('a sole voter says nothing of its new term to learners before that term is on disk', () => {
+  test('a sole voter persists its new term before it sends anything to learners', () => {
     const machine = machineOf(genesisRaftState([A], 0))
     machine.step({ type: 'peers-changed', peers: [A, B] }, 0)
     const types = machine.step({ type: 'ticked' }, 0).map(effect => effect.type)
@@ -129,7 +129,7 @@ describe('election and log', () => {
     expect(machine.log.lastIndex).toBe(before + 5)
   })
 
-  test('log time goes a quarter slower or faster than the monotonic clock at most, wherever the wall clock is set', () => {
+  test('log time stays within 25% of the monotonic clock rate when the wall clock jumps', () => {
     const machine = leaderOfThree()
     propose(machine, 1, BYTES, 1_000_000, 1_500)
     propose(machine, 1, BYTES, 1_000_000 - 86_400_000, 1_700)
@@ -138,7 +138,7 @@ describe('election and log', () => {
     expect(times).toEqual([1_000_000, 1_000_150, 1_000_275])
   })
 
-  test('a predecessor whose clock ran ahead does not stop log time', () => {
+  test('log time keeps advancing after a previous leader whose clock was ahead', () => {
     const state = genesisRaftState([A], 5_000_000)
     const machine = machineOf(state)
     machine.step({ type: 'ticked' }, 0)
@@ -147,7 +147,7 @@ describe('election and log', () => {
     expect([3, 4].map(index => machine.log.entryAt(index)?.timeMs)).toEqual([5_000_000, 5_000_075])
   })
 
-  test("a leader's announcement on gossip is a hint: it raises no term and deposes nobody", () => {
+  test("a leader's announcement on gossip is only a hint: it raises no term and deposes no leader", () => {
     const machine = leaderOfThree()
     const message: RaftMessage = { type: 'leader-here', term: 9, commit: 100 }
     machine.step({ type: 'received', from: C, message }, 1_500)
@@ -157,7 +157,7 @@ describe('election and log', () => {
     expect(joiner).toMatchObject({ term: 0, role: 'learner', leader: C })
   })
 
-  test('a leader that is silent is not named for ever: not by a voter in a minority, not by a learner', () => {
+  test('voters and learners forget a silent leader after a timeout', () => {
     const announce: RaftMessage = { type: 'leader-here', term: 1, commit: 1 }
     const beat: RaftMessage = { type: 'heartbeat', term: 1, commit: 0, round: 1 }
     const namedAfter = (machine: RaftMachine, ms: number) => {
@@ -178,7 +178,7 @@ describe('election and log', () => {
     expect(namedAfter(told, 11_000)).toBeUndefined()
   })
 
-  test("a candidate's patience begins when its own vote is on disk: before that nobody can have answered", () => {
+  test("a candidate's election timeout starts only when its own vote is on disk", () => {
     const machine = machineOf(genesisRaftState([A, B, C], 0))
     machine.step({ type: 'ticked' }, 1_500)
     machine.step(
@@ -214,7 +214,7 @@ describe('election and log', () => {
     const machine = machineOf(genesisRaftState([A, B, C], 0), { stallMs: 250 })
     const beat: RaftMessage = { type: 'heartbeat', term: 1, commit: 0, round: 1 }
     machine.step({ type: 'received', from: B, message: beat }, 0)
-    // Three times still for 3 s; each counts for one late tick.
+    // Three stalls of 3 s; each counts as one late tick.
     for (let nowMs = 3_000; nowMs <= 9_000; nowMs += 3_000) machine.step({ type: 'ticked' }, nowMs)
     expect(machine).toMatchObject({ role: 'follower', leader: B })
     const asked: RaftMessage = { type: 'pre-vote', term: 2, lastIndex: 9, lastTerm: 1 }
@@ -230,7 +230,7 @@ describe('election and log', () => {
     expect(machine.progress().map(({ silentMs }) => silentMs <= 350)).toEqual([true, true])
   })
 
-  test('a heartbeat is answered past a slow disk, but not past one that finishes nothing, nor before the term is there', () => {
+  test('a heartbeat reply bypasses pending writes, unless the disk is stuck or the term is not durable', () => {
     const follower = machineOf(genesisRaftState([A, B, C], 0))
     const receive = (message: RaftMessage, nowMs: number) =>
       of(follower.step({ type: 'received', from: B, message }, nowMs), 'send')
@@ -249,7 +249,7 @@ describe('election and log', () => {
     expect(receive(beat, 5_600)).toMatchObject([{ urgent: true }])
   })
 
-  test('votes of peers that are no voters elect nobody', () => {
+  test('pre-votes from non-voters are not counted', () => {
     const machine = machineOf(genesisRaftState([A, B, C], 0))
     machine.step({ type: 'ticked' }, 1_500)
     for (const stranger of ['x', 'y', 'z'].map(asPeerId)) {
@@ -324,7 +324,7 @@ describe('election and log', () => {
     ])
   })
 
-  test('an acknowledgement beyond the log counts for nothing', () => {
+  test('an acknowledgement beyond the end of the log is ignored', () => {
     const machine = leaderOfThree()
     const message: RaftMessage = { type: 'append-reply', term: 2, ok: true, match: 1_000 }
     machine.step({ type: 'received', from: C, message }, 1_500)
@@ -355,16 +355,19 @@ describe('election and log', () => {
     ['a voter of a later term', B, { term: 3, confirms: true }, false],
     ['a voter that lost its log', B, { term: 2, confirms: false }, false],
     ['a learner', asPeerId('learner'), { term: 2, confirms: true }, false],
-  ])('a leader of three and %s that asks for a read: a majority?', (_, from, said, isAnswered) => {
-    const machine = leaderOfThree()
-    // An earlier read that still waits does not hold it up.
-    machine.step({ type: 'read-requested', id: 'own' }, 1_500)
-    const message: RaftMessage = { type: 'read-index', id: 'r', ...said }
-    const effects = machine.step({ type: 'received', from, message }, 1_500)
-    const answers = of(effects, 'send').filter(sent => sent.message.type === 'read-index-reply')
-    expect(answers).toMatchObject(isAnswered ? [{ to: from, message: { id: 'r', index: 2 } }] : [])
-    expect(of(effects, 'read-ready')).toEqual([])
-  })
+  ])(
+    "a read request from %s completes the quorum of three only if it confirms the leader's term",
+    (_, from, said, isAnswered) => {
+      const machine = leaderOfThree()
+      // An earlier read that still waits does not hold it up.
+      machine.step({ type: 'read-requested', id: 'own' }, 1_500)
+      const message: RaftMessage = { type: 'read-index', id: 'r', ...said }
+      const effects = machine.step({ type: 'received', from, message }, 1_500)
+      const answers = of(effects, 'send').filter(sent => sent.message.type === 'read-index-reply')
+      expect(answers).toMatchObject(isAnswered ? [{ to: from, message: { id: 'r', index: 2 } }] : [])
+      expect(of(effects, 'read-ready')).toEqual([])
+    },
+  )
 
   test('a snapshot is sent again only when its transfer has failed, however long that takes', () => {
     const machine = leaderOfThree({ snapshotEntries: 3, trailingEntries: 0, snapshotTimeoutMs: 5_000 })
@@ -408,14 +411,14 @@ describe('log in memory', () => {
       })),
     })
 
-  test('the place of agreement is the last entry of a term that is not later', () => {
+  test('findConflictByTerm returns the last entry at or before the given index and term', () => {
     expect(log().findConflictByTerm(10, 5)).toEqual({ index: 7, term: 5 })
     expect(log().findConflictByTerm(10, 3)).toEqual({ index: 3, term: 1 })
     expect(log().findConflictByTerm(5, 9)).toEqual({ index: 5, term: 4 })
     expect(log().findConflictByTerm(99, 9)).toEqual({ index: 10, term: 6 })
   })
 
-  test('a truncation brings back the voters before it', () => {
+  test('truncating a config entry restores the previous voters', () => {
     const voters = log()
     voters.append([{ kind: 'config', term: 7, index: 11, timeMs: 0, voters: [A] }])
     voters.append([{ kind: 'config', term: 7, index: 12, timeMs: 0, voters: [A, B] }])
@@ -425,7 +428,7 @@ describe('log in memory', () => {
     expect(voters.voters).toEqual([])
   })
 
-  test('what is committed is never replaced, and a commit index never goes back', () => {
+  test('committed entries cannot be truncated, and the commit index never decreases', () => {
     const committed = log()
     committed.commitTo(7)
     committed.commitTo(5)
@@ -436,7 +439,7 @@ describe('log in memory', () => {
     expect(() => committed.commitTo(8)).toThrow('committed entries are in the log')
   })
 
-  test('compaction keeps terms, voters and what follows', () => {
+  test('compaction preserves the boundary term, the voters and the later entries', () => {
     const compacted = log()
     compacted.commitTo(7)
     compacted.compact({ index: 7, term: 5, timeMs: 0, voters: [B] }, 6)
@@ -466,13 +469,13 @@ describe('quorum', () => {
     }
   })
 
-  test('of no voters nobody has a majority', () => {
+  test('an empty voter set has no majority', () => {
     expect(hasMajority([], () => true)).toBe(false)
     expect(majorityValue([], () => 9)).toBe(0)
   })
 })
 
-describe('an earlier copy of a log', () => {
+describe('a peer restored from an older copy of its log', () => {
   const step = (machine: RaftMachine, message: RaftMessage): RaftEffect[] =>
     machine.step({ type: 'received', from: B, message }, 1_500)
   const follower = (): RaftMachine => machineOf(genesisRaftState([A, B, C], 0))
@@ -481,8 +484,8 @@ describe('an earlier copy of a log', () => {
   test.each<[string, { commit: number; match?: number; life?: number }, number]>([
     ['a committed entry', { commit: 2 }, WALL_MS],
     ['an entry that is not committed yet', { commit: 1, match: 2 }, WALL_MS],
-    ['a life, numbered by a clock that was ahead', { commit: 0, life: 2 * WALL_MS }, 2 * WALL_MS + 1],
-  ])('that lacks %s begins a new life, and says so only when that is durable', (_, known, number) => {
+    ['a life number from a clock that was ahead', { commit: 0, life: 2 * WALL_MS }, 2 * WALL_MS + 1],
+  ])('that lacks %s starts a new life, and persists it before reporting the lost log', (_, known, number) => {
     const machine = follower()
     step(machine, { type: 'heartbeat', term: 2, commit: 1, round: 1 })
     machine.step({ type: 'persisted', seq: 1 }, 1_500)
@@ -494,7 +497,7 @@ describe('an earlier copy of a log', () => {
     ])
   })
 
-  test('is replicated to again only once it reports a new life', () => {
+  test('receives entries again only after it reports a new life', () => {
     const machine = leaderOfThree()
     machine.step({ type: 'connection-closed', peer: B }, 1_500)
     const refusal = {
@@ -520,7 +523,7 @@ describe('an earlier copy of a log', () => {
   test.each([
     ['of a later term', noOp(2, 3)],
     ['of the same term, which it leads a second time', noOp(2, 2, 7)],
-  ])('that leads is not followed when it replaces a committed entry by one %s', (_, entry) => {
+  ])('is rejected as leader when it replaces a committed entry by one %s', (_, entry) => {
     const machine = follower()
     const append = { type: 'append', prevIndex: 1, prevTerm: 1, commit: 2 } as const
     step(machine, { ...append, term: 2, entries: [noOp(2, 2)] })
@@ -529,7 +532,7 @@ describe('an earlier copy of a log', () => {
     )
   })
 
-  test('that leads a term a second time is not followed when only the entry before an append differs', () => {
+  test('is rejected as leader of a repeated term when only the timestamp of the previous entry differs', () => {
     const machine = follower()
     const append = { type: 'append', term: 2, commit: 2 } as const
     step(machine, { ...append, prevIndex: 1, prevTerm: 1, entries: [noOp(2, 2, 5)] })

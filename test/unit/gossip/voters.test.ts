@@ -79,19 +79,19 @@ class Leader {
 }
 
 describe('voters', () => {
-  test('the target is 1 of one or two live peers, 3 from three, 5 from five', () => {
+  test('the target is 1 voter for one or two live peers, 3 for three or four, and 5 for more', () => {
     expect([1, 2, 3, 4, 5, 6, 1_000].map(votersTarget)).toEqual([1, 1, 3, 3, 5, 5, 5])
   })
 
-  test('five fit peers become voters one at a time, within a few seconds', () => {
+  test('five healthy peers become voters one at a time, within a few seconds', () => {
     expect(new Leader('abcde').run(1_500)).toEqual(['ab', 'abc', 'abcd', 'abcde'])
   })
 
-  test('two peers stay with one voter: two voters would tolerate no death either', () => {
+  test('two peers keep one voter, because two voters would tolerate no failure either', () => {
     expect(new Leader('ab').run(60_000)).toEqual([])
   })
 
-  test('growth waits until both of the next two are fit', () => {
+  test('the voter set grows only when two learners have caught up', () => {
     const leader = new Leader('abc')
     leader.matches.set('c', leader.lastIndex - votersDefaults.trailingMax - 1)
     expect(leader.run(5_000)).toEqual([])
@@ -99,7 +99,7 @@ describe('voters', () => {
     expect(leader.run(5_000)).toEqual(['ab', 'abc'])
   })
 
-  test('a peer that has never answered this leader gets no vote, however live the log calls it', () => {
+  test('a peer that has never replied to this leader is not promoted, even if it is listed as live', () => {
     const recovered = new Leader('abc')
     recovered.lastIndex = 17
     for (const lost of ['b', 'c']) {
@@ -111,7 +111,7 @@ describe('voters', () => {
     expect(recovered.run(5_000)).toEqual(['ab', 'abc'])
   })
 
-  test('a learner must have been fit for a while, without a break', () => {
+  test('a learner is promoted only after being continuously healthy for stableMs', () => {
     const leader = new Leader('abc')
     for (let i = 0; i < 10; i++) {
       expect(leader.run(votersDefaults.stableMs - 100)).toEqual([])
@@ -121,13 +121,13 @@ describe('voters', () => {
     }
   })
 
-  test('nothing is proposed while the log takes no change', () => {
+  test('nothing is proposed while the log does not allow a configuration change', () => {
     const leader = new Leader('abcde')
     leader.mayChange = false
     expect(leader.run(60_000)).toEqual([])
   })
 
-  test('a dead voter is removed and replaced at once, when a learner stands ready', () => {
+  test('a dead voter is replaced by an available learner after replaceAfterMs', () => {
     const leader = new Leader('abcd', 'abc')
     leader.run(1_000)
     leader.live = ['a', 'b', 'd']
@@ -141,12 +141,12 @@ describe('voters', () => {
     expect(leader.run(votersDefaults.replaceAfterMs / 8 + 500)).toEqual(['ab', 'abd'])
   })
 
-  test('without a learner a dead voter stays, however long', () => {
+  test('a dead voter is never removed when there is no learner to replace it', () => {
     const leader = new Leader('ab', 'abc')
     expect(leader.run(600_000)).toEqual([])
   })
 
-  test('five voters do not shrink when two of them die and nobody replaces them', () => {
+  test('five voters do not shrink when two of them die and there are no learners', () => {
     const leader = new Leader('abc', 'abcde')
     expect(leader.run(600_000)).toEqual([])
   })
@@ -169,26 +169,26 @@ describe('voters', () => {
     }
   })
 
-  test('a voter that lives but does not follow the log is replaced too', () => {
+  test('a live voter that stops replying to the leader is replaced', () => {
     const leader = new Leader('abcd', 'abc')
     leader.run(1_000)
     leader.silent.set('c', votersDefaults.replaceAfterMs)
     expect(leader.run(1_000)).toEqual(['ab', 'abd'])
   })
 
-  test('an even set, left by an earlier leader half-way, is completed with one learner', () => {
+  test('an even voter set left by an earlier leader is completed with one learner', () => {
     expect(new Leader('abc', 'ab').run(1_000)).toEqual(['abc'])
     expect(new Leader('abcde', 'abcd').run(1_000)).toEqual(['abcde'])
   })
 
-  test('the set does not grow while a voter is gone: the new ones would have to carry every commit', () => {
+  test('the voter set does not grow until a dead voter has been replaced', () => {
     const leader = new Leader('abdef', 'abc')
     expect(leader.run(5_000)).toEqual([])
     expect(leader.run(10_000)[0]).toBe('ab')
     expect(leader.voters).toHaveLength(5)
   })
 
-  test('hosts without a voter come first', () => {
+  test('learners on hosts without a voter are promoted first', () => {
     const leader = new Leader('abcde')
     for (const peer of 'abc') leader.hosts.set(peer, 'one')
     leader.hosts.set('d', 'two')
@@ -209,13 +209,13 @@ describe('voters', () => {
     expect(counts.toSorted((a, b) => a - b)).toEqual([1, 2, 2])
   })
 
-  test('a majority does not stay on one of three hosts', () => {
+  test('voters are rebalanced when one of three hosts has a majority', () => {
     const leader = new Leader('abcdef', 'abcde')
     for (const host of ['abc', 'df', 'e']) for (const peer of host) leader.hosts.set(peer, host)
     expect(leader.run(60_000)).toEqual(['abcdef', 'acdef'])
   })
 
-  test('a new leader starts observing afresh', () => {
+  test('the timer for replacing a dead voter restarts after a leader change', () => {
     const leader = new Leader('abcd', 'abc')
     leader.live = ['a', 'b', 'd']
     leader.run(9_900)
@@ -237,7 +237,7 @@ describe('voters', () => {
     expect(leader.run(60_000)).toEqual(['abcd'])
   })
 
-  test('a draining voter that nobody can replace goes all the same, for the rest want fewer', () => {
+  test('a draining voter without a replacement is removed when the remaining peers need fewer voters', () => {
     const leader = new Leader('abc', 'abc')
     leader.draining.add('c')
     expect(leader.run(60_000)).toEqual(['ab'])
@@ -250,7 +250,7 @@ describe('voters', () => {
     expect(leader.run(60_000)).toEqual([])
   })
 
-  test('draining and quarantined learners are no candidates', () => {
+  test('draining and quarantined learners are not promoted', () => {
     const leader = new Leader('abcde', 'abc')
     leader.draining.add('d')
     leader.quarantined.add('e')
@@ -274,7 +274,7 @@ describe('voters', () => {
     expect(leader.run(60_000)).toEqual([])
   })
 
-  test('a learner that lost its log becomes a voter only where the others can commit that', () => {
+  test('a learner that lost its log is promoted only when the other voters can commit the change', () => {
     const leader = new Leader('abc')
     leader.forgot.add('b')
     expect(leader.run(10_000)).toEqual(['ac', 'acb'])
@@ -283,7 +283,7 @@ describe('voters', () => {
     expect(alone.run(60_000)).toEqual(['a', 'a', 'ab', 'abc'])
   })
 
-  test('a learner that lost its log is settled once it has caught up, although no voter is needed', () => {
+  test('the lost-log mark of a learner is cleared once it has caught up, even if no voter is needed', () => {
     const leader = new Leader('abcd', 'abc')
     leader.forgot.add('d')
     leader.matches.set('d', 0)
@@ -293,7 +293,7 @@ describe('voters', () => {
     expect(leader.forgot.size).toBe(0)
   })
 
-  test('zones without a voter come before hosts without one', () => {
+  test('promotion prefers a zone without a voter to a host without one', () => {
     const leader = new Leader('abcde')
     for (const peer of 'abc') leader.zones.set(peer, 'west')
     for (const peer of 'de') leader.zones.set(peer, 'east')
@@ -301,7 +301,7 @@ describe('voters', () => {
     expect(leader.run(5_000)[0]).toBe('ad')
   })
 
-  test('a learner in a zone without a voter takes the place of one of several in a zone', () => {
+  test('a learner in a zone without a voter replaces a voter in a zone with several', () => {
     const leader = new Leader('abcd', 'abc')
     for (const peer of 'abc') leader.zones.set(peer, 'west')
     leader.zones.set('d', 'east')

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { decodeRows, encodeRows } from '../../../src/rows/index.ts'
 
 const ROWS = 25_000
-/** The clock of a thread's CPU time ticks in milliseconds. */
+/** Several batches per round, because thread CPU time has only millisecond resolution. */
 const BATCHES = 20
 /** V8's last tier of optimisation takes over after some rounds. */
 const WARM_UP_ROUNDS = 8
@@ -21,7 +21,7 @@ function decodingUs(makeRow: (i: number) => unknown): number {
   return leastUs
 }
 
-it('makes objects about as fast as arrays, also once the code is fully optimised', () => {
+it('decodes objects in less than four times the CPU time of arrays, once fully optimised', () => {
   const arrays = decodingUs(i => [i, i])
   // With computed names it took ten times as long.
   expect(decodingUs(i => ({ a: i, b: i }))).toBeLessThan(4 * arrays)

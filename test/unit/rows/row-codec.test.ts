@@ -13,7 +13,7 @@ import { countRows } from '../../../src/rows/codec/row-decoder.ts'
 import { hasCode } from '../../../src/base/errors.ts'
 import { seededRandom, type Random } from '../../../src/base/random.ts'
 
-/** Anything structured clone keeps, in rows of every shape the columns know and do not know. */
+/** Values that structured clone supports, for rows with and without a columnar encoding. */
 const leaf = fc.oneof(
   fc.integer(),
   fc.double(),
@@ -70,7 +70,7 @@ const shaped: fc.Arbitrary<unknown[]> = fc.oneof(
     ),
 )
 
-/** The same object wherever the same text stands: what is shared must not show. */
+/** Repeats each row by reference: sharing must not affect the encoding. */
 function withShared(rows: unknown[]): unknown[] {
   return rows.flatMap(row => [[row, row], { row, again: [row] }])
 }
@@ -81,11 +81,11 @@ class Instance {
   }
 }
 
-/** An equal value with another past: other objects, other representations inside the engine. */
+/** An equal value with different object identities and V8 representations. */
 function relived(value: unknown, random: Random): unknown {
   const again = (part: unknown): unknown => relived(part, random)
   if (typeof value === 'number') {
-    // Out of a typed array comes a number of its own on the heap; its NaN may have any bits.
+    // A typed array yields a heap number, and its NaN may have any bit pattern.
     const negative = new Float64Array(new BigUint64Array([0xfff8_0000_0000_0001n]).buffer)
     return Number.isNaN(value) ? negative[0] : new Float64Array([value])[0]
   }
@@ -120,7 +120,7 @@ function relived(value: unknown, random: Random): unknown {
 }
 
 describe('row codec', () => {
-  it('gives back every kind of value in every shape of row', () => {
+  it('round-trips every kind of value in every shape of row', () => {
     fc.assert(
       fc.property(shaped, rows => {
         const bytes = encodeRows(rows)
@@ -132,7 +132,7 @@ describe('row codec', () => {
     )
   })
 
-  it('encodes equal rows to equal bytes, whatever became of them before', () => {
+  it('encodes equal rows to equal bytes, regardless of their in-memory representation', () => {
     fc.assert(
       fc.property(fc.oneof(shaped, shaped.map(withShared)), fc.integer(), (rows, seed) => {
         const bytes = encodeRows(rows)
@@ -144,7 +144,7 @@ describe('row codec', () => {
     )
   })
 
-  it('encodes a row with cycles alike, however its parts are shared', () => {
+  it('encodes cyclic rows to the same bytes whether or not they share objects', () => {
     const ring = (length: number): object => {
       const nodes = Array.from({ length }, (_, i) => ({ name: i, links: [] as object[], next: {} }))
       for (const [i, node] of nodes.entries()) {
@@ -168,7 +168,7 @@ describe('row codec', () => {
       string,
       { name: number; links: object[]; next: object }[],
     ]
-    // Not given to expect: it would compare the graphs.
+    // Compared with ===, because `expect` would traverse the graphs.
     expect([first!.links[0] === first, first!.links[1] === first!.next, first === second]).toEqual([
       true,
       true,
@@ -177,14 +177,14 @@ describe('row codec', () => {
     expect(second!.links.map(node => (node as typeof second)!.name)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8])
   })
 
-  it('goes on after a row with a cycle as if it had not been there', () => {
+  it('round-trips a batch that mixes cyclic and acyclic rows', () => {
     const loop: { kind: string; self?: unknown } = { kind: 'loop' }
     loop.self = loop
     const rows = [{ a: 1 }, loop, { a: 2 }, { kind: 'no loop', self: 3 }, 4, { a: loop }, { b: [{ a: 5 }] }]
     deepStrictEqual(decodeRows(encodeRows(rows)), rows)
   })
 
-  it('keeps errors with type, message and cause, regular expressions, boxes, buffers and views', () => {
+  it('round-trips errors with type, message and cause, regexps, boxed primitives, buffers and views', () => {
     class Odd extends TypeError {}
     const inner = new RangeError('inner')
     const rows: unknown[] = [
@@ -215,7 +215,7 @@ describe('row codec', () => {
     expect(Buffer.compare(encodeRows(back), encodeRows(rows))).toBe(0)
   })
 
-  it('refuses values nested deeper than the stack, saying so', () => {
+  it('rejects values nested deeper than the stack with VALUE_REFUSED', () => {
     let deep: unknown = 'bottom'
     for (let i = 0; i < 1_000_000; i++) deep = [deep]
     let message = ''
@@ -232,7 +232,7 @@ describe('row codec', () => {
     expect(back).toBe('bottom')
   })
 
-  it('decodes from any offset of a larger buffer, and batch after batch', () => {
+  it('decodes concatenated batches at any offset of a larger buffer', () => {
     fc.assert(
       fc.property(shaped, shaped, fc.integer({ min: 0, max: 9 }), (left, right, offset) => {
         const a = encodeRows(left)
@@ -266,7 +266,7 @@ describe('row codec', () => {
     )
   })
 
-  it('keeps cycles, holes and what refers to itself', () => {
+  it('preserves circular references and array holes', () => {
     const cyclic: { name: string; self?: unknown; list: unknown[] } = { name: 'loop', list: [] }
     cyclic.self = cyclic
     cyclic.list.push(cyclic)
@@ -292,7 +292,7 @@ describe('row codec', () => {
     deepStrictEqual(decodeRows(encodeRows([new Point()])), [{ x: 1, y: 2 }])
   })
 
-  it('names own properties called __proto__ without touching the prototype', () => {
+  it('preserves own properties called __proto__ without changing the prototype', () => {
     const row: unknown = JSON.parse('{"__proto__":{"polluted":true},"a":1}')
     for (const rows of [[row], [row, 'mixed']]) {
       const [back] = decodeRows<object>(encodeRows(rows))
@@ -302,7 +302,7 @@ describe('row codec', () => {
     expect(({} as { polluted?: boolean }).polluted).toBeUndefined()
   })
 
-  it('never lets a decoded typed array reach into the bytes it came from', () => {
+  it('decodes typed arrays that share no memory with the input', () => {
     const bytes = encodeRows([new Uint8Array([1, 2, 3]), 'x'])
     const before = bytes.slice()
     const [view] = decodeRows<Uint8Array>(bytes)
@@ -349,7 +349,7 @@ describe('row codec', () => {
     )
   })
 
-  it('refuses any damaged bytes with BAD_MESSAGE, or reads other rows, but never crashes', () => {
+  it('decodes corrupt bytes or rejects them with BAD_MESSAGE, but never throws another error', () => {
     const flips = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), {
       minLength: 1,
       maxLength: 4,
@@ -378,7 +378,7 @@ describe('row codec', () => {
     expect(() => decodeRows(bytes)).toThrow(/a batch of 4294967295 rows/)
   })
 
-  it('counts what it holds and is empty after finish', () => {
+  it('reports its buffered rows and bytes, and is empty after finish', () => {
     const encoder = new RowEncoder()
     encoder.appendAll(['some', 'text'])
     expect(encoder.heldBytes).toBeGreaterThan(0)
@@ -389,7 +389,7 @@ describe('row codec', () => {
   })
 })
 
-it('many objects of one shape keep their values, whatever their names', () => {
+it('many objects of one shape round-trip with any property names', () => {
   const names = fc.uniqueArray(fc.oneof(name, fc.constantFrom('"', '\\', '\n', '\ud800')), { maxLength: 5 })
   const column = fc.oneof(fc.array(leaf, { minLength: 1 }), fc.array(fc.boolean(), { minLength: 1 }))
   fc.assert(

@@ -60,7 +60,7 @@ function pairsOf(batches: Iterable<PairColumns>): Pair[] | 'malformed' {
   }
 }
 
-test('small buckets encoded in one pass have the bytes of an encoder for each', () => {
+test('encoding small buckets in one pass gives the same bytes as one encoder per bucket', () => {
   fc.assert(
     fc.property(bucketsOf(32), buckets => {
       const { bytes, offsets } = inOnePass(buckets)!
@@ -73,13 +73,13 @@ test('small buckets encoded in one pass have the bytes of an encoder for each', 
   )
 })
 
-test('one pass is given up for a bucket of many or large pairs, and for a large output', () => {
+test('one-pass encoding returns undefined for many or large pairs in a bucket, or a large output', () => {
   expect(inOnePass([Array.from({ length: 33 }, (_, i) => [i, i])])).toBeUndefined()
   expect(inOnePass([[[1, 'x'.repeat(40_000)]]])).toBeUndefined()
   expect(inOnePass([[[1, 1]], [[2, 2]]], 64)).toBeUndefined()
 })
 
-test('joined batches have the pairs of the single ones, and are malformed when those are', () => {
+test('joined decoding gives the same pairs and errors as decoding each batch', () => {
   const damage = fc.option(fc.tuple(fc.nat(), fc.nat(255), fc.boolean()), { freq: 3 })
   fc.assert(
     fc.property(fc.oneof(bucketsOf(2), bucketsOf(40)), damage, fc.nat(8), (buckets, change, shift) => {

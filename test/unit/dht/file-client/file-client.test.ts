@@ -21,7 +21,7 @@ async function* brokenOff(bytes: string): AsyncGenerator<Uint8Array> {
 
 const head = { fileId: FILE, bytes: 10, start: 0, sizeBytes: 10, partitions: 1 }
 
-test('a read goes on at another peer when its peer stops, before or in the middle of it', async () => {
+test('a read fails over to another peer when its peer stops before or during the transfer', async () => {
   const files = new FileClient(
     portOf(
       () => {
@@ -34,7 +34,7 @@ test('a read goes on at another peer when its peer stops, before or in the middl
   expect(String(await bytesOf(files.get('/f')))).toBe('first last')
 })
 
-test('a read that its own caller cancels ends', async () => {
+test('a read that the caller cancels fails with the abort reason', async () => {
   const over = new AbortController()
   const files = new FileClient(
     portOf(() => {
@@ -45,7 +45,7 @@ test('a read that its own caller cancels ends', async () => {
   await expect(bytesOf(files.get('/f', { signal: over.signal }))).rejects.toThrow('enough')
 })
 
-test('the content of a file is text or bytes, whole or in pieces; anything else is refused', async () => {
+test('put accepts strings, bytes and iterables of them, and rejects other content', async () => {
   const stored: string[] = []
   const port: FileClientPort = {
     call: async (_type, _head, options) => {

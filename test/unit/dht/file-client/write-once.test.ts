@@ -57,7 +57,7 @@ describe.each(['at once', 'late', 'never'])('when the commit of a killed peer ar
   })
 })
 
-test('a copy is repeated, and reports each byte once', async () => {
+test('a copy is retried when its peer is killed, and reports progress for each byte once', async () => {
   await mesh.client('bob').put('/f', LARGE)
   killAtCommit('never')
   let reported = 0
@@ -65,7 +65,7 @@ test('a copy is repeated, and reports each byte once', async () => {
   expect([await read('/g'), reported]).toEqual([LARGE, LARGE.length])
 })
 
-test('a write is not repeated when the mesh may have forgotten its session', async () => {
+test('a write is not retried when its session may have expired', async () => {
   killAtCommit('never')
   mesh.listeners.push(({ type }) => {
     const laterMs = Date.now() + 3_600_000
@@ -74,7 +74,7 @@ test('a write is not repeated when the mesh may have forgotten its session', asy
   await expect(mesh.client('ada').append('/log', 'two\n')).rejects.toMatchObject({ code: LOST.code })
 })
 
-test('a write through a peer of 0.3.0 works, and is never repeated', async () => {
+test('a write through a 0.3.0 peer works, but is never retried', async () => {
   const port = mesh.port('ada')
   const files = new FileClient({
     async call(type, head, options) {
@@ -89,7 +89,7 @@ test('a write through a peer of 0.3.0 works, and is never repeated', async () =>
   expect(await read('/f')).toBe('abc')
 })
 
-test('a rename gets its result although a hundred later changes overtake its retry', async () => {
+test('a retried rename returns its original result even after 100 later changes', async () => {
   const port = mesh.port('ada')
   let calls = 0
   const files: FileClient = new FileClient({
@@ -130,7 +130,7 @@ describe('a peer that drains', () => {
     expect(await outcome).toMatchObject({ appended: 4 })
   })
 
-  test('accepts another stream meanwhile, and waits for as long as it makes progress', async () => {
+  test('accepts a new stream while draining, and waits as long as it makes progress', async () => {
     const end = Promise.withResolvers<void>()
     await appendUntil(end.promise)
     const drained = drain(500)

@@ -3,7 +3,7 @@ import { hasCode, type ErrorCode } from '../../../../src/base/index.ts'
 import { RepairDriver, type RepairMember } from '../../../../src/dht/index.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 
-/** Trash, quotas, snapshots, copies and metadata through the client's door, against peers with real disks. */
+/** Trash, quotas, snapshots, copies and metadata through the file client, against peers with real disks. */
 
 let mesh: DhtMesh
 let repair: RepairDriver | undefined
@@ -27,7 +27,7 @@ function lead(name: string, trashAgeMs: number): void {
   driver.start(mesh.ring().map((peer): RepairMember => ({ ...peer, state: 'alive' })))
 }
 
-it('brings back from the trash what rm took, and permanently deletes what skips it or is expunged', async () => {
+it('undelete restores from the trash; skipTrash and expunge delete permanently', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   const fs = mesh.client('ada')
   await fs.put('/d/f', chunked(text('one\n')), { parents: true })
@@ -49,7 +49,7 @@ it('brings back from the trash what rm took, and permanently deletes what skips 
   await expect(fs.undelete('/back')).rejects.toSatisfy(coded('NOT_FOUND'))
 })
 
-it('empties the trash by itself when its time has come, and the copies go with it', async () => {
+it('the leader expunges expired trash and releases its blocks', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   const fs = mesh.client('ada')
   await fs.put('/f', chunked(text('gone soon\n')))
@@ -62,7 +62,7 @@ it('empties the trash by itself when its time has come, and the copies go with i
   expect(mesh.namespace.slotsWithData()).toEqual([])
 })
 
-it('reads a snapshot as it was, while the directory goes on, and its blocks stay as long as it', async () => {
+it('a snapshot is read-only, ignores later changes and retains its blocks until it is deleted', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   const fs = mesh.client('ada')
   await fs.put('/d/f', chunked(text('old\n')), { parents: true })
@@ -86,7 +86,7 @@ it('reads a snapshot as it was, while the directory goes on, and its blocks stay
   expect(ports.namespace().slotsWithData()).toEqual([])
 })
 
-it('makes and drops copies when another number of them is wanted', async () => {
+it('setReplication adds and removes replicas to match the new factor', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd', 'dan'])
   const fs = mesh.client('ada')
   await fs.put('/d/f', chunked(new Uint8Array(5_000)), {
@@ -103,7 +103,7 @@ it('makes and drops copies when another number of them is wanted', async () => {
   await eventually('two copies', () => copies().every(count => count === 2), 10_000)
 })
 
-it('keeps quotas, attributes and times, and shows them', async () => {
+it('quotas are enforced, and quotas, attributes and modification times can be read back', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   const fs = mesh.client('ada')
   await fs.mkdir('/q')
@@ -128,7 +128,7 @@ it('keeps quotas, attributes and times, and shows them', async () => {
   expect(await fs.stat('/q/f')).not.toHaveProperty('owner')
 })
 
-it('names the writes that were begun, and the blocks of the one with a token', async () => {
+it('openWrites lists uncommitted writes and filters them by token', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   const { ports, service } = mesh.peer('ada')
   const fs = mesh.client('ada')

@@ -4,7 +4,7 @@ import { blockIdOf, fileCheck, type CheckedFile } from '../../../../src/dht/inde
 import { CHANNEL_LIMITS } from '../../../../src/net/config.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
-/** More than two answers take, when the blocks are named. */
+/** Enough to need more than two replies when blocks are listed. */
 const BLOCKS = 2_100
 const PER_ENTRY = 60
 const FILE = asFileId('f'.repeat(32))
@@ -17,7 +17,7 @@ afterEach(async () => {
   mesh = undefined
 })
 
-/** A file of blocks that only the log knows. */
+/** Starts a mesh with a file whose blocks exist only in the log, not on disk. */
 async function started(others: readonly PeerId[] = []): Promise<DhtMesh> {
   const made = (mesh = await DhtMesh.start(['ada', 'bob', 'cyd']))
   const holders: PeerId[] = [...made.peers.values()].map(({ id }) => id).concat(others)
@@ -36,8 +36,8 @@ async function started(others: readonly PeerId[] = []): Promise<DhtMesh> {
   return made
 }
 
-it('names all blocks of a file that has more than one answer takes, each answer within a message', async () => {
-  // As many, with ids as long, as there can be.
+it('fsck pages the blocks of a large file so that each reply fits the message size limit', async () => {
+  // The maximum number of holders, with ids of maximum length.
   const made = await started(Array.from({ length: 13 }, (_, i) => asPeerId(`${i}`.padStart(52, 'x'))))
   const request = { path: '/', blocks: true }
   const { head } = await made.peer('ada').transport.call(made.peer('bob').id, fileCheck, request)
@@ -50,7 +50,7 @@ it('names all blocks of a file that has more than one answer takes, each answer 
   expect(found[0]!.blocks!.map(({ index }) => index)).toEqual(Array.from({ length: BLOCKS }, (_, i) => i))
 })
 
-it('counts blocks that all live peers hold as short, and none of them as under-replicated', async () => {
+it('fsck counts blocks that are on every live peer as `short`, not as under-replicated', async () => {
   const made = await started()
   made.kill('cyd')
   const found: CheckedFile[] = []
@@ -59,7 +59,7 @@ it('counts blocks that all live peers hold as short, and none of them as under-r
   expect(found[0]!.blocks).toBeUndefined()
 })
 
-it('puts the copies of a peer in doubt that has just died, and counts them as dead when that is known', async () => {
+it('fsck marks the replicas of an unreachable peer as in doubt until it is declared dead', async () => {
   const made = await started()
   const look = async (): Promise<CheckedFile | undefined> => {
     for await (const file of made.client('ada').fsck('/large', { blocks: true })) return file
@@ -77,7 +77,7 @@ it('puts the copies of a peer in doubt that has just died, and counts them as de
   expect(later!.blocks![0]!.holders[2]).not.toHaveProperty('inDoubt')
 })
 
-it('goes through empty directories page by page, too, and loses no file between them', async () => {
+it('fsck pages through thousands of empty directories without skipping a file', async () => {
   const made = await started()
   // Each answer looks at some 4,000 entries.
   for (let i = 0; i < 9_000; i++) made.namespace.apply({ type: 'mkdir', path: `/d${i}` }, context())

@@ -6,7 +6,7 @@ import { blockPipe, blockRead, blockWrite } from '../../../../src/dht/messages/b
 import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 import { runs } from '../../../support/seeds.ts'
 
-/** Small buffers, so that small files are large ones; times that a busy machine keeps. */
+/** Small buffers, so that small files are large ones; timeouts long enough for a busy machine. */
 const QUICK: Partial<FileOptions> = {
   replayBytes: 32 * 1024,
   replicaQueueBytes: 32 * 1024,
@@ -36,8 +36,8 @@ function patterned(length: number, seed = 1): Uint8Array {
   return new Uint8Array(words.buffer, 0, length)
 }
 
-describe('file service: what goes in comes out', () => {
-  it('gives back the bytes that went in, whatever sizes, cuts and chunks', async () => {
+describe('file service: round trips', () => {
+  it('reads back the written bytes for any file, partition and chunk size', async () => {
     const { namespace } = await start(THREE)
     let files = 0
     await fc.assert(
@@ -63,14 +63,14 @@ describe('file service: what goes in comes out', () => {
 
   it.each([
     ['an empty file', new Uint8Array(0)],
-    ['no newline at the end', Buffer.from('one\ntwo')],
+    ['text without a final newline', Buffer.from('one\ntwo')],
     ['only newlines', Buffer.from('\n\n\n\n\n\n')],
     [
       'a line longer than its partition',
       Buffer.concat([patterned(50_000).map(b => b | 0x10), Buffer.from('\nx\n')]),
     ],
-    ['bytes that are no UTF-8', Uint8Array.of(0xff, 0xfe, 0x0a, 0xc3, 0x28, 0x0a, 0x80)],
-  ])('keeps %s as it is', async (_name, bytes) => {
+    ['invalid UTF-8', Uint8Array.of(0xff, 0xfe, 0x0a, 0xc3, 0x28, 0x0a, 0x80)],
+  ])('round-trips %s', async (_name, bytes) => {
     await start(THREE)
     const client = mesh.client('ada')
     await client.put('/file', chunked(bytes), { partitionBytes: 4 })
@@ -95,7 +95,7 @@ describe('file service: what goes in comes out', () => {
     expect(await bytesOf(mesh.client('eve').get('/big'))).toEqual(Buffer.from(bytes))
   })
 
-  it('serves any range as the slice of the file', async () => {
+  it('returns the right bytes for any range', async () => {
     await start(THREE)
     const bytes = Buffer.from(patterned(3_000))
     const client = mesh.client('ada')
@@ -119,7 +119,7 @@ describe('file service: what goes in comes out', () => {
     await expect(bytesOf(client.get('/r', { partition: 12 }))).rejects.toSatisfy(coded('NOT_FOUND'))
   })
 
-  it('shows the first and the last lines as head and tail do', async () => {
+  it('returns the first and last lines like head and tail', async () => {
     await start(THREE)
     const client = mesh.client('ada')
     let files = 0
@@ -132,7 +132,7 @@ describe('file service: what goes in comes out', () => {
           const text = lines.join('\n') + (newlineAtEnd && lines.length > 0 ? '\n' : '')
           const path = `/t${files++}`
           await client.put(path, chunked(Buffer.from(text)), { partitionBytes: 40_000 })
-          // What split gives behind a last newline is no line.
+          // Not `split`: it would yield an empty line after a final newline.
           const all = text.match(/[^\n]*\n|[^\n]+$/g) ?? []
           expect(String(await client.head(path, wanted))).toBe(all.slice(0, wanted).join(''))
           expect(String(await client.tail(path, wanted))).toBe(
@@ -146,7 +146,7 @@ describe('file service: what goes in comes out', () => {
 })
 
 describe('file service: owners that fail during a put', () => {
-  it('commits with the two that remain when one dies', async () => {
+  it('commits with two replicas when one of three owners dies', async () => {
     const { namespace } = await start(THREE)
     const bytes = patterned(600_000)
     async function* source() {
@@ -160,7 +160,7 @@ describe('file service: owners that fail during a put', () => {
     expect(await bytesOf(mesh.client('bob').get('/f'))).toEqual(Buffer.from(bytes))
   })
 
-  it('fails with a coded error and shows nothing when two of three die', async () => {
+  it('fails with UNDER_REPLICATED and creates no file when two of three owners die', async () => {
     await start(THREE)
     async function* source() {
       yield* chunked(patterned(300_000))
@@ -175,7 +175,7 @@ describe('file service: owners that fail during a put', () => {
     await eventually('the lease is given up', () => mesh.applied.at(-1)?.type === 'abandon-file')
   })
 
-  it('lets other peers take the place of owners that are dead when the block begins', async () => {
+  it('writes to other peers in place of owners that are already dead', async () => {
     const { namespace } = await start(FIVE)
     mesh.kill('dan', { noticed: false })
     mesh.kill('eve', { noticed: false })
@@ -194,7 +194,7 @@ describe('file service: owners that fail during a put', () => {
     expect(await bytesOf(mesh.client('bob').get('/f'))).toEqual(Buffer.from(bytes))
   })
 
-  it('asks for one copy only when one peer is alive', async () => {
+  it('requires only one replica when only one peer is alive', async () => {
     const { namespace } = await start(THREE)
     mesh.kill('bob')
     mesh.kill('cyd')
@@ -203,7 +203,7 @@ describe('file service: owners that fail during a put', () => {
     expect(namespace.blocksOf('/f')[0]?.holders).toEqual(['ada'])
   })
 
-  it('leaves an owner behind that takes no bytes', async () => {
+  it('drops a stalled owner from the write', async () => {
     const { namespace } = await start(THREE, { ...QUICK, replicaStallMs: 500 })
     const never = Promise.withResolvers<never>()
     mesh.peer('cyd').transport.handle(blockPipe, () => never.promise)
@@ -213,7 +213,7 @@ describe('file service: owners that fail during a put', () => {
     expect([...(namespace.blocksOf('/f')[0]?.holders ?? [])].sort()).toEqual(['ada', 'bob'])
   })
 
-  it('waits for a late third acknowledgement, but not for ever', async () => {
+  it('waits for a late third acknowledgement only up to lateReplicaMs', async () => {
     const { namespace } = await start(THREE, { ...QUICK, lateReplicaMs: 500 })
     const { transport, store } = mesh.peer('cyd')
     let delay: Promise<void> = sleep(50)
@@ -230,7 +230,7 @@ describe('file service: owners that fail during a put', () => {
     expect(namespace.blocksOf('/later')[0]?.holders).not.toContain('cyd')
   })
 
-  it('counts no acknowledgement of other bytes', async () => {
+  it('ignores an acknowledgement with the wrong checksum', async () => {
     const { namespace } = await start(THREE)
     mesh.peer('cyd').transport.handle(blockWrite, async ({ head, body }) => {
       const { length } = await bytesOf(body)
@@ -241,7 +241,7 @@ describe('file service: owners that fail during a put', () => {
   })
 })
 
-describe('file service: what nobody may see', () => {
+describe('file service: atomicity of writes', () => {
   it('refuses an existing path, a missing directory and a bad path before reading a byte', async () => {
     await start(THREE)
     const client = mesh.client('ada')
@@ -262,7 +262,7 @@ describe('file service: what nobody may see', () => {
     expect(String(await bytesOf(client.get('/f')))).toBe('old')
   })
 
-  it('shows the old file until the new one is whole, and lets its readers finish', async () => {
+  it('serves the old file until an overwrite commits, and lets open readers finish', async () => {
     await start(THREE)
     const client = mesh.client('ada')
     const old = patterned(200_000, 1)
@@ -279,7 +279,7 @@ describe('file service: what nobody may see', () => {
     expect(Buffer.concat([first, await bytesOf(reader)])).toEqual(Buffer.from(old))
   })
 
-  it('leaves nothing visible when the source fails, the client leaves, or the leader is lost', async () => {
+  it('creates no file when the source fails, the client aborts or the quorum is lost', async () => {
     await start(THREE)
     const { service } = mesh.peer('ada')
     async function* broken() {
@@ -303,7 +303,7 @@ describe('file service: what nobody may see', () => {
     expect(mesh.namespace.exists('/f')).toBe(false)
   })
 
-  it('lets the first of two writers of one path win, and refuses the other whole', async () => {
+  it('accepts the first of two writers of a path to commit, and rejects the other', async () => {
     await start(THREE)
     async function* slow() {
       yield Buffer.from('slow')
@@ -313,7 +313,7 @@ describe('file service: what nobody may see', () => {
     expect(String(await bytesOf(mesh.client('ada').get('/f')))).toBe('fast')
   })
 
-  it('shows nothing of a put whose peer died, and frees its blocks when the lease has ended', async () => {
+  it('creates no file when the writing peer dies, and frees the blocks after the lease expires', async () => {
     await start(FIVE)
     async function* source() {
       yield* chunked(patterned(200_000))
@@ -329,7 +329,7 @@ describe('file service: what nobody may see', () => {
     expect(survivors.some(({ store }) => store.list().length > 0)).toBe(true)
     mesh.aheadMs += 120_000
     mesh.apply({ type: 'expire-leases' })
-    // A survivor may still be syncing a block that it had whole.
+    // A survivor may still be syncing a block that it had fully received.
     await eventually('the garbage is gone', async () => {
       for (const { service } of survivors) await service.collectOrphans()
       mesh.aheadMs += 600_000
@@ -337,7 +337,7 @@ describe('file service: what nobody may see', () => {
     })
   })
 
-  it('gives a put up when its lease is lost, even while the client is silent', async () => {
+  it('fails a put whose lease is lost, even while the client sends nothing', async () => {
     await start(THREE, { ...QUICK, leaseMs: 90 })
     async function* source() {
       yield patterned(100)
@@ -360,7 +360,7 @@ describe('file service: what nobody may see', () => {
     expect(mesh.namespace.stat('/f').sizeBytes).toBe(200)
   })
 
-  it('has a copy of what is to be near where it was written', async () => {
+  it('stores a replica on the writing peer when `near` is set', async () => {
     const { namespace } = await start(FIVE)
     for (const [i, writer] of FIVE.entries()) {
       const options = { near: true, replication: 1 + (i % 2) }
@@ -383,7 +383,7 @@ describe('file service: what nobody may see', () => {
 })
 
 describe('file service: holders that fail during a get', () => {
-  it('goes on at another holder at the very next byte when one dies', async () => {
+  it('resumes at the next byte from another holder when one dies', async () => {
     const { namespace } = await start(FIVE)
     const bytes = patterned(4_000_000)
     await mesh.client('ada').put('/f', chunked(bytes, 64 * 1024), { format: 'binary' })
@@ -404,7 +404,7 @@ describe('file service: holders that fail during a get', () => {
     expect(holders.filter(holder => mesh.peer(holder).store.reads > 0).length).toBeGreaterThan(1)
   })
 
-  it('passes over a holder that does not answer, and one that stops in the middle', async () => {
+  it('skips a holder that does not respond and one that stalls mid-stream', async () => {
     const { namespace } = await start(FIVE, { ...QUICK, readHeadTimeoutMs: 300, readIdleMs: 300 })
     const bytes = patterned(300_000)
     await mesh.client('ada').put('/f', chunked(bytes), { format: 'binary' })
@@ -435,7 +435,7 @@ describe('file service: holders that fail during a get', () => {
     expect([...(error as { details: { tried: string[] } }).details.tried].sort()).toEqual(holders.sort())
   })
 
-  it('serves a flipped byte right from another holder and repairs the bad replica', async () => {
+  it('reads from another holder when a replica is corrupt, and repairs the replica', async () => {
     const { namespace } = await start(THREE)
     const bytes = patterned(300_000)
     await mesh.client('ada').put('/f', chunked(bytes), { format: 'binary' })
@@ -443,7 +443,7 @@ describe('file service: holders that fail during a get', () => {
     const { store } = mesh.peer('bob')
     await mesh.flip('bob', blockId, 200_000)
     await expect(store.verify(blockId)).rejects.toSatisfy(coded('CORRUPT_REPLICA'))
-    // Through bob, whose own copy comes first: the bytes before the flipped chunk are his, the others are not.
+    // bob reads his own replica up to the corrupt chunk, and the rest from another holder.
     expect(await bytesOf(mesh.client('bob').get('/f'))).toEqual(Buffer.from(bytes))
     await eventually('bob has a good copy again', async () => {
       const stored = await store.verify(blockId).catch(() => undefined)
@@ -451,7 +451,7 @@ describe('file service: holders that fail during a get', () => {
     })
   })
 
-  it('fetches a replica that is gone from a holder again', async () => {
+  it('restores a replica that is missing from its holder', async () => {
     const { namespace } = await start(THREE)
     await mesh.client('ada').put('/f', chunked(patterned(100)))
     const { blockId } = namespace.blocksOf('/f')[0]!
@@ -461,7 +461,7 @@ describe('file service: holders that fail during a get', () => {
     await eventually('bob has it again', () => store.has(blockId))
   })
 
-  it('never ends well with bytes that differ from the committed hash', async () => {
+  it('fails a read whose bytes differ from the committed hash, and repairs the replica', async () => {
     const { namespace } = await start(FIVE)
     const bytes = patterned(300_000)
     await mesh.client('ada').put('/small', chunked(bytes.subarray(0, 1_000)), { format: 'binary' })
@@ -469,7 +469,7 @@ describe('file service: holders that fail during a get', () => {
     for (const path of ['/small', '/large']) {
       const { blockId, holders, sizeBytes } = namespace.blocksOf(path)[0]!
       const [liar, ...others] = holders
-      // A replica that contradicts nothing on its own disk.
+      // Wrong content that matches its local checksums.
       await mesh.peer(liar!).store.write(blockId, chunked(patterned(sizeBytes, 7)))
       const reader = FIVE.find(name => !holders.some(holder => holder === name))!
       for (const other of others) mesh.network.block(reader, other)
@@ -486,7 +486,7 @@ describe('file service: holders that fail during a get', () => {
     }
   })
 
-  it('lets a client go on at another peer when the one it is attached to dies', async () => {
+  it('fails over to another peer when the peer that the client is attached to dies', async () => {
     await start(FIVE)
     const bytes = patterned(3_000_000)
     await mesh
@@ -505,7 +505,7 @@ describe('file service: holders that fail during a get', () => {
 })
 
 describe('file service: any two peers killed at any moment', () => {
-  it('commits whole and reads whole, or fails with a code and shows nothing', async () => {
+  it('a put commits fully or not at all, and is readable while each block has a live holder', async () => {
     const bytes = patterned(200_000)
     await fc.assert(
       fc.asyncProperty(
@@ -557,7 +557,7 @@ describe('file service: any two peers killed at any moment', () => {
 })
 
 describe('file client', () => {
-  it('does not go on in another version of a file', async () => {
+  it('fails a read instead of resuming it in a newer version of the file', async () => {
     await start(FIVE)
     const client = mesh.client('eve')
     await client.put('/f', chunked(patterned(3_000_000), 64 * 1024), {
@@ -576,7 +576,7 @@ describe('file client', () => {
     await expect(read()).rejects.toSatisfy(coded('NOT_FOUND'))
   })
 
-  it('carries a mutation out once when its peer dies before the answer', async () => {
+  it('applies a mutation exactly once when its peer dies before replying', async () => {
     await start(THREE)
     const listener = (): void => mesh.kill('ada')
     mesh.listeners.push(listener)
@@ -588,7 +588,7 @@ describe('file client', () => {
 })
 
 describe('file service: directories', () => {
-  it('makes, lists, moves, removes and describes through any peer', async () => {
+  it('supports mkdir, ls, mv, usage, rm and stat', async () => {
     await start(THREE)
     const client = mesh.client('bob')
     expect(await client.mkdir('/a/b', { parents: true })).toMatchObject({ created: true })
@@ -638,7 +638,7 @@ describe('file service: directories', () => {
     expect(after.holders.at(-1)).toBe(lost)
   })
 
-  it('answers linearizable questions only with a quorum, stale ones always', async () => {
+  it('needs a quorum for linearizable reads, but not for stale reads', async () => {
     await start(THREE)
     const client = mesh.client('ada')
     await client.put('/f', chunked(Buffer.from('x')))
@@ -694,7 +694,7 @@ describe('file service: garbage', () => {
     expect(store.list()).toHaveLength(1)
   })
 
-  it('deletes a copy that neither the log nor the slot table gives to this peer', async () => {
+  it('deletes a replica that neither the namespace nor the slot table assigns to this peer', async () => {
     await start(FIVE)
     await mesh.client('ada').put('/f', chunked(patterned(100)))
     const block = mesh.namespace.blocksOf('/f')[0]!

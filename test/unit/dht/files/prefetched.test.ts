@@ -18,7 +18,7 @@ function reading(sizes: number[], failing?: number) {
   return { opened, chunks: prefetched(ranges, open, 10) }
 }
 
-test('small ranges open together, four at most, and close when the reader leaves', async () => {
+test('up to four small ranges are opened at once, and closed when the reader stops', async () => {
   const { opened, chunks } = reading([2, 1, 1, 1, 1, 1])
   await chunks.next()
   expect([...opened]).toEqual([0, 1, 2, 3])
@@ -27,7 +27,7 @@ test('small ranges open together, four at most, and close when the reader leaves
   expect([...opened]).toEqual([])
 })
 
-test('a range opens only when the reader is near it', async () => {
+test('a range is opened only when it is within the prefetch window', async () => {
   const { opened, chunks } = reading([12, 20, 1])
   await chunks.next()
   expect([...opened]).toEqual([0])

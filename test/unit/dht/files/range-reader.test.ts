@@ -3,7 +3,7 @@ import { RangeReader } from '../../../../src/dht/files/range-reader.ts'
 import { ReplicatedState } from '../../../../src/node/log/replicated-state.machine.ts'
 import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
-test('a task that arrives before the entry of its file waits for it, and the next one does not', async () => {
+test('a read barrier is used only when the block of a task is not yet in the local namespace', async () => {
   await using mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   await mesh.client('ada').put('/new', 'a\n')
   const { blockId } = mesh.namespace.blocksOf('/new')[0]!

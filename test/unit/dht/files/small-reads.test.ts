@@ -13,7 +13,7 @@ let mesh: DhtMesh
 async function start(options = {}) {
   mesh = await DhtMesh.start(HOLDERS, options)
   await Promise.all(PATHS.map((path, index) => mesh.client('ada').put(path, TEXTS[index]!)))
-  // It holds nothing.
+  // dan joins later, so it holds no blocks.
   await mesh.join('dan')
 }
 
@@ -30,7 +30,7 @@ function blockOf(path: string): BlockId {
   return mesh.namespace.blocksOf(path)[0]!.blockId
 }
 
-it('asks each holder once, and no other peer when the blocks are local', async () => {
+it('sends at most one request per holder, and none when the blocks are local', async () => {
   const remote = vi.spyOn(mesh.peer('dan').transport, 'call')
   const local = vi.spyOn(mesh.peer('ada').transport, 'call')
   expect(await textsAt('dan')).toEqual(TEXTS)
@@ -40,11 +40,11 @@ it('asks each holder once, and no other peer when the blocks are local', async (
   expect(local).not.toHaveBeenCalled()
 })
 
-it.each(['ada', 'dan'])('gives the first bytes of files through %s', async peer => {
+it.each(['ada', 'dan'])('reads a prefix of each file through %s', async peer => {
   expect(await textsAt(peer, PATHS, { end: 3 })).toEqual(PATHS.map(() => 'the'))
 })
 
-it('reads empty files and those of several blocks, and leaves other paths to get', async () => {
+it('reads empty and multi-block files, and skips directories, large files and bad paths', async () => {
   const client = mesh.client('ada')
   await client.put('/empty', '')
   await client.put('/parts', 'one\ntwo\nthree\n', { partitionBytes: 4 })
@@ -53,7 +53,7 @@ it('reads empty files and those of several blocks, and leaves other paths to get
   expect(texts).toEqual([undefined, '', undefined, 'one\ntwo\nthree\n', undefined, undefined, TEXTS[0]])
 })
 
-it('goes on where a reply ends at its limit of files or bytes', async () => {
+it('continues with another request when a reply reaches its file or byte limit', async () => {
   const full = 'x'.repeat(SMALL_BLOCK_BYTES)
   await mesh.client('ada').put('/full', full)
   const paths = Array.from({ length: SMALL_READS.files + 40 }, (_, at) =>
@@ -62,22 +62,25 @@ it('goes on where a reply ends at its limit of files or bytes', async () => {
   expect(await textsAt('dan', paths)).toEqual(paths.map((_, at) => (at < 20 ? full : TEXTS[at % 12])))
 })
 
-it.each(['ada', 'dan'])('reads around corrupt and missing replicas through %s', async peer => {
-  for (const path of PATHS) {
-    await mesh.flip('ada', blockOf(path))
-    await rm(mesh.peer('bob').store.pathOf(blockOf(path)))
-  }
-  expect(await textsAt(peer)).toEqual(TEXTS)
-})
+it.each(['ada', 'dan'])(
+  'falls back to good replicas when others are corrupt or missing, reading through %s',
+  async peer => {
+    for (const path of PATHS) {
+      await mesh.flip('ada', blockOf(path))
+      await rm(mesh.peer('bob').store.pathOf(blockOf(path)))
+    }
+    expect(await textsAt(peer)).toEqual(TEXTS)
+  },
+)
 
-it('has a corrupt replica repaired', async () => {
+it('triggers the repair of a corrupt replica', async () => {
   await mesh.flip('ada', blockOf('/f3'), 9)
   expect(await textsAt('ada', PATHS, { end: 3 })).toEqual(PATHS.map(() => 'the'))
   const { store } = mesh.peer('ada')
   await eventually('ada has a good replica', () => store.verify(blockOf('/f3')).then(Boolean, () => false))
 })
 
-it('refuses bytes that change on their way', async () => {
+it('discards bytes corrupted in transit and reads from another holder', async () => {
   const { transport } = mesh.peer('dan')
   const call = transport.call.bind(transport)
   vi.spyOn(transport, 'call').mockImplementation(async (peer, ...rest) => {
@@ -87,7 +90,7 @@ it('refuses bytes that change on their way', async () => {
   expect(await textsAt('dan')).toEqual(TEXTS)
 })
 
-it('reads around a dead holder and one whose disk hangs', async () => {
+it('falls back to another holder when one is dead and the disk of another hangs', async () => {
   await mesh[Symbol.asyncDispose]()
   await start({ readHeadTimeoutMs: 500, readIdleMs: 500 })
   mesh.kill('ada', { noticed: false })
@@ -99,12 +102,12 @@ it('reads around a dead holder and one whose disk hangs', async () => {
   )
 })
 
-it('leaves only the file without a good replica to get', async () => {
+it('skips only the file that has no good replica', async () => {
   for (const holder of HOLDERS) await mesh.flip(holder, blockOf('/f1'))
   expect(await textsAt('dan')).toEqual(TEXTS.map((text, index) => (index === 1 ? undefined : text)))
 })
 
-it('leaves all to get when every holder fails', async () => {
+it('skips all files when every holder fails', async () => {
   vi.spyOn(mesh.peer('dan').transport, 'call').mockRejectedValue(
     new ShoalError('CONNECTION_LOST', { peer: 'ada' }),
   )

@@ -15,14 +15,14 @@ import {
 
 /** Bugs planted one at a time, each with the scenario that must find it. */
 const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof typeof HEALTH_SCENARIOS }> = {
-  'reads without looking at the checksums': {
+  'reads skip checksum verification': {
     parts: {
       readLocal: async (peer, block, start) =>
         (await readFile(peer.store.pathOf(block.blockId))).subarray(start),
     },
     foundBy: 'wrong bytes are never returned',
   },
-  'the scrub passes over what is due': {
+  'the scrubber skips blocks that are due': {
     parts: {
       Scrub: class extends Scrubber {
         override async pass(): Promise<number> {
@@ -42,7 +42,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     },
     foundBy: 'the scrub finds a flipped byte and repairs it',
   },
-  'the digests differ, and nobody minds': {
+  'the audit ignores a digest mismatch': {
     parts: {
       Audit: class extends SlotAudit {
         protected override differs(): boolean {
@@ -52,7 +52,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     },
     foundBy: 'what is missing on a disk is noticed and made elsewhere',
   },
-  'what is missing is seen, but not reported': {
+  'a missing replica is detected but not reported': {
     parts: {
       Repairer: class extends ReplicaRepairer {
         override async reportMissing(): Promise<void> {
@@ -62,11 +62,11 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     },
     foundBy: 'what is missing on a disk is noticed and made elsewhere',
   },
-  'the collector forgets open writes': {
+  'the garbage collector deletes the blocks of open writes': {
     parts: { isSurplus: (peer, blockId) => peer.ports.namespace().blockOf(blockId) === undefined },
     foundBy: 'the garbage collector leaves open writes and files alone, whatever the clocks do',
   },
-  'a bad copy is quarantined, whether there is another or not': {
+  'a corrupt replica is quarantined even if it is the only one': {
     parts: {
       Repairer: class extends ReplicaRepairer {
         readonly #store: HealthStore
@@ -84,7 +84,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     },
     foundBy: 'the only copy of a block is not put out of reach',
   },
-  'hedges without a bound': {
+  'hedged reads are not limited': {
     parts: {
       Hedges: class extends HedgePolicy {
         override take(): boolean {
@@ -100,13 +100,13 @@ type HealthStore = ConstructorParameters<typeof ReplicaRepairer>[0]['store']
 
 const scenarios: [string, Scenario][] = Object.entries(HEALTH_SCENARIOS)
 
-describe('keepers of blocks', () => {
+describe('block health', () => {
   it.each(scenarios)('%s', async (_name, scenario) => {
     expect(await scenario(REAL_PARTS)).toEqual([])
   })
 })
 
-describe('a planted bug is found', () => {
+describe('the scenarios detect an injected bug', () => {
   it.each(Object.entries(MUTANTS))('%s', async (_name, { parts, foundBy }) => {
     expect(await HEALTH_SCENARIOS[foundBy]({ ...REAL_PARTS, ...parts })).not.toEqual([])
   })

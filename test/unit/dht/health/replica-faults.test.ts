@@ -42,7 +42,7 @@ const gather = async <T>(items: AsyncIterable<T>): Promise<T[]> => {
   return all
 }
 
-describe('a replica that is bad', () => {
+describe('a corrupt replica', () => {
   it('is quarantined, rewritten from another copy, and counted', async () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
@@ -58,7 +58,7 @@ describe('a replica that is bad', () => {
     })
   })
 
-  it('is left to repair when its peer cannot fetch another copy, and what is quarantined stays until copies are safe', async () => {
+  it('is reported if it cannot be refetched, and stays quarantined until the block is fully replicated', async () => {
     const { blockId } = await start(['ada', 'bob', 'cyd', 'dan'])
     const { holders } = mesh.namespace.blockOf(blockId)!
     const [bad, ...others] = holders.map(holder => mesh.peer(holder))
@@ -77,7 +77,7 @@ describe('a replica that is bad', () => {
     expect(bad!.store.quarantined()).toEqual([])
   })
 
-  it('is what one unreadable file is: the disk works, so the copy is made again', async () => {
+  it('is refetched after a read error on its file, and the disk is not marked as failed', async () => {
     const { blockId } = await start()
     const { service, store, fs } = mesh.peer('bob')
     const path = store.pathOf(blockId)
@@ -90,7 +90,7 @@ describe('a replica that is bad', () => {
     expect(store.failure).toBeUndefined()
   })
 
-  it('is reported to its peer by a reader elsewhere', async () => {
+  it('is repaired after a remote reader detects it', async () => {
     const { blockId, holders } = await start(FIVE)
     for (const holder of holders) await mesh.flip(holder, blockId, 190_000)
     const lucky = mesh.peer(holders[0]!)
@@ -115,7 +115,7 @@ describe('a replica that is bad', () => {
 })
 
 describe('a hundred flipped bytes', () => {
-  it('are all found, served right from another copy, and repaired', async () => {
+  it('are all detected and repaired, and reads return the correct bytes', async () => {
     await start(['ada', 'bob', 'cyd', 'dan'])
     const random = seededRandom(6)
     const blockBytes = 8_192
@@ -140,8 +140,8 @@ describe('a hundred flipped bytes', () => {
   })
 })
 
-describe('a disk that does not work at all', () => {
-  it('holds nothing any more, and the log hears so', async () => {
+describe('disk failure', () => {
+  it('a failed disk drops its blocks and reports them missing, and other peers serve reads and writes', async () => {
     const { blockId } = await start()
     const { id, service, store, fs } = mesh.peer('bob')
     fs.fail('EIO', operation => operation !== 'statfs')
@@ -159,7 +159,7 @@ describe('a disk that does not work at all', () => {
     expect((await mesh.client('bob').put('/g', chunked(BYTES), { format: 'binary' })).degraded).toBe(1)
   })
 
-  it('is not what a full disk is: that one refuses replicas, gives what it has, and another peer takes its place', async () => {
+  it('a full disk is not marked as failed: reads still work, and new replicas go to other peers', async () => {
     await start(['ada', 'bob', 'cyd', 'dan'])
     mesh.peer('bob').fs.setFree(-1)
     for (let file = 0; file < 8; file++) {
@@ -184,14 +184,14 @@ describe('a disk that does not work at all', () => {
 })
 
 describe('the audit', () => {
-  it('finds nothing where all is well, and does not list a slot', async () => {
+  it('finds nothing and lists no slot on a healthy peer', async () => {
     await start()
     for (const { service } of mesh.peers.values()) {
       expect(await service.health.audit.run()).toEqual({ listed: 0, missing: 0, misfits: 0, surplus: 0 })
     }
   })
 
-  it('repairs a file of another length, and leaves surplus to the collector', async () => {
+  it('repairs a replica of the wrong size, and leaves unreferenced blocks to the collector', async () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
     const stranger = blockIdOf(asFileId('f'.repeat(32)), 0, '1')
@@ -206,7 +206,7 @@ describe('the audit', () => {
     expect(store.has(stranger)).toBe(true)
   })
 
-  it('judges nothing by an old view: without a quorum nothing is reported', async () => {
+  it('reports nothing without a quorum, because its view may be stale', async () => {
     const { blockId } = await start()
     const { id, service, store } = mesh.peer('bob')
     await store.delete(blockId)
@@ -218,7 +218,7 @@ describe('the audit', () => {
     expect(mesh.namespace.blockOf(blockId)!.holders).not.toContain(id)
   })
 
-  it('looks as soon as a quorum is there, not a minute later: a peer may come back without its blocks', async () => {
+  it('runs at startup as soon as there is a quorum, and reports missing blocks', async () => {
     const { blockId } = await start()
     const { id, service, store } = mesh.peer('bob')
     await store.delete(blockId)
@@ -228,7 +228,7 @@ describe('the audit', () => {
     await eventually('the log hears of it', () => !mesh.namespace.blockOf(blockId)!.holders.includes(id))
   })
 
-  it('precedes the scrub, which cannot judge a replica before the state is current', async () => {
+  it('runs before the first scrub, which needs an up-to-date namespace', async () => {
     const { blockId } = await start(undefined, { scrubPeriodMs: 1 })
     const { service } = mesh.peer('bob')
     await mesh.flip('bob', blockId)
@@ -240,7 +240,7 @@ describe('the audit', () => {
     await eventually('the repair', () => service.health.repairer.counts.repaired === 1)
   })
 
-  it('goes on naming the last holder of what is lost, and says that it is damaged', async () => {
+  it('keeps the last holder of a lost block in the namespace, and lists the block as damaged', async () => {
     const { blockId } = await start(['ada'])
     const { service, store } = mesh.peer('ada')
     await store.delete(blockId)
@@ -253,8 +253,8 @@ describe('the audit', () => {
   })
 })
 
-describe('the collector', () => {
-  it('frees the disk within a minute of a removal, but leaves reads that have begun some time', async () => {
+describe('the orphan collector', () => {
+  it('deletes the blocks of a removed file within a minute, after a grace period for open reads', async () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
     await service.collectOrphans()
@@ -269,7 +269,7 @@ describe('the collector', () => {
     expect(orphanSweepMs * 2 + removedGraceMs).toBeLessThan(60_000)
   })
 
-  it('frees a file as soon that came and went between two sweeps', async () => {
+  it('uses the short grace period for a file created and removed between two sweeps', async () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
     await mesh.client('ada').rm('/f', { skipTrash: true })
@@ -280,7 +280,7 @@ describe('the collector', () => {
     expect(store.has(blockId)).toBe(false)
   })
 
-  it('leaves a block of unknown origin, which was there at the start, for the long grace time', async () => {
+  it('uses the long grace period for an orphan that already existed at startup', async () => {
     const { blockId } = await start()
     const { ports, store } = mesh.peer('bob')
     await mesh.client('ada').rm('/f', { skipTrash: true })
@@ -294,7 +294,7 @@ describe('the collector', () => {
     expect(store.has(blockId)).toBe(false)
   })
 
-  it('spares a copy that this peer has just vouched for, however old its garbage is', async () => {
+  it('restarts the grace period of an orphan when a copy request confirms that replica', async () => {
     const block = await start(FIVE)
     const { blockId, sizeBytes: bytes, sha256, holders } = block
     const stranger = [...mesh.peers.values()].find(({ id }) => !holders.includes(id))!
@@ -311,9 +311,9 @@ describe('the collector', () => {
   })
 })
 
-describe('the collector, at random', () => {
+describe('the orphan collector under random operations', () => {
   it.each([1, 2, 3, 4])(
-    'never deletes what is needed, and all garbage within twenty minutes (seed %i)',
+    'never deletes a referenced block, and deletes all garbage within twenty minutes (seed %i)',
     async seed => {
       mesh = await DhtMesh.start(['ada', 'bob', 'cyd'], { leaseMs: 60_000 })
       const random = seededRandom(seed)
@@ -347,7 +347,7 @@ describe('the collector, at random', () => {
             await peer.service.writeOpen(`${path}.open`, chunked(bytes), { leaseMs: 30_000 })
             break
           case 4:
-            // The leader's clock, and with it log time, and everybody's own: ahead by up to half an hour.
+            // Advances all clocks, and so log time, by up to half an hour.
             mesh.aheadMs += below(random, 1_800_000)
             mesh.apply({ type: 'expire-leases' })
             break
@@ -373,7 +373,7 @@ describe('the collector, at random', () => {
 })
 
 describe('reads', () => {
-  it('ask a second holder when the first stalls, and cancel it', async () => {
+  it('are hedged to a second holder when the first stalls, and the stalled read is cancelled', async () => {
     // Longer than a busy machine lets a healthy holder wait.
     const options = { hedgeFloorMs: 400, readIdleMs: 2_500 }
     const { holders } = await start(FIVE, options)
@@ -388,13 +388,13 @@ describe('reads', () => {
     }
     const { reads } = await mesh.peer(reader).service.health.status()
     expect(stalled.store.reads).toBeGreaterThan(0)
-    // None waited for the idle limit, and only the first had to be overtaken.
+    // No read reached the idle timeout, and only the first was hedged.
     expect(Math.max(...waitsMs)).toBeLessThan(options.readIdleMs)
     expect(reads).toMatchObject({ reads: 30, hedged: 1, won: 1 })
     await eventually('the slow read was given up', () => stalled.store.cancelled === stalled.store.reads)
   })
 
-  it('go elsewhere when the disk of the local peer stalls', async () => {
+  it('use another holder when the local disk stalls', async () => {
     await start()
     mesh.peer('bob').store.stalled = true
     const beganMs = performance.now()
@@ -404,7 +404,7 @@ describe('reads', () => {
 })
 
 describe('a slow disk', () => {
-  it('that lost the race to another holder is still heard when its replica is bad', async () => {
+  it('has its corrupt replica repaired even if another holder already served the read', async () => {
     const { blockId } = await start()
     const { store, service } = mesh.peer('bob')
     await mesh.flip('bob', blockId, 100_000)
@@ -417,8 +417,8 @@ describe('a slow disk', () => {
   })
 })
 
-describe('the operator', () => {
-  it('sees dead, corrupt and missing copies by path, page by page', async () => {
+describe('admin commands', () => {
+  it('fsck reports dead, corrupt and missing replicas by path, with paging', async () => {
     const { blockId } = await start()
     for (const path of ['/d/a', '/d/b', '/e']) {
       await mesh.client('ada').put(path, chunked(BYTES), { parents: true, format: 'binary' })
@@ -445,7 +445,7 @@ describe('the operator', () => {
     expect(states.toSorted()).toEqual(['ada corrupt', 'bob dead', 'cyd dead'])
   })
 
-  it('has the holders read a file again, whole', async () => {
+  it('verify checks every replica of a file and repairs corrupt ones', async () => {
     const { blockId } = await start()
     await mesh.client('ada').put('/g', chunked(BYTES), { format: 'binary', partitionBytes: 20_000 })
     expect(mesh.namespace.blocksOf('/g').length).toBeGreaterThan(8)
@@ -474,7 +474,7 @@ describe('the scrub', () => {
   const open = (fs = new FaultyFs()): Promise<DiskBlockStore> =>
     DiskBlockStore.open({ directory, peer: 'ada', diskReserveBytes: 0, fs })
 
-  it('takes the block first that was longest not verified, and goes on where it was after a restart', async () => {
+  it('verifies the least recently verified block first, and resumes after a restart', async () => {
     mesh = await DhtMesh.start(['ada'])
     const ids = [0, 1, 2, 3].map(index => blockIdOf(asFileId('a'.repeat(32)), index, '1'))
     const options = { ...FILE_DEFAULTS, scrubPeriodMs: 1_000, scrubBytesPerSecond: 1e9 }
@@ -522,7 +522,7 @@ describe('the scrub', () => {
     expect(await scrubbed(ids, nowMs + 600)).toEqual([ids[1]])
   })
 
-  it('reads no faster than it may, and lets others go first, but not for ever', async () => {
+  it('respects its rate limit, and yields to readers for a bounded time', async () => {
     mesh = await DhtMesh.start(['ada'])
     const peer = mesh.peer('ada')
     await mesh.client('ada').put('/f', chunked(patterned(1_000_000)), { format: 'binary' })
@@ -542,7 +542,7 @@ describe('the scrub', () => {
     await reading.return?.()
   })
 
-  it('does not trust a time to come: a clock that was wrong must not put a block off', async () => {
+  it('verifies a block whose last verification time is in the future', async () => {
     const block = await start(['ada'])
     const peer = mesh.peer('ada')
     const dayMs = 86_400_000

@@ -5,7 +5,7 @@ import { HolderGroups } from '../../../../src/dht/namespace/tree/holder-groups.t
 const PEERS = Array.from({ length: 6 }, (_, i) => asPeerId(`peer-${i}`))
 const ROUNDS = 200
 
-test('counts of too few, missing and short blocks are those of looking at every block', () => {
+test('replica counts per holder group match a scan of every block', () => {
   const random = seededRandom(7)
   let short = 0
   for (let round = 0; round < ROUNDS; round++) {
@@ -30,7 +30,7 @@ test('counts of too few, missing and short blocks are those of looking at every 
   expect(short).toBeGreaterThan(0)
 })
 
-test('a block on both of two live peers is short of a third copy, and no more than that', () => {
+test('a block with replication 3 on both of two live peers counts as `short`, not under-replicated', () => {
   const groups = new HolderGroups()
   groups.count(groups.acquire(PEERS.slice(0, 3)), 0, 3, 1)
   expect(groups.counts(new Set(PEERS.slice(0, 2)))).toEqual({

@@ -74,7 +74,7 @@ class Log {
   }
 }
 
-test('a part has all files of the first attempt that finishes, and none of another', () => {
+test('a part contains only the files of the first attempt that finishes', () => {
   const log = new Log()
   log.job('j')
   expect(log.stage('j', 'slow', ['a'], {})).toBe('ok')
@@ -117,7 +117,7 @@ test('a repeated commit changes nothing, also after other commits and a restart'
   expect(log.namespace.trash().map(({ path }) => path)).toEqual(['/out'])
 })
 
-test('the commit itself refuses other layouts, duplicates and quotas', () => {
+test('a commit is rejected for a different layout, duplicate file names or an exceeded quota', () => {
   const log = new Log()
   log.job('one', ['k=1/part-00000.csv'])
   log.job('two', ['k=1/b.csv'], ['k=1/c.csv'])

@@ -6,7 +6,7 @@ import { runs } from '../../../support/seeds.ts'
 
 /**
  * The namespace against a model that copies everything: a snapshot is a deep copy, the trash a list, a quota a count of
- * all there is. Random commands; the model says what may be, or that the namespace must refuse.
+ * all there is. Random commands; the model predicts which ones the namespace must reject.
  */
 
 const SHA = 'cd'.repeat(32)
@@ -49,7 +49,7 @@ class Model {
     return sum
   }
 
-  /** True when no quota above refuses what would be. */
+  /** True when the next state violates no quota. */
   fits(next: Tree, nextTrash = this.trash): boolean {
     for (const [path, { names, bytes }] of this.quotas) {
       const [now, then] = [this.at(path), this.at(path, next)]
@@ -144,7 +144,7 @@ class Model {
     return true
   }
 
-  /** What comes back out of the trash is new for all quotas but the root's, for which only made directories are. */
+  /** Restored entries count against every quota but the root's, where only new parent directories do. */
   fitsBack(next: Tree, removal: { tree: Tree }, path: string): boolean {
     const root = this.quotas.get('/')
     this.quotas.delete('/')
@@ -413,7 +413,7 @@ function sorted(tree: Tree): [string, 'dir' | ModelFile][] {
   return [...tree].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
-it('does what a model does that copies everything, with snapshots, trash, quotas, appends and restarts', () => {
+it('the namespace matches a naive model under snapshots, trash, quotas, appends and restarts', () => {
   fc.assert(
     fc.property(fc.array(operation, { minLength: 10, maxLength: 60 }), operations => {
       const run = new Run()
@@ -421,7 +421,7 @@ it('does what a model does that copies everything, with snapshots, trash, quotas
         run.step(each)
         run.compare()
       }
-      // In the end everything that a snapshot kept goes with it.
+      // Deleting the snapshots must release every block that they retained.
       for (const key of run.model.snapshots.keys()) {
         const [at, name] = key.split('@') as [string, 'a' | 'b' | 'c']
         run.step({ type: 'drop', path: at, name })

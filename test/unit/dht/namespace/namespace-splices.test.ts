@@ -51,7 +51,7 @@ class Files {
     return result
   }
 
-  /** @param merged so many blocks are written again */
+  /** @param merged the number of trailing blocks to rewrite */
   append(path: string, text: string, merged = 0, seam?: Seam): string {
     const { fileId, lease } = this.open({ type: 'begin-append', path, leaseMs: 1_000 })
     const texts = this.texts(path)
@@ -95,7 +95,7 @@ class Files {
     return characters.join('')
   }
 
-  /** Goes on from a log snapshot. */
+  /** Restores the namespace from a log snapshot. */
   restart(): void {
     const stored = pack(this.namespace.snapshot())
     this.namespace = new Namespace({ slotCount: 16 })
@@ -115,7 +115,7 @@ class Files {
   }
 }
 
-it('keeps files, snapshots and what jobs saw through random appends, concats, truncations and restarts', () => {
+it('files, snapshots and job inputs stay correct under random appends, concats, truncates and restarts', () => {
   for (let seed = 0; seed < runs(4, 100); seed++) {
     const random = seededRandom(seed)
     const files = new Files()
@@ -211,7 +211,7 @@ describe('concat', () => {
     )
   })
 
-  it('keeps a CSV file divisible only where all its pieces end with records', () => {
+  it('keeps a CSV file splittable only if each joined file ends at a record boundary', () => {
     const files = new Files()
     for (const [name, text] of Object.entries({ a: 'a\n', b: 'b\n', c: '"c', d: '"\n' }))
       files.put(`/${name}`, ['1\n', text], { format: 'csv' })
@@ -223,7 +223,7 @@ describe('concat', () => {
 })
 
 describe('truncate', () => {
-  it('works over the quota, keeps the attributes, and frees only what it cuts off', () => {
+  it('succeeds when the quota is exceeded, keeps attributes, and frees only the truncated blocks', () => {
     const files = new Files()
     files.put('/d/f', ['123', '456', '789'])
     files.apply({ type: 'set-attributes', path: '/d/f', owner: 'ann' })
@@ -238,7 +238,7 @@ describe('truncate', () => {
     expect(files.namespace.trash()).toEqual([])
   })
 
-  it('refuses a copy of a block that was merged or replaced since, and waits for an open append', () => {
+  it('is rejected if the block it cuts was merged or replaced meanwhile, or an append is open', () => {
     const files = new Files()
     files.put('/f', ['123', '456'])
     const [merged, replaced] = [files.truncation('/f', 4), files.truncation('/f', 4)]
@@ -260,7 +260,7 @@ describe('an append that merges blocks', () => {
     expect(files.append('/d/f', '8', 1)).toBe('QUOTA_EXCEEDED')
   })
 
-  it('frees them although the next append is open', () => {
+  it('frees the merged blocks even while the next append is open', () => {
     const files = new Files()
     files.put('/f', [])
     files.append('/f', '1')
@@ -275,7 +275,7 @@ describe('an append that merges blocks', () => {
 })
 
 describe('the stored format', () => {
-  it('has version 4, which release 0.2.0 reads, until a file needs more', () => {
+  it('stays at version 4, which release 0.2.0 reads, until a file needs version 5', () => {
     const files = new Files()
     files.put('/f', ['1\n'])
     files.append('/f', '2')
@@ -284,7 +284,7 @@ describe('the stored format', () => {
     expect(files.namespace.snapshot()[0]).toMatchObject({ version: 5 })
   })
 
-  it('of version 5 opens', () => {
+  it('can be restored from a version 5 fixture', () => {
     const namespace = new Namespace({ slotCount: 16 })
     namespace.restore(
       unpack(readFileSync(new URL('../../../fixtures/names-5/snapshot.msgpack', import.meta.url))),

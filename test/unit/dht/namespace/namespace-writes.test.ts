@@ -52,7 +52,7 @@ class Log {
 }
 
 describe('appends', () => {
-  it('let the first one write; the second is a conflict until the lease ends, and the first is then fenced off', () => {
+  it('conflict with an open append until its lease expires, and then fence off its writer', () => {
     const log = new Log()
     const id = fileIdOf(1)
     log.put('/f', id, 2)
@@ -72,7 +72,7 @@ describe('appends', () => {
     expect(log.namespace.stat('/f')).toMatchObject({ sizeBytes: 27, partitions: 3, fileId: id })
   })
 
-  it('rewrite the last partition, never another, and never shorter', () => {
+  it('may rewrite only the last partition, and may not shorten it', () => {
     const log = new Log()
     const id = fileIdOf(1)
     log.put('/f', id, 2)
@@ -89,7 +89,7 @@ describe('appends', () => {
     expect(log.namespace.isReferenced(old)).toBe(false)
   })
 
-  it('follow a renamed file, and are NOT_FOUND for one that was replaced, removed or thrown into the trash', () => {
+  it('follow a renamed file, and fail with NOT_FOUND if it was replaced, removed or trashed', () => {
     const end = (change: NamespaceCommand[]): string => {
       const log = new Log()
       const id = fileIdOf(1)
@@ -111,7 +111,7 @@ describe('appends', () => {
     ).toBe('NOT_FOUND')
   })
 
-  it('need their lease for everything', () => {
+  it('need their lease to add blocks, extend the lease or commit', () => {
     const log = new Log()
     const id = fileIdOf(1)
     log.put('/f', id, 1)
@@ -144,7 +144,7 @@ describe('writes with a token', () => {
     expect(log.namespace.stat('/big')).toMatchObject({ sizeBytes: 20, fileId: id })
   })
 
-  it('of another path or token are other writes', () => {
+  it('are independent when the path or the token differs', () => {
     const log = new Log()
     log.lease({ type: 'begin-file', path: '/a', fileId: fileIdOf(1), leaseMs: 10, token: 'x' })
     for (const [path, token, number] of [
@@ -158,8 +158,8 @@ describe('writes with a token', () => {
   })
 })
 
-describe('finished parts', () => {
-  it('are renewed together for as long as their requester says, but neither dead ones, nor appends, nor those with a token', () => {
+describe('extend-leases', () => {
+  it('renews output parts in one batch, but skips expired leases, appends and writes with a token', () => {
     const log = new Log()
     const [part, dead, upload, file] = [1, 2, 3, 4].map(fileIdOf) as [FileId, FileId, FileId, FileId]
     log.put('/f', file)
@@ -177,7 +177,7 @@ describe('finished parts', () => {
   })
 })
 
-describe('an output whose parts are files already', () => {
+describe('commit-output of parts that are already files', () => {
   const part = (number: number) => `/.jobs/s-1/out/part-0000${number}`
   const commit = {
     type: 'commit-output' as const,
@@ -188,7 +188,7 @@ describe('an output whose parts are files already', () => {
     marker: fileIdOf(9),
   }
 
-  it('appears whole and once when all of them are there, and not before', () => {
+  it('is atomic and idempotent, and requires all parts to exist', () => {
     const log = new Log()
     log.put(part(0), fileIdOf(1))
     const before = log.namespace.snapshot()
@@ -202,7 +202,7 @@ describe('an output whose parts are files already', () => {
       'part-00001',
     ])
     expect(log.namespace.exists('/.jobs/s-1/out')).toBe(false)
-    // Said twice, as by a leader that took over in between: the first one did it.
+    // A new leader may repeat the commit, which must change nothing.
     expect(log.apply({ ...commit, marker: fileIdOf(10) })).toEqual({ ok: true, files: 2, sizeBytes: 20 })
     log.put(part(0), fileIdOf(3))
     log.put(part(1), fileIdOf(4))
@@ -212,7 +212,7 @@ describe('an output whose parts are files already', () => {
     expect(log.namespace.trash().map(({ path }) => path)).toEqual(['/a/out'])
   })
 
-  it('is refused for other things in the directory, for places inside each other and for a quota that it exceeds', () => {
+  it('is rejected for unexpected directory entries, nested paths or an exceeded quota', () => {
     const log = new Log()
     log.put(part(0), fileIdOf(1))
     log.put(part(1), fileIdOf(2))
@@ -231,7 +231,7 @@ describe('an output whose parts are files already', () => {
 })
 
 describe('limits', () => {
-  it('says which quota of which directory is full, while writing already, and lets removals through', () => {
+  it('enforces quotas during a write, names the exceeded quota, and still allows removals', () => {
     const log = new Log()
     log.put('/q/in/f', fileIdOf(1))
     expect(log.code({ type: 'set-quota', path: '/q', bytes: 60, names: 4 })).toBe('ok')
@@ -260,7 +260,7 @@ describe('limits', () => {
     })
   })
 
-  it('refuses a move after which a path below would be too long, and only then', () => {
+  it('rejects a move only if it would make a descendant path too long', () => {
     const log = new Log()
     const long = 'n'.repeat(250)
     const deep = `/a${`/${long}`.repeat(15)}`
@@ -269,12 +269,12 @@ describe('limits', () => {
     expect(log.code({ type: 'mv', from: '/a', to: `/${long}/${long}` })).toBe('INVALID_PATH')
     expect(log.code({ type: 'mv', from: '/a', to: `/${long}` })).toBe('ok')
     expect(log.code({ type: 'mv', from: `/${long}/a`, to: '/a' })).toBe('ok')
-    // The bound that is kept is too high after a removal; the paths themselves count.
+    // The cached length bound is too high after a removal, so the actual paths must decide.
     expect(log.code({ type: 'rm', path: `/a/${long}`, recursive: true })).toBe('ok')
     expect(log.code({ type: 'mv', from: '/a', to: `/${long}/${long}` })).toBe('ok')
   })
 
-  it('keeps snapshots and trash out of reach of changes', () => {
+  it('rejects writes to snapshots and the trash, and retains the blocks of a snapshot', () => {
     const log = new Log()
     log.put('/d/f', fileIdOf(1))
     expect(log.code({ type: 'create-snapshot', path: '/d', name: 's' })).toBe('ok')

@@ -61,7 +61,7 @@ class Log {
     return this.code({ type: 'commit-file', fileId, blockCount })
   }
 
-  /** A whole put of blocks of 10 bytes; the first refusal, or 'ok'. */
+  /** Writes and commits a file of 10-byte blocks. Returns the first error code, or 'ok'. */
   put(
     path: string,
     fileId: FileId,
@@ -97,7 +97,7 @@ function codeOf(action: () => unknown): string {
 }
 
 describe('namespace: files', () => {
-  it('shows a file whole and only at its commit', () => {
+  it('makes a file visible atomically at its commit', () => {
     const log = new Log()
     const id = fileIdOf(1)
     expect(log.begin('/f', id)).toBe('ok')
@@ -114,14 +114,14 @@ describe('namespace: files', () => {
     expect(log.namespace.usage()).toMatchObject({ files: 1, blocks: 2, sizeBytes: 17, storedBytes: 51 })
   })
 
-  it('keeps an empty file', () => {
+  it('stores an empty file', () => {
     const log = new Log()
     expect(log.put('/empty', fileIdOf(1), 0)).toBe('ok')
     expect(log.namespace.stat('/empty')).toMatchObject({ sizeBytes: 0, partitions: 0 })
     expect(log.namespace.blocksOf('/empty')).toEqual([])
   })
 
-  it('commits only what is complete, and repeating a commit changes nothing', () => {
+  it('commits a file only when all its blocks were added, and the commit is idempotent', () => {
     const log = new Log()
     const id = fileIdOf(1)
     log.begin('/f', id)
@@ -151,7 +151,7 @@ describe('namespace: files', () => {
     expect(log.namespace.stat('/f').fileId).toBe(fileIdOf(2))
   })
 
-  it('replaces at the commit when told to overwrite, and says what it replaced', () => {
+  it('overwrites a file at the commit, and returns the id of the replaced file', () => {
     const log = new Log()
     log.put('/f', fileIdOf(1), 2)
     const old = log.namespace.blocksOf('/f').map(block => block.blockId)
@@ -165,7 +165,7 @@ describe('namespace: files', () => {
     expect(log.begin('/', fileIdOf(3), { overwrite: true })).toBe('IS_A_DIRECTORY')
   })
 
-  it('makes missing directories when asked, at the commit', () => {
+  it('creates missing parent directories at the commit when `parents` is set', () => {
     const log = new Log()
     expect(log.begin('/a/b/f', fileIdOf(1))).toBe('NOT_FOUND')
     expect(log.begin('/a/b/f', fileIdOf(1), { parents: true })).toBe('ok')
@@ -175,7 +175,7 @@ describe('namespace: files', () => {
     expect(log.begin('/a/b/f/g', fileIdOf(2), { parents: true })).toBe('NOT_A_DIRECTORY')
   })
 
-  it('loses the lease by log time alone, and extending keeps it', () => {
+  it('expires a lease by log time unless it is extended', () => {
     const log = new Log()
     const [kept, lost] = [fileIdOf(1), fileIdOf(2)]
     log.begin('/kept', kept)
@@ -206,7 +206,7 @@ describe('namespace: files', () => {
     expect(log.namespace.slotsWithData()).toEqual([])
   })
 
-  it('takes the last report of a rewritten block and forgets the attempt before', () => {
+  it('replaces a block with its latest rewrite, and releases the earlier attempt', () => {
     const log = new Log()
     const id = fileIdOf(1)
     log.begin('/f', id)
@@ -224,7 +224,7 @@ describe('namespace: files', () => {
     ['with a holder named twice', { holders: [ada, ada] }],
     ['of no bytes', { sizeBytes: 0 }],
     ['with half a checksum', { sha256: 'ab' }],
-  ])('refuses a block %s, and all that came with it', (_, fault) => {
+  ])('rejects an entire add-blocks command that has a block %s', (_, fault) => {
     const log = new Log()
     const id = fileIdOf(1)
     log.begin('/f', id)
@@ -232,7 +232,7 @@ describe('namespace: files', () => {
     expect(log.namespace.leaseOf(id)?.blocks).toBe(0)
   })
 
-  it('bounds open writes, blocks an entry, files and leases', () => {
+  it('limits open writes, blocks per command, namespace entries and lease duration', () => {
     const log = new Log({ leasesMax: 1, blocksPerCommandMax: 1, entriesMax: 2, leaseMsMax: 5 })
     const id = fileIdOf(1)
     expect(log.apply({ type: 'begin-file', path: '/f', fileId: id, leaseMs: 1e9 })).toEqual({
@@ -252,7 +252,7 @@ describe('namespace: files', () => {
 })
 
 describe('namespace: directories', () => {
-  it('lists entries in the order of their names, in pages, and a file as itself', () => {
+  it('lists a directory in name order with paging, and lists a file as a single entry', () => {
     const log = new Log()
     for (const [number, name] of ['b', 'a', 'B', 'é'].entries())
       log.put(`/d/${name}`, fileIdOf(number), 0, { parents: true })
@@ -267,7 +267,7 @@ describe('namespace: directories', () => {
     expect(codeOf(() => log.namespace.blocksOf('/d'))).toBe('IS_A_DIRECTORY')
   })
 
-  it('moves onto a directory by moving inside it, and never into itself', () => {
+  it('mv to an existing directory moves into it, and a directory cannot move into itself', () => {
     const log = new Log()
     log.code({ type: 'mkdir', path: '/a/b', parents: true })
     log.put('/f', fileIdOf(1))
@@ -280,7 +280,7 @@ describe('namespace: directories', () => {
     expect(log.namespace.pathOf(fileIdOf(1))).toBe('/a/f')
   })
 
-  it('removes a directory with entries only recursively, and all blocks with it', () => {
+  it('removes a non-empty directory only recursively, and releases its blocks', () => {
     const log = new Log()
     log.put('/a/b/f', fileIdOf(1), 3, { parents: true })
     log.put('/a/g', fileIdOf(2), 1)
@@ -302,7 +302,7 @@ describe('namespace: directories', () => {
     expect(log.code({ type: 'rm', path: '/', recursive: true })).toBe('INVALID_PATH')
   })
 
-  it('measures a subtree', () => {
+  it('reports the usage of a subtree', () => {
     const log = new Log()
     log.put('/a/b/f', fileIdOf(1), 3, { parents: true })
     log.put('/g', fileIdOf(2), 1)
@@ -318,7 +318,7 @@ describe('namespace: directories', () => {
 })
 
 describe('namespace: holders', () => {
-  it('follows what repair reports, and never forgets the last holder', () => {
+  it('applies holder reports, but never removes the last holder', () => {
     const log = new Log()
     log.put('/f', fileIdOf(1))
     const blockId = blockIdOf(fileIdOf(1), 0, 'a')
@@ -366,7 +366,7 @@ describe('namespace: outputs of jobs', () => {
     return { fileId, blockCount: blocks }
   }
 
-  it('shows all parts at once; the first winner stays', () => {
+  it('publishes all parts atomically, and the first commit wins', () => {
     const log = new Log()
     const parts = [write(log, 1, 2), write(log, 2, 0)]
     const late = [write(log, 3, 1)]
@@ -383,7 +383,7 @@ describe('namespace: outputs of jobs', () => {
     expect(log.namespace.blocksOf('/res/out/part-00000.txt')).toHaveLength(2)
   })
 
-  it('replaces what is there in the same entry, to the trash, with a marker; a refused commit leaves it', () => {
+  it('overwrites an output atomically, adds _SUCCESS and trashes the old one, unless rejected', () => {
     const log = new Log()
     const out = { type: 'commit-output', path: '/out' } as const
     const commit = (winner: string, number: number, extra: object = {}): string =>
@@ -412,7 +412,7 @@ describe('namespace: outputs of jobs', () => {
     expect(log.namespace.blocksOf('/out/_SUCCESS')).toEqual([])
   })
 
-  it('shows nothing when a part is incomplete, lost its lease, or the path is taken', () => {
+  it('publishes nothing when a part is incomplete or lost its lease, or the path exists', () => {
     const log = new Log()
     const [good, half] = [write(log, 1, 1), write(log, 2, 1)]
     const code = (path: string, parts: { fileId: FileId; blockCount: number }[]): string =>
@@ -432,7 +432,7 @@ describe('namespace: sessions', () => {
     session: { clientId, seq },
   })
 
-  it('carries out a mutation once and gives the first answer again', () => {
+  it('applies a retried mutation once and returns the cached result', () => {
     const log = new Log()
     const mkdir: NamespaceCommand = { type: 'mkdir', path: '/d', ...session(2) }
     const refused: NamespaceCommand = { type: 'rm', path: '/x', ...session(1) }
@@ -444,7 +444,7 @@ describe('namespace: sessions', () => {
     expect(log.code({ type: 'mkdir', path: '/d', ...session(2, 'other') })).toBe('ALREADY_EXISTS')
   })
 
-  it('says UNKNOWN_OUTCOME for an answer it no longer has, and runs what comes late for the first time', () => {
+  it('returns UNKNOWN_OUTCOME for an evicted result, but applies a late first attempt', () => {
     const log = new Log({ resultsPerSessionMax: 2 })
     for (const seq of [1, 2, 4, 5])
       expect(log.code({ type: 'mkdir', path: `/${seq}`, ...session(seq) })).toBe('ok')
@@ -452,7 +452,7 @@ describe('namespace: sessions', () => {
     expect(log.code({ type: 'mkdir', path: '/3', ...session(3) })).toBe('ok')
   })
 
-  it('does not remember BUSY: the same request may succeed later', () => {
+  it('does not cache BUSY, so a retry can succeed', () => {
     const log = new Log({ leasesMax: 1 })
     log.begin('/f', fileIdOf(1))
     const begin: NamespaceCommand = {
@@ -467,7 +467,7 @@ describe('namespace: sessions', () => {
     expect(log.code(begin)).toBe('ok')
   })
 
-  it('forgets idle sessions by log time and the longest idle when there are too many', () => {
+  it('expires idle sessions by log time, and evicts the least recently used at the limit', () => {
     const log = new Log({ sessionsMax: 2, sessionIdleMs: 100 })
     const mkdir = (client: string): string =>
       log.code({ type: 'mkdir', path: `/${client}`, ...session(1, client) })
@@ -481,14 +481,14 @@ describe('namespace: sessions', () => {
 })
 
 describe('namespace: against a naive model', () => {
-  /** What a file system is: paths with a kind. Knows nothing of trees. */
+  /** A file system as flat sets of paths, without a tree. */
   class Model {
     readonly files = new Map<string, FileId>()
     readonly directories = new Set(['/'])
 
     parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/'
     exists = (path: string): boolean => this.files.has(path) || this.directories.has(path)
-    /** The code for a file on the way, if there is one. */
+    /** Whether an ancestor of the path is a file. */
     blocked = (path: string): boolean => {
       for (let at = this.parentOf(path); at !== '/'; at = this.parentOf(at))
         if (this.files.has(at)) return true
@@ -582,7 +582,7 @@ describe('namespace: against a naive model', () => {
     fc.record({ type: fc.constant('restart' as const) }),
   )
 
-  it('answers and looks the same after any operations, also when restored from a snapshot on the way', () => {
+  it('matches the model under random operations, including restores from a snapshot', () => {
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), operations => {
         const log = new Log()

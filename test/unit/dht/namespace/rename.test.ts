@@ -33,7 +33,7 @@ test('a directory replaces an empty one, and does not move into it', async () =>
   expect(await text(fs.get('/empty/f'))).toBe('new')
 })
 
-test('what is replaced frees its quota', async () => {
+test('the quota check of an overwriting rename subtracts the replaced file', async () => {
   await fs.setQuota('/b', { names: 2, bytes: 9 })
   await fs.rename('/a/f', '/b/f', OVERWRITE)
   await fs.put('/a/f', 'longer')
@@ -53,10 +53,13 @@ test.each([
   ['/a/f', '/', true, 'INVALID_PATH'],
   ['/none', '/b/f', true, 'NOT_FOUND'],
   ['/a/f', '/none/f', true, 'NOT_FOUND'],
-])('%s to %s with overwrite %s is %s, and changes nothing', async (from, to, overwrite, code) => {
-  if (code === 'HAS_SNAPSHOTS') await fs.createSnapshot(from === '/a' ? from : to, 's')
-  const listing = () => pack(['/', '/a', '/b'].map(path => mesh.namespace.list(path)))
-  const before = listing()
-  await expect(fs.rename(from, to, { overwrite })).rejects.toMatchObject({ code })
-  expect(listing()).toEqual(before)
-})
+])(
+  'renaming %s to %s with overwrite %s fails with %s and changes nothing',
+  async (from, to, overwrite, code) => {
+    if (code === 'HAS_SNAPSHOTS') await fs.createSnapshot(from === '/a' ? from : to, 's')
+    const listing = () => pack(['/', '/a', '/b'].map(path => mesh.namespace.list(path)))
+    const before = listing()
+    await expect(fs.rename(from, to, { overwrite })).rejects.toMatchObject({ code })
+    expect(listing()).toEqual(before)
+  },
+)

@@ -23,8 +23,8 @@ function directoryOf(names: Iterable<string>): DirectoryNode & { entries: Counte
 const numbered = (count: number): string[] =>
   Array.from({ length: count }, (_, at) => `f${(at * 7_919) % count}`)
 
-describe('the order of names', () => {
-  it('of 100,000 entries is made once for all pages of a listing', () => {
+describe('the sorted name cache', () => {
+  it('sorts 100,000 entries once for all pages of a listing', () => {
     const directory = directoryOf(numbered(100_000))
     const order = new SortedNameCache()
     const listed: string[] = []
@@ -35,11 +35,11 @@ describe('the order of names', () => {
       last = page.at(-1)
     }
     expect(listed).toEqual([...directory.entries.keys()].sort())
-    // One of them is the expectation's.
+    // One of the two scans is the assertion above.
     expect(directory.entries.scans).toBe(2)
   })
 
-  it('is that of all names whatever comes and goes between two pages, and whichever name a page begins behind', () => {
+  it('returns the right page for any cursor while entries are added and removed', () => {
     const change = fc.record({
       add: fc.boolean(),
       name: fc.integer({ min: 0, max: 3_000 }).map(at => `f${at}`),
@@ -73,7 +73,7 @@ describe('the order of names', () => {
     )
   })
 
-  it('is not cached for a directory that keeps changing and is not listed', () => {
+  it('evicts a directory that keeps changing without being listed', () => {
     const directory = directoryOf(numbered(2_000))
     const order = new SortedNameCache()
     order.page(directory, undefined, 10)

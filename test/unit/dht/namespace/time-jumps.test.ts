@@ -45,7 +45,7 @@ function withTrash(): Log {
 }
 
 describe('a jump in log time between two terms, as after the whole mesh was down', () => {
-  it('ends no lease: the write goes on with nearly all the time that it had', () => {
+  it('does not expire a lease', () => {
     const log = new Log()
     log.apply({ type: 'begin-file', path: '/f', fileId, leaseMs: 60_000 })
     log.restartedAfter(DAY_MS)
@@ -54,7 +54,7 @@ describe('a jump in log time between two terms, as after the whole mesh was down
     expect(log.apply({ type: 'expire-leases' })).toEqual({ ok: true, expired: 1 })
   })
 
-  it('does not bring a lease back that had ended before', () => {
+  it('does not revive a lease that had already expired', () => {
     const log = new Log()
     log.apply({ type: 'begin-file', path: '/f', fileId, leaseMs: 5_000 })
     log.timeMs += 5_001
@@ -78,7 +78,7 @@ describe('a jump in log time between two terms, as after the whole mesh was down
     expect(log.namespace.exists('/d')).toBe(true)
   })
 
-  it('empties no trash: a removal expires after a day of uptime', () => {
+  it('does not expire the trash, which is kept for a day of uptime', () => {
     const log = withTrash()
     log.timeMs += 12 * HOUR_MS
     expect(log.expunge()).toBe(0)
@@ -88,7 +88,7 @@ describe('a jump in log time between two terms, as after the whole mesh was down
     expect(log.expunge()).toBe(1)
   })
 
-  it('counts only for what lay in the trash by then', () => {
+  it('extends the retention only of entries that were already in the trash', () => {
     const log = withTrash()
     log.restartedAfter(DAY_MS)
     log.apply({ type: 'mkdir', path: '/new' })
@@ -100,7 +100,7 @@ describe('a jump in log time between two terms, as after the whole mesh was down
     expect(log.expunge()).toBe(1)
   })
 
-  it('may happen a thousand times: nothing goes too soon, and what is remembered of it stays small', () => {
+  it('can repeat 1,000 times without expiring the trash early or bloating the snapshot', () => {
     const log = withTrash()
     const sizeOf = (): number => JSON.stringify(log.namespace.snapshot()).length
     const before = sizeOf()
@@ -113,7 +113,7 @@ describe('a jump in log time between two terms, as after the whole mesh was down
     expect(log.expunge()).toBe(1)
   })
 
-  it('is not what a long time without commands within one term is', () => {
+  it('is not confused with idle time within one term, which does expire the trash', () => {
     const log = withTrash()
     log.timeMs += DAY_MS
     expect(log.expunge()).toBe(1)

@@ -38,7 +38,7 @@ async function write(path: string, length = 40_000): Promise<Uint8Array> {
   return bytes
 }
 
-/** Every block of the file is, verified, on exactly the peers that the log names, and as many as wanted live. */
+/** Whether every block has `wanted` live, verified replicas, all on owners of a slot that is not moving. */
 async function isWhole(path: string, wanted: number): Promise<boolean> {
   for (const { blockId, holders, slot } of mesh.namespace.blocksOf(path)) {
     const row = mesh.slots.row(slot)
@@ -54,7 +54,7 @@ async function isWhole(path: string, wanted: number): Promise<boolean> {
 }
 
 describe('repair driver', () => {
-  it('gives the sources of a concat the replicas of their target, and looks at no other file', async () => {
+  it('replicates the sources of a concat to the factor of the target, without a full scan', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     const client = mesh.client('ada')
     await client.put('/all', 'one\n')
@@ -88,7 +88,7 @@ describe('repair driver', () => {
     }
   })
 
-  it('tops a degraded file up at once, without any change of members', async () => {
+  it('re-replicates a degraded write without waiting for a membership change', async () => {
     mesh = await DhtMesh.start(FOUR.slice(0, 3), QUICK)
     lead('ada')
     mesh.network.block('ada', 'cyd')
@@ -98,7 +98,7 @@ describe('repair driver', () => {
     await eventually('three copies of all', () => isWhole('/f', 3), 10_000)
   })
 
-  it('gives a peer that joins its share and has the former owners delete theirs', async () => {
+  it('moves blocks to a joining peer and deletes them from the former owners', async () => {
     mesh = await DhtMesh.start(FOUR.slice(0, 3), QUICK)
     const bytes = await write('/f')
     const repair = lead('ada')
@@ -117,7 +117,7 @@ describe('repair driver', () => {
     expect(await bytesOf(mesh.client('dan').get('/f'))).toEqual(Buffer.from(bytes))
   })
 
-  it('goes on under another leader where the first one stopped', async () => {
+  it('resumes an unfinished repair under a new leader', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     await write('/f')
     const first = lead('ada')
@@ -129,7 +129,7 @@ describe('repair driver', () => {
     await eventually('three copies of all', () => isWhole('/f', 3), 10_000)
   })
 
-  it('waits out the loss of the quorum and then repairs', async () => {
+  it('repairs once a lost quorum is restored', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     await write('/f', 5_000)
     const repair = lead('ada')
@@ -140,7 +140,7 @@ describe('repair driver', () => {
     await eventually('three copies of all', () => isWhole('/f', 3), 10_000)
   })
 
-  it('ends the lease of a writer that went away, so that its blocks become garbage', async () => {
+  it('expires the lease of a lost writer, so that its blocks become garbage', async () => {
     mesh = await DhtMesh.start(['ada', 'bob'], QUICK)
     const { service, store } = mesh.peer('ada')
     const { fileId } = await service.writeOpen('/open', chunked(new Uint8Array(10)), { leaseMs: 1_000 })
@@ -153,7 +153,7 @@ describe('repair driver', () => {
     expect(store.list()).toHaveLength(1)
   })
 
-  it('copies only what proves good: from another holder when the first one is corrupt', async () => {
+  it('copies a block from another holder when the first replica is corrupt', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     await write('/f', 1_000)
     const { blockId, sizeBytes: bytes, sha256, holders } = mesh.namespace.blocksOf('/f')[0]!

@@ -24,8 +24,8 @@ async function oneBlock(names: string[]) {
   return { mesh, block: mesh.namespace.blocksOf('/f')[0]! }
 }
 
-describe('orders of a leader that leads no more', () => {
-  it('a copy asked for at an epoch that the slot has left is refused, at the present one it is made', async () => {
+describe('fencing of a deposed leader', () => {
+  it('a copy request is rejected with a stale slot epoch and accepted with the current one', async () => {
     const { mesh, block } = await oneBlock(['ada', 'bob', 'cyd', 'dan'])
     const { blockId, slot, sizeBytes: bytes, sha256, holders } = block
     const target = ['ada', 'bob', 'cyd', 'dan'].find(name => !holders.some(holder => holder === name))!
@@ -48,7 +48,7 @@ describe('orders of a leader that leads no more', () => {
     await expect(copy(asked + 1)).resolves.toMatchObject({ head: { copied: true } })
   })
 
-  it('a drop decided before the log named the peer as owner again deletes nothing', async () => {
+  it('a stale delete request is ignored by a peer that owns the block', async () => {
     const { mesh, block } = await oneBlock(['ada', 'bob', 'cyd'])
     const { blockId, holders } = block
     for (const holder of holders) {
@@ -60,7 +60,7 @@ describe('orders of a leader that leads no more', () => {
     }
   })
 
-  it('a drop that the peer’s own log has not reached yet deletes nothing', async () => {
+  it('a delete request is ignored until the peer has applied the log up to its index', async () => {
     const { mesh, block } = await oneBlock(['ada', 'bob', 'cyd'])
     const { blockId, holders } = block
     const former = holders[2]!
@@ -73,7 +73,7 @@ describe('orders of a leader that leads no more', () => {
     expect(mesh.peer(former).store.has(blockId)).toBe(true)
   })
 
-  it('a report of another term changes no holders', () => {
+  it('a holder report from another term is rejected', () => {
     const namespace = new Namespace({ slotCount: 8 })
     const at = (index: number, term: number) => ({ index, term, timeMs: index })
     namespace.apply({ type: 'begin-file', path: '/f', fileId: FILE, leaseMs: 1_000 }, at(1, 1))
@@ -95,7 +95,7 @@ describe('orders of a leader that leads no more', () => {
     expect(namespace.blocksOf('/f')[0]!.holders).toEqual([BOB, CYD])
   })
 
-  it('the planner signs its reports with its term and its copies with the slot’s epoch', () => {
+  it('the planner tags its reports with its term and its copies with the slot epoch', () => {
     const base = new RepairMesh()
     base.setMembers(members(3))
     base.settle(1_000)
@@ -117,8 +117,8 @@ describe('orders of a leader that leads no more', () => {
   })
 })
 
-describe('slots in motion', () => {
-  it('the table refuses to set more than a quarter of them in motion', () => {
+describe('moving slots', () => {
+  it('the slot table lets at most a quarter of the slots move at once', () => {
     const base = new RepairMesh()
     base.setMembers(members(4))
     base.settle(1_000)
@@ -150,8 +150,8 @@ describe('slots in motion', () => {
   })
 })
 
-describe('the throttle of copies', () => {
-  it('lets a second’s worth pass, then the configured rate, whatever the size of chunks', () => {
+describe('the copy throttle', () => {
+  it('allows a one-second burst, then the configured rate, for any chunk size', () => {
     let nowMs = 0
     const throttle = new CopyThrottle(1_000, { nowMs: () => nowMs })
     expect(throttle.take(1_000)).toBe(0)
@@ -167,7 +167,7 @@ describe('the throttle of copies', () => {
     expect(throttle.take(1_000)).toBe(1_000)
   })
 
-  it('stops at once when the copy is called off', async () => {
+  it('stops waiting as soon as the copy is cancelled', async () => {
     const throttle = new CopyThrottle(1, { nowMs: () => 0 })
     const stop = new AbortController()
     const paced = throttle.paced(chunked(new Uint8Array(10_000)), stop.signal)

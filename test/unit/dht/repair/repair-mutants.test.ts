@@ -7,14 +7,14 @@ import { runs } from '../../../support/seeds.ts'
 
 type Machine = typeof Repair
 
-/** Bugs planted one at a time: the breach of one rule of the planner each. */
+/** Injected bugs: each breaks one rule of the planner. */
 const MUTANTS: Record<string, Machine> = {
-  'promotes new owners that have not got everything': class extends Repair {
+  'promotes new owners before they have all blocks': class extends Repair {
     protected override mayPromote(): boolean {
       return true
     }
   },
-  'lets old owners go before the new ones have everything': class extends Repair {
+  'retires old owners before the new ones have all blocks': class extends Repair {
     protected override mayRetire(): boolean {
       return true
     }
@@ -29,27 +29,27 @@ const MUTANTS: Record<string, Machine> = {
       return held >= 1
     }
   },
-  'deletes by the word of the log, whatever has become of the other copies': class extends Repair {
+  'deletes a replica without verifying the remaining ones': class extends Repair {
     protected override mustCheck(): boolean {
       return false
     }
   },
-  'waits out the grace with the last copy': class extends Repair {
+  'waits for the grace period when only one replica is left': class extends Repair {
     protected override isUrgent(): boolean {
       return false
     }
   },
-  'does not wait out the grace': class extends Repair {
+  'skips the grace period': class extends Repair {
     protected override keepsSlots(each: RepairMember): boolean {
       return each.state === 'alive'
     }
   },
-  'never gives up on the dead': class extends Repair {
+  'never replaces dead peers': class extends Repair {
     protected override keepsSlots(): boolean {
       return true
     }
   },
-  'sets all slots in motion at once': class extends Repair {
+  'moves all slots at once': class extends Repair {
     protected override moveCapacity(): number {
       return Infinity
     }
@@ -66,7 +66,7 @@ const MUTANTS: Record<string, Machine> = {
   },
 }
 
-/** Each throws where the planner breaks a promise. The mesh itself checks every promote, retire and drop. */
+/** Each throws where the planner violates an invariant. The mesh itself checks every promote, retire and drop. */
 const SCENARIOS: Record<string, (machine: Machine) => void> = {
   'a peer dies, is replaced, and comes back': machine => {
     const mesh = settledMesh({}, machine)
@@ -79,7 +79,7 @@ const SCENARIOS: Record<string, (machine: Machine) => void> = {
     mesh.settle()
     mesh.expectHealthy({ garbage: true })
   },
-  'two of three holders die within the grace': machine => {
+  'two of three holders die within the grace period': machine => {
     const mesh = settledMesh({ graceMs: 1_000_000 }, machine)
     const [block] = mesh.namespace.blocksInSlot(mesh.namespace.slotsWithData()[0]!)
     for (const peer of block!.holders.slice(0, 2)) mesh.setState(peer, 'dead')
@@ -97,11 +97,11 @@ const SCENARIOS: Record<string, (machine: Machine) => void> = {
     mesh.settle()
     mesh.expectHealthy()
   },
-  'fewer copies are wanted when two of three have rotted unseen': machine => {
+  'replication is lowered while two of three replicas are silently corrupt': machine => {
     const mesh = settledMesh({}, machine)
     const blocks = mesh.namespace.slotsWithData().flatMap(slot => mesh.namespace.blocksInSlot(slot))
     for (const [index, { blockId, holders }] of blocks.entries()) {
-      // In turns each of the three is the good one.
+      // Rotates which of the three replicas stays good.
       for (const [place, peer] of holders.entries()) if (place !== index % 3) mesh.rot(blockId, peer)
     }
     for (let file = 1; file <= 5; file++) mesh.setReplication(`/f${file}`, 2)
@@ -159,9 +159,9 @@ function changeAtRandom(seed: number, machine: Machine): void {
   mesh.expectHealthy({ garbage: true })
 }
 
-describe('what the tests of repair are worth', () => {
+describe('repair scenarios and mutation tests', () => {
   for (const [name, run] of Object.entries(SCENARIOS)) {
-    it(`the planner keeps its promises when ${name}`, () => run(Repair))
+    it(`the planner keeps its invariants when ${name}`, () => run(Repair))
   }
 
   for (const [name, machine] of Object.entries(MUTANTS)) {

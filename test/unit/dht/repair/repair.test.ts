@@ -5,7 +5,7 @@ import { member, members, RepairMesh, settledMesh, SLOTS } from '../../../suppor
 import { runs } from '../../../support/seeds.ts'
 
 describe('repair', () => {
-  it('assigns an empty mesh in one entry', () => {
+  it('assigns all slots of an empty mesh in one log entry', () => {
     const mesh = new RepairMesh()
     mesh.setMembers(members(3))
     mesh.settle(1_000)
@@ -13,14 +13,14 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('copies nothing and proposes nothing while all is well', () => {
+  it('copies and proposes nothing in a healthy mesh', () => {
     const mesh = settledMesh()
     mesh.settle()
     expect(mesh.commands).toEqual([])
     expect(mesh.copies).toBe(0)
   })
 
-  it('needs no ticks while all is well, but does during a grace', () => {
+  it('needs no ticks in a healthy mesh, but does during a grace period', () => {
     const mesh = settledMesh()
     expect(mesh.repair.idleForMs(mesh.nowMs)).toBeGreaterThan(0)
     mesh.setState(asPeerId('peer0'), 'dead')
@@ -28,7 +28,7 @@ describe('repair', () => {
     expect(mesh.repair.idleForMs(mesh.nowMs)).toBe(0)
   })
 
-  it('plans for the joins of a large mesh together, and for a departure at once', () => {
+  it('batches the joins of a large mesh into one plan, but plans immediately for a departure', () => {
     const mesh = new RepairMesh()
     for (let count = 12; count <= 20; count++) {
       mesh.setMembers(members(count))
@@ -43,7 +43,7 @@ describe('repair', () => {
     expect(mesh.commands).toHaveLength(3)
   })
 
-  it('waits out the grace before it replaces a dead peer, and does nothing when it comes back in time', () => {
+  it('does not replace a dead peer that returns within the grace period', () => {
     const mesh = settledMesh()
     mesh.setState(asPeerId('peer0'), 'dead')
     mesh.settle(900)
@@ -54,7 +54,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('gives the slots of a dead peer new owners after the grace: begin, copy, promote, then retire', () => {
+  it('moves the slots of a dead peer after the grace period: begin, copy, promote, then retire', () => {
     const mesh = settledMesh()
     const held = mesh.disks.get(asPeerId('peer0'))!.size
     mesh.setState(asPeerId('peer0'), 'dead')
@@ -67,14 +67,14 @@ describe('repair', () => {
     expect(slotCommands.indexOf('slot-move-promote')).toBeLessThan(slotCommands.indexOf('slot-move-retire'))
   })
 
-  it('replaces a peer that left at once', () => {
+  it('replaces a peer that left without waiting for the grace period', () => {
     const mesh = settledMesh({ graceMs: 1_000_000 })
     mesh.setState(asPeerId('peer3'), 'left')
     mesh.settle()
     mesh.expectHealthy()
   })
 
-  it('moves a newcomer its share and drops the replaced copies', () => {
+  it('moves a share of the blocks to a new peer and deletes the replaced replicas', () => {
     const mesh = settledMesh()
     mesh.setMembers(members(6))
     mesh.settle()
@@ -90,7 +90,7 @@ describe('repair', () => {
     for (let slot = 0; slot < SLOTS; slot++) expect(mesh.slots.row(slot).owners).not.toContain('peer2')
   })
 
-  it('ends each drain although peers join and drain faster than slots move', () => {
+  it('completes each drain even when peers join and drain faster than slots move', () => {
     const mesh = settledMesh()
     const drainedAt = new Map<PeerId, number>()
     for (let change = 0; change < 14; change++) {
@@ -111,7 +111,7 @@ describe('repair', () => {
     }
   })
 
-  it('does not promote a move without its copies when the command that was to cancel it is lost', () => {
+  it('does not promote an incomplete move when its cancel command is lost', () => {
     const mesh = settledMesh({ scanBlocksMax: 1, effectTimeoutMs: 500 })
     const [first, ...others] = members(5)
     mesh.broken = new Set(mesh.alive())
@@ -129,7 +129,7 @@ describe('repair', () => {
     expect(mesh.commands).not.toContain('slot-move-promote')
   })
 
-  it('lets a draining peer go when one that was to take its data dies permanently and two are left', () => {
+  it('completes a drain when a target peer dies and only two other peers remain', () => {
     const mesh = new RepairMesh()
     mesh.setMembers(members(4))
     mesh.settle(1_000)
@@ -157,7 +157,7 @@ describe('repair', () => {
     expect(mesh.disks.get(asPeerId('peer2'))).toEqual(new Set())
   })
 
-  it('asks for no more copies than there are peers that take any', () => {
+  it('limits the owners of a slot to the number of peers with a positive weight', () => {
     const mesh = new RepairMesh()
     mesh.setMembers(members(3).map((each, id) => (id === 2 ? { ...each, weight: 0 } : each)))
     mesh.settle(1_000)
@@ -174,7 +174,7 @@ describe('repair', () => {
     expect(mesh.disks.get(asPeerId('peer0'))).toEqual(new Set())
   })
 
-  it('tops up to three copies as peers join the first', () => {
+  it('adds replicas up to three as a one-peer mesh grows', () => {
     const mesh = new RepairMesh()
     mesh.setMembers(members(1))
     mesh.settle(1_000)
@@ -186,7 +186,7 @@ describe('repair', () => {
     }
   })
 
-  it('keeps the names of dead owners nobody can replace, and completes when somebody joins', () => {
+  it('keeps dead owners in the slot table until a peer joins to replace them', () => {
     const mesh = settledMesh()
     for (const id of [0, 1, 2]) mesh.setState(asPeerId(`peer${id}`), 'dead')
     mesh.settle()
@@ -207,7 +207,7 @@ describe('repair', () => {
     mesh.expectHealthy({ garbage: true })
   })
 
-  it('repairs a degraded write and a replica reported as corrupt', () => {
+  it('restores a replica that was removed from the holders of its block with one copy', () => {
     const mesh = settledMesh()
     const slot = mesh.namespace.slotsWithData()[0]!
     const [block] = mesh.namespace.blocksInSlot(slot)
@@ -236,7 +236,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('gives up on a new owner that dies during the move', () => {
+  it('recovers when a new owner dies during the move', () => {
     const mesh = settledMesh({ copiesMax: 1 })
     mesh.setState(asPeerId('peer0'), 'dead')
     mesh.nowMs += 1_100
@@ -250,7 +250,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('tries a failed copy again, less and less often', () => {
+  it('retries a failed copy until it succeeds', () => {
     const mesh = settledMesh()
     mesh.broken.add(asPeerId('peer4'))
     mesh.setState(asPeerId('peer0'), 'dead')
@@ -261,7 +261,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('goes on from the table after a leader change at any moment', () => {
+  it('resumes from the slot table after a leader change at any step', () => {
     for (let steps = 0; steps < 60; steps += runs(7, 3)) {
       const mesh = settledMesh()
       mesh.setState(asPeerId('peer0'), 'left')
@@ -276,14 +276,14 @@ describe('repair', () => {
     const mesh = settledMesh({ effectTimeoutMs: 2_000 })
     const before = mesh.repair.step({ type: 'members-changed', members: members(6) }, mesh.nowMs)
     expect(before.map(effect => effect.type)).toEqual(['propose'])
-    // Lost: nobody performs it. After the timeout it proposes again.
+    // The effect is dropped, so the planner must propose again after the timeout.
     mesh.setMembers(members(6))
     expect(mesh.waiting).toBe(0)
     mesh.settle()
     mesh.expectHealthy()
   })
 
-  it('gives up a copy that is silent, but none that reports progress', () => {
+  it('retries a silent copy after the timeout, but not one that reports progress', () => {
     const mesh = settledMesh({ effectTimeoutMs: 2_000, copiesPerPeerMax: 256 })
     mesh.setState(asPeerId('peer0'), 'left')
     while (mesh.copying().length < 2) {
@@ -301,7 +301,7 @@ describe('repair', () => {
     expect(asked(silent)).toBeGreaterThan(1)
   })
 
-  it('keeps within its bounds of copies and moving slots', () => {
+  it('respects the limits on concurrent copies and moving slots', () => {
     const mesh = settledMesh({ copiesMax: 3, copiesPerPeerMax: 2, movingShareMax: 0.125 })
     mesh.setState(asPeerId('peer0'), 'left')
     for (let ms = 0; ms < 60_000; ms += 100) {
@@ -316,7 +316,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('copies at once, whatever the grace, a block with one live replica left, and drops the extra copy when the owners are back', () => {
+  it('copies a last live replica despite the grace period, and deletes the copy when the owners return', () => {
     const mesh = settledMesh({ graceMs: 1_000_000 })
     const blocks = mesh.namespace.slotsWithData().flatMap(slot => mesh.namespace.blocksInSlot(slot))
     const gone = blocks[0]!.holders.slice(0, 2)
@@ -332,7 +332,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('begins urgent copies although all streams are taken by others, and marks only them', () => {
+  it('starts urgent copies beyond the limit on concurrent copies', () => {
     const mesh = settledMesh({ graceMs: 1_000_000, copiesMax: 1, copiesPerPeerMax: 1 })
     const [block] = mesh.namespace.blocksInSlot(mesh.namespace.slotsWithData()[0]!)
     mesh.setState(block!.holders[0]!, 'dead')
@@ -342,7 +342,7 @@ describe('repair', () => {
     expect(mesh.fewestCopies()).toBe(2)
   })
 
-  it('looks for another taker when the best one cannot take an urgent copy', () => {
+  it('picks another target when an urgent copy to the preferred peer fails', () => {
     const mesh = settledMesh({ graceMs: 1_000_000 })
     const [block] = mesh.namespace.blocksInSlot(mesh.namespace.slotsWithData()[0]!)
     for (const peer of block!.holders.slice(0, 2)) mesh.setState(peer, 'dead')
@@ -352,7 +352,7 @@ describe('repair', () => {
     expect(mesh.fewestCopies()).toBeGreaterThanOrEqual(2)
   })
 
-  it('calls off the moves that were to replace a peer which comes back before they are done', () => {
+  it('cancels unfinished moves when the peer that they replace returns', () => {
     const mesh = settledMesh()
     const held = mesh.disks.get(asPeerId('peer0'))!.size
     mesh.setState(asPeerId('peer0'), 'dead')
@@ -363,12 +363,12 @@ describe('repair', () => {
     mesh.settle()
     mesh.expectHealthy()
     expect(mesh.commands).toContain('slot-move-cancel')
-    // What was on its way arrives; most of what the peer holds is never copied.
+    // Copies in flight finish, but most of the peer's blocks are never copied.
     expect(mesh.copies).toBeLessThan(held / 2)
     for (let slot = 0; slot < SLOTS; slot++) expect(mesh.slots.row(slot).retiring).toEqual([])
   })
 
-  it('gives a quarantined peer no new copies, leaves it those it has, and its share once it is released', () => {
+  it('leaves a quarantined peer its replicas, but gives it no new ones until it is released', () => {
     const mesh = settledMesh()
     mesh.setMembers([...members(5), { ...member(5), quarantined: true }])
     mesh.settle(5_000)
@@ -384,7 +384,7 @@ describe('repair', () => {
     expect(mesh.disks.get(asPeerId('peer5'))!.size).toBeGreaterThan(0)
   })
 
-  it('places a vacant copy with steady peers only, on a taken host rather than with a quarantined one', () => {
+  it('restores three replicas when a peer leaves and the other peer on its host is quarantined', () => {
     const mesh = new RepairMesh()
     const onHost = (id: number, host: string) => ({ ...member(id), host })
     const all = [onHost(0, 'a'), onHost(1, 'b'), onHost(2, 'c'), onHost(3, 'b'), onHost(4, 'c')]
@@ -405,18 +405,18 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('a peer that returns after its slots were given away loses its surplus and nothing else', () => {
+  it('rebalances to a healthy state when a peer returns after its slots were reassigned', () => {
     const mesh = settledMesh()
     mesh.setState(asPeerId('peer0'), 'dead')
     mesh.settle(10_000)
     mesh.copies = 0
     mesh.setState(asPeerId('peer0'), 'alive')
     mesh.settle()
-    // Of what it still has on disk nothing needs to be sent: only asked for. What it is no owner of its collector takes.
+    // Blocks still on its disk need no transfer. Its collector deletes those that it no longer owns.
     mesh.expectHealthy({ garbage: true })
   })
 
-  it('a change of weight moves data while all peers run', () => {
+  it('moves slots away from a running peer whose weight is lowered', () => {
     const mesh = settledMesh()
     mesh.setMembers(members(5).map(each => (each.peerId === 'peer1' ? { ...each, weight: 0.25 } : each)))
     mesh.settle()
@@ -428,7 +428,7 @@ describe('repair', () => {
     expect(owned('peer1')).toBeLessThan(owned('peer2') / 2)
   })
 
-  it('heals whatever comes: peers die, return, join and leave, leaders change, in any order of events', () => {
+  it('converges after random deaths, returns, joins and leader changes', () => {
     fc.assert(
       fc.property(fc.integer(), seed => {
         const random = seededRandom(seed)

@@ -8,7 +8,7 @@ import { runs } from '../../../support/seeds.ts'
 const SLOTS = 4096
 const RF = 3
 
-/** All of a plan at once. */
+/** Runs the incremental planner to completion. */
 function plan(
   table: readonly (readonly PeerId[])[],
   ring: readonly RingPeer[],
@@ -21,7 +21,7 @@ function plan(
   }
 }
 
-/** Owners for all slots from nothing. */
+/** Assigns owners to all slots of an empty table. */
 function seedTable(ring: readonly RingPeer[], slotCount: number, replication: number): PeerId[][] {
   const table = Array.from({ length: slotCount }, (): PeerId[] => [])
   for (const move of plan(table, ring, replication)) table[move.slot] = move.owners
@@ -80,16 +80,16 @@ describe('ring', () => {
       const fileId = asFileId(file.toString(16).padStart(32, '0'))
       for (let index = 0; index < 64; index++) counts[slotOf(fileId, index, 64)]!++
     }
-    // 100 expected, standard deviation 10: six of them.
+    // 100 expected, standard deviation 10; the tolerance is six deviations.
     for (const count of counts) expect(Math.abs(count - 100)).toBeLessThan(60)
   })
 
-  it('puts a block where it always was: the hash is part of the data format', () => {
+  it('maps blocks to fixed slots, because the hash is part of the data format', () => {
     expect(slotOf(asFileId('0123456789abcdef0123456789abcdef'), 0)).toBe(595)
     expect(slotOf(asFileId('0123456789abcdef0123456789abcdef'), 1)).toBe(347)
   })
 
-  it('lets peers win slots by weight', () => {
+  it('ranks peers first in proportion to their weight', () => {
     const all = [peer(1), peer(2, 'b', { weight: 3 }), peer(3, 'c', { weight: 0 })]
     const rendezvous = new Rendezvous()
     let wins = 0
@@ -101,7 +101,7 @@ describe('ring', () => {
     expect(wins / SLOTS).toBeCloseTo(0.75, 1)
   })
 
-  it('continues the owner order for more copies, and takes its start for fewer', () => {
+  it('extends the owner list for higher replication, and uses a prefix for lower', () => {
     const all = peers(6)
     const owners = [all[4]!.peerId, all[2]!.peerId, all[0]!.peerId]
     expect(replicaOwners(7, owners, 1, all)).toEqual(owners.slice(0, 1))
@@ -113,7 +113,7 @@ describe('ring', () => {
 })
 
 describe('placement', () => {
-  it.each([3, 5, 20, 100])('seeds %i peers evenly and with distinct owners', count => {
+  it.each([3, 5, 20, 100])('assigns slots to %i peers evenly and with distinct owners', count => {
     const all = peers(count)
     const table = seedTable(all, SLOTS, RF)
     expectBalanced(table, all)
@@ -121,7 +121,7 @@ describe('placement', () => {
     expect(plan(table, all, RF)).toEqual([])
   })
 
-  it.each([3, 5, 20, 100])('moves no more than a newcomer should own when one joins %i peers', count => {
+  it.each([3, 5, 20, 100])('moves at most 1.3 times the share of a new peer that joins %i peers', count => {
     const all = [...peers(count), peer(count)]
     const { table, added } = apply(seedTable(peers(count), SLOTS, RF), all)
     expect(added).toBeLessThanOrEqual(1.3 * ((SLOTS * RF) / all.length))
@@ -129,18 +129,21 @@ describe('placement', () => {
     expect(plan(table, all, RF)).toEqual([])
   })
 
-  it.each([5, 20, 100])('moves no more than the departed owned when one of %i peers leaves', count => {
-    const before = seedTable(peers(count), SLOTS, RF)
-    const all = peers(count).slice(1)
-    const { table, added } = apply(before, all)
-    const owned = loads(before).get(asPeerId('peer0'))!
-    expect(added).toBeGreaterThanOrEqual(owned)
-    expect(added).toBeLessThanOrEqual(1.3 * owned)
-    expectBalanced(table, all)
-    expect(plan(table, all, RF)).toEqual([])
-  })
+  it.each([5, 20, 100])(
+    'moves at most 1.3 times the share of the departed peer when one of %i peers leaves',
+    count => {
+      const before = seedTable(peers(count), SLOTS, RF)
+      const all = peers(count).slice(1)
+      const { table, added } = apply(before, all)
+      const owned = loads(before).get(asPeerId('peer0'))!
+      expect(added).toBeGreaterThanOrEqual(owned)
+      expect(added).toBeLessThanOrEqual(1.3 * owned)
+      expectBalanced(table, all)
+      expect(plan(table, all, RF)).toEqual([])
+    },
+  )
 
-  it('stays within bounds when peers share hosts: 100 peers, four a host, one joins, one leaves', () => {
+  it('bounds movement and keeps hosts distinct on a join and a departure among 100 peers on 25 hosts', () => {
     const before = peers(100, 4)
     const seeded = seedTable(before, SLOTS, RF)
     expectDistinct(seeded, before, each => each.host)
@@ -163,7 +166,7 @@ describe('placement', () => {
     expectBalanced(table, all)
   })
 
-  it('never shuffles: a peer that stays keeps all it can while peers come and go', () => {
+  it('stays balanced with near-minimal movement over 20 joins and departures', () => {
     let all = peers(5)
     let table = seedTable(all, SLOTS, RF)
     for (let id = 5; id < 25; id++) {
@@ -178,7 +181,7 @@ describe('placement', () => {
     }
   })
 
-  it('grows from one peer: two copies with two, three with three, then balance', () => {
+  it('adds an owner per slot as one peer grows to three, then rebalances', () => {
     let table = seedTable(peers(1), 64, RF)
     expect(table.every(owners => owners.length === 1)).toBe(true)
     for (const count of [2, 3]) {
@@ -190,7 +193,7 @@ describe('placement', () => {
     expectBalanced(apply(table, peers(6)).table, peers(6), 1.05)
   })
 
-  it('keeps naming a dead owner that nobody can replace, and replaces it in place when somebody can', () => {
+  it('keeps a dead owner until a replacement exists, which takes its position in the owner list', () => {
     const before = seedTable(peers(3), 64, RF)
     const two = peers(3).slice(1)
     const { table, moves } = apply(before, two)
@@ -211,7 +214,7 @@ describe('placement', () => {
     expect(counts.get(asPeerId('peer2'))! / counts.get(asPeerId('peer3'))!).toBeCloseTo(2, 1)
   })
 
-  it('uses as many zones and hosts as there are, in any topology, with balance within what they allow', () => {
+  it('spreads the owners of a slot over as many zones and hosts as possible in any topology', () => {
     const topology = fc.array(
       fc.record({ host: fc.nat(4), zone: fc.nat(2), weight: fc.constantFrom(1, 1, 1, 2) }),
       { minLength: 1, maxLength: 12 },
@@ -251,7 +254,7 @@ describe('placement', () => {
     [100, SLOTS, runs(1, 20)],
     [1_000, 4 * SLOTS, 2],
   ])(
-    'adds at most 1.3 times what it must when any peer of %i joins, leaves, or changes its weight, on any hosts',
+    'moves at most 1.3 times the minimum when one of %i peers joins, leaves or changes weight',
     (count, slotCount, numRuns) => {
       const shape = fc.record({
         perHost: fc.constantFrom(1, 1, 2, 4),
@@ -294,7 +297,7 @@ describe('placement', () => {
     300_000,
   )
 
-  it('counts as ideal what no planner can do without: what the departed owned, or the newcomer’s share', () => {
+  it('computes the ideal movement as the share of the departed or the new peer', () => {
     const table = seedTable(peers(5), SLOTS, RF)
     const gone = loads(table).get(asPeerId('peer0'))!
     expect(planned(table, peers(5).slice(1)).ideal).toBe(gone)
@@ -302,9 +305,9 @@ describe('placement', () => {
     expect(planned(table, peers(5))).toEqual({ moves: [], added: 0, ideal: 0 })
   })
 
-  it('counts places that have to change hands, where some hosts are to own part of every slot', () => {
-    // Hosts of two, two, two and one. Without one of the third, the first two hosts are to own a copy of each slot: what went
-    // goes to the other hosts, which give as much to the first two.
+  it('includes indirect moves in the ideal when some hosts must own a replica of every slot', () => {
+    // Hosts have 2, 2, 2 and 1 peers. When the third loses one, the first two must own a replica of every slot:
+    // the lost replicas go to the other hosts, which pass as many on to the first two.
     const all = peers(7, 2)
     const table = seedTable(all, SLOTS, RF)
     const { added, ideal } = planned(table, all.toSpliced(4, 1))
@@ -312,7 +315,7 @@ describe('placement', () => {
     expect(added).toBeLessThanOrEqual(1.05 * ideal)
   })
 
-  it('plans the same in slices, none of which looks at more than a part of a large mesh', () => {
+  it('plans a large mesh in several steps, with the same result as planning at once', () => {
     const all = peers(200)
     const table = seedTable(all, SLOTS, RF)
     let slices = 0

@@ -21,7 +21,7 @@ function assigned(...owners: PeerId[]): SlotTable {
 }
 
 describe('slot table', () => {
-  it('moves a slot by begin, promote and retire; writers serve old and new owners on the way', () => {
+  it('moves a slot by begin, promote and retire, and writes go to old and new owners meanwhile', () => {
     const table = assigned(a, b, c)
     expect(apply(table, 'slot-move-begin', { slot: 0, epoch: 1, owners: [a, d, c] })).toBe('ok')
     expect(table.row(0)).toEqual({ epoch: 2, owners: [a, b, c], pending: [a, d, c], retiring: [] })
@@ -34,7 +34,7 @@ describe('slot table', () => {
     expect(table.moving()).toEqual([])
   })
 
-  it('refuses a stale epoch or one it has not seen, and the whole batch with it', () => {
+  it('rejects an entire batch that has a stale or future epoch', () => {
     const table = assigned(a)
     expect(apply(table, 'slots-assign', { slot: 0, epoch: 2, owners: [b] })).toBe('STALE_EPOCH')
     const good = { slot: 1, epoch: 0, owners: [a] }
@@ -43,7 +43,7 @@ describe('slot table', () => {
     expect(apply(table, 'slots-assign', good, { slot: 0, epoch: 1, owners: [b] })).toBe('ok')
   })
 
-  it('never removes before it adds: no fewer owners, no promotion without a begin, no retirement without a promotion', () => {
+  it('rejects fewer owners, a promote without a begin, and a retire without a promote', () => {
     const table = assigned(a, b)
     expect(apply(table, 'slots-assign', { slot: 0, epoch: 1, owners: [a] })).toBe('BAD_MESSAGE')
     expect(apply(table, 'slot-move-begin', { slot: 0, epoch: 1, owners: [c] })).toBe('BAD_MESSAGE')
@@ -53,7 +53,7 @@ describe('slot table', () => {
     expect(table.row(0)).toEqual({ epoch: 1, owners: [a, b], pending: [], retiring: [] })
   })
 
-  it('forgets a cancelled move, and takes back an owner that was retiring', () => {
+  it('discards a cancelled move, and can make a retiring peer an owner again', () => {
     const table = assigned(a, b)
     apply(table, 'slot-move-begin', { slot: 0, epoch: 1, owners: [a, c] })
     expect(apply(table, 'slot-move-begin', { slot: 0, epoch: 2, owners: [a, d] })).toBe('BAD_MESSAGE')
@@ -66,7 +66,7 @@ describe('slot table', () => {
     expect(table.row(0)).toEqual({ epoch: 7, owners: [b, c], pending: [], retiring: [a] })
   })
 
-  it('refuses what makes no sense: unknown slots, owners named twice or not at all, a slot twice in a batch', () => {
+  it('rejects invalid slots, invalid owner lists and a slot that appears twice in a batch', () => {
     const table = new SlotTable(SLOTS)
     for (const change of [
       { slot: SLOTS, epoch: 0, owners: [a] },
@@ -97,7 +97,7 @@ describe('slot table', () => {
     expect(pack(table.snapshot()).length).toBeLessThan(64 * 1024)
   })
 
-  it('keeps its invariants under any commands; epochs only grow, owners never get fewer, snapshots keep all', () => {
+  it('under random commands, epochs and owner counts never decrease, and snapshots round-trip', () => {
     const change = fc.record({
       slot: fc.nat(SLOTS - 1),
       ahead: fc.constantFrom(0, 0, 0, 0, 1, -1),
@@ -128,7 +128,7 @@ describe('slot table', () => {
             if (code !== 'ok') expect(row).toEqual(old)
             expect(row.epoch - old.epoch).toBe(code === 'ok' && made.some(each => each.slot === slot) ? 1 : 0)
             expect(row.owners.length).toBeGreaterThanOrEqual(old.owners.length)
-            // Whoever stops being an owner of a moved slot keeps its copies until the retirement.
+            // A former owner of a moved slot keeps its replicas until it is retired.
             if (type === 'slots-assign') continue
             for (const owner of old.owners) expect([...row.owners, ...row.retiring]).toContain(owner)
           }

@@ -50,7 +50,7 @@ async function change(edit: (pack: Buffer) => Buffer | void): Promise<void> {
 }
 
 describe('a pack', () => {
-  it('is synced before it is renamed, and its directory before the answer', async () => {
+  it('is synced before it is renamed, and its directory before the write returns', async () => {
     await using store = await open()
     faulty.calls.length = 0
     await store.writeMany(BLOCKS)
@@ -86,7 +86,7 @@ describe('a pack', () => {
     ])
   })
 
-  it('forgets deleted blocks, shrinks when half of it is dead, and goes with the last', async () => {
+  it('drops deleted blocks, is compacted when half are deleted, and is removed with the last one', async () => {
     await using store = await filled()
     for (const [at, blockId] of IDS.entries()) {
       const reading = bytesOf(store.read(IDS[7]!))
@@ -98,7 +98,7 @@ describe('a pack', () => {
     }
   })
 
-  it('is read, and deleted from, while it is compacted', async () => {
+  it('supports reads and deletes during compaction', async () => {
     let during: (() => Promise<unknown>) | undefined
     await using store = await filled({
       ...fs,
@@ -142,16 +142,22 @@ describe('a pack', () => {
     await expectBlocks(await open(), IDS.slice(4))
   })
 
-  it.each(['open', 'read'])('is back at the next start after the disk failed to %s it', async failing => {
-    {
-      await using store = await filled()
-      await store.delete(IDS[0]!)
-    }
-    const end = faulty.fail('EIO', (operation, path) => operation === failing && path.startsWith(`${packs}/`))
-    await expectBlocks(await open(), [])
-    end()
-    await expectBlocks(await open(), IDS.slice(1))
-  })
+  it.each(['open', 'read'])(
+    'is available again at the next start after the disk failed to %s it',
+    async failing => {
+      {
+        await using store = await filled()
+        await store.delete(IDS[0]!)
+      }
+      const end = faulty.fail(
+        'EIO',
+        (operation, path) => operation === failing && path.startsWith(`${packs}/`),
+      )
+      await expectBlocks(await open(), [])
+      end()
+      await expectBlocks(await open(), IDS.slice(1))
+    },
+  )
 
   it('keeps each block once after a crash in its compaction, or a repeated write', async () => {
     await using store = await filled()
@@ -165,7 +171,7 @@ describe('a pack', () => {
     expect((await fs.readdir(packs)).filter(name => !name.includes('.'))).toHaveLength(1)
   })
 
-  it('gives up only its damaged records, which block files replace', async () => {
+  it('loses only its corrupt records, which are replaced by block files', async () => {
     await using store = await filled()
     await change(pack =>
       pack.fill('x', pack.indexOf('block 0;'), pack.indexOf('block 0;') + 1).subarray(0, -1),
@@ -187,7 +193,7 @@ describe('a pack', () => {
     await expectBlocks(await open(), IDS)
   })
 
-  it('with a damaged index is written again by the scrub, or set aside at the start', async () => {
+  it('with a corrupt index is rewritten by the scrub, or quarantined at startup', async () => {
     await using store = await filled()
     await change(pack => pack.fill(0, 20, 21))
     await expectBlocks(store, IDS)

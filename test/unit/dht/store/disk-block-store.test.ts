@@ -69,7 +69,7 @@ async function filesIn(path: string): Promise<string[]> {
 }
 
 describe('disk block store', () => {
-  it('gives back what was written, whatever the sizes of block and chunks', async () => {
+  it('reads back what was written, for any block and chunk size', async () => {
     await using store = await open()
     for (const [index, size] of [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3_000_000].entries()) {
       const bytes = sample(size)
@@ -115,7 +115,7 @@ describe('disk block store', () => {
     expect(await again.usage()).toMatchObject({ blocks: 1, usedBytes: 200_000 })
   })
 
-  it('shows nothing of a write that a crash cut off, at any step', async () => {
+  it('exposes no partial block after a crash at any step of a write', async () => {
     // A crash is a copy of the directory taken at that moment: nothing that runs later can tidy it up.
     const crashes: string[] = []
     const crash = async (): Promise<void> => {
@@ -154,7 +154,7 @@ describe('disk block store', () => {
     }
   })
 
-  it('forgets a block that was being deleted when the peer crashed', async () => {
+  it('removes the rest of a half-deleted block at the next start', async () => {
     {
       await using store = await open({
         fs: { ...fs, unlink: () => Promise.reject(Object.assign(new Error('cut off'), { code: 'EIO' })) },
@@ -183,7 +183,7 @@ describe('disk block store', () => {
     }
   })
 
-  it('reads on beside a flipped byte: only its chunk is bad', async () => {
+  it('fails only the reads of the chunk that contains a flipped byte', async () => {
     await using store = await open()
     const bytes = sample(300_000)
     await store.write(blockId, chunked(bytes, 50_000))
@@ -224,7 +224,7 @@ describe('disk block store', () => {
     expect(await store.usage()).toMatchObject({ blocks: 1, usedBytes: 200_000 })
   })
 
-  it('leaves nothing of a write that fails: wrong bytes, too many, a broken source, an abort', async () => {
+  it('leaves no files after a checksum or size mismatch, an oversized block, a source error or an abort', async () => {
     await using store = await open()
     const bytes = sample(100_000)
     const broken = async function* (): AsyncGenerator<Uint8Array> {
@@ -260,7 +260,7 @@ describe('disk block store', () => {
     expect((await collect(store.read(blockId))).equals(bytes)).toBe(true)
   })
 
-  it('ends writes under way when it is closed', async () => {
+  it('cancels writes in progress when it is closed', async () => {
     const store = await open()
     const silent = async function* (): AsyncGenerator<Uint8Array> {
       yield sample(10)
@@ -272,7 +272,7 @@ describe('disk block store', () => {
     expect(await filesIn(directory)).toEqual([])
   })
 
-  it('refuses with DISK_FULL what would touch the reserve', async () => {
+  it('rejects a write with DISK_FULL when it would use the reserved space', async () => {
     await using store = await open({ diskReserveBytes: Number.MAX_SAFE_INTEGER })
     expect(await codeOf(() => store.write(blockId, chunked(sample(1), 1)))).toBe('DISK_FULL')
   })
@@ -298,7 +298,7 @@ describe('disk block store', () => {
     expect(await filesIn(directory)).toEqual([])
   })
 
-  it('gives up a disk that fails only below blocks/, whatever tmp/ says; not for one file that cannot be read', async () => {
+  it('marks the disk as failed when syncs fail under blocks/, but not for one unreadable file', async () => {
     const disk = new FaultyFs()
     await using store = await open({ fs: disk })
     await store.write(blockId, chunked(sample(100), 10))
@@ -318,7 +318,7 @@ describe('disk block store', () => {
     expect(await codeOf(() => collect(store.read(blockId)))).toBe('DISK_FAILED')
   })
 
-  it('removes the probes that a crash left among the blocks', async () => {
+  it('removes probe files left by a crash at startup', async () => {
     {
       await using store = await open()
       await store.write(blockId, chunked(sample(100), 10))
@@ -331,7 +331,7 @@ describe('disk block store', () => {
     expect(await filesIn(directory)).toHaveLength(2)
   })
 
-  it('writes all bytes even when the system writes them bit by bit', async () => {
+  it('writes all bytes when writev makes only partial writes', async () => {
     const stingy: StoreFs = {
       ...fs,
       open: async (path, flags) => {
@@ -351,7 +351,7 @@ describe('disk block store', () => {
     expect((await collect(store.read(blockId))).equals(bytes)).toBe(true)
   })
 
-  it('answers for blocks it does not have, and never makes a path of a strange id', async () => {
+  it('reports a missing block as not found, and rejects a block id with path traversal', async () => {
     await using store = await open()
     expect(store.has(blockId)).toBe(false)
     expect(await store.stat(blockId)).toBeUndefined()
@@ -365,7 +365,7 @@ describe('disk block store', () => {
     expect(await codeOf(() => store.write(strange, chunked(sample(1), 1)))).toBe('BAD_MESSAGE')
   })
 
-  it('deletes, and open readers are unaffected', async () => {
+  it('deletes a block without affecting open readers', async () => {
     await using store = await open()
     const bytes = sample(1_000_000)
     await store.write(blockId, chunked(bytes, 100_000))

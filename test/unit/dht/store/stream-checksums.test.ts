@@ -45,7 +45,7 @@ test('a stream whose channel has closed fails instead of waiting', async () => {
   await expect(sums.finish()).rejects.toMatchObject({ code: 'CANCELLED' })
 })
 
-test('writes, reads and verification use the thread, and release it also when they end early', async () => {
+test('writes, reads and verification use the helper thread, and release it even if they end early', async () => {
   await using mesh = await DhtMesh.start(['ada', 'bob', 'cyd'], { lateReplicaMs: 20_000 })
   const { service, fs } = mesh.peer('ada')
   fs.setFree(-1)
@@ -68,7 +68,7 @@ test('writes, reads and verification use the thread, and release it also when th
   await vi.waitFor(() => expect(thread.channels).toBeLessThanOrEqual(channels), { timeout: 10_000 })
 })
 
-test('the thread verifies large reads, and no corrupt byte is yielded', async () => {
+test('the helper thread verifies large reads, and no corrupt byte is yielded', async () => {
   await using mesh = await DhtMesh.start(['ada'])
   const { service, store } = mesh.peer('ada')
   await service.put('/f', chunked(BYTES, 200_000), { format: 'binary', replication: 1 })

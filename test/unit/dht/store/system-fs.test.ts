@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { systemFs } from '../../../../src/dht/store/system-fs.ts'
 
-it('never touches the file that got the descriptor of a closed one', async () => {
+it('a closed handle never reads or closes the file that reuses its descriptor', async () => {
   const path = fileURLToPath(import.meta.url)
   const closed = await systemFs.open(path, 'r')
   await closed.close()

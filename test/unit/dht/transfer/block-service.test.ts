@@ -14,7 +14,7 @@ afterEach(async () => mesh[Symbol.asyncDispose]())
 const coded = (code: ErrorCode) => (error: unknown) => hasCode(error, code)
 
 describe('block service', () => {
-  it('takes replicas only under a lease that it knows, or cannot know yet', async () => {
+  it('accepts a replica only under an open lease, or one newer than its applied index', async () => {
     mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
     const { transport, ports } = mesh.peer('ada')
     const bob = mesh.peer('bob')
@@ -36,7 +36,7 @@ describe('block service', () => {
     expect(await write(ports.appliedIndex() + 1)).toMatchObject({ durable: true })
   })
 
-  it('keeps nothing of a replica whose sender died', async () => {
+  it('discards a partial replica when its sender dies', async () => {
     mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
     mesh.apply({ type: 'begin-file', path: '/f', fileId: FILE, leaseMs: 60_000 })
     async function* half() {
@@ -52,7 +52,7 @@ describe('block service', () => {
     expect(mesh.peer('bob').store.list()).toEqual([])
   })
 
-  it('deletes a copy on request only when it is one too many by its own, new enough, state', async () => {
+  it('deletes a replica on request only if its own state is up to date and shows it as excess', async () => {
     mesh = await DhtMesh.start(['ada', 'bob', 'cyd', 'dan'])
     await mesh.client('ada').put('/f', chunked(BYTES))
     const { blockId, holders } = mesh.namespace.blocksOf('/f')[0]!
@@ -65,12 +65,12 @@ describe('block service', () => {
     expect(await ask(stranger.name, ports.appliedIndex() + 1)).toBe(false)
     expect(await ask(stranger.name, ports.appliedIndex())).toBe(true)
     expect(stranger.store.list()).toEqual([])
-    // Of no file: that is for the collector, which gives readers time.
+    // A block of no file is left to the collector, which gives readers a grace period.
     await stranger.store.write(BLOCK, chunked(BYTES))
     expect(await ask(stranger.name, ports.appliedIndex(), BLOCK)).toBe(false)
   })
 
-  it('reads ranges, and says when it has no such block', async () => {
+  it('serves ranges, and fails with NOT_FOUND for a missing block', async () => {
     mesh = await DhtMesh.start(['ada', 'bob'])
     await mesh.peer('bob').store.write(BLOCK, chunked(BYTES))
     const { transport } = mesh.peer('ada')
@@ -83,7 +83,7 @@ describe('block service', () => {
     )
   })
 
-  it('names the sources it tried when no copy can be had, and keeps nothing of a wrong one', async () => {
+  it('lists the sources it tried when a copy fails, and stores no mismatching bytes', async () => {
     mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
     await mesh.peer('bob').store.write(BLOCK, chunked(Buffer.from('other bytes')))
     const head = {
@@ -99,7 +99,7 @@ describe('block service', () => {
     expect(mesh.peer('cyd').store.list()).toEqual([])
   })
 
-  it('lets go of the bytes of a copy that its full disk refuses before it reads any', async () => {
+  it('closes the source stream of a copy that is rejected because the disk is full', async () => {
     mesh = await DhtMesh.start(['ada', 'bob'])
     const stored = await mesh.peer('ada').store.write(BLOCK, chunked(BYTES))
     const { transport } = mesh.peer('bob').ports

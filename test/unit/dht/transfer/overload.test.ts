@@ -30,13 +30,13 @@ describe.each([1, 4])('with a slowdown of %i', factor => {
     expect(fire).toHaveBeenCalled()
   }
 
-  test('a silent stream times out that much later', () =>
+  test('the idle timeout of a stream is scaled by the slowdown', () =>
     firesAfter(1_000, fire => {
       const silent = { [Symbol.asyncIterator]: () => ({ next: never }) }
       return new IdleTimeout('it', 1_000).watch(silent, new AbortController().signal).next().catch(fire)
     }))
 
-  test('a silent replica is dropped that much later', () =>
+  test('the acknowledgement timeout of a replica is scaled by the slowdown', () =>
     firesAfter(FILE_DEFAULTS.ackTimeoutMs, onFailed => {
       const block = { blockId: asBlockId('b'), path: '/f', leaseIndex: 1 }
       const replicator = new Replicator({
@@ -55,7 +55,7 @@ describe.each([1, 4])('with a slowdown of %i', factor => {
   test.each([
     ['connected', 0, 100],
     ['unconnected', undefined, 350],
-  ])('a read from a silent %s holder is hedged that much later', (_, rttMs, ms) =>
+  ])('the hedge delay for a silent %s holder is scaled by the slowdown', (_, rttMs, ms) =>
     firesAfter(ms, spare => {
       const policy = new HedgePolicy({ hedgeFloorMs: 100, hedgeShareMax: 1 })
       const parts = {
@@ -71,7 +71,7 @@ describe.each([1, 4])('with a slowdown of %i', factor => {
   )
 })
 
-test('a holder without a connection is asked once the connected one is busy', () => {
+test('an unconnected holder is ranked first once the connected one is busy', () => {
   const block = { holders: ['bob', PEER] } as unknown as BlockStatus
   const ranking = new HolderRanking({
     transport: { self: 'me', linkTo: (peer: string) => (peer === PEER ? {} : undefined) },

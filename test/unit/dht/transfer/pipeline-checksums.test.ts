@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { blockPipe } from '../../../../src/dht/messages/block-messages.ts'
 import { chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
-/** More than the start of a block that its writer keeps. */
+/** Larger than `replayBytes`, the prefix of a block that the writer buffers. */
 const BYTES = randomBytes(3 * 2 ** 20)
 
 let mesh: DhtMesh
@@ -28,7 +28,7 @@ describe('a writer whose own disk is full', () => {
     expect(block?.holders.toSorted()).toEqual(['bob', 'cyd'])
   })
 
-  it('does not believe a pipeline that agrees on damaged bytes', async () => {
+  it('fails the write when all replicas acknowledge the same corrupted bytes', async () => {
     const { transport } = mesh.peer('ada')
     const call = transport.call.bind(transport)
     transport.call = (to, type, head, options = {}) =>

@@ -8,7 +8,7 @@ import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-
 
 const MIB = 2 ** 20
 const CHUNK_BYTES = 128 * 1024
-/** One block, of which a pipeline keeps at most a quarter. */
+/** One block; a pipeline buffers at most a quarter of it. */
 const BYTES = randomBytes(8 * MIB)
 const OWNERS = ['ada', 'bob', 'cyd']
 const BINARY = { format: 'binary' } as const
@@ -16,7 +16,7 @@ const BINARY = { format: 'binary' } as const
 let mesh: DhtMesh
 /** Bytes of request bodies, by sender. */
 let sent: Map<string, number>
-/** Of the first block, as its writer named it. */
+/** The pipeline of the first block, in the order that its writer chose. */
 let pipeline: string[]
 afterEach(async () => mesh[Symbol.asyncDispose]())
 
@@ -45,7 +45,7 @@ async function start(options: Partial<FileOptions> = {}): Promise<void> {
   }
 }
 
-/** The bytes, with something done when six of their eight MiB are written. */
+/** Yields `BYTES`, and calls `act` after 6 of the 8 MiB. */
 async function* interrupted(act: () => void): AsyncGenerator<Uint8Array, void> {
   yield* chunked(BYTES.subarray(0, 6 * MIB), CHUNK_BYTES)
   act()
@@ -79,7 +79,7 @@ describe('a pipeline', () => {
   it.each([
     ['ada', 2],
     ['dan', 3],
-  ])('from %s has no peer send a block more than once', async (writer, senders) => {
+  ])('written from %s makes each peer send the block at most once', async (writer, senders) => {
     await start()
     await mesh.peer(writer).service.put('/f', chunked(BYTES, CHUNK_BYTES), BINARY)
     expect(await holders()).toEqual(OWNERS)
@@ -104,7 +104,7 @@ describe('a pipeline', () => {
     expect([...sent]).toEqual([['dan', 3 * length]])
   })
 
-  it.each([0, 1, 2])('goes on around peer %i when it dies, without starting again', async position => {
+  it.each([0, 1, 2])('bypasses peer %i when it dies, without restarting the block', async position => {
     await start()
     const source = interrupted(() => mesh.kill(pipeline[position]!, { noticed: false }))
     const put = await mesh.peer('dan').service.put('/f', source, BINARY)
@@ -113,7 +113,7 @@ describe('a pipeline', () => {
     for (const bytes of sent.values()) expect(bytes).toBeLessThan(BYTES.length + 3 * MIB)
   })
 
-  it('finds the replicas behind a peer that dies after the last byte', async () => {
+  it('counts the downstream replicas of a peer that dies after the last byte', async () => {
     await start()
     for (const name of OWNERS) {
       const { store } = mesh.peer(name)
@@ -129,7 +129,7 @@ describe('a pipeline', () => {
     expect(await holders()).toEqual(without(pipeline[0]))
   })
 
-  it('has a spare copy the block when two of its three peers die', async () => {
+  it('copies the block to a spare peer when two of its three peers die', async () => {
     await start()
     const source = interrupted(() => {
       for (const name of pipeline.slice(0, 2)) mesh.kill(name, { noticed: false })
@@ -152,7 +152,7 @@ describe('a pipeline', () => {
     expect(await holders()).toEqual(OWNERS)
   })
 
-  it.each([0, 2])('leaves only peer %i behind when its disk hangs', async position => {
+  it.each([0, 2])('drops only peer %i when its disk hangs', async position => {
     await start({ replicaStallMs: 1_000 })
     for (const name of OWNERS)
       slowDisk(name, bytes =>
@@ -170,7 +170,7 @@ describe('a pipeline', () => {
     expect(await holders(bytes)).toEqual(OWNERS)
   })
 
-  it('reads its source no further than the slowest peer has acknowledged', async () => {
+  it('stops reading its source when it is one window ahead of the slowest peer', async () => {
     await start({ replicaStallMs: 60_000 })
     const held = Promise.withResolvers<void>()
     for (const name of OWNERS) slowDisk(name, () => (name === pipeline[2] ? held.promise : undefined))
@@ -208,7 +208,7 @@ describe('a pipeline', () => {
     }
   })
 
-  it('has slow and unreachable peers last, and those of one host together', async () => {
+  it('puts slow and unreachable peers last, and groups peers by host', async () => {
     await start()
     const { transport } = mesh.peer('dan')
     const hosts = { dan: 'x', a: 'y', b: 'z', c: 'y', d: 'x', slow: 'x', gone: 'x' }

@@ -10,7 +10,7 @@ const HOLDERS = ['ada', 'bob', 'cyd']
 let mesh: DhtMesh
 afterEach(async () => mesh[Symbol.asyncDispose]())
 
-/** Three holders of one block, which wait before each of its four pieces but the first, and dan, who has nothing. */
+/** Starts three holders that serve a block in four pieces with waits between, and an empty peer, dan. */
 async function start(wait: () => Promise<void>, options: Partial<FileOptions> = {}): Promise<BlockStatus> {
   mesh = await DhtMesh.start(HOLDERS, options)
   await mesh.client('ada').put('/f', BYTES, { format: 'binary' })
@@ -30,14 +30,14 @@ async function start(wait: () => Promise<void>, options: Partial<FileOptions> = 
 
 const reads = (): number => HOLDERS.reduce((sum, name) => sum + mesh.peer(name).store.reads, 0)
 
-describe('a transfer that is slow but moves', () => {
-  it('is not doubled by a hedged read', async () => {
+describe('a slow transfer that makes progress', () => {
+  it('does not trigger a hedged read', async () => {
     const block = await start(() => sleep(300), { hedgeFloorMs: 200 })
     expect((await bytesOf(mesh.peer('dan').service.readBlock('/f', block))).equals(BYTES)).toBe(true)
     expect(reads()).toBe(1)
   })
 
-  it('goes on when the leader that asked for the copy is gone, and reports progress to the next one', async () => {
+  it('continues when the requesting leader is gone, and reports progress to the next leader', async () => {
     const held = Promise.withResolvers<void>()
     const { blockId, sha256, holders } = await start(() => held.promise)
     const request = { blockId, bytes: BYTES.length, sha256, from: holders }

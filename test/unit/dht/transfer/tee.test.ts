@@ -16,7 +16,7 @@ describe('tee', () => {
     for (const read of [...readers, take(tee)]) expect(await read).toEqual([1, 2, 3])
   })
 
-  it('starts a new reader at the first chunk that is not released as a whole', async () => {
+  it('starts a new reader at the first chunk that is not fully released', async () => {
     const tee = new Tee()
     tee.push(Uint8Array.of(1, 2))
     tee.push(Uint8Array.of(3, 4))
@@ -26,7 +26,7 @@ describe('tee', () => {
     expect(await take(tee)).toEqual([3, 4])
   })
 
-  it('fails a waiting reader that is aborted, so that half a block never looks whole', async () => {
+  it('fails an aborted reader, so that a partial block never looks complete', async () => {
     const tee = new Tee()
     const controller = new AbortController()
     const read = take(tee, controller.signal)

@@ -9,7 +9,7 @@ import { bytesOf, chunked, DhtMesh, eventually, type MeshPeer } from '../../../s
 const PARTITION_BYTES = 100_000
 const TEXT = Buffer.from(Array.from({ length: 20_000 }, (_, i) => `${i},"two\nlines"\n`).join(''))
 
-/** As a worker of that peer writes `TEXT`. */
+/** Writes `TEXT` to drafts, as a worker of the peer would. */
 function drafted(
   { store }: MeshPeer,
   format: FileFormat = 'lines',
@@ -33,7 +33,7 @@ const start = (...names: string[]): Promise<DhtMesh> =>
   DhtMesh.start(names, { partitionBytes: PARTITION_BYTES })
 const NEAR = { near: true, isLarge: true }
 
-/** The blocks of a file whose every replica is good, and whose content is `TEXT`. */
+/** Verifies every replica and that the content is `TEXT`. Returns the blocks. */
 async function checked(mesh: DhtMesh, path: string) {
   const blocks = mesh.namespace.blocksOf(path)
   for (const { blockId, sha256, holders } of blocks) {
@@ -50,7 +50,7 @@ test.each([
   ['csv', 2],
   ['binary', 3],
 ] as const)(
-  'drafts of %s with %i replicas become the blocks that a put makes',
+  'drafts in %s format with %i replicas produce the same blocks as a put',
   async (format, replication) => {
     await using mesh = await start('a', 'b', 'c', 'd')
     const peer = mesh.peer('a')
@@ -89,7 +89,7 @@ test.each([1, 3])(
 )
 
 test.each([
-  ['is at its reserve', ({ fs }: MeshPeer): unknown => fs.setFree(-1)],
+  ['is full', ({ fs }: MeshPeer): unknown => fs.setFree(-1)],
   [
     'cannot sync',
     ({ fs }: MeshPeer): unknown =>
@@ -113,7 +113,7 @@ test('a draft that is shorter than its checksums say is not stored', async () =>
   await expect(peer.service.put('/f', from(pieces))).rejects.toMatchObject({ code: 'CORRUPT_REPLICA' })
 })
 
-test('replicas of a draft that has changed on the disk do not count', async () => {
+test('a put fails with UNDER_REPLICATED when its draft was corrupted on disk', async () => {
   await using mesh = await start('a', 'b', 'c')
   const peer = mesh.peer('a')
   const { pieces } = drafted(peer)
@@ -121,20 +121,23 @@ test('replicas of a draft that has changed on the disk do not count', async () =
   await expect(peer.service.put('/f', from(pieces))).rejects.toMatchObject({ code: 'UNDER_REPLICATED' })
 })
 
-test.each([1, 3])('bytes go on in the middle of a draft, with %i replicas', async replication => {
-  await using mesh = await start('a', 'b', 'c')
-  const peer = mesh.peer('a')
-  const [first, second] = Map.groupBy(drafted(peer, 'csv').pieces, ({ draft }) => draft).values()
-  const half = { draft: second![0]!.draft, addedBytes: 70_003 }
-  const rest = TEXT.subarray(statSync(first![0]!.draft).size + half.addedBytes)
-  await peer.service.put('/f', from([...first!, half, rest]), { ...NEAR, format: 'csv', replication })
-  await peer.service.put('/put', chunked(TEXT), { format: 'csv' })
-  const hashesOf = async (path: string): Promise<string[]> =>
-    (await checked(mesh, path)).map(({ sha256 }) => sha256)
-  expect(await hashesOf('/f')).toEqual(await hashesOf('/put'))
-})
+test.each([1, 3])(
+  'a write can switch from a partial draft to streamed bytes, with %i replicas',
+  async replication => {
+    await using mesh = await start('a', 'b', 'c')
+    const peer = mesh.peer('a')
+    const [first, second] = Map.groupBy(drafted(peer, 'csv').pieces, ({ draft }) => draft).values()
+    const half = { draft: second![0]!.draft, addedBytes: 70_003 }
+    const rest = TEXT.subarray(statSync(first![0]!.draft).size + half.addedBytes)
+    await peer.service.put('/f', from([...first!, half, rest]), { ...NEAR, format: 'csv', replication })
+    await peer.service.put('/put', chunked(TEXT), { format: 'csv' })
+    const hashesOf = async (path: string): Promise<string[]> =>
+      (await checked(mesh, path)).map(({ sha256 }) => sha256)
+    expect(await hashesOf('/f')).toEqual(await hashesOf('/put'))
+  },
+)
 
-test('a task that pauses holds no pipeline open', async () => {
+test('the pipeline is closed while a task pauses', async () => {
   await using mesh = await DhtMesh.start(['a', 'b', 'c'], { pauseMs: 10 })
   const [first, ...rest] = drafted(mesh.peer('a')).pieces.filter(({ end }) => end !== undefined)
   const { draft } = first!

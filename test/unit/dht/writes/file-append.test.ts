@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(async () => mesh[Symbol.asyncDispose]())
 
 describe('appends', () => {
-  it('of clients that know no seams read back whole, cut as one put would have cut it', async () => {
+  it('from clients without seam support give the same bytes and partitions as a single put', async () => {
     let files = 0
     const text = fc.string({ unit: fc.constantFrom('a', ',', '"', '\n'), maxLength: 30 })
     await fc.assert(
@@ -46,7 +46,7 @@ describe('appends', () => {
     )
   })
 
-  it('write a small multiple of their own bytes, and leave few blocks', async () => {
+  it('have bounded write amplification and leave few blocks', async () => {
     const client = mesh.client('ada')
     const first = Buffer.alloc(2_000_000, 'no newline ')
     await client.put('/log', first, { replication: 1 })
@@ -63,7 +63,7 @@ describe('appends', () => {
     expect((await bytesOf(client.get('/log'))).length).toBe(first.length + 24 * piece.length)
   })
 
-  it('leave an open read what it saw, though its last block is merged and deleted', async () => {
+  it('do not affect an open read, even if its last block is merged and deleted', async () => {
     const client = mesh.client('ada')
     const [first, more] = [Buffer.alloc(5_000, 'a\n'), Buffer.from('b\n')]
     await client.put('/log', first)
@@ -75,7 +75,7 @@ describe('appends', () => {
     expect(await bytesOf(body)).toEqual(Buffer.concat([first, more]))
   })
 
-  it('leave a read what it saw, though its block is merged and deleted while it waits for a holder', async () => {
+  it('do not affect a read whose block is merged and deleted while it waits for a holder', async () => {
     const client = mesh.client('ada')
     await client.put('/log', 'a\n')
     const { blockId } = mesh.namespace.blocksOf('/log')[0]!
@@ -94,7 +94,7 @@ describe('appends', () => {
     expect((await Promise.all(reads)).map(String)).toEqual(['a\n', 'a\n'])
   })
 
-  it('keep the version, show nothing before they are whole, and nothing at all when the source fails', async () => {
+  it('keep the file id, are invisible until committed, and have no effect when the source fails', async () => {
     const client = mesh.client('ada')
     await client.put('/log', chunked(Buffer.from('one\n')))
     const { fileId } = await client.stat('/log')
@@ -105,14 +105,14 @@ describe('appends', () => {
     }
     await expect(client.append('/log', broken())).rejects.toThrow()
     expect((await bytesOf(client.get('/log'))).toString()).toBe('one\n')
-    // The failed one is called off at once, so that the next need not wait for its lease.
+    // The failed append is abandoned at once, so the next need not wait for its lease to expire.
     await eventually('the append to be called off', () => mesh.namespace.openWrites() === 0)
     await client.append('/log', chunked(Buffer.from('three\n')))
     expect((await bytesOf(client.get('/log'))).toString()).toBe('one\nthree\n')
     expect((await client.stat('/log')).fileId).toBe(fileId)
   })
 
-  it('are one at a time: the second is refused, and the first is whole', async () => {
+  it('are exclusive: a concurrent append is rejected and the first one completes', async () => {
     const client = mesh.client('ada')
     await client.put('/log', chunked(Buffer.from('one\n')))
     let second: Promise<unknown> = Promise.resolve()
@@ -125,7 +125,7 @@ describe('appends', () => {
     expect((await bytesOf(client.get('/log'))).toString()).toBe('one\ntwo\n')
   })
 
-  it('to what is not there, or no file, are refused before a byte is read', async () => {
+  it('to a missing path or a directory are rejected before the source is read', async () => {
     const client = mesh.client('ada')
     async function* unread(): AsyncGenerator<Uint8Array> {
       yield expect.unreachable('was read')
@@ -137,7 +137,7 @@ describe('appends', () => {
 })
 
 describe('reads', () => {
-  it('of the last lines are of one version when the file is truncated meanwhile', async () => {
+  it('by tail see a single version of a file that is truncated concurrently', async () => {
     const client = mesh.client('ada')
     await client.put('/log', 'one\ntwo\nthree\n')
     const get = client.get.bind(client)
@@ -149,7 +149,7 @@ describe('reads', () => {
     expect(Buffer.from(await client.tail('/log', 1)).toString()).toBe('a much longer line\n')
   })
 
-  it('of a range look only at the blocks that it lies in', async () => {
+  it('of a range look up only the blocks that overlap it', async () => {
     await mesh.client('ada').put('/f', '0123456789', { format: 'binary', partitionBytes: 3 })
     const blocksOf = vi.spyOn(mesh.namespace, 'blocksOf')
     expect(String(await bytesOf(mesh.client('ada').get('/f', { start: 3, end: 7 })))).toBe('3456')
@@ -161,7 +161,7 @@ describe('reads', () => {
 describe('puts with a token', () => {
   const bytes = Buffer.from(Uint8Array.from({ length: 10_000 }, (_, at) => at & 0xff))
   const options = { token: 'upload-1', format: 'binary', partitionBytes: 1_000 } as const
-  /** Puts so many bytes, fails when something of them is recorded, and says how many partitions are. */
+  /** Uploads `end` bytes, then fails the source. Returns the number of recorded partitions. */
   const cut = async (end: number): Promise<number> => {
     const client = mesh.client('ada')
     const recorded = (): number => mesh.namespace.openWritesAt('/up')[0]?.blocks.length ?? 0
@@ -171,13 +171,13 @@ describe('puts with a token', () => {
       throw new Error('cut')
     }
     await expect(client.put('/up', source(), options)).rejects.toThrow()
-    // All of them in the end, also those that were on their way when the source failed.
+    // Partitions in flight when the source failed are recorded too.
     await eventually('the rest to be recorded', () => recorded() === end / 1_000)
     const [open] = await client.openWrites('/up', { token: options.token })
     return open?.blocks.length ?? 0
   }
 
-  it('go on behind the partitions that are stored, at another peer, and are whole', async () => {
+  it('resume after the stored partitions through another peer', async () => {
     const kept = await cut(6_000)
     expect(kept).toBeGreaterThan(1)
     const client = mesh.client('bob')
@@ -187,7 +187,7 @@ describe('puts with a token', () => {
     expect((await bytesOf(client.get('/up'))).equals(bytes)).toBe(true)
   })
 
-  it('use nothing of before when they begin at the beginning', async () => {
+  it('discard the earlier partitions when restarted from the beginning', async () => {
     expect(await cut(6_000)).toBeGreaterThan(1)
     const client = mesh.client('bob')
     await client.put('/up', chunked(Buffer.from('short')), { ...options })
@@ -195,7 +195,7 @@ describe('puts with a token', () => {
     expect(mesh.namespace.openWrites()).toBe(0)
   })
 
-  it('refuse to leave out what is not stored', async () => {
+  it('are rejected when they resume beyond the stored partitions', async () => {
     const kept = await cut(6_000)
     const client = mesh.client('bob')
     const gap = client.put('/up', chunked(bytes), { ...options, from: kept + 1 })
@@ -203,7 +203,7 @@ describe('puts with a token', () => {
     await expect(client.stat('/up')).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 
-  it('are taken over: who had it before can neither add nor commit', async () => {
+  it('fence off the previous writer when another one takes over', async () => {
     const first = mesh.client('ada')
     const taken = Promise.withResolvers<void>()
     async function* slow(): AsyncGenerator<Uint8Array> {

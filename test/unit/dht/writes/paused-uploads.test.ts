@@ -102,7 +102,7 @@ test.each(['put', 'append'] as const)(
   },
 )
 
-test('a put and an append may pause for longer than a body may idle', async () => {
+test('a put and an append may pause for longer than the idle timeout of a request body', async () => {
   await start()
   const client = mesh.client('ada')
   await client.put('/old', 'old', { format: 'binary' })
@@ -117,7 +117,7 @@ test('a put and an append may pause for longer than a body may idle', async () =
   expect(await isStored('/old', Buffer.concat([Buffer.from('old'), BYTES]))).toBe(true)
 })
 
-test('a pause that is too long fails, and leaves nothing', async () => {
+test('a pause longer than uploadIdleMs fails the upload and leaves no data', async () => {
   await start({ uploadIdleMs: 100 })
   const source = new PassThrough()
   source.write(BYTES)
@@ -129,7 +129,7 @@ test('a pause that is too long fails, and leaves nothing', async () => {
   expect(mesh.namespace.exists('/f')).toBe(false)
 })
 
-test('one paused upload too many is refused, and the others go on', async () => {
+test('a paused upload beyond pausedUploadsMax is rejected, and the others continue', async () => {
   await start({ pausedUploadsMax: 1 })
   shortenIdleLimit()
   const sources = [new PassThrough(), new PassThrough()]

@@ -8,13 +8,13 @@ const NAMES = ['ada', 'bob', 'cyd', 'dan', 'eve', 'fay']
 let mesh: DhtMesh
 afterEach(async () => mesh?.[Symbol.asyncDispose]())
 
-/** Peers whose disks take so many blocks each, and say so. */
+/** Starts peers whose disks report room for `blocksMax` blocks each. */
 async function smallDisks(blocksMax: number): Promise<DhtMesh> {
   mesh = await DhtMesh.start(NAMES, { blocksInFlight: 1, replicaStallMs: 3_000, lateReplicaMs: 3_000 })
   for (const { fs, store } of mesh.peers.values()) {
     fs.statfs = async () => {
       await Promise.resolve()
-      // The stores of this mesh have no reserve: less than nothing is full.
+      // The stores of this mesh have no reserve: only negative free space counts as full.
       const blocksLeft = blocksMax - store.list().length
       return { bavail: blocksLeft > 0 ? blocksLeft * BLOCK_BYTES : -1, bsize: 1 }
     }
@@ -22,7 +22,7 @@ async function smallDisks(blocksMax: number): Promise<DhtMesh> {
   return mesh
 }
 
-it('a file that is larger than any disk is stored, and read back, over all of them', async () => {
+it('a file larger than any single disk is spread over the disks and reads back', async () => {
   await smallDisks(6)
   const bytes = randomBytes(12 * BLOCK_BYTES)
   const client = mesh.client('ada')
@@ -34,7 +34,7 @@ it('a file that is larger than any disk is stored, and read back, over all of th
   expect(held.reduce((sum, blocks) => sum + blocks)).toBeGreaterThanOrEqual(24)
 })
 
-it('one that is larger than all of them is refused, visible nowhere, and names the disks', async () => {
+it('a file larger than all disks together is rejected and not created', async () => {
   await smallDisks(2)
   const client = mesh.client('ada')
   const options = { format: 'binary', partitionBytes: BLOCK_BYTES, replication: 2 } as const
@@ -43,7 +43,7 @@ it('one that is larger than all of them is refused, visible nowhere, and names t
   await expect(client.stat('/huge')).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-it('a copy that is missing for lack of space says whose disk is full', async () => {
+it('a put that is degraded for lack of space names the peers with full disks', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'], { replicaStallMs: 3_000, lateReplicaMs: 3_000 })
   mesh.peer('bob').fs.setFree(-1)
   const put = await mesh.client('ada').put('/short', chunked(randomBytes(100)))

@@ -47,7 +47,7 @@ describe('a small file', () => {
     expect(await text('/d/f.csv')).toBe(content)
   })
 
-  it('may come from a source that fills one buffer again and again', async () => {
+  it('can be written from a source that reuses one buffer', async () => {
     function* source(): Generator<Uint8Array, void> {
       const buffer = Buffer.alloc(1)
       for (const letter of 'abc') yield buffer.fill(letter)
@@ -68,7 +68,7 @@ describe('a small file', () => {
     for (const path of ['/cut', '/slow']) expect(await text(path)).toBe('a\nb\n')
   })
 
-  it('is refused by the rules of paths and quotas, and leaves no blocks', async () => {
+  it('is subject to path and quota checks, and leaves no blocks when rejected', async () => {
     const client = mesh.client('ada')
     await client.put('/q/f', '12345', { parents: true })
     mesh.apply({ type: 'set-quota', path: '/q', bytes: 20 })
@@ -82,7 +82,7 @@ describe('a small file', () => {
     expect(await text('/q/f')).toBe('123456')
   })
 
-  it('is written again when the collector deleted its block before its entry came', async () => {
+  it('is rewritten under a lease when the collector deletes its block before the commit', async () => {
     before('put-file', async () => {
       await collect()
       expect(stored()).toEqual([0, 0, 0])
@@ -92,7 +92,7 @@ describe('a small file', () => {
     expect(await text('/f')).toBe('late')
   })
 
-  it('keeps its block when its entry comes just before the fence, or no fence can be set', async () => {
+  it('keeps its block when the fence fails, or when it commits just before the fence', async () => {
     const { store, service } = mesh.peer('ada')
     const entry = Promise.withResolvers<void>()
     const written = Promise.withResolvers<void>()

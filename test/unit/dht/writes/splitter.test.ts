@@ -33,7 +33,7 @@ function split(input: Uint8Array, options: SplitterOptions, chunkSizes: readonly
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1')
 const texts = (parts: Part[]): string[] => parts.map(part => part.text)
 
-/** Text with many line ends and quotes, so that every rule is met. */
+/** Text with many line ends and quotes, to exercise every rule. */
 const input = fc
   .array(fc.constantFrom('a', 'b', '\n', '"', '\r', '\xff'), { maxLength: 200 })
   .map(characters => bytes(characters.join('')))
@@ -42,7 +42,7 @@ const sizes = fc.record({ partitionBytes: fc.integer({ min: 1, max: 40 }), extra
 const format = fc.constantFrom('lines' as const, 'csv' as const, 'binary' as const)
 
 describe('splitter', () => {
-  it('gives back every byte, in non-empty partitions, wherever the input is chunked', () => {
+  it('preserves every byte in non-empty partitions, however the input is chunked', () => {
     fc.assert(
       fc.property(input, chunking, sizes, format, (data, chunks, { partitionBytes, extra }, format) => {
         const options = { format, partitionBytes, partitionBytesMax: partitionBytes + extra }
@@ -66,7 +66,7 @@ describe('splitter', () => {
     )
   })
 
-  it('ends a CSV partition at the first end of a record from its target size on', () => {
+  it('ends a CSV partition at the first record boundary at or beyond its target size', () => {
     const value = fc.constantFrom('a', '5" pipe', '"x\ny"', '"a ""b"""', '""')
     const record = fc.array(value, { minLength: 1, maxLength: 3 }).map(values => `${values.join(',')}\n`)
     fc.assert(
@@ -87,7 +87,7 @@ describe('splitter', () => {
     )
   })
 
-  it('keeps a line longer than a partition whole', () => {
+  it('does not split a line that is longer than the target size', () => {
     const line = `${'x'.repeat(50)}\n`
     expect(texts(split(bytes(`a\n${line}b\n`), { format: 'lines', partitionBytes: 2 }))).toEqual([
       'a\n',
@@ -96,7 +96,7 @@ describe('splitter', () => {
     ])
   })
 
-  it('cuts a line at the hard limit, and says so', () => {
+  it('splits a line at partitionBytesMax and marks the partition as midLine', () => {
     const parts = split(bytes(`${'x'.repeat(25)}\ny\n`), {
       format: 'lines',
       partitionBytes: 5,
@@ -118,13 +118,13 @@ describe('splitter', () => {
     ])
   })
 
-  it('makes no partition of nothing and no empty one at the end', () => {
+  it('produces no partition for empty input, and no empty last partition', () => {
     expect(split(bytes(''), { format: 'lines' })).toEqual([])
     expect(texts(split(bytes('ab\n'), { format: 'lines', partitionBytes: 3 }))).toEqual(['ab\n'])
     expect(texts(split(bytes('abc'), { format: 'binary', partitionBytes: 3 }))).toEqual(['abc'])
   })
 
-  it('copies nothing', () => {
+  it('returns views of the input instead of copies', () => {
     const chunk = bytes('one\ntwo\n')
     const pieces = new Splitter({ format: 'lines', partitionBytes: 4 }).push(chunk)
     expect(pieces.map(piece => piece.bytes.buffer === chunk.buffer)).toEqual([true, true])
