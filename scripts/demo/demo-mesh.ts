@@ -1,14 +1,14 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { sleep } from '../../src/base/index.ts'
+import { makeTemporaryFolder } from '../../src/base/process/temporary-folder.ts'
 import { runningPeers, stopPeers } from '../../src/cli/peer/local-peers.ts'
 import { MESH_DIRECTORY, MeshDirectory } from '../../src/node/index.ts'
-import { isRunning } from '../../src/node/disk/process-lock.ts'
+import { isRunning } from '../../src/node/disk/process-identity.ts'
 import { connect, type Mesh } from '../../src/index.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../bin/shoal.js', import.meta.url))
@@ -27,8 +27,8 @@ export class DemoMesh implements AsyncDisposable {
     this.#directory = new MeshDirectory(join(folder, MESH_DIRECTORY))
   }
 
-  static async prepare(): Promise<DemoMesh> {
-    return new DemoMesh(await mkdtemp(join(tmpdir(), 'shoal-demo-')))
+  static prepare(): DemoMesh {
+    return new DemoMesh(makeTemporaryFolder('shoal-demo-'))
   }
 
   /** Runs `shoal up`, which exits once the mesh is ready. */

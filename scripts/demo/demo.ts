@@ -116,7 +116,7 @@ const { values } = parseArgs({
 using screen = new Screen()
 try {
   await interruptible(async signal => {
-    await using local = await DemoMesh.prepare()
+    await using local = DemoMesh.prepare()
     await (values.watch ? watch : demo)(screen, local, values.keep, signal)
     screen.progress('stopping the peers …')
   })

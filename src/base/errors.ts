@@ -38,6 +38,7 @@ export interface ErrorDetails {
   NOT_A_MESH: { directory: string }
   CONFIG_INVALID: { option: string; reason: string }
   NODE_TOO_OLD: { version: string; needed: string }
+  PLATFORM_UNSUPPORTED: { platform: string }
   /** Versions of messages and log entries. */
   TOO_OLD: { what: string; version: number; needed: number }
   // Files

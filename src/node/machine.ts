@@ -1,5 +1,6 @@
 import { availableParallelism, totalmem } from 'node:os'
 import { basename } from 'node:path'
+import { ShoalError } from '../base/errors.ts'
 import { PEER } from './config.ts'
 import type { TaskIsolation } from './peer-options.ts'
 
@@ -8,6 +9,14 @@ export interface Machine {
   /** Processors that this process may use. */
   cores: number
   memoryBytes: number
+}
+
+/** A peer must sync directories and signal process groups, which Windows cannot do. @throws PLATFORM_UNSUPPORTED */
+export function checkPlatform(): void {
+  const { platform } = process
+  if (platform !== 'win32') return
+  const text = 'a peer cannot run on Windows itself: install WSL with `wsl --install`, and run Shoal there'
+  throw new ShoalError('PLATFORM_UNSUPPORTED', { platform }, text)
 }
 
 /** Respects the limits of a container. */

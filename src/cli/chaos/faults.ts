@@ -7,6 +7,7 @@ import type { Mesh, MeshDirectory } from '../../node/index.ts'
 import { killWorker } from './kill-worker.ts'
 import type { FaultName } from './names.ts'
 import { runningPeers, startPeer, type RunningPeer } from '../peer/local-peers.ts'
+import { signalProcess } from '../../node/control.ts'
 
 export interface FaultContext {
   directory: MeshDirectory
@@ -46,13 +47,13 @@ export async function injectFault(name: FaultName, context: FaultContext): Promi
 }
 
 async function kill(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
-  const { name, pid } = first(peers)
+  const peer = first(peers)
   const ms = faultMs(context.random)
-  process.kill(pid, 'SIGKILL')
+  signalProcess(peer, 'SIGKILL', context.directory.path)
   // The peer is started again even when the run is cancelled.
   await sleep(ms, context).catch(() => {})
-  await restartPeer(context, name)
-  return `killed ${name}, started it again after ${ms} ms`
+  await restartPeer(context, peer.name)
+  return `killed ${peer.name}, started it again after ${ms} ms`
 }
 
 /** A worker crash may only slow its job down; no peer may exit. */
@@ -81,15 +82,15 @@ export async function restartPeer(
 }
 
 async function pause(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
-  const { name, pid } = first(peers)
+  const peer = first(peers)
   const ms = faultMs(context.random)
-  process.kill(pid, 'SIGSTOP')
+  signalProcess(peer, 'SIGSTOP', context.directory.path)
   try {
     await sleep(ms, context)
   } finally {
-    process.kill(pid, 'SIGCONT')
+    signalProcess(peer, 'SIGCONT', context.directory.path)
   }
-  return `paused ${name} for ${ms} ms`
+  return `paused ${peer.name} for ${ms} ms`
 }
 
 async function cut(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {

@@ -21,6 +21,7 @@ import type { Settings } from '../settings.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
 import { pickFault, injectFault, restartPeer, type FaultContext } from './faults.ts'
+import { signalProcess } from '../../node/control.ts'
 
 export interface ChaosOptions {
   actions: FaultName[]
@@ -305,7 +306,7 @@ async function restoreAllPeers(
   names: readonly string[],
   how: { workers: number; allowChaos: boolean },
 ): Promise<void> {
-  for (const { pid } of await runningPeers(directory)) process.kill(pid, 'SIGCONT')
+  for (const peer of await runningPeers(directory)) signalProcess(peer, 'SIGCONT', directory.path)
   const running = new Set((await runningPeers(directory)).map(({ name }) => name))
   for (const name of names) if (!running.has(name)) await restartPeer({ directory, ...how }, name)
 }

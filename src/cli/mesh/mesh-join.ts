@@ -3,6 +3,7 @@ import { withDeadline } from '../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import {
   attachControl,
+  checkPlatform,
   LISTED_PEERS_MAX,
   MESH_DIRECTORY,
   MeshDirectory,
@@ -45,6 +46,7 @@ export async function joinMesh(
   options: JoinOptions,
   settings: Settings,
 ): Promise<void> {
+  checkPlatform()
   const directory =
     options.dir === undefined ? MeshDirectory.home() : new MeshDirectory(join(options.dir, MESH_DIRECTORY))
   await checkPeerOptions(directory, options)

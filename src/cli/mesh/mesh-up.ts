@@ -6,6 +6,7 @@ import { sleep } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
   attachControl,
+  checkPlatform,
   defaultWorkers,
   isRunning,
   MESH_DIRECTORY,
@@ -72,6 +73,7 @@ const WATCH_MS = 300
  * the others keep running. An interrupt stops the peers that this call started.
  */
 export async function up(options: UpOptions, settings: Settings): Promise<void> {
+  checkPlatform()
   const startedMs = performance.now()
   const directory = meshDirectoryOf(options)
   const present = await directory.names()

@@ -12,6 +12,7 @@ import { writeStartRecord, readStartRecord } from './start-record.ts'
 import {
   isRunning,
   lockHolder,
+  signalProcess,
   type LocalPeer,
   type MeshDirectory,
   type ProcessRun,
@@ -213,7 +214,7 @@ export async function stopPeers(
   peers: readonly RunningPeer[],
   options: { wait: boolean; kill?: boolean; onStopped?: (left: number) => void },
 ): Promise<string[]> {
-  if (options.kill !== true) for (const { pid } of peers) kill(pid, 'SIGTERM')
+  if (options.kill !== true) for (const peer of peers) signalProcess(peer, 'SIGTERM', directory.path)
   if (!options.wait && options.kill !== true) return []
   let untilMs = performance.now() + (options.kill === true ? 0 : STOP_TIMEOUT_MS)
   const killed: string[] = []
@@ -225,9 +226,9 @@ export async function stopPeers(
     options.onStopped?.(left.length)
     if (left.length === 0) break
     if (performance.now() > untilMs && killed.length === 0) {
-      for (const { name, pid } of left) {
-        kill(pid, 'SIGKILL')
-        killed.push(name)
+      for (const peer of left) {
+        signalProcess(peer, 'SIGKILL', directory.path)
+        killed.push(peer.name)
       }
     }
     await sleep(POLL_MS)
@@ -235,12 +236,4 @@ export async function stopPeers(
   // Killed peers could not remove their files themselves.
   for (const { name } of peers) await directory.unregister(name)
   return killed
-}
-
-function kill(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal)
-  } catch {
-    // Gone already.
-  }
 }

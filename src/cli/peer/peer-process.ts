@@ -8,6 +8,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { collectGarbage } from '../../base/process/garbage.ts'
 import type { Resources } from '../../base/resources.ts'
 import { tuneForStreams } from '../../node/garbage-collection.ts'
+import { checkPlatform } from '../../node/control.ts'
 import {
   createPeer,
   isLoopback,
@@ -68,6 +69,7 @@ const DEFAULT_NAME = 'p1'
 
 /** Runs a peer until SIGINT, SIGTERM or a fatal error. @throws that error, or the error of createPeer */
 export async function runPeer(options: PeerProcessOptions, settings: Settings): Promise<void> {
+  checkPlatform()
   const home = homeOf(options)
   const { logger: log, file } = openPeerLog(home.name, options.log, options.logSize)
   const stop = new AbortController()

@@ -22,6 +22,7 @@ import { pythonHint } from './python-hint.ts'
 import { IncompleteSnippet } from './snippet-parser.ts'
 import { hookModules } from './snippet-runtime.ts'
 import { isQueryEnded, showQuery, showTables } from './sql-commands.ts'
+import { warnOfMissingInterface } from '../../base/process/private-interfaces.ts'
 
 type Done = (error: Error | null, value?: unknown) => void
 type DotCommand = (signal: AbortSignal) => Promise<void>
@@ -196,7 +197,8 @@ class Session {
    */
   #bufferKeys(server: REPLServer): void {
     const usual: unknown = Reflect.get(server, '_ttyWrite')
-    if (typeof usual !== 'function') return
+    if (typeof usual !== 'function')
+      return warnOfMissingInterface('_ttyWrite', 'pasted lines may run concurrently')
     const waiting: [text: unknown, key: Key | undefined][] = []
     this.#onIdle = () => {
       while (waiting.length > 0 && !this.#isEvaluating) Reflect.apply(usual, server, waiting.shift()!)

@@ -1,6 +1,7 @@
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
 import type { Connection } from '@libp2p/interface'
 import { asPeerId, type Logger, type PeerId } from '../../base/index.ts'
+import { checkPrivateMembers } from '../../base/process/private-interfaces.ts'
 import { GOSSIP_HEARTBEAT } from '../config.ts'
 import type { Host } from './libp2p-host.ts'
 import { tooLarge } from '../rpc/rpc-errors.ts'
@@ -8,7 +9,11 @@ import { tooLarge } from '../rpc/rpc-errors.ts'
 type Listener = (from: PeerId, data: Uint8Array) => void
 
 /** Gossipsub's class has these methods, but the package's interface omits them. */
-type Router = GossipSub & { getMeshPeers?(topic: string): string[]; heartbeat?(): Promise<void> }
+type Router = GossipSub & { getMeshPeers(topic: string): string[]; heartbeat(): Promise<void> }
+
+function assertRouter(pubsub: GossipSub): asserts pubsub is Router {
+  checkPrivateMembers('@chainsafe/libp2p-gossipsub', pubsub, ['getMeshPeers', 'heartbeat'])
+}
 
 /** Offers a connection to gossipsub, unless it has a stream there. Every peer speaks it, so identify need not ask. */
 export function startGossip(host: Host, connection: Connection): void {
@@ -22,8 +27,9 @@ export function startGossip(host: Host, connection: Connection): void {
 
 /** True if gossipsub forwards the messages of some topic to this peer. */
 export function isInGossipMesh(host: Host, peer: PeerId): boolean {
-  const pubsub: Router = host.services.pubsub
-  return pubsub.getTopics().some(topic => pubsub.getMeshPeers?.(topic).includes(peer))
+  const { pubsub } = host.services
+  assertRouter(pubsub)
+  return pubsub.getTopics().some(topic => pubsub.getMeshPeers(topic).includes(peer))
 }
 
 /**
@@ -51,6 +57,7 @@ export class GossipTopics {
 
   constructor(host: Host, bytesMax: number, logger: Logger) {
     const { pubsub } = host.services
+    assertRouter(pubsub)
     this.#pubsub = pubsub
     this.#bytesMax = bytesMax
     this.#logger = logger
@@ -92,7 +99,7 @@ export class GossipTopics {
 
   #beat(): void {
     this.#pubsub
-      .heartbeat?.()
+      .heartbeat()
       .catch((error: unknown) => this.#logger.debug({ error }, 'gossip heartbeat failed'))
     if (--this.#beatsLeft > 0) return
     clearInterval(this.#heartbeatTimer)

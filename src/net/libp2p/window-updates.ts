@@ -1,4 +1,5 @@
 import type { yamux } from '@libp2p/yamux'
+import { checkPrivateMembers } from '../../base/process/private-interfaces.ts'
 
 type Yamux = ReturnType<typeof yamux>
 type YamuxStream = Parameters<ReturnType<ReturnType<Yamux>['createStreamMuxer']>['onRemoteStream']>[0]
@@ -27,6 +28,7 @@ export function withBatchedWindowUpdates(create: Yamux): Yamux {
 }
 
 function batchUpdates(stream: YamuxStream): YamuxStream {
+  checkPrivateMembers('@libp2p/yamux', stream, ['sendWindowUpdate', 'recvWindow', 'recvWindowCapacity'])
   const sendWindowUpdate = stream.sendWindowUpdate.bind(stream)
   stream.sendWindowUpdate = () => {
     const usedBytes = Reflect.get(stream, 'recvWindow') - Reflect.get(stream, 'recvWindowCapacity')

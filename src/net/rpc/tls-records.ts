@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { writeAndFree } from '../../base/single-write.ts'
+import { warnOfMissingInterface } from '../../base/process/private-interfaces.ts'
 
 /** TLS cuts what is written into records of this size, and a shorter last one. */
 const RECORD_BYTES = 16 * 1024
@@ -60,12 +61,13 @@ function copyOf(source: Buffer, bytes: number): Uint8Array {
  */
 function reuseReadBuffer(socket: Readable, onRecord: (record: Uint8Array) => void): void {
   const handle: { useUserBuffer?(buffer: Buffer): void } | null | undefined = Reflect.get(socket, '_handle')
-  if (handle?.useUserBuffer === undefined) return
+  if (handle === undefined || handle === null) return
   const fields = Object.getOwnPropertySymbols(socket)
   const [buffer, callback] = ['kBuffer', 'kBufferCb'].map(name =>
     fields.find(({ description }) => description === name),
   )
-  if (buffer === undefined || callback === undefined) return
+  if (handle.useUserBuffer === undefined || buffer === undefined || callback === undefined)
+    return warnOfMissingInterface('useUserBuffer', 'transfers are slower')
   Reflect.set(socket, buffer, recordBuffer)
   Reflect.set(socket, callback, (bytes: number) =>
     onRecord(bytes === RECORD_BYTES ? recordBuffer : recordBuffer.subarray(0, bytes)),

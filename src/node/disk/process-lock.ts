@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs'
-import { open, readdir, realpath, unlink } from 'node:fs/promises'
+import { open, readdir, realpath, stat, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import { orUndefined, ShoalError } from '../../base/index.ts'
+import { ShoalError } from '../../base/index.ts'
+import { hasProc, startTimeOf, UNKNOWN_START, type ProcessRun } from './process-identity.ts'
 
 /** `lock.<pid>.<start time>`: the name alone identifies the owner. */
 const LOCK_NAME = /^lock\.(\d+)\.(\w+)$/
@@ -34,11 +34,12 @@ export class ProcessLock implements AsyncDisposable {
     if (held.has(real)) throw locked(directory, process.pid)
     held.add(real)
     try {
+      const name = `lock.${process.pid}.${startTimeOf(process.pid) ?? UNKNOWN_START}`
+      const path = join(real, name)
       for (let attempt = 1; ; attempt++) {
-        const path = join(real, `lock.${process.pid}.${startTimeOf(process.pid) ?? 'unknown'}`)
         // 'w', not 'wx': an existing file is left over from a crashed process with the same pid.
         await (await open(path, 'w', 0o600)).close()
-        const other = await otherHolder(real)
+        const other = await otherHolder(real, name)
         if (other === undefined) return new ProcessLock(real, path)
         await unlink(path)
         if (attempt === ATTEMPTS_MAX) throw locked(directory, other)
@@ -56,60 +57,36 @@ export class ProcessLock implements AsyncDisposable {
   }
 }
 
-/** Identifies a process. The pid alone does not, because pids are reused. */
-export interface ProcessRun {
-  pid: number
-  startTime: string
-}
-
 /** The live process that holds the directory's lock, if any. */
 export async function lockHolder(directory: string): Promise<ProcessRun | undefined> {
-  const names = await readdir(directory).catch(() => [] as string[])
-  for (const name of names) {
-    const [, pid, startTime] = LOCK_NAME.exec(name) ?? []
-    if (pid === undefined || startTime === undefined) continue
-    const run = { pid: Number(pid), startTime }
-    if (isRunning(run)) return run
+  for (const name of await readdir(directory).catch(() => [])) {
+    const holder = await liveHolder(directory, name)
+    if (holder !== undefined) return holder
   }
   return undefined
 }
 
 /** Returns the pid of another live lock holder, and removes stale lock files. */
-async function otherHolder(directory: string): Promise<number | undefined> {
+async function otherHolder(directory: string, own: string): Promise<number | undefined> {
   for (const name of await readdir(directory)) {
-    const match = LOCK_NAME.exec(name)
-    if (match === null) continue
-    const pid = Number(match[1])
-    if (pid === process.pid && match[2] === (startTimeOf(pid) ?? 'unknown')) continue
-    if (isRunning({ pid, startTime: match[2]! })) return pid
+    if (name === own || !LOCK_NAME.test(name)) continue
+    const holder = await liveHolder(directory, name)
+    if (holder !== undefined) return holder.pid
     await unlink(join(directory, name)).catch(() => undefined)
   }
   return undefined
 }
 
-/** True while the process runs; false also for a zombie. */
-export function isRunning({ pid, startTime }: ProcessRun): boolean {
-  const now = startTimeOf(pid)
-  if (now !== undefined) return now === startTime
-  if (hasProc) return false
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch (error) {
-    // EPERM means that the process exists, but belongs to another user.
-    return error instanceof Error && 'code' in error && error.code === 'EPERM'
-  }
-}
-
-const hasProc = startTimeOf(process.pid) !== undefined
-
-/** The start time in clock ticks since boot; undefined if the process is gone or a zombie, or there is no /proc. */
-function startTimeOf(pid: number): string | undefined {
-  const stat = orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'utf8'))
-  if (stat === undefined) return undefined
-  // The second field is the command in parentheses, which may hold anything.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return fields[0] === 'Z' || fields[0] === 'X' ? undefined : fields[19]
+async function liveHolder(directory: string, name: string): Promise<ProcessRun | undefined> {
+  const [, pid, recorded] = LOCK_NAME.exec(name) ?? []
+  const startTime = pid === undefined ? undefined : startTimeOf(Number(pid))
+  if (startTime === undefined) return undefined
+  const holder = { pid: Number(pid), startTime }
+  if (startTime === recorded || startTime === UNKNOWN_START) return holder
+  if (recorded !== UNKNOWN_START) return undefined
+  // Up to 0.4.0, locks had no start time without /proc. A process that started after the file was written is another one.
+  const file = await stat(join(directory, name)).catch(() => undefined)
+  return file !== undefined && !hasProc && Number(startTime) * 1_000 <= file.mtimeMs ? holder : undefined
 }
 
 function locked(directory: string, pid: number): ShoalError {

@@ -4,15 +4,15 @@ import {
   constants,
   createReadStream,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   utimesSync,
 } from 'node:fs'
 import { rename, rm, stat, writeFile } from 'node:fs/promises'
-import { homedir, tmpdir } from 'node:os'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { makeTemporaryFolder } from '../../base/process/temporary-folder.ts'
 import { localFailure } from '../files/local-file.ts'
 import { ARCHIVE_CACHE } from './config.ts'
 import { packageFiles, packageVersions, type LocalFile } from './local-files.ts'
@@ -133,7 +133,7 @@ function cacheFolder(): string {
   } catch {
     // Users of containers may have no home directory. Each of their programs packs again.
     if (temporary !== undefined) return temporary
-    const folder = mkdtempSync(join(tmpdir(), 'shoal-archives-'))
+    const folder = makeTemporaryFolder('shoal-archives-')
     process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
     return (temporary = folder)
   }

@@ -1,4 +1,5 @@
 import { checkOptions, checkOptionsOf, directCaller, emitWarning } from '../../rdd/client.ts'
+import { checkPlatform } from '../machine.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import type { Peer } from './peer.ts'
 
@@ -13,6 +14,7 @@ import type { Peer } from './peer.ts'
  * await peer.stop()
  */
 export async function createPeer(options: PeerOptions): Promise<Peer> {
+  checkPlatform()
   const at = directCaller(createPeer)
   const startPeer = await loadPeer()
   const { PEER_METHOD_OPTIONS, PEER_OPTIONS } = await import('./peer-option-names.ts')

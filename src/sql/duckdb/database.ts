@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { existsSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { isMainThread } from 'node:worker_threads'
 import type {
@@ -20,7 +20,7 @@ import type { Library } from './library.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
-import { temporaryPrefix } from './temporary-folders.ts'
+import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
 const IDLE_MAX = 2
@@ -121,10 +121,8 @@ export class Database implements AsyncDisposable {
   directory(): string {
     const { directory } = this.#instance
     this.#checkOpen()
-    if (this.#files++ === 0) {
-      mkdirSync(dirname(directory), { recursive: true })
-      mkdirSync(directory, { mode: 0o700 })
-    }
+    if (this.#files === 0) makeSandbox(directory)
+    this.#files++
     return directory
   }
 

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import type * as DuckDB from '@duckdb/node-api'
 import type * as Bindings from '@duckdb/node-bindings'
 import { ShoalError } from '../../base/errors.ts'
+import { checkPrivateMembers } from '../../base/process/private-interfaces.ts'
 import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
 
 /** @internal Like all that names a type of DuckDB: the package's declarations must compile without it. */
@@ -46,21 +47,24 @@ export function loadLibrary(wanted?: string): Library {
     const text = `SQL needs DuckDB ${TESTED_VERSION}, and is not tested with the installed ${have}: ${INSTALL_ADVICE}`
     throw new ShoalError('PACKAGE_MISSING', details, text)
   }
+  let library: Library
   try {
-    const library = require('@duckdb/node-api') as Library
-    keepByteOrderMarks()
-    return library
+    library = require('@duckdb/node-api') as Library
   } catch (cause) {
     const where = wanted === undefined ? 'on this machine' : 'on the peers'
     const text = `SQL needs DuckDB, which cannot be loaded ${where}: ${INSTALL_ADVICE}`
     throw new ShoalError('PACKAGE_MISSING', details, text, { cause })
   }
+  keepByteOrderMarks()
+  return library
 }
 
-/** The library's own decoder drops U+FEFF from the start of every string. A release without this file still works. */
+/** The library's own decoder drops U+FEFF from the start of every string. */
 function keepByteOrderMarks(): void {
   const path = join(dirname(require.resolve(DUCKDB_PACKAGE)), 'vectors', 'dataAccessors.js')
-  Object.assign(require.cache[path]?.exports ?? {}, { textDecoder: UTF8 })
+  const accessors: object = require.cache[path]?.exports ?? {}
+  checkPrivateMembers(DUCKDB_PACKAGE, accessors, ['textDecoder'])
+  Object.assign(accessors, { textDecoder: UTF8 })
 }
 
 /** DuckDB's C API. It is resolved from the library, whose handles another installed copy would not accept. @internal */

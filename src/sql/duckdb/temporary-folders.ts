@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto'
-import { readdirSync, readlinkSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
+import { temporaryFileError } from '../../base/process/temporary-folder.ts'
 
 let shared: string | undefined
 
@@ -16,6 +17,16 @@ export function temporaryPrefix(): string {
     removeAbandoned(shared)
   }
   return join(tmpdir(), `${shared}${process.pid}-`)
+}
+
+/** Creates a DuckDB folder: a client's is in the temporary directory, a task's in its peer's data directory. */
+export function makeSandbox(directory: string): void {
+  try {
+    mkdirSync(dirname(directory), { recursive: true })
+    mkdirSync(directory, { mode: 0o700 })
+  } catch (error) {
+    throw dirname(directory) === resolve(tmpdir()) ? temporaryFileError(error) : error
+  }
 }
 
 /** Cleaning up must not fail a query, whatever is missing or belongs to another user. */

@@ -5,6 +5,7 @@ import { orUndefined } from '../../../base/fallbacks.ts'
 import { errnoOf, waitForChild, type Command, type SendToGuard } from '../children/blocking-child.ts'
 import { HAS_GROUPS, superviseGroup } from '../children/process-group.ts'
 import { Cell } from './cell.ts'
+import { warnOfMissingInterface } from '../../../base/process/private-interfaces.ts'
 
 type Stream = 'stdout' | 'stderr'
 
@@ -47,7 +48,8 @@ export function adoptChildren(toGuard: SendToGuard): void {
 
   const binding = syncBinding()
   const spawnSync = binding?.spawn
-  if (binding === undefined || spawnSync === undefined) return
+  if (binding === undefined || spawnSync === undefined)
+    return warnOfMissingInterface('spawn_sync', 'the output of synchronous child processes misses its cell')
   binding.spawn = options => {
     const cell = Cell.current()
     const isOurs =

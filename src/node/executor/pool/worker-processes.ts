@@ -217,8 +217,8 @@ export class WorkerProcesses implements TaskHosts {
   #checkMemory(): void {
     const verdict = this.#memory.check({
       peerBytes: residentBytes() - this.#peerIdleBytes,
-      // A container's own figure includes the page cache, so only the budget applies there.
-      availableBytes: freemem(),
+      // A container's own figure includes the page cache, so only the budget applies there. The same holds for macOS.
+      availableBytes: process.platform === 'linux' ? freemem() : Infinity,
       idle: [...this.#working].flatMap(([worker, { idleSinceMs }]) =>
         idleSinceMs === undefined ? [] : [worker],
       ),

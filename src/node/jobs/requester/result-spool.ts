@@ -3,7 +3,8 @@ import { open, rm, statfs, type FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { freeBytesOf, ShoalError, toWire } from '../../../base/index.ts'
+import { freeBytesOf, ShoalError } from '../../../base/index.ts'
+import { temporaryFileError } from '../../../base/process/temporary-folder.ts'
 
 const READ_BYTES = 2 ** 20
 /** A program may drop an iterator halfway, and Node treats the collection of an open file as an error. */
@@ -75,10 +76,5 @@ export class ResultSpool implements AsyncDisposable {
 }
 
 function rethrow(error: unknown): never {
-  const [path, reason] = [tmpdir(), toWire(error).message]
-  throw new ShoalError(
-    'LOCAL_FILE',
-    { path, reason },
-    `a large result cannot be buffered in a file in ${path} (set TMPDIR to use another directory): ${reason}`,
-  )
+  throw temporaryFileError(error)
 }
