@@ -10,6 +10,7 @@ import { http, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
 import { Figures } from './figures.ts'
 import { files } from './files.ts'
+import { hotPaths } from './hot-paths.ts'
 import { idle } from './idle.ts'
 import { latency } from './latency.ts'
 import { membership } from './membership.ts'
@@ -63,6 +64,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   cores,
   'delta-log': deltaLog,
   files,
+  'hot-paths': hotPaths,
   http,
   webhdfs: webHdfs,
   failover,

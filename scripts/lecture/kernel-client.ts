@@ -124,7 +124,7 @@ export class KernelClient implements AsyncDisposable {
   async #listen(socket: Dealer | Subscriber): Promise<void> {
     for await (const frames of socket) {
       const message = this.#wire.decode(frames)
-      if (message === undefined) throw new Error('the kernel has sent what is no signed message')
+      if (message === undefined) throw new Error('the kernel has sent something that is not a signed message')
       this.#isWelcome ||= message.type === 'iopub_welcome'
       const exchange = this.#exchanges.get(message.parent['msg_id'])
       if (socket instanceof Subscriber) exchange?.messages.push(message)

@@ -162,7 +162,7 @@ export function invalidPath(path: string, reason: string): ShoalError<'INVALID_P
   return new ShoalError(
     'INVALID_PATH',
     { path: shown, reason },
-    `${JSON.stringify(shown)} is no valid path: ${reason}`,
+    `${JSON.stringify(shown)} is not a valid path: ${reason}`,
   )
 }
 

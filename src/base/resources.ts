@@ -24,7 +24,7 @@ export function checkedResources(given: unknown, refuse: (reason: string) => Err
   for (const [label, amount] of entries) {
     if (!RESOURCES.label.test(label)) {
       const rule = 'a letter and up to 62 letters, digits, dots, slashes, dashes and underscores'
-      throw refuse(`${JSON.stringify(label)} is no label: a label is ${rule}`)
+      throw refuse(`${JSON.stringify(label)} is not a label: a label is ${rule}`)
     }
     if (
       typeof amount !== 'number' ||

@@ -108,7 +108,7 @@ function operationOf(line: string, place: string): Operation {
   throw new ShoalError(
     'BAD_MESSAGE',
     { type: place, reason },
-    `${place} is no operation of a history: ${reason}`,
+    `${place} is not an operation of a history: ${reason}`,
   )
 }
 

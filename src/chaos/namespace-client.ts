@@ -181,7 +181,7 @@ function inputOf(op: NamespaceOperation, partner: string, random: Random): Opera
 }
 
 /**
- * A read continued at another peer, or an append came to its commit, and the path may have had a newer file by then. That is no
+ * A read continued at another peer, or an append came to its commit, and the path may have had a newer file by then. That is not an
  * answer about the namespace.
  */
 function mayBeReplaced(op: NamespaceOperation, error: unknown): boolean {

@@ -53,7 +53,7 @@ export class ClosureReader {
 
   boolean(): boolean {
     const value = this.byte()
-    if (value > 1) throw new RangeError(`${value} is no boolean`)
+    if (value > 1) throw new RangeError(`${value} is not a boolean`)
     return value === 1
   }
 

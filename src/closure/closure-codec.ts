@@ -160,7 +160,7 @@ export function badClosure(error: unknown): ShoalError<'BAD_MESSAGE'> {
   return new ShoalError(
     'BAD_MESSAGE',
     { type: 'closure', reason },
-    `these bytes are no closure that can be rebuilt here: ${reason}`,
+    `these bytes are not a closure that can be rebuilt here: ${reason}`,
     { cause: error },
   )
 }
@@ -387,7 +387,7 @@ function readNode(reader: ClosureReader, nodes: number): Node {
       const constructor = reader.string()
       const args = reader.list(() => {
         const arg = value()
-        if (arg.kind !== 'primitive') throw new RangeError('an argument that is no primitive')
+        if (arg.kind !== 'primitive') throw new RangeError('an argument that is not a primitive')
         return arg.value
       })
       return { kind, constructor, args, ...readParts(reader, nodes) }

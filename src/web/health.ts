@@ -42,5 +42,5 @@ function allowCrossOrigin(reply: ReturnType<typeof text>): ReturnType<typeof tex
 export function whyNotReady({ leader, members, peerId }: PeerStatus): string | undefined {
   if (leader === undefined) return 'no peer leads'
   const state = members.find(member => member.peerId === peerId)?.state
-  return state === 'up' ? undefined : 'this peer is no member yet'
+  return state === 'up' ? undefined : 'this peer is not a member yet'
 }

@@ -16,7 +16,7 @@ export function parseHttpAddress(text: string, option = '--http'): HttpAddress {
     const host = url.hostname.replaceAll(/[[\]]/g, '')
     return url.port === '' ? { host } : { host, port: Number(url.port) }
   }
-  const reason = `${JSON.stringify(text)} is no address such as 10.0.0.1:4040, with or without its port`
+  const reason = `${JSON.stringify(text)} is not an address such as 10.0.0.1:4040, with or without its port`
   throw invalidOption(option, reason)
 }
 

@@ -9,7 +9,7 @@ import { waitFor } from '../support/wait-for.ts'
 const MIB = 2 ** 20
 /** One block, much larger than the buffer of a pipeline. */
 const BYTES = 16 * MIB
-/** Writes that may begin before one has an owner at the wanted position: its writer is no owner in two of five. */
+/** Writes that may begin before one has an owner at the wanted position: its writer is not an owner in two of five. */
 const TRIES_MAX = 40
 
 const cluster = useCluster(5, { throughProxies: true })

@@ -141,7 +141,7 @@ async function localTarget(
   if (first === local && !isOne)
     throw new ShoalError(
       'LOCAL_FILE',
-      { path: local, reason: 'it is no folder' },
+      { path: local, reason: 'it is not a folder' },
       `${entries.length} files go into a folder, and ${local} is none: make it, or write it with a slash at its end`,
     )
   return index => posix.join(local, names[index]!)

@@ -78,7 +78,7 @@ function formatOf({ format, out, overwrite }: SqlCommandOptions, json: boolean):
   if (json && format !== undefined && format !== 'json')
     throw invalidOption('--format', `--json prints JSON, not ${format}`)
   if (format === 'parquet' && process.stdout.isTTY)
-    throw invalidOption('--format', 'Parquet is no text: add > rows.parquet, or --out /path')
+    throw invalidOption('--format', 'Parquet is not text: add > rows.parquet, or --out /path')
   return format ?? (json ? 'json' : 'table')
 }
 

@@ -80,7 +80,7 @@ export function buildFunction(
   if (typeof factory !== 'function') throw new TypeError('text that ends its own wrapping')
   const [first, ...assigns] = factory(held) as [unknown, ...Assign[]]
   const made = node.form === 'method' ? methodOf(first) : first
-  if (typeof made !== 'function') throw new TypeError('text that is no function')
+  if (typeof made !== 'function') throw new TypeError('text that is not a function')
   return { made, assigns: new Map(assigned.map((capture, i) => [capture, assigns[i]!])) }
 }
 

@@ -28,7 +28,7 @@ import { isObject, symbolOf } from '../value-shape.ts'
  */
 export function deserializeClosure(bytes: Uint8Array, context: DeserializeContext = {}): Function {
   const built = deserializeValue(bytes, context)
-  if (typeof built !== 'function') throw badClosure(new TypeError('their root is no function'))
+  if (typeof built !== 'function') throw badClosure(new TypeError('their root is not a function'))
   return built
 }
 
@@ -262,7 +262,7 @@ class Deserializer {
   #fillParts(object: object, parts: ObjectParts): void {
     if (parts.proto !== undefined) {
       const proto = this.#value(parts.proto)
-      if (proto !== null && !isObject(proto)) throw new TypeError('a prototype that is no object')
+      if (proto !== null && !isObject(proto)) throw new TypeError('a prototype that is not an object')
       Object.setPrototypeOf(object, proto)
     }
     for (const property of parts.properties) this.#define(object, property)

@@ -162,7 +162,7 @@ function barred({ peerId, name }: MemberRecord): MemberResult {
 }
 
 function notAMember(peer: PeerId): MemberResult {
-  const reason = 'it is no member of this mesh'
+  const reason = 'it is not a member of this mesh'
   return refused(new ShoalError('NOT_ADMITTED', { peer, reason }, `${peer}: ${reason}; it has to join first`))
 }
 

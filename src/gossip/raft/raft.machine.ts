@@ -367,7 +367,7 @@ export class RaftMachine {
         break
     }
     if (this.#leading?.removed === true)
-      this.#election.becomeFollower(this.term, undefined, 'it is no voter any more')
+      this.#election.becomeFollower(this.term, undefined, 'it is no longer a voter')
     this.#tree.stepped()
     const effects = this.#takeEffects()
     this.#tickAtMs = this.#nextTickMs()

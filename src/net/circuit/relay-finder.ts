@@ -151,7 +151,7 @@ export class RelayFinder {
     const stranger = [this.#init.transport.self, ...members].find(peer => !this.#init.isMember(peer))
     if (stranger !== undefined) {
       const reason = 'only members relay and are relayed'
-      const text = `${shortPeer(stranger)} is no member of the mesh: ${reason}`
+      const text = `${shortPeer(stranger)} is not a member of the mesh: ${reason}`
       throw new ShoalError('NOT_ADMITTED', { peer: stranger, reason }, text)
     }
     const direct = this.#init.direct()

@@ -88,7 +88,7 @@ export function parseTarget(address: string): Target {
   const [, host, port, peer] =
     /^\/(?:ip4|ip6|dns|dns4|dns6)\/([^/]+)\/tcp\/(\d{1,5})(?:\/p2p\/(\w+))?$/.exec(asMultiaddr(address)) ?? []
   if (host !== undefined && Number(port) < 65_536) return { host, port: Number(port), peer }
-  const reason = 'it is no address of a peer, such as /ip4/127.0.0.1/tcp/4040 or 127.0.0.1:4040'
+  const reason = 'it is not the address of a peer, such as /ip4/127.0.0.1/tcp/4040 or 127.0.0.1:4040'
   throw new ShoalError('CONFIG_INVALID', { option: 'address', reason }, `${address}: ${reason}`)
 }
 

@@ -96,7 +96,7 @@ export function parseAddress(address: string): Multiaddr {
   try {
     return multiaddr(asMultiaddr(address))
   } catch (cause) {
-    const reason = `it is no address such as /ip4/127.0.0.1/tcp/4040 or 127.0.0.1:4040: ${textOf(cause)}`
+    const reason = `it is not an address such as /ip4/127.0.0.1/tcp/4040 or 127.0.0.1:4040: ${textOf(cause)}`
     throw new ShoalError('CONFIG_INVALID', { option: 'address', reason }, `${address}: ${reason}`, { cause })
   }
 }

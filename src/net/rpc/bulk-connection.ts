@@ -146,7 +146,7 @@ export class BulkConnection {
   }
 
   #onHello(kind: FrameKind, offeredBytes: number, payload: Uint8Array): void {
-    if (kind !== FRAME.hello) throw violation('the first frame is no hello')
+    if (kind !== FRAME.hello) throw violation('the first frame is not a hello')
     const { limits, token } = this.#options
     const owner = this.#options.ownerOf(token ?? Buffer.from(payload).toString())
     if (owner === undefined) return this.close()

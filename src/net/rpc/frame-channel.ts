@@ -277,7 +277,7 @@ export class FrameChannel {
   /** Frames of a finished exchange are ignored, since they may have been in transit when it ended. */
   #onFrame(kind: FrameKind, id: number, payload: Uint8Array): void {
     if (!this.#greeted && kind !== FRAME.hello && kind !== FRAME.refuse)
-      throw violation('the first frame is no hello')
+      throw violation('the first frame is not a hello')
     switch (kind) {
       case FRAME.hello:
         return this.#onHello(payload)

@@ -56,7 +56,7 @@ export function protobufOf(key: KeyObject): Uint8Array {
 export function publicKeyOf(protobuf: Uint8Array): KeyObject {
   const isKnown = Buffer.from(protobuf.subarray(0, ED25519_PROTOBUF.length)).equals(ED25519_PROTOBUF)
   if (!isKnown || protobuf.length !== ED25519_PROTOBUF.length + SECRET_BYTES)
-    throw new Error("the remote's key is no ed25519 key")
+    throw new Error("the remote's key is not an ed25519 key")
   const raw = protobuf.subarray(ED25519_PROTOBUF.length)
   return createPublicKey({ key: Buffer.concat([ED25519_SPKI, raw]), format: 'der', type: 'spki' })
 }

@@ -43,7 +43,7 @@ export interface ClientOptions {
 }
 
 /**
- * Attaches to a mesh as a client. A client stores nothing and is no member. The peer that it is attached to relays
+ * Attaches to a mesh as a client. A client stores nothing and is not a member. The peer that it is attached to relays
  * for it, and when that peer is gone or cut off from the leader, another one does.
  * @throws UNREACHABLE when none of the peers answers, NOT_ADMITTED when the secret is wrong
  */

@@ -26,7 +26,7 @@ export interface DirectoryReport {
   forgot: boolean
 }
 
-/** @throws DATA_DIR_INVALID when it is no peer's directory */
+/** @throws DATA_DIR_INVALID when it is not a peer's directory */
 export async function inspectDirectory(path: string): Promise<DirectoryReport> {
   const { meshId, name } = await meshOf(path)
   const { id } = await loadIdentity(path)
@@ -77,7 +77,7 @@ export async function recoverMesh(
 export async function rejoinMesh(path: string, meshId: MeshId, wallMs = Date.now()): Promise<void> {
   const before = await meshOf(path)
   if (!isSameLineage(before.meshId, meshId) || before.meshId === meshId) {
-    const text = `${path} belongs to mesh ${before.meshId}, of which ${meshId} is no other generation`
+    const text = `${path} belongs to mesh ${before.meshId}, of which ${meshId} is not another generation`
     throw new ShoalError('MESH_MISMATCH', { mine: before.meshId, theirs: meshId }, text)
   }
   await using directory = await DataDirectory.open(path)
@@ -102,6 +102,6 @@ async function meshOf(path: string): Promise<MeshRecord> {
   throw new ShoalError(
     'DATA_DIR_INVALID',
     { directory: path, reason },
-    `${path} is no directory of a peer: ${reason}. Name the one that \`shoal peer --data\` was given, or .shoal/peers/NAME`,
+    `${path} is not a peer's directory: ${reason}. Name the one that \`shoal peer --data\` was given, or .shoal/peers/NAME`,
   )
 }

@@ -240,7 +240,7 @@ const REASONS: Record<string, string> = {
   EISDIR: 'it is a directory',
   EEXIST: 'a file of that name is there',
   ENAMETOOLONG: 'its name is too long for this disk',
-  ENOTDIR: 'a part of the path is no folder',
+  ENOTDIR: 'a part of the path is not a folder',
   ENOSPC: 'the disk is full',
   ELOOP: 'its links lead in a circle',
   EMFILE: 'too many files are open',

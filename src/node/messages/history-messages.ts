@@ -32,7 +32,7 @@ const meshEvent = z.discriminatedUnion('type', [
     peerId: z.string(),
     /** The name of the peer. */
     name: z.string(),
-    /** `silent`: it does not answer. `gone`: it was declared dead. `stopped`: it was shut down. `left`: it is no member. */
+    /** `silent`: it does not answer. `gone`: it was declared dead. `stopped`: it was shut down. `left`: it is not a member. */
     state: z.enum(['up', 'silent', 'gone', 'stopped', 'left']),
   }),
   documented({

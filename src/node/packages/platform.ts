@@ -59,7 +59,7 @@ const PE_CPUS: Record<number, string> = { 0x1_4c: 'ia32', 0x86_64: 'x64', 0xaa_6
 const ELF_FREEBSD = 9
 const HEADER_BYTES = 64
 
-/** Reads what a `.node` file needs from its header and its symbols; undefined when it is no shared library. */
+/** Reads what a `.node` file needs from its header and its symbols; undefined when it is not a shared library. */
 export function addonOf(content: Buffer): Addon | undefined {
   const addon = binaryOf(content)
   if (addon === undefined || content.includes('napi_')) return addon

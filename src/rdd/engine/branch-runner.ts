@@ -253,7 +253,7 @@ export class BranchRunner {
       case 'kept':
         break
     }
-    throw invalid(`node ${leaf} (${node.label}) is no source`)
+    throw invalid(`node ${leaf} (${node.label}) is not a source`)
   }
 
   /**

@@ -44,7 +44,9 @@ export function failedOutcome(thrown: unknown, input: TaskInput, place?: LineLoc
   if (thrown instanceof JsonLineError && place !== undefined)
     return {
       type: 'failed',
-      error: toWire(badContent(place.path, `${place.line} is no JSON: ${thrown.message}; ${DROP_ADVICE}`)),
+      error: toWire(
+        badContent(place.path, `${place.line} is not valid JSON: ${thrown.message}; ${DROP_ADVICE}`),
+      ),
     }
   return {
     type: 'failed',

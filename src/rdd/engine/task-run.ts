@@ -191,7 +191,7 @@ export class TaskRun {
 
   async #mapOutput(branch: Branch, shuffle: NodeId): Promise<TaskOutcome> {
     const node = nodeOf(this.#task.plan, shuffle)
-    if (node.op !== 'shuffle') throw invalid(`node ${shuffle} (${node.label}) is no shuffle`)
+    if (node.op !== 'shuffle') throw invalid(`node ${shuffle} (${node.label}) is not a shuffle`)
     const operator = operatorName(node)
     const name = `shuffle ${shuffle}`
     const { partitions } = node.by

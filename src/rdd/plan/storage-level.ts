@@ -66,7 +66,7 @@ export class StorageLevel {
     if (level instanceof StorageLevel) return level
     const known = Object.hasOwn(StorageLevel, level) ? StorageLevel[level] : undefined
     if (known instanceof StorageLevel) return known
-    const reason = `${level} is no storage level; there are ${LEVELS.join(', ')}`
+    const reason = `${level} is not a storage level; there are ${LEVELS.join(', ')}`
     throw new ShoalError('PLAN_INVALID', { reason }, reason)
   }
 

@@ -331,7 +331,7 @@ function shuffleChanged(jobId: string, node: number): ShoalError {
 }
 
 function badId(jobId: string): ShoalError {
-  const reason = `${jobId} is no id of a new detached job`
+  const reason = `${jobId} is not the id of a new detached job`
   return new ShoalError('BAD_MESSAGE', { type: 'detach', reason }, reason)
 }
 

@@ -45,7 +45,7 @@ export function fragmentSource(
       const state: RowsState = { rows: [] }
       const slice = (): undefined => {
         for (const piece of state.rows.splice(0)) {
-          if (!(piece instanceof Uint8Array)) throw invalid(`an input of ${operator} is no file`)
+          if (!(piece instanceof Uint8Array)) throw invalid(`an input of ${operator} is not a file`)
           take(piece)
           passed(piece.length)
         }

@@ -68,7 +68,7 @@ export async function selectOf(
   placeholders: Placeholders,
 ): Promise<Select> {
   const query = await binder.parse(template)
-  if (query?.type !== 'SELECT_NODE') throw new NotDistributable(`${template} is no SELECT`)
+  if (query?.type !== 'SELECT_NODE') throw new NotDistributable(`${template} is not a SELECT`)
   const substituteFor = (name: string | undefined): Placeholders[string] | undefined =>
     name !== undefined && Object.hasOwn(placeholders, name) ? copied(placeholders[name]) : undefined
   const fill = (node: object): object | undefined => {

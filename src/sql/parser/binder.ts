@@ -68,7 +68,7 @@ export class Binder {
 
   async expression(sql: string): Promise<Expression> {
     const query = await this.parse(`SELECT ${sql}`)
-    if (query?.type !== 'SELECT_NODE') throw new NotDistributable(`${sql} is no expression`)
+    if (query?.type !== 'SELECT_NODE') throw new NotDistributable(`${sql} is not an expression`)
     return query.select_list[0]!
   }
 

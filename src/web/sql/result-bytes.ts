@@ -33,7 +33,7 @@ const SUMMARY_COLUMNS = [
 ] as const
 
 /**
- * The one row of a statement that is no query. No job writes it: a job that failed after the commit would make the client
+ * The one row of a statement that is not a query. No job writes it: a job that failed after the commit would make the client
  * repeat the statement.
  */
 async function summaryBytes(result: StatementResult, { format, warnings }: ResultOptions): Promise<Chunks> {

@@ -15,6 +15,7 @@ import { PROGRAM, shoal, startShoal, type CommandResult } from '../../support/cl
 import { uniquePath } from '../../support/unique-path.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
+import { isAlive } from '../../support/processes.ts'
 
 /**
  * One local mesh, used as a person would. Commands that start peers, load programs of the user, read, or wait for signals are
@@ -36,15 +37,6 @@ async function ranJson<T>(...args: string[]): Promise<T> {
   const ran = await run(...args, '--json')
   expect(ran, ran.stderr).toMatchObject({ code: 0 })
   return JSON.parse(ran.stdout) as T
-}
-
-function isUp(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
-  } catch {
-    return false
-  }
 }
 
 beforeAll(async () => {
@@ -380,10 +372,10 @@ test('up --foreground runs until Ctrl-C, then stops the mesh and exits with 0', 
   const { pid } = JSON.parse(await readFile(join(place.path, '.shoal/run/p1.json'), 'utf8')) as {
     pid: number
   }
-  expect(isUp(pid)).toBe(true)
+  expect(isAlive(pid)).toBe(true)
   command.kill('SIGINT')
   expect((await command.ended).code).toBe(0)
-  expect(isUp(pid)).toBe(false)
+  expect(isAlive(pid)).toBe(false)
 })
 
 test('a peer works with its log file on a full disk, and logs --follow continues after log rotation', async () => {
@@ -444,13 +436,13 @@ test('up starts only missing peers, down stops all of them, and files survive th
   const { pid } = JSON.parse(await readFile(join(cwd, '.shoal/run/p2.json'), 'utf8')) as { pid: number }
   expect(isShoal(pid)).toBe(true)
   process.kill(pid, 'SIGKILL')
-  await waitFor('p2 to be gone', () => !isUp(pid))
+  await waitFor('p2 to be gone', () => !isAlive(pid))
   expect((await ranJson<{ started: string[] }>('up', '--workers', '1')).started).toEqual(['p2'])
 
   const pids = [...mesh.pids().values()]
   expect(pids).toHaveLength(3)
   expect(await ranJson('down')).toEqual({ stopped: ['p1', 'p2', 'p3'], killed: [] })
-  expect(pids.filter(isUp)).toEqual([])
+  expect(pids.filter(isAlive)).toEqual([])
   expect([...mesh.pids()]).toEqual([])
   expect(readdirSync(join(cwd, '.shoal', 'run'))).toEqual([])
   expect((await run('down')).stdout).toBe('no peer runs here\n')

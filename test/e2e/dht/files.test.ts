@@ -30,7 +30,7 @@ describe('put and get round-trip byte for byte', () => {
     ['one newline', Buffer.from('\n')],
     ['a file without a final newline', Buffer.from('one\ntwo')],
     ['a line longer than a partition', longLine, { partitionBytes: 64 * KIB }],
-    ['bytes that are no UTF-8', invalidUtf8],
+    ['bytes that are not UTF-8', invalidUtf8],
     ['carriage returns', Buffer.from('one\r\ntwo\r\n')],
     ['20 MB of random bytes', randomBytes(20_000_000), { partitionBytes: 4 * MIB, format: 'binary' }],
   ]

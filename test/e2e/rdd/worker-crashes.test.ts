@@ -33,7 +33,7 @@ const RARER: typeof CRASHES = [
   ['SIGSEGV', () => process.kill(process.pid, 'SIGSEGV'), 'TASK_POISON', /SIGSEGV/],
   [
     'a message that is none',
-    () => process.getBuiltinModule('node:fs').writeSync(3, 'hello, this is no message'),
+    () => process.getBuiltinModule('node:fs').writeSync(3, 'hello, this is not a message'),
     'TASK_POISON',
     /descriptor 3/,
   ],

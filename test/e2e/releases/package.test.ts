@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
@@ -10,13 +10,15 @@ import { hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 const MODULES = join(ROOT, 'node_modules')
-/** `npx` and `npm run` find the Node of this checkout there, and so do commands of an install. */
+/** Provides this checkout's Node and tsc. npx prefers the installed `shoal`. */
 const PATH = `${join(MODULES, '.bin')}${delimiter}${process.env['PATH']}`
 const OLD_NODE =
   'data:text/javascript,' +
   encodeURIComponent(`
   Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '22.9.0' } })
 `)
+const readJson = async (...path: string[]) => JSON.parse(await readFile(join(...path), 'utf8'))
+const { packages: TESTED } = await readJson(ROOT, 'package-lock.json')
 const run = promisify(execFile)
 const open = useBrowser()
 
@@ -45,28 +47,21 @@ console.log(Mesh === (await import(${JSON.stringify(join(ROOT, 'src/index.ts'))}
 
 let folder: Awaited<ReturnType<typeof tempFolder>>
 
-/**
- * What `npm install` makes of a checkout, be it from git or from the file that `npm pack` writes: both prepare it, and take
- * what its manifest names. The packages that it needs are those of the checkout, for a test asks no registry.
- */
+/** Installs the tarball as a user does. Its other packages come from the registry, and nothing links to the checkout. */
 beforeAll(async () => {
   folder = await tempFolder('package')
-  const installed = join(folder.path, 'node_modules')
-  await mkdir(join(installed, 'shoal'), { recursive: true })
-  await mkdir(join(installed, '.bin'))
-  const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', folder.path], {
-    cwd: ROOT,
-    env: { ...process.env, PATH },
-  })
-  // The script that prepares may say something first.
-  const [{ filename }] = JSON.parse(stdout.slice(stdout.indexOf('[\n'))) as [{ filename: string }]
-  const packed = join(folder.path, filename)
-  await run('tar', ['-xzf', packed, '--strip-components=1', '-C', join(installed, 'shoal')])
-  await symlink('../shoal/bin/shoal.js', join(installed, '.bin', 'shoal'))
-  for (const name of await readdir(MODULES)) {
-    if (name !== 'shoal' && !name.startsWith('.')) await symlink(join(MODULES, name), join(installed, name))
-  }
+  const env = { ...process.env, PATH }
+  // `npm ci` has built `dist`, but perhaps before the last edit.
+  await run('npm', ['pack', '--pack-destination', folder.path], { cwd: ROOT, env, maxBuffer: 2 ** 26 })
+  const [tarball] = await readdir(folder.path)
   await writeFile(join(folder.path, 'package.json'), '{ "type": "module" }')
+  const types = ['@types/node', '@types/pg', 'pg'].map(
+    name => `${name}@${TESTED[`node_modules/${name}`].version}`,
+  )
+  await run('npm', ['install', '--no-audit', '--no-fund', `./${tarball}`, ...types], {
+    cwd: folder.path,
+    env,
+  })
   await writeFile(join(folder.path, 'program.ts'), PROGRAM)
   await writeFile(join(folder.path, 'job.ts'), JOB)
 })
@@ -75,11 +70,27 @@ afterAll(async () => {
   await folder?.[Symbol.asyncDispose]()
 })
 
-describe('an install', () => {
+describe('the installed package', () => {
   const inside = async (command: string, ...args: string[]): Promise<string> =>
     (await run(command, args, { cwd: folder.path, env: { ...process.env, PATH } })).stdout
 
-  test('brings types that need no skipLibCheck, DOM or optional package', async () => {
+  test("has the tested versions of all direct dependencies, and of libp2p's family", async () => {
+    const { packages } = await readJson(folder.path, 'package-lock.json')
+    const { dependencies, optionalDependencies } = TESTED['']
+    const direct = Object.keys({ ...dependencies, ...optionalDependencies })
+    for (const name of direct) {
+      const { version } =
+        packages[`node_modules/shoal/node_modules/${name}`] ?? packages[`node_modules/${name}`]
+      expect(version, name).toBe(TESTED[`node_modules/${name}`].version)
+    }
+    const family = Object.keys(packages).filter(path => /libp2p|multiformats|hyparquet|@duckdb/.test(path))
+    expect(family.length).toBeGreaterThan(25)
+    for (const path of family)
+      expect(packages[path].version, path).toBe(TESTED[path.replace('node_modules/shoal/', '')]?.version)
+    expect(Object.values(packages).filter(({ link }) => link === true)).toEqual([])
+  })
+
+  test('includes types that need no skipLibCheck, DOM or optional package', async () => {
     const strict = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', '--listFiles']
     for (const target of [['esnext'], ['es2024', '--lib', 'es2024']]) {
       const files = await inside('tsc', ...strict, '--target', ...target, 'program.ts')
@@ -95,7 +106,7 @@ describe('an install', () => {
     expect(await inside('tsc', '--project', 'nightly')).toBe('')
   })
 
-  test('runs a mesh, a program and a job, and serves the page', async () => {
+  test('runs a mesh, a program and a job, and serves the web UI', async () => {
     await inside('npx', 'shoal', 'up', '--peers', '1')
     try {
       expect(JSON.parse(await inside('node', 'program.ts'))).toEqual([
@@ -115,25 +126,25 @@ describe('an install', () => {
     }
   })
 
-  test('is found by require(), too', async () => {
+  test('can also be loaded with require()', async () => {
     expect(await inside('node', '--print', "typeof require('shoal').connect")).toBe('function\n')
   })
 })
 
-test('a checkout runs its sources, so that an edited one counts without a build', async () => {
+test('a checkout runs its sources, so edits need no build', async () => {
   const { stdout } = await run(process.execPath, ['--input-type=module', '--eval', PROBE_SOURCES], {
     cwd: join(ROOT, 'examples'),
   })
   expect(stdout).toBe('true\n')
 })
 
-test('what the library exports is what its sources export', async () => {
+test('bin/library.js has the same exports as src/index.ts', async () => {
   const files = ['bin/library.js', 'src/index.ts'].map(file => pathToFileURL(join(ROOT, file)).href)
   const [library, sources] = await Promise.all(files.map(url => import(url) as Promise<object>))
   expect({ ...library }).toEqual({ ...sources })
 })
 
-test('an older Node is told the same by the command and by the library', async () => {
+test('the command and the library both tell an older Node which version they need', async () => {
   const text = 'shoal needs Node 24.12 or newer; this is Node 22.9.0.'
   const asOld = async (...args: string[]): Promise<string> => {
     const failed = run(process.execPath, ['--import', OLD_NODE, ...args], { cwd: ROOT })
@@ -148,16 +159,16 @@ test('an older Node is told the same by the command and by the library', async (
   expect(said).toContain("code: 'NODE_TOO_OLD'")
 })
 
-test('an older Node can read what it reaches first', async () => {
+test('the files that run before the version check use only ES2022 syntax', async () => {
   const plain = (await readdir(join(ROOT, 'bin'))).map(name => `bin/${name}`)
-  for (const file of [...plain, 'scripts/build.js', 'tools/runtime/shoal.js']) {
+  for (const file of [...plain, 'scripts/build.js', 'scripts/require-node.js', 'tools/runtime/shoal.js']) {
     const code = await readFile(join(ROOT, file), 'utf8')
     const sourceType = file.endsWith('.cjs') ? 'commonjs' : 'module'
     expect(() => parse(code, { ecmaVersion: 2022, sourceType, allowHashBang: true }), file).not.toThrow()
   }
 })
 
-test('npm has been told of each install script whether it may run, and so does not warn', async () => {
+test('allowScripts lists every package with an install script, so npm does not warn', async () => {
   const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as {
     allowScripts: Record<string, boolean>
   }

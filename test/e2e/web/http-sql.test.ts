@@ -4,6 +4,7 @@ import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { blocksOf } from '../../support/readme-blocks.ts'
 import { waitFor } from '../../support/wait-for.ts'
+import { childrenOf, isAlive } from '../../support/processes.ts'
 
 /** The examples below the opening of docs/guides/http.md, on a mesh that the command line has started. */
 
@@ -71,18 +72,11 @@ test('after a key rotation, the old token is rejected and the new one runs queri
   expect((await post(`from '${SALES}'`)).status).toBe(200)
 })
 
-test.runIf(process.platform === 'linux')('the query process ends when its peer is killed', async () => {
+test('the query process ends when its peer is killed', async () => {
   await post('select 1')
   const [[name, pid]] = [...mesh.pids()] as [[string, number]]
-  const isQueryProcess = (child: string): boolean => {
-    try {
-      return readFileSync(`/proc/${child}/cmdline`, 'utf8').includes('query-main')
-    } catch {
-      return false
-    }
-  }
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(isQueryProcess)
+  const children = childrenOf(pid, 'query-main')
   expect(children).toHaveLength(1)
   mesh.kill(name)
-  await waitFor('the end of the query process', () => !children.some(isQueryProcess))
+  await waitFor('the end of the query process', () => !isAlive(children[0]!, 'query-main'))
 })

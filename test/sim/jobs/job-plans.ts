@@ -156,7 +156,7 @@ export function oracle(plan: Plan, whim?: Whim): Map<number, number> {
     let value = known.get(key)
     if (value === undefined) {
       const node = plan.nodes[shuffle]!
-      if (node.op !== 'shuffle') throw new Error(`node ${shuffle} is no shuffle`)
+      if (node.op !== 'shuffle') throw new Error(`node ${shuffle} is not a shuffle`)
       value = valueOf(plan, node.parent, map, read)
       if (whim?.shuffle === shuffle && whim.map === map) value = whimsical(value, whim.nonce)
       known.set(key, value)

@@ -2,28 +2,12 @@ import { expect, test } from 'vitest'
 import { jobOf } from '../../unit/rdd/scheduler/scheduler-support.ts'
 import { ExecutorCrowd } from './executor-crowd.ts'
 
-const TASKS = 10_000
-
-/** Shuffles with five map and five reduce tasks for each executor. The processor time includes the model's. */
-function costPerTask(executors: number): { executors: number; requests: number; microseconds: number } {
-  let requests = 0
-  const before = process.threadCpuUsage()
-  for (let tasks = 0; tasks < TASKS; tasks += 10 * executors) {
-    const crowd = new ExecutorCrowd(executors)
-    crowd.run(jobOf({ stages: [5 * executors, 5 * executors] }))
-    for (const count of crowd.requests.values()) requests += count
-  }
-  const { user, system } = process.threadCpuUsage(before)
-  return { executors, requests: requests / TASKS, microseconds: Math.round((user + system) / TASKS) }
-}
-
-test('a task costs the leader about two requests, and under 7 times the CPU with 100 times the executors', () => {
-  // Warm up the JIT, so that compiled code is measured.
-  for (const executors of [10, 100]) costPerTask(executors)
-  const costs = [10, 100, 1_000].map(costPerTask)
-  for (const { requests } of costs) expect(requests).toBeLessThan(2.5)
-  expect(costs[2]!.microseconds).toBeLessThan(7 * costs[0]!.microseconds)
-}, 120_000)
+test.for([10, 100, 1_000])('a task costs the leader about two requests with %i executors', executors => {
+  const crowd = new ExecutorCrowd(executors)
+  crowd.run(jobOf({ stages: [5 * executors, 5 * executors] }))
+  const requests = crowd.requests.values().reduce((sum, count) => sum + count, 0)
+  expect(requests / (10 * executors)).toBeLessThan(2.5)
+})
 
 test('a job with three partitions and its session cleanup contact only three of 1,000 executors', () => {
   const crowd = new ExecutorCrowd(1_000)

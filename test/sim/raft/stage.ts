@@ -45,7 +45,7 @@ export class Stage {
   #underway: Underway[] = []
   #commands = 0
 
-  /** @param learners names of peers that are no founders */
+  /** @param learners names of peers that are not founders */
   constructor(founders: readonly string[], learners: readonly string[] = [], mutant?: Mutant) {
     this.#mutant = mutant
     const genesis = genesisRaftState(founders.map(asPeerId), 1_000)

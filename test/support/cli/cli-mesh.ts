@@ -1,6 +1,7 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isAlive } from '../processes.ts'
 import { shoal, type CommandResult } from './cli-process.ts'
 import { WarmShoal } from './warm-shoal.ts'
 
@@ -59,7 +60,7 @@ export class CliMesh implements AsyncDisposable {
     for (const peer of readdirSync(peers)) {
       for (const name of readdirSync(join(peers, peer))) {
         const pid = Number(/^lock\.(\d+)\./.exec(name)?.[1])
-        if (isShoal(pid)) found.set(peer, pid)
+        if (!Number.isNaN(pid) && isShoal(pid)) found.set(peer, pid)
       }
     }
     return found
@@ -84,9 +85,5 @@ export class CliMesh implements AsyncDisposable {
 
 /** The pid in a lock file may have been reused by another process. */
 export function isShoal(pid: number): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('shoal.js')
-  } catch {
-    return false
-  }
+  return isAlive(pid, 'shoal.js')
 }

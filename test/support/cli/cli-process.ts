@@ -26,10 +26,10 @@ export interface CommandOptions {
   timeoutMs?: number
 }
 
-/** A clean environment, with only the test run's compile cache and `SHOAL_HOME`, and without mDNS. */
+/** A clean environment without mDNS. It has only the test run's own folders, and what `scripts/as-macos.sh` sets. */
 export function commandEnvironment(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
-  const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '', SHOAL_HOME = '' } = process.env
-  return { PATH, HOME, NODE_COMPILE_CACHE, SHOAL_HOME, SHOAL_NO_MDNS: '1', ...env }
+  const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '', SHOAL_HOME = '', TMPDIR, NODE_OPTIONS } = process.env
+  return { PATH, HOME, TMPDIR, NODE_OPTIONS, NODE_COMPILE_CACHE, SHOAL_HOME, SHOAL_NO_MDNS: '1', ...env }
 }
 
 /** Runs `shoal …` in its own process until it exits. @throws on timeout */

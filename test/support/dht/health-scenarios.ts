@@ -70,7 +70,7 @@ export const HEALTH_SCENARIOS = {
       return read !== undefined && bytes.equals(read) ? [] : ['the flipped byte is still there']
     }),
 
-  'what is missing on a disk is noticed and made elsewhere': parts =>
+  'a replica that is missing from a disk is detected and re-replicated': parts =>
     withFile(async (mesh, block) => {
       const bob = mesh.peer('bob')
       const repairer = repairerOf(parts, bob, FILE_DEFAULTS)
@@ -81,7 +81,7 @@ export const HEALTH_SCENARIOS = {
       return holders.includes(bob.id) ? ['the log still says that bob has it'] : []
     }),
 
-  'the garbage collector leaves open writes and files alone, whatever the clocks do': parts =>
+  'garbage collection spares open writes and files, also after clock jumps': parts =>
     withFile(async (mesh, block) => {
       const bob = mesh.peer('bob')
       const open = await bob.service.writeOpen('/open', chunked(Buffer.alloc(1_000)), {
@@ -104,7 +104,7 @@ export const HEALTH_SCENARIOS = {
       return before.every((was, at) => was === after[at]) ? [] : ['a block that is needed was deleted']
     }),
 
-  'the only copy of a block is not put out of reach': parts =>
+  'the only replica of a block stays readable': parts =>
     withFile(async (mesh, block, bytes) => {
       const { bob, ada, cyd } = { bob: mesh.peer('bob'), ada: mesh.peer('ada'), cyd: mesh.peer('cyd') }
       mesh.kill(ada.name)
@@ -119,7 +119,7 @@ export const HEALTH_SCENARIOS = {
         : ['the log has forgotten it']
     }),
 
-  'no more than one read in twenty asks a second holder': async parts => {
+  'at most one read in twenty is hedged': async parts => {
     const policy = new parts.Hedges(FILE_DEFAULTS)
     for (let read = 0; read < 10_000; read++) {
       policy.onRead()

@@ -82,7 +82,7 @@ async function commandOf(block: ReadmeBlock, input: string): Promise<string> {
     return `mkdir -p '${dirname(name)}'\ncp '${input}' '${name}'`
   }
   if (block.language === 'sh') return block.code
-  if (!isProgram(block)) throw new Error(`the block at line ${block.line} is no file, program or command`)
+  if (!isProgram(block)) throw new Error(`the block at line ${block.line} is not a file, program or command`)
   await writeFile(input, programOf(block, 'shoal').code)
   return `cp '${input}' line-${block.line}.mjs\nnode --no-warnings line-${block.line}.mjs`
 }

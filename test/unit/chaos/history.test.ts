@@ -60,7 +60,7 @@ test.each([
   await using folder = await tempFolder('history')
   const file = join(folder.path, 'h.jsonl')
   await writeFile(file, `\n${line}\n`)
-  await expect(readHistory(file)).rejects.toThrow(`${file}:2 is no operation`)
+  await expect(readHistory(file)).rejects.toThrow(`${file}:2 is not an operation`)
 })
 
 test('reading a missing history file fails with LOCAL_FILE', async () => {

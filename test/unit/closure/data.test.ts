@@ -204,9 +204,9 @@ test('malformed closure graphs are rejected with BAD_MESSAGE', () => {
   const graphs: Record<string, Pick<CapturedClosure, 'root' | 'nodes'>> = {
     'no function': { root: { kind: 'primitive', value: 1 }, nodes: [] },
     'a node that is not there': { root: { kind: 'node', id: 1 }, nodes: [fn] },
-    'a text that is no function': { root, nodes: [{ ...fn, source: '1' }] },
-    'a text that is no JavaScript': { root, nodes: [{ ...fn, source: '))' }] },
-    'a variable that is no name': {
+    'a text that is not a function': { root, nodes: [{ ...fn, source: '1' }] },
+    'a text that is not JavaScript': { root, nodes: [{ ...fn, source: '))' }] },
+    'a variable that is not a name': {
       root,
       nodes: [{ ...fn, captures: [{ ...captured, name: 'x=1,y', value: proto }] }],
     },

@@ -18,7 +18,7 @@ export async function s3Side(fs: FileClient, url: string, signal: AbortSignal): 
     const name = key.replace(/\/$/, '')
     const isMarker = key === '' || key.endsWith('/')
     if (name.split('/').some(part => /^\.{0,2}$/.test(part)) || listing.has(name)) {
-      if (!isMarker) skipped.push({ local: label, what: 'a key that is no valid path' })
+      if (!isMarker) skipped.push({ local: label, what: 'a key that is not a valid path' })
       continue
     }
     listing.set(name, isMarker ? 'directory' : sizeBytes)

@@ -91,7 +91,7 @@ export function commitMergingAppend(
   const { state, timeMs } = context
   const { from, blockCount, seam } = command
   const { write, record } = checkBlocks(context, command)
-  if (!write.append) throw badCommand(command, `${command.fileId} is no append`)
+  if (!write.append) throw badCommand(command, `${command.fileId} is not an append`)
   const node = appendedTo(context, write)
   const sizes = sizesOf(write, command.blocks)
   const inRange = sizes.keys().every(index => index >= from && index < blockCount)

@@ -178,7 +178,7 @@ export function checkPair(x: string): string {
 export function notPair(operator: string): (value: unknown) => never {
   return value => {
     const what =
-      typeof value === 'object' && value !== null ? 'an object that is no array' : JSON.stringify(value)
+      typeof value === 'object' && value !== null ? 'an object that is not an array' : JSON.stringify(value)
     throw new TypeError(`${operator} works on [key, value] pairs, but an element is ${what ?? typeof value}`)
   }
 }

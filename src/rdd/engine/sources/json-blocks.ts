@@ -24,7 +24,7 @@ export function jsonOfBlocks(
     if (!hasFolders) return rows
     for (const row of rows) {
       if (!isRecord(row))
-        throw badContent(path, 'a line is no JSON object, so { folderColumns } cannot add to it')
+        throw badContent(path, 'a line is not a JSON object, so { folderColumns } cannot add to it')
       Object.assign(row, ofFolders)
     }
     return rows

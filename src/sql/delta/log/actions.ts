@@ -104,7 +104,7 @@ export function actionsOf(path: string, content: Uint8Array): Action[] {
       try {
         parsed = JSON.parse(line)
       } catch (error) {
-        throw badContent(path, `line ${index + 1} of this Delta commit is no JSON`, error)
+        throw badContent(path, `line ${index + 1} of this Delta commit is not valid JSON`, error)
       }
       return checkedAction(parsed, path, `line ${index + 1}`)
     })
@@ -117,5 +117,5 @@ export function checkedAction(given: unknown, path: string, place: string): Acti
   const { data, error } = action.safeParse(given)
   if (data !== undefined) return data
   const { path: field, message } = error.issues[0]!
-  throw badContent(path, `${place} is no valid Delta action: ${[...field, message].join(': ')}`)
+  throw badContent(path, `${place} is not a valid Delta action: ${[...field, message].join(': ')}`)
 }

@@ -30,7 +30,7 @@ export function z85Bytes(path: string, text: string): Buffer {
     const digits = Array.from(text.slice(5 * word, 5 * word + 5).padEnd(5), char => Z85.indexOf(char))
     const value = digits.reduce((sum, digit) => sum * Z85.length + digit)
     if (digits.includes(-1) || value >= 2 ** 32)
-      throw badContent(path, 'the Delta log gives it a deletion vector that is no valid Z85')
+      throw badContent(path, 'the Delta log gives it a deletion vector that is not valid Z85')
     bytes.writeUInt32BE(value, 4 * word)
   }
   return bytes

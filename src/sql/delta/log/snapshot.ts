@@ -102,7 +102,7 @@ export function decodedPath(table: string, { path }: { path: string }): string {
   try {
     return decodeURIComponent(path).replace(/^(?:\.\/)+/, '')
   } catch (error) {
-    throw badContent(table, `its Delta log has the path ${path}, which is no valid URI`, error)
+    throw badContent(table, `its Delta log has the path ${path}, which is not a valid URI`, error)
   }
 }
 

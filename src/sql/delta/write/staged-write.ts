@@ -69,7 +69,7 @@ export class StagedWrite implements Disposable {
       const content = await this.#withRetry(() => store.read(path, this.#options))
       if (content === undefined) throw this.#expired()
       const { data } = manifest.safeParse(JSON.parse(new TextDecoder().decode(content)))
-      if (data === undefined) throw badContent(path, 'it is no list of written files')
+      if (data === undefined) throw badContent(path, 'it is not a list of written files')
       return data
     })
     await this.#checkIntact()

@@ -88,7 +88,7 @@ async function existingTable(
   throw new ShoalError(
     'ALREADY_EXISTS',
     { path },
-    `${path} is no table, and holds other files (${first.name}): move them away, or choose another name`,
+    `${path} is not a table, and holds other files (${first.name}): move them away, or choose another name`,
   )
 }
 

@@ -34,7 +34,7 @@ export async function pushRandomDown(query: Select, planning: PlannerContext): P
   const outer = await fromFirst(query, planning)
   const from = outer.from_table
   const rows = from.type === 'SUBQUERY' ? from.subquery.node : undefined
-  if (rows?.type !== 'SELECT_NODE') throw new NotDistributable('its rows are no SELECT')
+  if (rows?.type !== 'SELECT_NODE') throw new NotDistributable('its rows are not a SELECT')
   if (callsRandom(outer.where_clause))
     throw new NotDistributable('a random condition names a column of its result')
   const early = overRows(outer, planning)

@@ -55,7 +55,7 @@ export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, ta
   const type = check.format === undefined ? check.type : `${check.type} (${check.format})`
   const fault = isParsed
     ? `column "${name}" has ${shown(value)}${line === undefined ? '' : ` in line ${line}`}, which its type ${type} would change`
-    : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is no ${type}`
+    : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is not a valid ${type}`
   return `${fault}. The type was inferred from the first records: ${adviceOn(format, mismatch)}`
 }
 

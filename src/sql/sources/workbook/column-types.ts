@@ -69,7 +69,7 @@ export class ColumnValues {
       )
     if (caveat === 'no date')
       report(
-        `numbers such as ${text} that have a date format but are no date, and stay numbers`,
+        `numbers such as ${text} that have a date format but are not dates, and stay numbers`,
         'correct them',
       )
     if (!this.#kinds.has(kind)) this.#kinds.set(kind, { path, place: place() })

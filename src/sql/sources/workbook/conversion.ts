@@ -73,7 +73,7 @@ export class Conversion {
   async #open(file: FoundFile): Promise<Workbook> {
     const { resolver, signal } = this.#context
     const { path, blocks } = file
-    if (sizeOf(blocks) === 0) throw badContent(path, 'it is empty, so it is no workbook: copy it again')
+    if (sizeOf(blocks) === 0) throw badContent(path, 'it is empty, so it is not a workbook: copy it again')
     const bytes = await buffer(resolver.readStored(file, 0, sizeOf(blocks), { signal }))
     const kind = spreadsheetOf(bytes)
     if (kind === 'xls' || kind === 'ods') throw badContent(path, SPREADSHEET_ADVICE[kind])

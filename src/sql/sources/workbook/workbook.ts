@@ -27,7 +27,7 @@ export interface Workbook {
 /** Bounds the lists of sheets, relationships and styles. Excel allows 65,490 styles. */
 const LIST_MAX = 1_000_000
 
-/** @throws BAD_CONTENT for an archive that is no workbook */
+/** @throws BAD_CONTENT for an archive that is not a workbook */
 export async function openWorkbook(archive: Archive): Promise<Workbook> {
   const main = (await relationshipsOf(archive, '')).find(({ type }) => type === 'officeDocument')?.part
   if (main === undefined && archive.has('content.xml')) throw badContent(archive.path, SPREADSHEET_ADVICE.ods)

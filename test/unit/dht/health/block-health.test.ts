@@ -50,7 +50,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
         }
       },
     },
-    foundBy: 'what is missing on a disk is noticed and made elsewhere',
+    foundBy: 'a replica that is missing from a disk is detected and re-replicated',
   },
   'a missing replica is detected but not reported': {
     parts: {
@@ -60,11 +60,11 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
         }
       },
     },
-    foundBy: 'what is missing on a disk is noticed and made elsewhere',
+    foundBy: 'a replica that is missing from a disk is detected and re-replicated',
   },
   'the garbage collector deletes the blocks of open writes': {
     parts: { isSurplus: (peer, blockId) => peer.ports.namespace().blockOf(blockId) === undefined },
-    foundBy: 'the garbage collector leaves open writes and files alone, whatever the clocks do',
+    foundBy: 'garbage collection spares open writes and files, also after clock jumps',
   },
   'a corrupt replica is quarantined even if it is the only one': {
     parts: {
@@ -82,7 +82,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
         }
       },
     },
-    foundBy: 'the only copy of a block is not put out of reach',
+    foundBy: 'the only replica of a block stays readable',
   },
   'hedged reads are not limited': {
     parts: {
@@ -93,7 +93,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
         }
       },
     },
-    foundBy: 'no more than one read in twenty asks a second holder',
+    foundBy: 'at most one read in twenty is hedged',
   },
 }
 type HealthStore = ConstructorParameters<typeof ReplicaRepairer>[0]['store']

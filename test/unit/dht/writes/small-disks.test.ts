@@ -39,7 +39,10 @@ it('a file larger than all disks together is rejected and not created', async ()
   const client = mesh.client('ada')
   const options = { format: 'binary', partitionBytes: BLOCK_BYTES, replication: 2 } as const
   const refused = client.put('/huge', chunked(randomBytes(20 * BLOCK_BYTES)), options)
-  await expect(refused).rejects.toMatchObject({ code: 'UNDER_REPLICATED', message: /full|free|space|room/i })
+  await expect(refused).rejects.toMatchObject({
+    code: 'UNDER_REPLICATED',
+    message: expect.stringMatching(/full|free|space|room/i),
+  })
   await expect(client.stat('/huge')).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 

@@ -46,7 +46,10 @@ describe('globs', () => {
     expect(await glob('/d/')).toEqual(['/d'])
     // A pattern below a file matches nothing, and is not an error.
     expect(await glob('/d/{a.csv/*,b.txt}')).toEqual(['/d/b.txt'])
-    await expect(glob('/d/*.parquet')).rejects.toMatchObject({ code: 'NOT_FOUND', message: /matches/ })
+    await expect(glob('/d/*.parquet')).rejects.toMatchObject({
+      code: 'NOT_FOUND',
+      message: expect.stringMatching(/matches/),
+    })
     await expect(glob('d/*')).rejects.toMatchObject({ code: 'INVALID_PATH' })
   })
 
@@ -112,7 +115,7 @@ describe('text', () => {
     await put('/damaged', damaged)
     await expect(bytesOf(fs.text('/damaged'))).rejects.toMatchObject({
       code: 'BAD_CONTENT',
-      message: /begins as gzip/,
+      message: expect.stringMatching(/begins as gzip/),
     })
     await put('/cut', gzipSync(content).subarray(0, 60))
     await expect(bytesOf(fs.text('/cut'))).rejects.toMatchObject({ code: 'BAD_CONTENT' })
@@ -242,7 +245,7 @@ describe('uploads', () => {
   it('from stdin reject the resume option, with the reason', async () => {
     await expect(fs.upload('-', '/x', { resume: true })).rejects.toMatchObject({
       code: 'LOCAL_FILE',
-      message: /read only once/,
+      message: expect.stringMatching(/read only once/),
     })
   })
 

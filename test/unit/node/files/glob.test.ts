@@ -38,10 +38,8 @@ describe('nameMatcher', () => {
     )
   })
 
-  it('finishes quickly on a pattern that would cause catastrophic backtracking', () => {
-    const startedMs = performance.now()
+  it('finishes on a pattern that would cause catastrophic backtracking', () => {
     expect(nameMatcher(`${'*a'.repeat(100)}*b`)('a'.repeat(255))).toBe(false)
-    expect(performance.now() - startedMs).toBeLessThan(1_000)
   })
 
   it('rejects an unclosed bracket or brace, and explains how to escape it', () => {

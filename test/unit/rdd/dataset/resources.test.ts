@@ -85,7 +85,7 @@ describe('withResources', () => {
     [{ gpu: 0.5 }, 'give the peer gpu=2'],
     [{ gpu: '1' }, 'not "1"'],
     [{ gpu: undefined }, 'not undefined'],
-    [{ 'my gpu': 1 }, '"my gpu" is no label'],
+    [{ 'my gpu': 1 }, '"my gpu" is not a label'],
     ['gpu', 'such as { gpu: 1 }'],
     [new Map([['gpu', 1]]), 'such as { gpu: 1 }'],
     [undefined, 'such as { gpu: 1 }'],

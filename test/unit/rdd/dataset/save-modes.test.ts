@@ -188,7 +188,7 @@ describe('partitionBy', () => {
       files: { '/in/k=1/a.jsonl': '{"id":1}\r\n\n{"id":\n{"id":3}' },
     })
     await expect(local.jsonLines('/in', { folderColumns, minPartitions: 1 }).collect()).rejects.toThrow(
-      /a\.jsonl.*line 3 is no JSON/,
+      /a\.jsonl.*line 3 is not valid JSON/,
     )
     expect(await local.jsonLines('/in', { folderColumns, mode: 'dropMalformed' }).collect()).toEqual([
       { id: 1, k: '1' },

@@ -10,10 +10,10 @@ describe('storage levels', () => {
     expect(StorageLevel.of('DISK_ONLY')).toBe(StorageLevel.DISK_ONLY)
     // @ts-expect-error there is no such level
     expect(() => StorageLevel.of('OFF_HEAP')).toThrow(
-      'OFF_HEAP is no storage level; there are NONE, MEMORY_ONLY',
+      'OFF_HEAP is not a storage level; there are NONE, MEMORY_ONLY',
     )
     // @ts-expect-error other static members are not storage levels
-    expect(() => StorageLevel.of('of')).toThrow('of is no storage level')
+    expect(() => StorageLevel.of('of')).toThrow('of is not a storage level')
   })
 
   test('cannot be changed until the RDD is unpersisted', () => {

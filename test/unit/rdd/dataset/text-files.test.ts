@@ -138,11 +138,11 @@ describe('real-world JSON lines files', () => {
       '/m': many,
       '/m.gz': gzipSync(many),
     })
-    await expect(mesh.jsonLines('/d').count()).rejects.toThrow('/d/2: line 2 is no JSON')
+    await expect(mesh.jsonLines('/d').count()).rejects.toThrow('/d/2: line 2 is not valid JSON')
     for (const path of ['/m', '/m.gz'])
       await expect(mesh.jsonLines(path, 3).count()).rejects.toMatchObject({
         code: 'BAD_CONTENT',
-        message: expect.stringContaining(`${path}: line 40001 is no JSON`) as unknown,
+        message: expect.stringContaining(`${path}: line 40001 is not valid JSON`) as unknown,
       })
   })
 

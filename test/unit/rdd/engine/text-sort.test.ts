@@ -139,7 +139,7 @@ test('sortBy is correct for ASCII strings, and when other keys or values are mix
   const words = Array.from({ length: 30_000 }, (_, i) => `word ${(i * 7919) % 10_007} of ${i}`)
   const sets: { rows: unknown[]; key: (row: unknown) => unknown }[] = [
     { rows: words, key: row => String(row).slice(0, 10) },
-    // Not ASCII in the middle, numbers as keys, values that are no strings.
+    // Not ASCII in the middle, numbers as keys, values that are not strings.
     { rows: words.with(15_000, 'wörd'), key: row => String(row).slice(0, 10) },
     { rows: words, key: row => String(row).length },
     { rows: words.map((word, i) => (i % 9_000 === 0 ? i : word)), key: row => String(row) },

@@ -166,7 +166,7 @@ describe('sinks', () => {
     expect(await local.objectFile('/o').collect()).toEqual(rows)
     await local.parallelize(rows, 2).saveAsObjectFile('/packed', { codec: 'gzip' })
     expect(await local.objectFile('/packed').collect()).toEqual(rows)
-    local.files.write('/no', 'just some text that is no object file')
+    local.files.write('/no', 'just some text that is not an object file')
     await expect(local.objectFile('/no').collect()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
   })
 

@@ -10,6 +10,8 @@ import type {
 import { Scheduler } from '../../../../src/rdd/scheduler/scheduler.machine.ts'
 import { attemptKey, noMetrics, type Stage, type TaskId } from '../../../../src/rdd/plan/task.ts'
 
+export { jobOf } from '../../../support/rdd/job-spec.ts'
+
 /** A scheduler with a fake clock and a record of its effects. Checks the invariants after every event. */
 export class Scene {
   readonly scheduler: Scheduler
@@ -137,53 +139,6 @@ export function sealed(job: JobSpec, id: TaskId): SealedOutput {
   const output = { jobId: job.jobId, id, checksum: 7, sizeBytes: 10 }
   if (sink.kind === 'result') return output
   return { ...output, shuffle: { key: job.shuffles[sink.node]!.key, map: id.partition } }
-}
-
-interface JobShape {
-  jobId?: string
-  session?: string
-  /** Partitions of each stage: each but the last writes a shuffle that the next one reads. */
-  stages: number[]
-  preferred?: JobSpec['preferred']
-  cachedAt?: JobSpec['cachedAt']
-  fillsCache?: boolean
-  runsOnce?: number[]
-  accepted?: number[]
-}
-
-/** A chain of stages. Shuffle node of stage s is s · 2 + 1; its key is the same for every job of the session. */
-export function jobOf(shape: JobShape): JobSpec {
-  const { jobId = 's/1', session = 's', preferred = {}, cachedAt = {}, accepted = [] } = shape
-  const { fillsCache = false, runsOnce = [] } = shape
-  const last = shape.stages.length - 1
-  const shuffles: JobSpec['shuffles'] = {}
-  const stages = shape.stages.map((count, id): Stage => {
-    const node = id * 2 + 1
-    if (id < last) shuffles[node] = { key: `${session}/shuffle${node}`, maps: count }
-    return {
-      id,
-      root: id * 2,
-      sink: id < last ? { kind: 'shuffle', node } : { kind: 'result' },
-      partitions: Array.from({ length: count }, (_, partition) => partition),
-      parents: id > 0 ? [id - 1] : [],
-      reads: id > 0 ? [node - 2] : [],
-    }
-  })
-  const requester = { client: 'client', relay: 'relay', epoch: 0 }
-  return {
-    jobId,
-    name: 'job',
-    session,
-    requester,
-    stages,
-    shuffles,
-    preferred,
-    cachedAt,
-    fillsCache,
-    runsOnce,
-    holders: {},
-    accepted,
-  }
 }
 
 export function taskId(stage: number, partition: number, term = 1, attempt = 0): TaskId {

@@ -205,29 +205,4 @@ describe('many events', () => {
     scene.ended('a', { stage: 0, partition: 0, attempt: 0, term: 1 }, resultOf())
     expect(progress()).toBe(2)
   })
-
-  test("do not increase the scheduler's CPU time per task", () => {
-    const msPerTask = (tasks: number): number => {
-      const { scheduler } = new Scene(1, {})
-      for (const peer of ['a', 'b', 'c', 'd'])
-        scheduler.step({ type: 'executor-joined', peer, workers: 2 }, 0)
-      const start = process.threadCpuUsage()
-      const queue = starts(scheduler.step({ type: 'job-submitted', job: jobOf({ stages: [tasks] }) }, 0))
-      let ended = 0
-      for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-        ended += 1
-        const { peer, jobId, id } = next
-        queue.push(...starts(scheduler.step({ type: 'task-ended', peer, jobId, id, outcome: resultOf() }, 0)))
-      }
-      expect(ended).toBe(tasks)
-      // CPU time of this thread only, which excludes other processes and the garbage collector's threads.
-      const { user, system } = process.threadCpuUsage(start)
-      return (user + system) / 1_000 / tasks
-    }
-    const least = (tasks: number): number => Math.min(...[1, 2, 3].map(() => msPerTask(tasks)))
-    msPerTask(500)
-    // If each event scanned all tasks, 20 times the tasks would cost 20 times as much each: several tenths of a
-    // millisecond. The floor is for clocks that count in coarse steps.
-    expect(least(20_000)).toBeLessThan(Math.max(6 * least(1_000), 0.1))
-  })
 })

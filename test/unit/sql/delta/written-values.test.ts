@@ -22,92 +22,81 @@ function texts(sql: string): Promise<Record<string, unknown>[]> {
   return mesh.sql(sql, { asText: true }).collect()
 }
 
-test.each(
-  some<[string, string, string | null]>([
-    ['int', '2.0', '2'],
-    ['int', `' 12 '`, '12'],
-    ['int', `'1e3'`, '1000'],
-    ['int', `'7'::json`, '7'],
-    ['decimal(18,8)', '19.99::float', '19.99000000'],
-    ['decimal(10,2)', '0.1::double + 0.2::double', '0.30'],
-    [
-      'decimal(38,10)',
-      `'1234567890123456789012345678.1234567890'`,
-      '1234567890123456789012345678.1234567890',
-    ],
-    ['decimal(38,0)', '5::uhugeint', '5'],
-    ['float', '0.1::double', '0.1'],
-    ['double', `'-inf'`, '-inf'],
-    ['double', `'nan'::float`, 'nan'],
-    ['double', '9007199254740994::decimal(38,0)', '9007199254740994.0'],
-    ['double', `'-12'`, '-12.0'],
-    ['double[]', `'[123456789012345670000]'::json`, '[1.2345678901234567e+20]'],
-    ['double', '0.1::decimal(38,10)', '0.1'],
-    ['boolean', '1', 'true'],
-    ['date', `'2020-01-02'`, '2020-01-02'],
-    ['date', `timestamp '2020-01-02'`, '2020-01-02'],
-    ['timestamp', `'2020-01-02T03:04:05.123456000Z'`, '2020-01-02 03:04:05.123456'],
-    ['timestamptz', `'2020-01-02 03:04:05+02'`, '2020-01-02 01:04:05+00'],
-    ['timestamptz', `timestamp_ns '2020-01-02 03:04:05.5'`, '2020-01-02 03:04:05.5+00'],
-    ['varchar', '[1]', '[1]'],
-    ['int[]', 'null', null],
-    ['int[]', 'array_value(1.0, 2.0)', '[1, 2]'],
-    ['int[][]', `'[[1], null]'`, '[[1], NULL]'],
-    ['struct(a int)[]', '[]', '[]'],
-    ['struct(a int, "b c" date)', `{'A': 1.0}`, `{'a': 1, 'b c': NULL}`],
-    ['struct(a int, b varchar)', `(1, 2)`, `{'a': 1, 'b': 2}`],
-    ['struct(a int, b int)', `{'b': 1, 'a': 2}`, `{'a': 2, 'b': 1}`],
-    ['struct(a bigint)[]', `[null, {'a': 1}]`, `[NULL, {'a': 1}]`],
-    [
-      'struct(a int[], "b/" varchar, c int)',
-      `'{"a": [1, null], "b/": "x"}'::json`,
-      `{'a': [1, NULL], 'b/': x, 'c': NULL}`,
-    ],
-    ['struct(a int)', `'null'::json`, null],
-    ['map(int, varchar)', `'{"1": "x"}'::json`, '{1=x}'],
-    ['map(varchar, bigint)', `map {1: 2.0}`, '{1=2}'],
-  ]),
-)('a column of type %s accepts %s', async (type, value, stored) => {
+test.each([
+  ['int', '2.0', '2'],
+  ['int', `' 12 '`, '12'],
+  ['int', `'1e3'`, '1000'],
+  ['int', `'7'::json`, '7'],
+  ['decimal(18,8)', '19.99::float', '19.99000000'],
+  ['decimal(10,2)', '0.1::double + 0.2::double', '0.30'],
+  ['decimal(38,10)', `'1234567890123456789012345678.1234567890'`, '1234567890123456789012345678.1234567890'],
+  ['decimal(38,0)', '5::uhugeint', '5'],
+  ['float', '0.1::double', '0.1'],
+  ['double', `'-inf'`, '-inf'],
+  ['double', `'nan'::float`, 'nan'],
+  ['double', '9007199254740994::decimal(38,0)', '9007199254740994.0'],
+  ['double', `'-12'`, '-12.0'],
+  ['double[]', `'[123456789012345670000]'::json`, '[1.2345678901234567e+20]'],
+  ['double', '0.1::decimal(38,10)', '0.1'],
+  ['boolean', '1', 'true'],
+  ['date', `'2020-01-02'`, '2020-01-02'],
+  ['date', `timestamp '2020-01-02'`, '2020-01-02'],
+  ['timestamp', `'2020-01-02T03:04:05.123456000Z'`, '2020-01-02 03:04:05.123456'],
+  ['timestamptz', `'2020-01-02 03:04:05+02'`, '2020-01-02 01:04:05+00'],
+  ['timestamptz', `timestamp_ns '2020-01-02 03:04:05.5'`, '2020-01-02 03:04:05.5+00'],
+  ['varchar', '[1]', '[1]'],
+  ['int[]', 'null', null],
+  ['int[]', 'array_value(1.0, 2.0)', '[1, 2]'],
+  ['int[][]', `'[[1], null]'`, '[[1], NULL]'],
+  ['struct(a int)[]', '[]', '[]'],
+  ['struct(a int, "b c" date)', `{'A': 1.0}`, `{'a': 1, 'b c': NULL}`],
+  ['struct(a int, b varchar)', `(1, 2)`, `{'a': 1, 'b': 2}`],
+  ['struct(a int, b int)', `{'b': 1, 'a': 2}`, `{'a': 2, 'b': 1}`],
+  ['struct(a bigint)[]', `[null, {'a': 1}]`, `[NULL, {'a': 1}]`],
+  [
+    'struct(a int[], "b/" varchar, c int)',
+    `'{"a": [1, null], "b/": "x"}'::json`,
+    `{'a': [1, NULL], 'b/': x, 'c': NULL}`,
+  ],
+  ['struct(a int)', `'null'::json`, null],
+  ['map(int, varchar)', `'{"1": "x"}'::json`, '{1=x}'],
+  ['map(varchar, bigint)', `map {1: 2.0}`, '{1=2}'],
+])('a column of type %s accepts %s', async (type, value, stored) => {
   const path = await tableOf(type)
   await insert(path, value)
   expect(await texts(`from '${path}'`)).toEqual([{ v: stored }])
 })
 
-test.each(
-  some<[string, string[]]>([
+test.each([
+  ['int', ['1.5', '1.5::double', `'1.5'`, `'x'`, '3000000000', `'nan'::double`, '[1]', `date '2020-01-01'`]],
+  ['bigint', [`'12345678901234567.5'`, `'15e-1'`, `'{"a": 1}'::json`]],
+  ['decimal(10,2)', ['1.234', '1.234::double', `'1.234'`, '1e9', `'inf'::double`]],
+  ['decimal(38,0)', [`'170141183460469231731687303715884105727'::hugeint`]],
+  ['float', ['1e300', `'1e300'`]],
+  ['double', ['9007199254740993', `'9007199254740993'`, '9007199254740993::decimal(38,0)']],
+  ['boolean', ['2']],
+  [
+    'date',
     [
-      'int',
-      ['1.5', '1.5::double', `'1.5'`, `'x'`, '3000000000', `'nan'::double`, '[1]', `date '2020-01-01'`],
+      `timestamp '2020-01-01 10:00'`,
+      `'2020-01-01 10:00'`,
+      `'2020-01-01 foo'`,
+      `date 'infinity'`,
+      `'2020-01-01 00:00:00.0000001'`,
     ],
-    ['bigint', [`'12345678901234567.5'`, `'15e-1'`, `'{"a": 1}'::json`]],
-    ['decimal(10,2)', ['1.234', '1.234::double', `'1.234'`, '1e9', `'inf'::double`]],
-    ['decimal(38,0)', [`'170141183460469231731687303715884105727'::hugeint`]],
-    ['float', ['1e300', `'1e300'`]],
-    ['double', ['9007199254740993', `'9007199254740993'`, '9007199254740993::decimal(38,0)']],
-    ['boolean', ['2']],
+  ],
+  [
+    'timestamp',
     [
-      'date',
-      [
-        `timestamp '2020-01-01 10:00'`,
-        `'2020-01-01 10:00'`,
-        `'2020-01-01 foo'`,
-        `date 'infinity'`,
-        `'2020-01-01 00:00:00.0000001'`,
-      ],
+      `'2020-01-01 10:00:00+02'`,
+      `timestamp_ns '2020-01-01 00:00:00.000000001'`,
+      `'2020-01-01 00:00:00.0000001'`,
     ],
-    [
-      'timestamp',
-      [
-        `'2020-01-01 10:00:00+02'`,
-        `timestamp_ns '2020-01-01 00:00:00.000000001'`,
-        `'2020-01-01 00:00:00.0000001'`,
-      ],
-    ],
-    ['int[]', ['1', '[1.5]', `'[1, x]'`, `'[1'`, `'{}'::json`]],
-    ['struct(a int)', [`{'a': 1.5}`, `'{"a": 1, "b": 2}'::json`, `'{a: 1, b: 2}'`]],
-    ['map(int, int)', [`map {1.5: 1}`, `map {1: 'x'}`]],
-  ]),
-)(
+  ],
+  ['int[]', ['1', '[1.5]', `'[1, x]'`, `'[1'`, `'{}'::json`]],
+  ['struct(a int)', [`{'a': 1.5}`, `'{"a": 1, "b": 2}'::json`, `'{a: 1, b: 2}'`]],
+  ['map(int, int)', [`map {1.5: 1}`, `map {1: 'x'}`]],
+])(
   'a column of type %s rejects values that it cannot store exactly, and the error names the column',
   async (type, values) => {
     const path = await tableOf(type)

@@ -170,7 +170,7 @@ describe.for([
     ],
   ],
 ] as const)('a query is spread over tasks by a plan with "%s"', ([rule, queries]) => {
-  test.for(some<string>(queries))('%s', sql => expectSpread(sql, new RegExp(rule)))
+  test.for(queries)('%s', sql => expectSpread(sql, new RegExp(rule)))
 })
 
 test.for([

@@ -18,6 +18,7 @@ import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { lower } from '../../../support/web/use-http-server.ts'
 import { PROGRAM_KEYS, serve, setAwsVariables } from '../../../support/rdd/use-s3.ts'
 import { waitFor } from '../../../support/wait-for.ts'
+import { childrenOf } from '../../../support/processes.ts'
 
 const PARQUET = 'application/vnd.apache.parquet'
 const ENDLESS = 'select sum(hash(i)) from range(1000000000000) t(i)'
@@ -93,16 +94,7 @@ async function paused(sql: string, accept = 'text/csv'): Promise<IncomingMessage
 
 /** The query processes that are children of this process. */
 function queryProcesses(): number[] {
-  return readdirSync('/proc').flatMap(pid => {
-    try {
-      const isChild = readFileSync(`/proc/${pid}/status`, 'utf8').includes(`\nPPid:\t${process.pid}\n`)
-      return isChild && readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('query-main')
-        ? [Number(pid)]
-        : []
-    } catch {
-      return []
-    }
-  })
+  return childrenOf(process.pid, 'query-main')
 }
 
 const runningJobs = async (): Promise<number> =>
@@ -394,7 +386,7 @@ describe('errors', () => {
   })
 })
 
-describe.runIf(process.platform === 'linux')('query processes', () => {
+describe('query processes', () => {
   // A query of an earlier test may still hold a slot, or have a job, while it is cancelled.
   beforeEach(async () => {
     await server[Symbol.asyncDispose]()

@@ -306,7 +306,7 @@ describe.runIf(hasS3)('S3', () => {
       await using mesh = createLocal()
       const failure = (path: string): Promise<string> => mesh.textFile(path).count().then(String, String)
       expect(await failure('s3://ID:se/cret@bucket/a')).toMatch(
-        /^ShoalError: "s3:\/\/bucket\/a" is no valid path: credentials/,
+        /^ShoalError: "s3:\/\/bucket\/a" is not a valid path: credentials/,
       )
       setAwsVariables({ ...s3.variables, AWS_SECRET_ACCESS_KEY: 'wrong-secret' })
       expect(await failure(`${bucket}/a`)).toContain('403 SignatureDoesNotMatch')
