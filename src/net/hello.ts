@@ -16,7 +16,7 @@ export type Role = 'peer' | 'client'
 
 /** The first message from each end of a channel. Its content is not verified: any holder of the mesh key is trusted. */
 export interface Hello {
-  /** Version of the message types. It is logged, and nothing is refused because of it. */
+  /** The sender's `HELLO_VERSION`. */
   version: number
   role: Role
   /** The display name. */
@@ -41,7 +41,8 @@ export interface ProcessInstance {
   startedMs: number
 }
 
-export const HELLO_VERSION = 1
+/** Tells releases apart, so each one raises it. 1: releases up to 0.4.0. 2: 0.5.0. */
+export const HELLO_VERSION = 2
 export const NAME_CHARS_MAX = 64
 const ADDRESSES_MAX = 16
 const ADDRESS_CHARS_MAX = 200
@@ -75,15 +76,28 @@ export function decodeHello(payload: Uint8Array): Hello {
 }
 
 /**
- * Rolling upgrades go from one release to the next, so peers before 0.3.0 are refused. Their hello lacks `relays`.
+ * True if `checkRelease` needs the sender's first pong. Peers of 0.3.0 and 0.4.0 send the same hello, but only those of
+ * 0.4.0 report their slowdown in pongs.
+ * @throws BAD_MESSAGE
+ */
+export function needsPong(payload: Uint8Array): boolean {
+  const { role, version } = decodeHello(payload)
+  return role === 'peer' && version === 1
+}
+
+/**
+ * Rolling upgrades go from one release to the next, so peers before 0.4.0 are refused. Clients of any release are accepted.
+ * @param pongId The id of the first pong, if `needsPong` asked for it.
  * @throws TOO_OLD
  */
-export function checkRelease({ role, name, relays }: Hello): void {
-  if (role === 'client' || relays !== undefined) return
+export function checkRelease({ name, relays }: Hello, pongId: number | undefined): void {
+  if (pongId !== 0) return
+  const [version, release, steps] =
+    relays === undefined ? [1, '0.2.0 or older', '0.3.0 and 0.4.0'] : [2, '0.3.0', '0.4.0']
   throw new ShoalError(
     'TOO_OLD',
-    { what: `peer ${name}`, version: 1, needed: 2 },
-    `peer ${name} runs Shoal 0.2.0 or older, which cannot work with 0.4.0 or newer: upgrade through 0.3.0, or stop all peers first`,
+    { what: `peer ${name}`, version, needed: 3 },
+    `peer ${name} runs Shoal ${release}, which cannot work with 0.5.0 or newer: upgrade through ${steps}, or stop all peers first`,
   )
 }
 

@@ -23,6 +23,7 @@ import {
   HELLO_VERSION,
   NAME_CHARS_MAX,
   checkRelease,
+  needsPong,
   type ProcessInstance,
 } from '../hello.ts'
 import { restartGossip } from './gossip-topics.ts'
@@ -231,10 +232,11 @@ export class PeerChannels {
         bulk: relay === undefined ? token : undefined,
         relays: this.#init.relays !== undefined,
       }),
-      onHello: (payload, opened) => {
+      needsPong,
+      onHello: (payload, opened, pongId) => {
         const hello = decodeHello(payload)
         checkMesh(this.#meshId, hello.meshId)
-        checkRelease(hello)
+        checkRelease(hello, pongId)
         this.#meshId ??= hello.meshId
         role = hello.role
         const openedMs = performance.now()

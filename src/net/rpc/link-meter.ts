@@ -64,12 +64,12 @@ export class LinkRate {
     this.#inbound = id === 0 ? undefined : id * 1024
   }
 
-  /** A pong's id carries its sender's slowdown in tenths. */
+  /** A pong's id carries its sender's slowdown in tenths. It is never 0, which `checkRelease` relies on. */
   pongId(): number {
     return Math.round(slowdown() * 10)
   }
 
-  /** Reads the slowdown from a pong. Releases before 0.4.0 send 0. */
+  /** Reads the slowdown from a pong. Clients before 0.4.0 send 0. */
   onPong(id: number): void {
     this.#reported = { slowdown: Math.min(id / 10, SLOWDOWN_MAX), atMs: performance.now() }
   }

@@ -4,19 +4,21 @@ import { PEER } from '../config.ts'
 import { readMeshRecord } from '../disk/data-directory.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
 import type { PeerOptions } from '../peer-options.ts'
+import { VERSION } from '../version.ts'
 
 /** Seeds that a new peer asks for their release. */
 const SEEDS_MAX = 3
 
 /**
  * Refuses an upgrade that skips a release. It connects to the other peers as a client and only reads the data directory, so
- * the old release can start on it again. Later starts skip the check: one outdated peer must not keep the others down.
+ * the old release can start on it again. Only the first start with a release checks: one outdated peer must not keep the
+ * others down.
  * @throws TOO_OLD. Any other failure is left to the start itself, which reports it better.
  */
 export async function checkUpgrade(options: PeerOptions, log: Logger): Promise<void> {
   const { dataDirectory, meshKey, join = [], signal } = options
   const record = await readMeshRecord(dataDirectory).catch(() => undefined)
-  if (record?.release !== undefined) return
+  if (record?.release === VERSION) return
   const secret = await readMeshKey(dataDirectory).catch(() => meshKey)
   if (secret === undefined) return
   await using known = new KnownAddresses(dataDirectory, log)

@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect, createPeer } from '../../../src/index.ts'
 import { findMesh } from '../../../src/node/client/find-mesh.ts'
 import type { MeshReport } from '../../../src/node/control.ts'
@@ -16,30 +16,32 @@ import { sparkFiles } from '../../support/sql/spark-tables.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** Real peers of 0.3.0 are replaced one by one while clients of three releases use the mesh. Peers of 0.2.0 are refused. */
+/** Runs real releases from the git history: upgrades peers of 0.4.0 under load, and checks that older peers are refused. */
 
 const PEERS = ['p1', 'p2', 'p3']
-/** The detached job that spans the upgrade blocks a worker. */
+/** Two workers, because the detached job occupies one for the whole upgrade. */
 const UP = ['up', '--workers', '2', '--no-http']
-/** Eight starts of peers and three rounds of jobs, beside other test files. */
+/** Allows for seven peer starts and three rounds of jobs while other test files run. */
 const TEST_MS = 900_000
 
 const oldProgram = (name: string): string =>
   fileURLToPath(new URL(`../../fixtures/client-0.2/${name}`, import.meta.url))
 const ROWS_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.4/rows.mjs', import.meta.url))
 
-const folders = await Promise.all([tempFolder('release'), tempFolder('release')])
-/** The commands of 0.3.0 and 0.2.0. */
-let old: string
-let older: string
+const COMMITS = { '0.2.0': '435fdb2', '0.3.0': '4685dcb9', '0.4.0': '41714c5f' }
+const PREVIOUS = '0.4.0'
+
+const folders = new AsyncDisposableStack()
+/** The `shoal` command of each release, oldest first. */
+const released: Record<string, string> = {}
 
 beforeAll(async () => {
-  old = await releasedBuild(folders[0].path, '4685dcb9')
-  older = await releasedBuild(folders[1].path, '435fdb2')
+  for (const [version, commit] of Object.entries(COMMITS))
+    released[version] = await releasedBuild(folders.use(await tempFolder('release')).path, commit)
 })
-afterAll(() => Promise.all(folders.map(folder => folder[Symbol.asyncDispose]())))
+afterAll(() => folders.disposeAsync())
 
-/** @returns what the command printed */
+/** Runs a command that must succeed. @returns its standard output */
 async function run(program: string, { cwd }: CliMesh, ...args: string[]): Promise<string> {
   const ran = await shoal(args, { cwd, program, timeoutMs: 180_000 })
   expect(ran, `shoal ${args.join(' ')}: ${ran.stderr}`).toMatchObject({ code: 0 })
@@ -59,7 +61,7 @@ async function leaderOf({ cwd }: CliMesh): Promise<string> {
   })
 }
 
-/** The old clients go through a new peer and the new client through an old one, as far as there are both. */
+/** While the mesh has both versions, the released clients attach to a new peer and the new client to an old one. */
 async function expectFilesAndStatus(
   mesh: CliMesh,
   round: string,
@@ -70,12 +72,11 @@ async function expectFilesAndStatus(
     (...args: string[]) =>
       run(program, mesh, ...args, '--peer', peer)
   const clients = [
-    clientOf(old, upgraded[0]),
+    ...Object.values(released).map(program => clientOf(program, upgraded[0])),
     clientOf(
       PROGRAM,
       PEERS.find(name => !upgraded.includes(name)),
     ),
-    clientOf(older, upgraded[0]),
   ]
   await writeFile(join(mesh.cwd, 'line.txt'), `${round}\n`)
   for (const [at, client] of clients.entries()) {
@@ -85,11 +86,11 @@ async function expectFilesAndStatus(
     expect(await client('fs', 'cat', path, '/first/file-0')).toBe(`${round}\n${round}\nfirst\nfirst\n`)
     const { peers } = JSON.parse(await client('status', '--json')) as MeshReport
     const versions = PEERS.map(name => peers.find(peer => peer.name === name)?.vitals?.version)
-    expect(versions).toEqual(PEERS.map(name => (upgraded.includes(name) ? VERSION : '0.3.0')))
+    expect(versions).toEqual(PEERS.map(name => (upgraded.includes(name) ? VERSION : PREVIOUS)))
   }
 }
 
-/** The folder of a round has small files, which a new client asks for in one batch. */
+/** Downloads the round's folder through every peer. Its files are small, so the client requests them in one batch. */
 async function expectFolderDownload(mesh: CliMesh, round: string): Promise<void> {
   for (const peer of PEERS) {
     await run(PROGRAM, mesh, 'fs', 'get', `/${round}`, `${round}-${peer}`, '--peer', peer)
@@ -99,7 +100,7 @@ async function expectFolderDownload(mesh: CliMesh, round: string): Promise<void>
 }
 
 async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<void> {
-  for (const [name, program] of Object.entries({ older, old, new: PROGRAM })) {
+  for (const [name, program] of Object.entries({ ...released, new: PROGRAM })) {
     const directory = `/${round}/${name}`
     expect(
       await run(program, mesh, 'run', '--peer', peer, oldProgram('jobs.mjs'), directory),
@@ -108,16 +109,13 @@ async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<v
   }
 }
 
-/** Inferred types and changes of tables work on every mesh. @param outdated How the refusals name the peers of 0.3.0. */
-async function expectTypedRows(mesh: CliMesh, round: string, outdated?: string): Promise<void> {
-  const printed = await run(PROGRAM, mesh, 'run', ROWS_PROGRAM, `/${round}/rows`)
-  const vectors = ['deletion vectors in SQL', 'deletion vectors in parquet..']
-  const refused = outdated === undefined ? [] : [...vectors, 'detached', 'types']
-  const refusals = refused.map(job => expect.stringMatching(`^${job}: TOO_OLD: .* upgrade ${outdated}`))
-  expect(printed.trimEnd().split('\n')).toEqual([...refusals, 'done'])
+/** Typed saves, table changes and deletion vectors, which clients have had since 0.4.0. */
+async function expectTypedRows(mesh: CliMesh, round: string): Promise<void> {
+  for (const [name, program] of Object.entries({ old: released[PREVIOUS], new: PROGRAM }))
+    expect(await run(program, mesh, 'run', ROWS_PROGRAM, `/${round}/rows-${name}`)).toBe('done\n')
 }
 
-/** Renames, reads and shuffles until it is disposed of, which throws the first failure. */
+/** Renames, reads and shuffles in a loop. Disposal stops the loop, and throws its first failure. */
 function startLoad(client) {
   let isOver = false
   const running = (async () => {
@@ -141,10 +139,11 @@ function startLoad(client) {
 }
 
 test(
-  'a mesh of 0.3.0 is upgraded peer by peer, and clients of every version run jobs throughout',
+  'a rolling upgrade from 0.4.0 keeps serving clients of every release since 0.2.0',
   async () => {
     await using mesh = new CliMesh('rolling-upgrade')
     const { cwd } = mesh
+    const [oldest, old] = [released['0.2.0'], released[PREVIOUS]]
     await run(old, mesh, ...UP, '--peers', '3')
     const releaseFile = join(cwd, 'released')
     const detached = await run(
@@ -157,17 +156,17 @@ test(
       releaseFile,
     )
     const { jobId } = JSON.parse(detached) as { jobId: string }
-    // A program of the new version that is there all the time.
+    // This client stays connected for the whole upgrade.
     await using client = await connect({ from: cwd })
     const spanning = client.detachedJob<[number, number][]>(jobId)
-    await waitFor('its other parts', async () => (await spanning.status()).parts.done === 3)
+    await waitFor('the unblocked parts of the job', async () => (await spanning.status()).parts.done === 3)
     await expectFilesAndStatus(mesh, 'first', [])
     for (const [path, content] of Object.entries(sparkFiles()))
       if (path.startsWith('/tables/vectors/')) await client.fs.put(path, bytesOf(content), { parents: true })
-    await expectTypedRows(mesh, 'first', 'the older ones')
+    await expectTypedRows(mesh, 'first')
     await using load = startLoad(client)
 
-    // A follower first, so that an old peer leads.
+    // Upgrade a follower first, so that an old peer remains the leader.
     const last = await leaderOf(mesh)
     const [first = '', second = ''] = PEERS.filter(name => name !== last)
     await restart(mesh, first, PROGRAM)
@@ -177,15 +176,15 @@ test(
     const profiled = ['run', '--peer', first, '--profile', 'profiles', oldProgram('jobs.mjs'), '/profiled']
     expect(await shoal(profiled, { cwd, timeoutMs: 180_000 })).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining(`profiles of ${last} are missing: it or the attached peer runs 0.3.0`),
+      stderr: expect.not.stringContaining('are missing'),
     })
 
     await restart(mesh, second, PROGRAM)
-    // A leader that stops hands over, so a new peer leads afterwards.
+    // Restarting the old leader transfers leadership to an upgraded peer.
     if ((await leaderOf(mesh)) === last) await restart(mesh, last, old)
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
     await expectJobs(mesh, 'new-leader', last)
-    await expectTypedRows(mesh, 'new-leader', last)
+    await expectTypedRows(mesh, 'new-leader')
 
     await restart(mesh, last, PROGRAM)
     expect(
@@ -200,8 +199,8 @@ test(
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)
-    await run(older, mesh, 'fs', 'append', 'line.txt', '/first/file-0')
-    expect(await run(older, mesh, 'fs', 'cat', '/first/file-0')).toBe('first\nfirst\nfirupgraded\n')
+    await run(oldest, mesh, 'fs', 'append', 'line.txt', '/first/file-0')
+    expect(await run(oldest, mesh, 'fs', 'cat', '/first/file-0')).toBe('first\nfirst\nfirupgraded\n')
     expect(await client.textFile('/first/file-0').collect()).toEqual(['first', 'first', 'firupgraded'])
 
     expect(await spanning.status()).toMatchObject({ status: 'running' })
@@ -211,8 +210,11 @@ test(
       Array.from({ length: 25 }, (_, n) => (40 * n + key) ** 2).reduce((a, b) => a + b),
     ])
     expect((await spanning.result({ keep: true })).toSorted(([a], [b]) => a - b)).toEqual(sums)
-    // By now the job is the oldest of a full history, which drops it as soon as its result is taken.
-    for (const [program, ...options] of [[older, '--keep'], [old, '--keep'], [PROGRAM]]) {
+    // The job history is full by now, so the job is dropped once its result is taken without --keep.
+    for (const [program, ...options] of [
+      ...Object.values(released).map(each => [each, '--keep']),
+      [PROGRAM],
+    ]) {
       const { result } = JSON.parse(await run(program, mesh, 'job', 'result', jobId, '--json', ...options))
       expect(result.toSorted(([a], [b]) => a - b)).toEqual(sums)
     }
@@ -220,60 +222,91 @@ test(
   TEST_MS,
 )
 
-const ADVICE = 'upgrade through 0.3.0, or stop all peers first'
-
-/** The time of the last change of the directory, and of everything in it. */
+/** The change time of a directory and of everything in it. */
 async function changeTimes(directory: string): Promise<Record<string, number>> {
   const names = ['.', ...(await readdir(directory, { recursive: true }))]
   return Object.fromEntries(names.map(name => [name, statSync(join(directory, name)).ctimeMs]))
 }
 
-test('a peer or client that meets a peer of 0.2.0 says how to upgrade, and changes nothing on disk', async () => {
-  await using mesh = new CliMesh('rolling-upgrade')
-  const { cwd } = mesh
-  await run(older, mesh, ...UP, '--peers', '2')
-  const refusal = { code: 'TOO_OLD', message: expect.stringContaining(ADVICE) }
-  await expect(connect({ from: cwd })).rejects.toMatchObject(refusal)
-
-  const { peers, meshKey } = await findMesh({ from: cwd })
-  const dataDirectory = join(cwd, 'own')
-  await expect(createPeer({ dataDirectory, join: peers, meshKey })).rejects.toMatchObject(refusal)
-  expect(existsSync(dataDirectory)).toBe(false)
-
-  await run(older, mesh, 'stop', 'p2')
+/** Expects that the new release refuses to start the stopped peer p2, and leaves its data directory unchanged. */
+async function expectStartRefused({ cwd }: CliMesh, advice: string): Promise<void> {
   const before = await changeTimes(join(cwd, '.shoal/peers/p2'))
   for (const command of [['start', 'p2'], UP])
-    expect(await shoal(command, { cwd })).toMatchObject({ code: 1, stderr: expect.stringContaining(ADVICE) })
+    expect(await shoal(command, { cwd })).toMatchObject({ code: 1, stderr: expect.stringContaining(advice) })
   expect(await changeTimes(join(cwd, '.shoal/peers/p2'))).toEqual(before)
+}
 
-  // The advice works, with the command of the new release alone.
-  await run(PROGRAM, mesh, 'down')
-  await run(PROGRAM, mesh, ...UP)
+describe.each([
+  { version: '0.3.0', advice: 'upgrade through 0.4.0, or stop all peers first' },
+  { version: '0.2.0', advice: 'upgrade through 0.3.0 and 0.4.0, or stop all peers first' },
+])('peers of $version', ({ version, advice }) => {
+  test('make new peers and clients fail with upgrade advice, before anything changes on disk', async () => {
+    await using mesh = new CliMesh('rolling-upgrade')
+    const { cwd } = mesh
+    await run(released[version], mesh, ...UP, '--peers', '2')
+    const refusal = { code: 'TOO_OLD', message: expect.stringContaining(advice) }
+    await expect(connect({ from: cwd })).rejects.toMatchObject(refusal)
+
+    const { peers, meshKey } = await findMesh({ from: cwd })
+    const dataDirectory = join(cwd, 'own')
+    await expect(createPeer({ dataDirectory, join: peers, meshKey })).rejects.toMatchObject(refusal)
+    expect(existsSync(dataDirectory)).toBe(false)
+
+    await run(released[version], mesh, 'stop', 'p2')
+    await expectStartRefused(mesh, advice)
+
+    // Stopping all peers needs only the command of the new release.
+    await run(PROGRAM, mesh, 'down')
+    await run(PROGRAM, mesh, ...UP)
+  })
+
+  test('are refused after an upgrade with downtime, and rejoin once they are upgraded', async () => {
+    await using mesh = new CliMesh('rolling-upgrade')
+    await run(released[version], mesh, ...UP, '--peers', '3')
+    await writeFile(join(mesh.cwd, 'line.txt'), 'stored\n')
+    await run(released[version], mesh, 'fs', 'put', 'line.txt', '/line.txt')
+    for (const name of PEERS) mesh.kill(name)
+    await waitFor('the peers to exit', () => mesh.pids().size === 0)
+    await Promise.all(['p1', 'p2'].map(name => run(PROGRAM, mesh, 'start', name, '--no-wait')))
+    await using client = await waitFor('a peer', () => connect({ from: mesh.cwd }))
+    await waitFor('a leader', async () => (await client.status()).leader)
+    // The stored mesh version is older, but new jobs do not wait for p3.
+    expect(await client.range(0, 10).sum()).toBe(45)
+
+    await run(released[version], mesh, 'start', 'p3', '--no-wait')
+    await waitFor('the refusal', async () =>
+      (await readFile(join(mesh.cwd, '.shoal/log/p1.log'), 'utf8')).includes(advice),
+    )
+    // The old peer does not prevent an upgraded one from restarting, and it gets no tasks.
+    await run(PROGRAM, mesh, 'stop', 'p2')
+    await run(PROGRAM, mesh, 'start', 'p2')
+    // There was no quorum without p2, and `start` does not wait for the election.
+    await waitFor('a quorum', () => client.fs.ls('/'))
+    expect(
+      await client
+        .range(0, 12, 1, 12)
+        .mapAsync(n => setTimeout(50, n))
+        .sum(),
+    ).toBe(66)
+
+    // It would have exited if it had received the log entry that raises the mesh version.
+    expect(mesh.pids().has('p3')).toBe(true)
+    await restart(mesh, 'p3', PROGRAM)
+    expect(await run(PROGRAM, mesh, 'fs', 'cat', '/line.txt', '--peer', 'p3')).toBe('stored\n')
+    const { peers } = await client.report()
+    expect(peers.find(({ name }) => name === 'p3')?.vitals).toMatchObject({
+      version: VERSION,
+      damagedLogs: 0,
+      store: { blocks: 1, corrupt: 0, missing: 0 },
+    })
+  })
 })
 
-test('a mesh that 0.2.0 stored runs a new job at once, and refuses a peer that returns with 0.2.0', async () => {
+test('a peer of 0.4.0 cannot be upgraded while a peer of 0.3.0 runs, and starts again with 0.4.0', async () => {
   await using mesh = new CliMesh('rolling-upgrade')
-  await run(older, mesh, ...UP, '--peers', '3')
-  for (const name of PEERS) mesh.kill(name)
-  await waitFor('the peers to end', () => mesh.pids().size === 0)
-  await Promise.all(['p1', 'p2'].map(name => run(PROGRAM, mesh, 'start', name, '--no-wait')))
-  await using client = await waitFor('a peer', () => connect({ from: mesh.cwd }))
-  await waitFor('a leader', async () => (await client.status()).leader)
-  expect(await client.range(0, 10).sum()).toBe(45)
-
-  await run(older, mesh, 'start', 'p3', '--no-wait')
-  await waitFor('the refusal', async () =>
-    (await readFile(join(mesh.cwd, '.shoal/log/p1.log'), 'utf8')).includes(ADVICE),
-  )
-  // It neither keeps an upgraded peer from restarting, nor gets tasks.
-  await run(PROGRAM, mesh, 'stop', 'p2')
-  await run(PROGRAM, mesh, 'start', 'p2')
-  // There was no quorum without p2, and `start` does not wait for the election.
-  await waitFor('a quorum', () => client.fs.ls('/'))
-  expect(
-    await client
-      .range(0, 12, 1, 12)
-      .mapAsync(n => setTimeout(50, n))
-      .sum(),
-  ).toBe(66)
+  await run(released['0.3.0'], mesh, ...UP, '--peers', '2')
+  await restart(mesh, 'p2', released[PREVIOUS])
+  await run(released[PREVIOUS], mesh, 'stop', 'p2')
+  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.3.0')
+  await run(released[PREVIOUS], mesh, ...UP)
 })
