@@ -304,7 +304,7 @@ const raftMessage = z.discriminatedUnion('type', [
     type: z.literal('read-index'),
     term,
     id: readId,
-    confirms: z.boolean().optional(),
+    confirms: z.boolean(),
     position: logPosition.optional(),
   }),
   /** Without `index`, the request was refused and should be retried. */

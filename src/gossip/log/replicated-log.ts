@@ -60,11 +60,6 @@ export class ReplicatedLog implements AsyncDisposable {
     await this.#driver.applier.wait(index, options.timeoutMs ?? this.#driver.limits.proposeTimeoutMs, options)
   }
 
-  /** Lets learners get the log through a tree, once all live peers know its messages. */
-  allowTree(): void {
-    this.#driver.step({ type: 'tree-allowed' })
-  }
-
   /** What a learner sends with a proposal, for the leader's `updateProposer`. */
   position(): LogPosition | undefined {
     return this.#machine.position

@@ -95,7 +95,7 @@ export class RaftRouter {
         this.onReadRequested({
           id: message.id,
           from,
-          confirms: message.confirms === true && message.term === this.#election.term,
+          confirms: message.confirms && message.term === this.#election.term,
         })
         return
       case 'fetch':

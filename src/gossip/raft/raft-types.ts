@@ -73,8 +73,6 @@ export type RaftEvent =
   | { type: 'persisted'; seq: number }
   /** The live peers. The log is also replicated to those that do not vote, as learners. */
   | { type: 'peers-changed'; peers: readonly PeerId[] }
-  /** All live peers know the messages of the learner tree. */
-  | { type: 'tree-allowed' }
   /** The learners that may be promoted, to which the leader replicates directly. */
   | { type: 'learners-nominated'; learners: readonly PeerId[] }
   /** Something on this peer waits for a committed entry. */

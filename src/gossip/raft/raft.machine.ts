@@ -336,9 +336,6 @@ export class RaftMachine {
       case 'peers-changed':
         this.#tree.peersChanged(new Set(event.peers))
         break
-      case 'tree-allowed':
-        this.#tree.allow()
-        break
       case 'learners-nominated':
         this.#leading?.nominate(event.learners)
         break

@@ -58,9 +58,6 @@ export interface ProposeOptions extends AbortOptions {
   waitMs?: number
 }
 
-/** The mesh version from which all peers know the messages of the learner tree. */
-const TREE_VERSION = 3
-
 /** The heap limit of this process. */
 const HEAP_BYTES = getHeapStatistics().heap_size_limit
 
@@ -151,14 +148,6 @@ export class MeshLog implements AsyncDisposable {
       if (!isRefusal(committed.result) || head.part !== 'gossip') log.updateProposer(from, position)
       return committed
     })
-    const allowTree = (): void => {
-      if (state.version.number >= TREE_VERSION) log.allowTree()
-    }
-    this.onApplied(({ part }) => {
-      if (part === 'mesh') allowTree()
-    })
-    this.onRestored(allowTree)
-    allowTree()
   }
 
   /** Calls the listener after each command that this peer applies. The listener must be quick and must not throw. */

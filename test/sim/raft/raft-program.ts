@@ -104,7 +104,6 @@ export class RaftProgram implements Program {
     this.#lifeTag = `${self} ${random.next()}`
     if (disk.snapshot !== undefined) this.#restore(disk.snapshot.data)
     checker.started(self, this.machine, disk)
-    this.machine.step({ type: 'tree-allowed' }, around.nowMs())
   }
 
   /** What the state machine holds; the machine's own index may be ahead by what waits for the disk. */

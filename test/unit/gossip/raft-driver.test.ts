@@ -321,7 +321,6 @@ describe('replicated log over a transport', () => {
 
   test('learners in the tree get every entry, and one of them replaces a dead voter', async () => {
     await mesh.grow('abcdefghij'.split(''))
-    for (const { log } of mesh.peers.values()) log.allowTree()
     await mesh.until(
       'the leader to feed only voters',
       () => mesh.leader()?.log.status().progress.length === 4,

@@ -8,15 +8,15 @@ import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.
 const context = { index: 1, term: 1, timeMs: 0 }
 
 test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
-  ['all know a newer one', [4, 3, 3], [3]],
-  ['one knows only the present one', [3, 2, 3], []],
-  ['one does not answer', [3, undefined, 3], []],
+  ['all know a newer one', [5, 4, 4], [4]],
+  ['one knows only the present one', [4, 3, 4], []],
+  ['one does not answer', [4, undefined, 4], []],
 ])('the leader raises the version as far as all know it: %s', async (_claim, known, proposed) => {
   const version = new MeshVersion()
-  version.apply({ type: 'raise-version', version: 2, program: '0.2.0' })
+  version.apply({ type: 'raise-version', version: 3, program: '0.4.0' })
   const heard: number[] = []
   const keeper = new VersionMonitor({
-    newest: 4,
+    newest: 5,
     current: () => version.logged,
     known: () => Promise.resolve(known.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
     propose: async command => {
@@ -30,38 +30,38 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   expect(heard).toEqual(proposed)
 })
 
-test('a mesh that an old release stored uses version 2 at once, and logs it without asking its peers', async () => {
+test('a mesh that an old release stored uses version 3 at once, and logs it without asking its peers', async () => {
   const version = new MeshVersion()
-  expect([version.number, version.logged]).toEqual([2, 1])
+  expect([version.number, version.logged]).toEqual([3, 1])
   const keeper = new VersionMonitor({
-    newest: 2,
+    newest: 3,
     current: () => version.logged,
     known: () => Promise.reject(new Error('a peer was asked')),
     propose: command => Promise.resolve(version.apply(command)),
     log: silentLogger,
   })
-  expect(await keeper.raise()).toEqual({ version: 2, outdated: [], silent: [] })
+  expect(await keeper.raise()).toEqual({ version: 3, outdated: [], silent: [] })
 })
 
 test('a peer that is down holds the version back for as long as a restart may take', async () => {
   using now = vi.spyOn(performance, 'now').mockReturnValue(0)
   const version = new MeshVersion()
   const monitor = new VersionMonitor({
-    newest: 3,
+    newest: 4,
     current: () => version.logged,
     known: async () => [
-      { name: 'p1', version: 3 },
+      { name: 'p1', version: 4 },
       { name: 'p2', version: undefined, isDown: true },
     ],
     propose: async command => version.apply(command),
     log: silentLogger,
   })
-  expect(await monitor.raise()).toMatchObject({ version: 2, silent: ['p2'] })
+  expect(await monitor.raise()).toMatchObject({ version: 3, silent: ['p2'] })
   now.mockReturnValue(120_000)
-  expect(await monitor.raise()).toMatchObject({ version: 3, silent: [] })
+  expect(await monitor.raise()).toMatchObject({ version: 4, silent: [] })
 })
 
-/** A client's gate, and a leader of 0.3.0 whose peers p1, p2, … support these versions at each request. */
+/** A client's gate, and a leader whose peers p1, p2, … support these versions at each request. */
 function gateTo(...rounds: (number | undefined)[][]): { gate: VersionGate; requests: () => number } {
   let requests = 0
   const callLeader = async type => {

@@ -17,7 +17,6 @@ export class RaftTree {
   readonly #context: RaftContext
   readonly #election: RaftElection
   readonly #leading: () => RaftLeader | undefined
-  #isAllowed = false
 
   constructor(
     context: RaftContext,
@@ -41,16 +40,11 @@ export class RaftTree {
     this.#forwarder.assertInvariants()
   }
 
-  allow(): void {
-    this.#isAllowed = true
-    this.peersChanged(this.#context.peers)
-  }
-
   peersChanged(peers: ReadonlySet<PeerId>): void {
     const context = this.#context
     const added = [...peers].filter(peer => !context.peers.has(peer))
     context.peers = peers
-    context.hasTree = this.#isAllowed && peers.size > context.options.directPeersMax
+    context.hasTree = peers.size > context.options.directPeersMax
     this.#forwarder.peersChanged()
     this.#leading()?.peersChanged(added)
   }
@@ -91,8 +85,7 @@ export class RaftTree {
   /** Whether a peer that asks this leader should get a batch. If none would help, direct replication begins. */
   #needsBatch(peer: PeerId, position: LogPosition | undefined, term: number): position is LogPosition {
     const leading = this.#leading()
-    if (leading === undefined || !this.#isAllowed || peer === this.#context.self || leading.tracks(peer))
-      return false
+    if (leading === undefined || peer === this.#context.self || leading.tracks(peer)) return false
     if (position !== undefined && term <= leading.term && this.#forwarder.canServe(position)) return true
     leading.track([peer])
     return false

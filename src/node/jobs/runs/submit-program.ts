@@ -17,7 +17,6 @@ import { changeRuns, type RunChange } from '../../messages/run-messages.ts'
 import { BundleBuilder } from '../../packages/bundle-builder.ts'
 import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
-import { VersionGate } from '../version-gate.ts'
 import { RUN_LIMITS, RUNS } from '../../run-config.ts'
 import { storeProgram } from './stored-program.ts'
 
@@ -39,13 +38,10 @@ export interface Submission extends ProgramFiles {
   onProgress?: (progress: LocalProgress) => void
 }
 
-/** Plans of this version need the mesh version that has runs. */
-const PLAN_VERSION = 3
-
 /**
  * Stores a program and its bundle in the mesh, and then commits its run or schedule to the log.
  * @returns the id of the run; undefined for a schedule
- * @throws TOO_OLD, BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE
+ * @throws BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE
  */
 export async function submitProgram(
   access: MeshAccess,
@@ -61,7 +57,6 @@ export async function submitProgram(
     memoryBytes = RUNS.memoryBytes,
   } = submission
   const { envVars: variables, ...named } = checkedRuntimeEnv(submission.runtimeEnv)
-  await withFailover(() => new VersionGate(access).admit(PLAN_VERSION, { signal }), { signal })
   const builder = new BundleBuilder(files, {
     ...named,
     cwd: process.cwd(),
