@@ -1,4 +1,3 @@
-import { hasCode } from '../../base/errors.ts'
 import { isOpen } from '../io/formats/schema/column-kinds.ts'
 import { SchemaInferrer, type Inference, type RowSchema } from '../io/formats/schema/row-schema.ts'
 import { steps } from '../lineage/builders.ts'
@@ -66,13 +65,7 @@ export async function inferColumns(
   if (inference !== undefined && partitionBy.length === 0) {
     const fn = builtin('packGroups', [], [name, inference, encoding])
     const groups = steps(dataset.lineage, name, [{ op: 'stream', fn }])
-    groups.marks.planVersion = 3
-    try {
-      return await cached(groups, { op: 'stream', fn: builtin('unpackGroups') })
-    } catch (error) {
-      // A mesh with peers of 0.3.0 refuses that plan before any task runs.
-      if (!hasCode(error, 'TOO_OLD')) throw error
-    }
+    return await cached(groups, { op: 'stream', fn: builtin('unpackGroups') })
   }
   const rows = packed(dataset.lineage, name, inferring, partitionBy)
   return await cached(rows, { op: 'flatMap', fn: builtin('unpackRows') })

@@ -24,9 +24,8 @@ import { derived, type Dataset } from './dataset.ts'
 const FOOTERS = { max: 256, atOnce: 16 } as const
 /** Inference finds these again, so losing them needs no warning. */
 const INFERRED = /^(?:DOUBLE|VARCHAR|BOOLEAN|BLOB|BIGINT|TIMESTAMP|JSON)$/
-/** Peers of 0.3.0 cannot write these. What follows the word tells a type from a field of that name. */
-const SINCE_PLAN_3 =
-  /\b(?:(?:TINY|SMALL)?INT|TEXT|DATE|DECIMAL|MAP|TIMESTAMP(?:TZ|_NTZ)|ZONE)\s*(?:[,()[]|$)/i
+/** The types that 0.4.0 added. What follows the word tells a type from a field of that name. */
+const NEWER_TYPES = /\b(?:(?:TINY|SMALL)?INT|TEXT|DATE|DECIMAL|MAP|TIMESTAMP(?:TZ|_NTZ)|ZONE)\s*(?:[,()[]|$)/i
 
 export interface TypedDataset {
   dataset: Dataset
@@ -57,21 +56,13 @@ export async function withRowTypes(
       if (!isSameType(type, known.get(name))) known.delete(name)
   const types: ColumnTypes = { ...Object.fromEntries(known), ...declared }
   const inference = { types, nested, declared: Object.keys(declared) }
-  // Peers of 0.3.0 pack nested values as JSON, whatever their type.
-  const isNew =
-    nested ||
-    inference.declared.length > 0 ||
-    known.values().some(isNestedType) ||
-    Object.values(columns ?? types).some(type => SINCE_PLAN_3.test(type))
-  if (!isNew) return { dataset, inference }
   // Released programs may give `columns` any of the older types for a folder.
   const typed = Object.entries(columns ?? declared).filter(
-    ([name, type]) => folders.includes(name) && (columns === undefined || SINCE_PLAN_3.test(type)),
+    ([name, type]) => folders.includes(name) && (columns === undefined || NEWER_TYPES.test(type)),
   )
+  if (typed.length === 0) return { dataset, inference }
   const checks = typed.map(column => ({ op: 'map', fn: builtin('typedFolder', [], column) }) as const)
-  const lineage = steps(dataset.lineage, operator, checks)
-  lineage.marks.planVersion = 3
-  return { dataset: derived(dataset, lineage), inference }
+  return { dataset: derived(dataset, steps(dataset.lineage, operator, checks)), inference }
 }
 
 /** @throws PLAN_INVALID */

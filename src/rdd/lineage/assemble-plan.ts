@@ -61,7 +61,7 @@ export function assemblePlan(
   const users = [...closures.used, ...modules]
   const needed = distinctDependencies(users.flatMap(each => each.packages).concat(packages))
   const plan: Plan = {
-    version: frozen.some(({ owners }) => owners.values().some(marks => marks.planVersion === 3)) ? 3 : 2,
+    version: 3,
     nodes,
     closures: closures.bytes,
     action: numbered,

@@ -22,8 +22,6 @@ export interface RddMarks {
   cachedAs: Set<string>
   /** For a persisted RDD: the node that its first action froze. */
   snapshot?: Snapshot
-  /** Its consumers need features that peers of 0.3.0 lack. Other plans have version 2, and run during an upgrade. */
-  planVersion?: 3
 }
 
 export interface Snapshot {

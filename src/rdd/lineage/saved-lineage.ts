@@ -313,8 +313,6 @@ export function withSummary(
     if (count === 0) return parent
     const route = { op: 'stream', fn: builtin('routePacked', [], [count]) } as const
     const all = routed(packed(parent, label, inferring, partitionBy), route, count + 1)
-    // Writers of 0.3.0 take all types from the summary.
-    if (Object.keys(inferring.inference?.types ?? {}).length > 0) all.marks.planVersion = 3
     const only = (kept: number[]): Lineage => ({ op: 'prune', ...origin(label), parent: all, kept })
     const share = { op: 'mapPartitions', fn: builtin('shareSummary', [], [count]) } as const
     const batches = only(Array.from({ length: count }, (_, partition) => partition))

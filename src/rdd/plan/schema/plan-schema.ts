@@ -293,7 +293,10 @@ export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
 })
 
 export const plan = z.object({
-  /** 1: from releases up to 0.2.0. 2: since 0.3.0; its closures are deserialized together. */
+  /**
+   * New plans have version 3, which needs the operators and column types of 0.4.0. Older clients and stored jobs also have
+   * version 1 (up to 0.2.0) and version 2, from which on closures are deserialized together.
+   */
   version: z.literal([1, 2, 3]),
   nodes: z.array(node).min(1),
   /** Serialized closures, referenced by index. */
@@ -309,7 +312,7 @@ export const plan = z.object({
   modules: z.object({ files: z.array(text), bytes }).exactOptional(),
   /** Added by the client of a mesh. Absent in plans of version 1, whose tasks have the environment of their peer. */
   runtimeEnv: runtimeEnv.exactOptional(),
-  /** The requester's session, if it wants CPU profiles of the tasks. Peers of 0.3.0 ignore it. */
+  /** The requester's session, if it wants CPU profiles of the tasks. */
   profiledSession: text.exactOptional(),
   /**
    * Added on each run of a plan that reads from S3 or the web. It contains secrets unless the job is detached. `urls` has

@@ -126,12 +126,6 @@ export function isWidened({ fields }: Snapshot): boolean {
   return fieldsByPath({ type: 'struct', fields }).some(([, field]) => typeChangesOf(field).length > 0)
 }
 
-/** Peers of 0.3.0 would return deleted rows, NULL for mapped columns, and values of former types. */
-export function planVersionOf(snapshot: Snapshot, files: readonly LocatedFile[]): { planVersion?: 3 } {
-  const hasVectors = files.some(({ deletionVector }) => deletionVector !== undefined)
-  return hasVectors || snapshot.mapping !== undefined || isWidened(snapshot) ? { planVersion: 3 } : {}
-}
-
 function lostFile({ path, version }: Snapshot, cause: ShoalError): ShoalError {
   return new ShoalError(
     'NOT_FOUND',

@@ -13,7 +13,7 @@ import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
 import { rowTypeOf } from '../../duckdb/sql-types.ts'
 import { duckTypeOf, isInstant, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { dataFilesOf, isWidened, locateFiles, partitionFields, planVersionOf } from './data-files.ts'
+import { dataFilesOf, isWidened, locateFiles, partitionFields } from './data-files.ts'
 import { tableOrFiles } from './delta-path.ts'
 
 /** `mesh.parquet()`: Parquet files, or the rows of a Delta table. */
@@ -50,7 +50,6 @@ export function parquetSource(
       const rows: TableRows = { columns, partitions, vectors, isWidened: isWidened(found) }
       if (found.mapping !== undefined) rows.mapping = found.mapping
       return {
-        ...planVersionOf(found, files),
         files,
         read: builtin('readParquet', [], [options, rows]),
         table: { path: found.path, id: found.metadata.id, version: found.version, isLatest },

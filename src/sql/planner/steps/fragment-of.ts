@@ -1,5 +1,4 @@
 import { fitsTable } from '../../duckdb/exchange-types.ts'
-import { folded } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type {
   FragmentInput,
@@ -10,7 +9,7 @@ import type {
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type Piece } from './relation.ts'
-import { isPartitioned, plannedPeers, type Input, type Step } from './step.ts'
+import { isPartitioned, plannedPeers, type Step } from './step.ts'
 
 export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
 
@@ -60,23 +59,12 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   return {
     op: 'fragment',
     label: labelOf(step),
-    marks: { cachedAs: new Set(), ...(step.inputs.some(needsVersion3) && { planVersion: 3 }) },
+    marks: { cachedAs: new Set() },
     parents,
     fragment,
     partitions: step.parts,
     step: traceOf(step),
   }
-}
-
-function needsVersion3({ relation, columns }: Input): boolean {
-  if (relation.kind !== 'stored') return false
-  // Peers of 0.3.0 would take these times for local ones.
-  return (
-    relation.planVersion === 3 ||
-    relation.scan.readings.some(({ instants }) =>
-      columns.some(({ name }) => instants?.includes(folded(name))),
-    )
-  )
 }
 
 /** The maximum length of a step's description in job and stage names. */

@@ -38,8 +38,6 @@ export interface StoredTable {
   weights?: ReadonlyMap<string, number>
   /** The footers of multi-block Parquet files, by file index. Absent if too large to embed in a plan. */
   footers?: ReadonlyMap<number, Uint8Array>
-  /** Set if peers of 0.3.0 would misread the scan. */
-  planVersion?: 3
 }
 
 /** The shuffle output of a step, stored on the peers that ran it. */

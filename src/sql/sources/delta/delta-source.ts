@@ -3,13 +3,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { duckTypeOf, fieldNamed, isInstant, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
-import {
-  dataFilesOf,
-  locateFiles,
-  partitionFields,
-  planVersionOf,
-  type DataFile,
-} from '../../delta/read/data-files.ts'
+import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
 import { rowCountOf } from '../../delta/read/statistics.ts'
 import { withTrashFallback } from '../../delta/read/vacuumed-files.ts'
 import type { Database } from '../../duckdb/database.ts'
@@ -148,7 +142,6 @@ async function relationOf(
     columns,
     pieces,
     warnings: [],
-    ...planVersionOf(snapshot, found),
     ...groups.sizes(),
     scan: {
       format: 'parquet',

@@ -226,7 +226,7 @@ describe('decodePlan', () => {
         const damaged = bytes.slice(0, length === 0 ? bytes.length : length)
         if (at < damaged.length) damaged[at] = value
         try {
-          expect(decodePlan(damaged).version).toBeOneOf([1, 2])
+          expect(decodePlan(damaged).version).toBeOneOf([1, 2, 3])
         } catch (error) {
           expect(error).toMatchObject({ code: 'BAD_MESSAGE', details: { type: 'plan' } })
         }

@@ -104,20 +104,6 @@ test('parquet() gives widened values in the type of the table', async () => {
 })
 
 test.for([
-  ['vectors', 3],
-  ['mapping-name', 3],
-  ['widening', 3],
-  ['vectors-purged', 2],
-  ['v2-checkpoint-json', 2],
-] as const)('scans of %s need plan version %i', async ([name, version]) => {
-  const mesh = start()
-  using run = vi.spyOn(mesh.runner, 'run')
-  await mesh.sql(`from '/tables/${name}'`).collect()
-  await mesh.parquet(`/tables/${name}`).map(String).collect()
-  expect(run.mock.calls.map(([plan]) => plan.version)).toEqual([version, version])
-})
-
-test.for([
   ['mapping-name', 'columnMapping'],
   ['mapping-id', 'columnMapping'],
   ['v2-checkpoint-json', 'v2Checkpoint'],
