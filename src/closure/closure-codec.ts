@@ -29,7 +29,7 @@ import type { SymbolValue } from './value-shape.ts'
  */
 const VERSION = 3
 
-/** A function's source map is written as a last captured variable of this name, which peers of 0.3.0 declare and ignore. */
+/** A function's source map is written as a last captured variable of this name. Stored plans contain it. */
 const SOURCE_MAP = '$shoalSourceMap'
 
 const PROPERTY = { stringKey: 1, hidden: 2, accessor: 4 } as const

@@ -153,7 +153,7 @@ export function add(sums: FsckSums, file: CheckedFile): void {
   sums.files++
   for (const key of ['partitions', 'sizeBytes', 'underReplicated', 'missing', 'short', 'corrupt'] as const)
     sums[key] += file[key]
-  // Older peers do not say it.
+  // Every peer sets it, but the released type has it as optional.
   sums.inDoubt += file.inDoubt ?? 0
 }
 

@@ -33,7 +33,6 @@ export async function writeOnce<Result>(requests: FileRequests, write: Write<Res
   const retries = requests.retries(signal, TRANSIENT)
   const token = randomUUID()
   let { content } = write
-  let isOldPeer = false
   /** A small put takes no lease, and is fenced if it is too slow. Its repetition is streamed, which takes one. */
   let wasFenced = false
   for (;;) {
@@ -42,15 +41,13 @@ export async function writeOnce<Result>(requests: FileRequests, write: Write<Res
     const body =
       wasFenced || (isAppend && !isRepeatable(content)) ? source.bytes : await readAhead(source.bytes)
     if (body instanceof WholeBody) content = body
-    if (isOldPeer || write.isResumable === true) return await write.send(body)
+    if (write.isResumable === true) return await write.send(body)
     if (!isRepeatable(content)) return await write.send(body).catch(error => failStream(path, error))
     using opened = requests.sessions.open()
     const { session } = opened
     try {
       return await write.send(body, { session, token })
     } catch (error) {
-      isOldPeer = hasCode(error, 'UNKNOWN_MESSAGE')
-      if (isOldPeer) continue
       wasFenced ||= hasCode(error, 'LEASE_LOST')
       await retries.after(error)
       const { sentBytes, readAtMs } = source

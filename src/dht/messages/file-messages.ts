@@ -161,7 +161,7 @@ const attempt = z.object({
 })
 export type WriteAttempt = z.infer<typeof attempt>
 
-/** As `filePut`, and `fileSettle` can decide its outcome. It has a name of its own, as peers of 0.3.0 would drop the field. */
+/** As `filePut`, and `fileSettle` can decide its outcome. */
 export const filePutOnce = message({
   name: 'dht.file.put.once',
   from: 'everyone',

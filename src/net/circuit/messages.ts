@@ -4,8 +4,8 @@ import { asPeerId, message } from '../../base/index.ts'
 const peerId = z.string().max(128).transform(asPeerId)
 /** False is a dry run, which loads and reserves nothing. */
 const open = z.boolean()
-/** Whether the target lacks processor time. Peers of 0.3.0 do not say. */
-const isOverloaded = z.boolean().optional()
+/** Whether the target lacks processor time. */
+const isOverloaded = z.boolean()
 
 /** Asks a member to relay to another. The reply describes its link to the target. */
 export const askRelay = message({

@@ -139,7 +139,7 @@ export class RelayFinder {
       candidates.map(async (relay): Promise<RelayOffer> => {
         const options = { signal, timeoutMs: limits.relayAskMs }
         const { head } = await transport.call(relay, askRelay, { to: peer, open: false }, options)
-        if (head.isOverloaded === true) search.onOverloaded()
+        if (head.isOverloaded) search.onOverloaded()
         return { relay, legs: [transport.linkTo(relay) ?? {}, head], circuits: head.circuits }
       }),
     )

@@ -6,7 +6,7 @@ import type { RawAnswer } from '../rpc/dispatcher.ts'
 import { surplusOf } from './connection-policy.ts'
 import type { Path, PeerPaths } from './peer-paths.ts'
 
-/** Proposes to close the channel that carries it. The reply is one byte, 1 for yes. Peers of 0.3.0 reply with an error. */
+/** Proposes to close the channel that carries it. The reply is one byte, 1 for yes. */
 export const CLOSE_IDLE = 'rpc.close'
 
 const EMPTY = new Uint8Array()

@@ -37,7 +37,7 @@ export interface HostOptions {
 }
 
 export type HostServices = {
-  /** Tells peers of 0.3.0 that this one speaks gossipsub, and restarts gossip. */
+  /** Used only by `restartGossip`. */
   identify: Identify
   pubsub: GossipSub
   listeners: Listeners

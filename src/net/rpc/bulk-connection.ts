@@ -34,7 +34,7 @@ export interface BulkConnectionOptions {
 
 /** An END frame with this id starts a graceful shutdown, like HTTP/2's GOAWAY. Exchange ids start at 1. */
 const GOODBYE = 0
-/** The largest DATA payload of a threaded connection. Its hellos offer this in their ids, which 0.3.0 ignores and leaves 0. */
+/** The largest DATA payload of a threaded connection. Its hellos offer this in their ids. */
 const LARGE_DATA_BYTES = 2 ** 20
 
 /**

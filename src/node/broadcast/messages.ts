@@ -52,8 +52,8 @@ export const fetchBroadcast = message({
     state: z.enum(['here', 'unknown', 'destroyed']),
     session: z.string(),
     generation: count,
-    /** Always empty. The schema of 0.3.0 peers requires the field. */
-    sources: z.array(z.string()),
+    /** Always empty, and sent only because the schema of 0.4.0 peers requires it. */
+    sources: z.array(z.string()).optional(),
   }),
 })
 

@@ -1,5 +1,5 @@
 import { gunzipSync } from 'node:zlib'
-import { asPeerId, collect, hasCode, inParallel, toWire, unpack, withDeadline } from '../../base/index.ts'
+import { asPeerId, collect, inParallel, toWire, unpack, withDeadline } from '../../base/index.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { PROFILES, REPORT } from '../config.ts'
 import { peerStatus } from '../messages/log-messages.ts'
@@ -22,11 +22,8 @@ export async function collectProfiles(
   { onProfile, onWarning }: { onProfile: ProfileListener; onWarning: (text: string) => void },
 ): Promise<void> {
   using signal = withDeadline('collecting profiles', PROFILES.collectTimeoutMs)
-  const warn = (peer: string, error: unknown): void => {
-    const isOld = hasCode(error, 'UNKNOWN_MESSAGE')
-    const reason = isOld ? 'it or the attached peer runs 0.3.0, and needs an upgrade' : toWire(error).message
-    onWarning(`profiles of ${peer} are missing: ${reason}`)
-  }
+  const warn = (peer: string, error: unknown): void =>
+    onWarning(`profiles of ${peer} are missing: ${toWire(error).message}`)
   const collectFrom = async (peerId: string, peer: string): Promise<void> => {
     const { head, body } = await access.callPeer(asPeerId(peerId), fetchProfiles, { session }, { signal })
     const profiles = workerProfiles.parse(unpack(await collect(body, 2 * PROFILES.peerBytesMax)))

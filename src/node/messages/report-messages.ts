@@ -165,7 +165,7 @@ export const meshVitals = message({
   from: 'everyone',
   request: z.object({
     startAt: count,
-    /** The members to ask, instead of all. Peers of 0.3.0 ignore it. */
+    /** The members to ask, instead of all. */
     only: z.array(z.string().max(128)).optional(),
   }),
   reply: z.object({ peers: z.array(reportedPeer).max(REPORT.pagePeers), more: z.boolean() }),

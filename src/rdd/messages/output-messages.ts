@@ -14,7 +14,7 @@ export const fetchBuckets = message({
     shuffle: z.string(),
     reduce: count,
     maps: counts,
-    /** Further partitions. The holder appends as many of them as fit into an inline body; one of 0.3.0 appends none. */
+    /** Further partitions. The holder appends as many of them as fit into an inline body. */
     also: counts.exactOptional(),
     /** Resumes a fetch: the uncompressed bytes of the body to leave out. */
     offset: count.exactOptional(),
@@ -25,11 +25,11 @@ export const fetchBuckets = message({
     /** The body is compressed. */
     packed: z.boolean(),
     /** The uncompressed size of the buckets, without their headers. */
-    sizeBytes: count.exactOptional(),
+    sizeBytes: count,
     /** If the body has several partitions: the uncompressed length of each. */
     sizes: counts.refine(sizes => sizes.length > 1).exactOptional(),
     /** Of the map outputs that `reduce` is read from. A resumed fetch must find the same one. */
-    checksum: count.exactOptional(),
+    checksum: count,
   }),
 })
 

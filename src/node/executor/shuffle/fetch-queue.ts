@@ -163,11 +163,9 @@ export class FetchQueue {
       if (others.length > 0) request.also = others.map(other => other.reduce)
       const reply = await this.#ports.ask(peer, request)
       if (this.#firstContacts.delete(peer)) this.#schedule()
-      const { sizeBytes = Infinity, sizes, checksum } = reply.head
+      const { sizeBytes, sizes } = reply.head
       for (const fetch of batch.splice(sizes?.length ?? 1)) if (isWanted(fetch)) this.#enqueue(fetch)
-      // Holders of 0.3.0 send no checksum, and one partition a request.
-      const leastBytes = checksum === undefined ? EXECUTOR.wholeReplyBytesMax : 0
-      source.expectedBytes = Math.max(sizeBytes / batch.length, leastBytes)
+      source.expectedBytes = sizeBytes / batch.length
       if (sizes === undefined && sizeBytes > EXECUTOR.wholeReplyBytesMax) {
         if (first.reader !== undefined) return first.reader.resolve(reply)
         if (

@@ -144,8 +144,7 @@ export class ShuffleExchange {
         }
         return parser.end()
       } catch (error) {
-        const canResume = offset === 0 || checksum !== undefined
-        if (!canResume || retries >= this.#retriesAfter(error, peer)) throw error
+        if (retries >= this.#retriesAfter(error, peer)) throw error
         backoff ??= new Backoff({ minMs: SHUFFLE.retryMs, maxMs: SHUFFLE.retryMaxMs })
         await backoff.wait({ signal })
         if (!this.#isAlive(peer)) throw error

@@ -74,21 +74,6 @@ test('a write is not repeated when the mesh may have forgotten its session', asy
   await expect(mesh.client('ada').append('/log', 'two\n')).rejects.toMatchObject({ code: LOST.code })
 })
 
-test('a write through a peer of 0.3.0 works, and is never repeated', async () => {
-  const port = mesh.port('ada')
-  const files = new FileClient({
-    async call(type, head, options) {
-      if (type.name.endsWith('.once') && !mesh.isDead('ada'))
-        throw new ShoalError('UNKNOWN_MESSAGE', { type: type.name })
-      return await port.call(type, head, options)
-    },
-  })
-  await files.put('/f', ['a', 'b'].values())
-  killAtCommit('at once')
-  await expect(files.append('/f', 'c')).rejects.toMatchObject({ code: LOST.code })
-  expect(await read('/f')).toBe('abc')
-})
-
 test('a rename gets its result although a hundred later changes overtake its retry', async () => {
   const port = mesh.port('ada')
   let calls = 0

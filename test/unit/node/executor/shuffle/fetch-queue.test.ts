@@ -51,9 +51,9 @@ function prefetch(source: FetchSource, reduces: number[]): Disposable {
 }
 
 /** Each partition is filled with its own number. */
-async function answer({ reduces, resolve }: Asked, { bytes = 1, isOld = false } = {}): Promise<void> {
-  const sent = reduces.slice(0, isOld ? 1 : Math.max(1, EXECUTOR.wholeReplyBytesMax / bytes))
-  const head = { packed: false, sizeBytes: sent.length * bytes, ...(!isOld && { checksum: 1 }) }
+async function answer({ reduces, resolve }: Asked, { bytes = 1 } = {}): Promise<void> {
+  const sent = reduces.slice(0, Math.max(1, EXECUTOR.wholeReplyBytesMax / bytes))
+  const head = { packed: false, sizeBytes: sent.length * bytes, checksum: 1 }
   resolve({
     head: { ...head, ...(sent.length > 1 && { sizes: sent.map(() => bytes) }) },
     body: bodyOf(...sent.map(reduce => Buffer.alloc(bytes, reduce))),
@@ -82,13 +82,6 @@ test('partitions that would not fit into one inline reply are requested in paral
   prefetch(sourceOf(0, 20_000), range(5))
   await turn()
   expect(asked.map(({ reduces }) => reduces.join())).toEqual(['0,1', '2,3', '4'])
-})
-
-test('a holder of 0.3.0 is asked for the other partitions one by one, in parallel', async () => {
-  prefetch(sourceOf(0), range(3))
-  await turn()
-  await answer(asked[0]!, { isOld: true })
-  expect(asked.map(({ reduces }) => reduces.join())).toEqual(['0,1,2', '1', '2'])
 })
 
 test('first contacts are paced, and a running task goes first', async () => {

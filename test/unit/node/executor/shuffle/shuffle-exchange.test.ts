@@ -244,7 +244,6 @@ test.each([
   { name: 'fails at once when a connection is lost otherwise', error: LOST, offsets: [0] },
   { name: 'fails at once when the holder is dead', error: LOST, factor: 3, isAlive: false, offsets: [0] },
   { name: 'does not resume other outputs', error: TIMEOUT, head: { checksum: 1 }, offsets: [0, 1_001] },
-  { name: 'does not resume at a holder of 0.3.0', error: TIMEOUT, head: {}, offsets: [0] },
 ])('a fetch $name', async ({ error, factor = 1, isAlive = true, head, offsets, isRead = false }) => {
   pinSlowdown(factor)
   onTestFinished(() => pinSlowdown(1))
@@ -259,7 +258,7 @@ test.each([
       await begun.promise
       throw error
     }
-    return { head: head ? { packed: false, ...head } : reply.head, body: broken() }
+    return { head: { ...reply.head, ...head }, body: broken() }
   })
   const store = new OutputStore({ directory: folder.path, memoryBytesMax: 0, peer: 'here' })
   const client = new ShuffleExchange(
@@ -322,7 +321,10 @@ test('a compressed body that is damaged or cut off is a lost map output, never o
   const middle = Math.floor(whole.length / 2)
   damaged.fill(0x5a, middle, middle + 64)
   for (const bytes of [damaged, whole.subarray(0, middle), Buffer.from('no zstd at all')]) {
-    there.handle(fetchBuckets, async () => ({ head: { packed: true }, body: chunks(bytes) }))
+    there.handle(fetchBuckets, async () => ({
+      head: { packed: true, sizeBytes: 0, checksum: 0 },
+      body: chunks(bytes),
+    }))
     const all = gather(
       client.fetch(
         { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 },
