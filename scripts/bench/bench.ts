@@ -135,7 +135,7 @@ const program = new Command('npm run bench --')
   .option('--no-faults', 'kills no peers in scale')
   .option(
     '--no-baseline',
-    'leaves the last release out of scale, main-thread, saves, small-files and wide-shuffle',
+    'leaves the earlier release out of scale, main-thread, saves, small-files and wide-shuffle',
   )
   .addOption(
     names('--engines', 'that peers and records compare with; peers always runs node', ['node', ...RIVALS]),

@@ -4,7 +4,7 @@ import type { Contender, Engine } from '../peers/engine.ts'
 import { compare, firstAndWarm, NOISE } from '../peers/peers.ts'
 import { RUNS, SHOAL } from '../peers/report.ts'
 import { Trial } from '../peers/trial.ts'
-import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
+import { onRelease, TARGET_BASE_RELEASE } from '../throughput/against-release.ts'
 import { plainNode, shoal, sqlEngines } from './engines.ts'
 import { RECORD_JOB_NAMES, RECORD_JOBS, type RecordJobName, type RecordOrder } from './jobs.ts'
 import { RecordFiles } from './record-files.ts'
@@ -21,12 +21,12 @@ export interface RecordsOptions {
   restart: boolean
 }
 
-const RELEASE_NAME = `Shoal ${PREVIOUS_RELEASE.version}`
+const RELEASE_NAME = `Shoal ${TARGET_BASE_RELEASE.version}`
 
 /** Runs jobs on ordinary objects in Shoal, in the release that the targets refer to, and in other engines. */
 export async function records(figures: Figures, options: RecordsOptions): Promise<void> {
   if (!options.engines.includes('release')) return await allShapes(figures, options)
-  await onRelease(release => allShapes(figures, options, release), PREVIOUS_RELEASE)
+  await onRelease(release => allShapes(figures, options, release), TARGET_BASE_RELEASE)
 }
 
 async function allShapes(figures: Figures, options: RecordsOptions, release?: Build): Promise<void> {

@@ -1,7 +1,7 @@
 import type { TaskIsolation } from '../../../src/node/control.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
-import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
+import { onRelease, TARGET_BASE_RELEASE } from '../throughput/against-release.ts'
 import { COST_NAMES, measureCosts, type Cost } from './costs.ts'
 import { surviveFaults } from './faults.ts'
 
@@ -9,7 +9,7 @@ export interface ScaleOptions {
   /** The numbers of peers. */
   sizes: number[]
   tasks: TaskIsolation
-  /** Whether the previous release runs too. */
+  /** Whether the release that the targets refer to runs too. */
   baseline: boolean
   /** Whether peers of large meshes are killed at the end. */
   faults: boolean
@@ -17,7 +17,7 @@ export interface ScaleOptions {
 
 const BASE_PEERS = 8
 const TARGET_PEERS = 64
-/** On two cores the previous release does not start more. */
+/** On two cores that release does not start more. */
 const RELEASE_PEERS_MAX = 32
 
 /** The most that 64 peers may cost, as a multiple of what 8 peers of this checkout or of the release cost. */
@@ -43,9 +43,9 @@ export async function scale(
       await onRelease(async build => {
         await using bench = await BenchMesh.start({ ...settings, build })
         for await (const [cost, value] of measureCosts(bench)) costs.release.set(cost, value)
-      }, PREVIOUS_RELEASE).catch((error: unknown) => {
+      }, TARGET_BASE_RELEASE).catch((error: unknown) => {
         figures.add({
-          name: `${peers} peers of ${PREVIOUS_RELEASE.version}`,
+          name: `${peers} peers of ${TARGET_BASE_RELEASE.version}`,
           value: `failed: ${String(error)}`,
         })
       })
@@ -59,7 +59,7 @@ export async function scale(
       figures.add({
         name: `${peers} peers: ${COST_NAMES[cost]}`,
         value: rounded(value),
-        ...(released !== undefined && { against: `${rounded(released)} in ${PREVIOUS_RELEASE.version}` }),
+        ...(released !== undefined && { against: `${rounded(released)} in ${TARGET_BASE_RELEASE.version}` }),
         ...(unit !== undefined && { score: value / unit }),
         ...(target && peers === TARGET_PEERS && { target }),
       })
