@@ -4,10 +4,14 @@ import { fileURLToPath } from 'node:url'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** Changes to a file of the sources: what stands there, and what takes its place, everywhere in it. */
+/** Text replacements by source file. Every occurrence of `from` is replaced. */
 export type Changes = Readonly<Record<string, readonly (readonly [from: string, to: string])[]>>
 
-/** A copy of the program as a later version might be. @returns the path of its command @throws when there is nothing to change */
+/**
+ * Copies this checkout and edits the copy, to simulate a later version.
+ * @returns the path of its `shoal` command
+ * @throws if a file does not contain the text to replace
+ */
 export async function otherBuild(folder: string, changes: Changes): Promise<string> {
   for (const name of ['src', 'bin', 'package.json'])
     await cp(join(ROOT, name), join(folder, name), { recursive: true })

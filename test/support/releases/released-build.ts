@@ -17,7 +17,11 @@ const lockfile = z.object({
   packages: z.record(z.string(), z.object({ integrity: z.string().optional(), dev: z.boolean().optional() })),
 })
 
-/** A release from the history of this repository, with the dependencies that it had. @returns the path of its command */
+/**
+ * Extracts a release from the git history. It shares this checkout's `node_modules` if its dependencies are the same, and
+ * installs its own otherwise.
+ * @returns the path of its `shoal` command
+ */
 export async function releasedBuild(folder: string, commit: string): Promise<string> {
   const { stdout: archive } = await run('git', ['archive', commit, ...PATHS], {
     cwd: ROOT,

@@ -5,8 +5,7 @@ const BLOCK_BYTES = 512
 const FOLDER = '5'
 
 /**
- * Unpacks a tar archive of plain files and folders. By hand, because the tar programs of Linux and macOS differ in what they
- * unpack, and the format needs no more than this.
+ * Unpacks a tar archive of regular files and folders. It does not call `tar`, which behaves differently on Linux and macOS.
  */
 export async function unpackTar(archive: Uint8Array, folder: string): Promise<void> {
   const bytes = Buffer.from(archive.buffer, archive.byteOffset, archive.byteLength)
@@ -15,7 +14,7 @@ export async function unpackTar(archive: Uint8Array, folder: string): Promise<vo
       .toString('utf8', from, from + length)
       .split('\0', 1)[0]!
       .trim()
-  // Each file begins with a block about it; an empty block ends the archive.
+  // Each entry starts with a header block, and an empty block ends the archive.
   for (let at = 0; at < bytes.length && bytes[at] !== 0;) {
     const path = join(folder, textAt(at + 345, 155), textAt(at, 100))
     const mode = Number.parseInt(textAt(at + 100, 8), 8)
