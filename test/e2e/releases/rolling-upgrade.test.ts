@@ -30,6 +30,8 @@ const ROWS_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.4/rows.mjs',
 
 const COMMITS = { '0.2.0': '435fdb2', '0.3.0': '4685dcb9', '0.4.0': '41714c5f' }
 const PREVIOUS = '0.4.0'
+/** The lines under `/first`: two from each client, including the new one. */
+const FIRST_LINES = 2 * (Object.keys(COMMITS).length + 1)
 
 const folders = new AsyncDisposableStack()
 /** The `shoal` command of each release, oldest first. */
@@ -124,7 +126,7 @@ function startLoad(client) {
       await client.fs.mv(`/load/${turn - 1}`, `/load/${turn}`)
       expect(await client.fs.ls('/load')).toMatchObject([{ name: String(turn) }])
       const pairs = client.textFile('/first/file-*').map(line => [line, turn])
-      expect(await pairs.reduceByKey((a, b) => a + b, 6).collect()).toEqual([['first', 6 * turn]])
+      expect(await pairs.reduceByKey((a, b) => a + b, 6).collect()).toEqual([['first', FIRST_LINES * turn]])
       if (isOver) return
       await setTimeout(500)
     }
