@@ -227,7 +227,10 @@ test('the buckets of a task are fetched while it waits for the worker, and not a
   const asked: number[][] = []
   leader.handle(fetchBuckets, async ({ head }) => {
     asked.push([head.reduce, ...(head.also ?? [])])
-    return { head: { packed: false, sizeBytes: 0, sizes: [8, 8] }, body: bodyOf(new Uint8Array(16)) }
+    return {
+      head: { packed: false, sizeBytes: 0, checksum: 0, sizes: [8, 8] },
+      body: bodyOf(new Uint8Array(16)),
+    }
   })
   await leader.call(EXECUTOR_ID, runTasks, {
     ...request('s/1', plan, []),
