@@ -74,21 +74,6 @@ test('a write is not retried when its session may have expired', async () => {
   await expect(mesh.client('ada').append('/log', 'two\n')).rejects.toMatchObject({ code: LOST.code })
 })
 
-test('a write through a 0.3.0 peer works, but is never retried', async () => {
-  const port = mesh.port('ada')
-  const files = new FileClient({
-    async call(type, head, options) {
-      if (type.name.endsWith('.once') && !mesh.isDead('ada'))
-        throw new ShoalError('UNKNOWN_MESSAGE', { type: type.name })
-      return await port.call(type, head, options)
-    },
-  })
-  await files.put('/f', ['a', 'b'].values())
-  killAtCommit('at once')
-  await expect(files.append('/f', 'c')).rejects.toMatchObject({ code: LOST.code })
-  expect(await read('/f')).toBe('abc')
-})
-
 test('a retried rename returns its original result even after 100 later changes', async () => {
   const port = mesh.port('ada')
   let calls = 0

@@ -249,7 +249,6 @@ test.each([
     head: { checksum: 1 },
     offsets: [0, 1_001],
   },
-  { name: 'does not resume from a holder that runs 0.3.0', error: TIMEOUT, head: {}, offsets: [0] },
 ])('a fetch $name', async ({ error, factor = 1, isAlive = true, head, offsets, isRead = false }) => {
   pinSlowdown(factor)
   onTestFinished(() => pinSlowdown(1))
@@ -264,7 +263,7 @@ test.each([
       await begun.promise
       throw error
     }
-    return { head: head ? { packed: false, ...head } : reply.head, body: broken() }
+    return { head: { ...reply.head, ...head }, body: broken() }
   })
   const store = new OutputStore({ directory: folder.path, memoryBytesMax: 0, peer: 'here' })
   const client = new ShuffleExchange(
@@ -327,7 +326,10 @@ test('a corrupt or truncated compressed body causes FETCH_FAILED, never wrong ro
   const middle = Math.floor(whole.length / 2)
   damaged.fill(0x5a, middle, middle + 64)
   for (const bytes of [damaged, whole.subarray(0, middle), Buffer.from('no zstd at all')]) {
-    there.handle(fetchBuckets, async () => ({ head: { packed: true }, body: chunks(bytes) }))
+    there.handle(fetchBuckets, async () => ({
+      head: { packed: true, sizeBytes: 0, checksum: 0 },
+      body: chunks(bytes),
+    }))
     const all = gather(
       client.fetch(
         { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 },
