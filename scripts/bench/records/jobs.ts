@@ -21,32 +21,29 @@ export type Input = 'events.jsonl' | 'events.parquet' | 'events.csv' | 'customer
 
 export interface RecordJob {
   title: string
-  /** The processor time that Shoal aims at on a million flat records, where 0.3.0 spends 1. */
-  target: number
   inputs: readonly [Input, ...Input[]]
   /** The format of the files that it saves. They are its answer. */
   saves?: 'parquet' | 'csv'
 }
 
 export const RECORD_JOBS: Record<RecordJobName, RecordJob> = {
-  'sql-map-sql': { title: 'SQL → `map` → SQL', target: 0.3, inputs: ['events.parquet'] },
-  'sql-objects': { title: 'SQL → objects', target: 0.35, inputs: ['events.parquet'] },
+  'sql-map-sql': { title: 'SQL → `map` → SQL', inputs: ['events.parquet'] },
+  'sql-objects': { title: 'SQL → objects', inputs: ['events.parquet'] },
   'json-parquet': {
     title: 'JSON → `map` → Parquet',
-    target: 0.45,
     inputs: ['events.jsonl'],
     saves: 'parquet',
   },
-  'json-table': { title: 'JSON → `map` → table', target: 0.45, inputs: ['events.jsonl'], saves: 'parquet' },
-  'parquet-objects': { title: 'Parquet → objects', target: 0.6, inputs: ['events.parquet'] },
-  group: { title: '`groupBy`', target: 0.7, inputs: ['events.jsonl'] },
-  deduplicate: { title: 'deduplication', target: 0.7, inputs: ['events.jsonl'] },
-  join: { title: 'join', target: 0.7, inputs: ['events.jsonl', 'customers.jsonl'] },
-  sort: { title: 'sort', target: 0.7, inputs: ['events.jsonl'] },
-  'array-keys': { title: 'sums by array keys', target: 0.7, inputs: ['events.jsonl'] },
-  'csv-in': { title: 'CSV → objects', target: 0.7, inputs: ['events.csv'] },
-  'csv-out': { title: 'JSON → `map` → CSV', target: 0.7, inputs: ['events.jsonl'], saves: 'csv' },
-  'filter-sum': { title: 'JSON → filter → sum', target: 0.8, inputs: ['events.jsonl'] },
+  'json-table': { title: 'JSON → `map` → table', inputs: ['events.jsonl'], saves: 'parquet' },
+  'parquet-objects': { title: 'Parquet → objects', inputs: ['events.parquet'] },
+  group: { title: '`groupBy`', inputs: ['events.jsonl'] },
+  deduplicate: { title: 'deduplication', inputs: ['events.jsonl'] },
+  join: { title: 'join', inputs: ['events.jsonl', 'customers.jsonl'] },
+  sort: { title: 'sort', inputs: ['events.jsonl'] },
+  'array-keys': { title: 'sums by array keys', inputs: ['events.jsonl'] },
+  'csv-in': { title: 'CSV → objects', inputs: ['events.csv'] },
+  'csv-out': { title: 'JSON → `map` → CSV', inputs: ['events.jsonl'], saves: 'csv' },
+  'filter-sum': { title: 'JSON → filter → sum', inputs: ['events.jsonl'] },
 }
 
 /** What an engine is asked to compute. */

@@ -2,13 +2,13 @@ import { CHECKOUT, type Build } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
 import type { Contender, Engine } from '../peers/engine.ts'
 import { compare, firstAndWarm, NOISE } from '../peers/peers.ts'
-import { RUNS, SHOAL } from '../peers/report.ts'
+import { RUNS, SHOAL, type Result } from '../peers/report.ts'
 import { Trial } from '../peers/trial.ts'
-import { onRelease, TARGET_BASE_RELEASE } from '../throughput/against-release.ts'
+import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
 import { plainNode, shoal, sqlEngines } from './engines.ts'
 import { RECORD_JOB_NAMES, RECORD_JOBS, type RecordJobName, type RecordOrder } from './jobs.ts'
 import { RecordFiles } from './record-files.ts'
-import { recordReport, type RecordResult } from './report.ts'
+import { recordReport } from './report.ts'
 import { isNested, SHAPES, type ShapeName } from './shapes.ts'
 
 export interface RecordsOptions {
@@ -21,12 +21,12 @@ export interface RecordsOptions {
   restart: boolean
 }
 
-const RELEASE_NAME = `Shoal ${TARGET_BASE_RELEASE.version}`
+const RELEASE_NAME = `Shoal ${PREVIOUS_RELEASE.version}`
 
-/** Runs jobs on ordinary objects in Shoal, in the release that the targets refer to, and in other engines. */
+/** Runs jobs on ordinary objects in Shoal, in the previous release, and in other engines. */
 export async function records(figures: Figures, options: RecordsOptions): Promise<void> {
   if (!options.engines.includes('release')) return await allShapes(figures, options)
-  await onRelease(release => allShapes(figures, options, release), TARGET_BASE_RELEASE)
+  await onRelease(release => allShapes(figures, options, release), PREVIOUS_RELEASE)
 }
 
 async function allShapes(figures: Figures, options: RecordsOptions, release?: Build): Promise<void> {
@@ -41,7 +41,7 @@ async function allShapes(figures: Figures, options: RecordsOptions, release?: Bu
     const jobs = RECORD_JOB_NAMES.filter(
       job => options.jobs.includes(job) && !(isNested(shape) && job.startsWith('csv-')),
     )
-    let firstSize: RecordResult[] | undefined
+    let firstSize: Result[] | undefined
     for (const size of options.rows) {
       const rows = Math.ceil(size * SHAPES[shape].rowFactor)
       const label = `${rows.toLocaleString('en')} ${shape} records`
@@ -60,17 +60,17 @@ async function allJobs(
   all: readonly Contender<RecordOrder>[],
   { shape, rows, jobs }: { shape: ShapeName; rows: number; jobs: readonly RecordJobName[] },
   { rounds, restart }: RecordsOptions,
-): Promise<RecordResult[]> {
+): Promise<Result[]> {
   await using files = new RecordFiles(shape, rows)
   await using running = new AsyncDisposableStack()
   const contenders = restart ? all : all.map(contender => keptRunning(contender, running))
-  const results: RecordResult[] = []
+  const results: Result[] = []
   for (const job of jobs) {
-    const { title, target } = RECORD_JOBS[job]
+    const { title } = RECORD_JOBS[job]
     console.log(`  ${title}`)
     const able = contenders.filter(contender => contender.jobs?.includes(job) ?? true)
     const costs = await firstAndWarm(able, new Trial(await files.orderOf(job)), rounds)
-    results.push({ title, target, rows, costs })
+    results.push({ title, rows, costs })
   }
   return results
 }
@@ -92,12 +92,12 @@ function keptRunning(
 }
 
 /** @param base The same job at the first size of `--rows`. A row should cost no more than it did there. */
-function addFigures(figures: Figures, name: string, result: RecordResult, base?: RecordResult): void {
+function addFigures(figures: Figures, name: string, result: Result, base?: Result): void {
   const ours = result.costs.get(SHOAL)!
   const theirs = result.costs.get(RELEASE_NAME)
   if (theirs !== undefined)
     for (const run of RUNS)
-      compare(figures, `${name}, ${run} run against ${RELEASE_NAME}`, ours[run], theirs[run], result.target)
+      compare(figures, `${name}, ${run} run against ${RELEASE_NAME}`, ours[run], theirs[run], NOISE)
   if (base === undefined) return
   const times = result.rows / base.rows
   const { processorSeconds, wallSeconds } = base.costs.get(SHOAL)!.warm

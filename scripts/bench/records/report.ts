@@ -1,11 +1,7 @@
 import { range, ratio, rounded, RUNS, SHOAL, table, type Result } from '../peers/report.ts'
 
-export interface RecordResult extends Result {
-  target: number
-}
-
-/** Markdown for docs/benchmarks.md. @param release The name of the engine that the targets refer to. */
-export function recordReport(results: readonly RecordResult[], release: string): string {
+/** Markdown for docs/benchmarks.md. @param release The name of the engine that is the previous release. */
+export function recordReport(results: readonly Result[], release: string): string {
   const engines = [...new Set(results.flatMap(({ costs }) => [...costs.keys()]))]
   const hasRelease = engines.includes(release)
   const jobs = results.map(result => [
@@ -14,19 +10,14 @@ export function recordReport(results: readonly RecordResult[], release: string):
       const costs = result.costs.get(name)
       return costs === undefined ? '–' : RUNS.map(run => rounded(costs[run].processorSeconds)).join(' / ')
     }),
-    ...(hasRelease
-      ? [RUNS.map(run => rounded(ratio(result, SHOAL, release, run))).join(' / '), String(result.target)]
-      : []),
+    ...(hasRelease ? [RUNS.map(run => rounded(ratio(result, SHOAL, release, run))).join(' / ')] : []),
   ])
   const ranges = engines
     .filter(name => name !== SHOAL)
     .map(rival => [rival, ...RUNS.map(run => range(results, rival, run))])
   return [
     'Processor seconds of the first run / of a warm run.',
-    table(
-      ['job', ...engines, ...(hasRelease ? [`${SHOAL}, where ${release} spends 1`, 'target'] : [])],
-      jobs,
-    ),
+    table(['job', ...engines, ...(hasRelease ? [`${SHOAL}, where ${release} spends 1`] : [])], jobs),
     "Shoal's processor time over all jobs, where the rival spends 1. Below 1, Shoal is faster.",
     table(['rival', 'first run', 'warm run'], ranges),
   ].join('\n\n')

@@ -4,7 +4,8 @@ import type { Figures } from '../figures.ts'
 import { treeSeconds } from '../peers/engine.ts'
 import { BenchText } from '../support/bench-text.ts'
 import { mainThreadSeconds } from '../support/processor-time.ts'
-import { onRelease, TARGET_BASE_RELEASE, type ThroughputOptions } from '../throughput/against-release.ts'
+import { onRelease, PREVIOUS_RELEASE, type ThroughputOptions } from '../throughput/against-release.ts'
+import { NOISE } from '../peers/peers.ts'
 
 const TEXT_BYTES = 256 * 2 ** 20
 
@@ -31,7 +32,7 @@ const WORKS = {
 /** What the main threads of three warm peers spend on moving bytes, and how many cores one peer can thus keep busy. */
 export async function mainThread(figures: Figures, { part, baseline }: ThroughputOptions): Promise<void> {
   using text = await BenchText.write(TEXT_BYTES * part)
-  if (baseline) await onRelease(build => compare(figures, text, [CHECKOUT, build]), TARGET_BASE_RELEASE)
+  if (baseline) await onRelease(build => compare(figures, text, [CHECKOUT, build]), PREVIOUS_RELEASE)
   else await compare(figures, text, [CHECKOUT])
 }
 
@@ -48,7 +49,7 @@ async function compare(figures: Figures, text: BenchText, builds: Build[]): Prom
       name,
       value: `${ours.toPrecision(3)} ${unit}`,
       ...(theirs !== undefined && {
-        against: `${theirs.toPrecision(3)} in ${TARGET_BASE_RELEASE.version}`,
+        against: `${theirs.toPrecision(3)} in ${PREVIOUS_RELEASE.version}`,
         score: ours / theirs,
       }),
       ...(atMost !== undefined && { target: { atMost } }),
@@ -67,7 +68,7 @@ async function compare(figures: Figures, text: BenchText, builds: Build[]): Prom
       `${name}: main threads`,
       's/GiB',
       costs.map(({ main }) => main / gib),
-      0.5,
+      NOISE,
     )
     report(
       `${name}: peers and workers`,

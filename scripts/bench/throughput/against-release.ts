@@ -58,9 +58,6 @@ export async function againstRelease(
 /** The release that this checkout must not be slower than. */
 export const PREVIOUS_RELEASE = { version: '0.4.0', commit: '41714c5f' } as const
 
-/** The targets of `records`, `scale` and `main-thread` are multiples of this release's costs, so it changes only with them. */
-export const TARGET_BASE_RELEASE = { version: '0.3.0', commit: '4685dcb9' } as const
-
 /** Runs a workload on a release from the history of this repository. */
 export async function onRelease<T>(
   workload: (build: Build) => Promise<T>,

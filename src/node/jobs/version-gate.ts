@@ -4,8 +4,8 @@ import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
-/** The version of the mesh that each version of a plan needs. A leader of 0.4.0 may still be at version 2. */
-export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2, 3: 3 }
+/** The mesh version that this build's plans need. Any may use features of 0.4.0, whose leader may still be at version 2. */
+export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
 
 /**
  * Holds a plan back until all peers can read it, or names the peers to upgrade. The mesh version only rises, so the gate stops

@@ -61,7 +61,8 @@ export function assemblePlan(
   const users = [...closures.used, ...modules]
   const needed = distinctDependencies(users.flatMap(each => each.packages).concat(packages))
   const plan: Plan = {
-    version: 3,
+    // Peers run versions 2 and 3 alike, but clients of 0.3.0 can resume only jobs of version 2.
+    version: 2,
     nodes,
     closures: closures.bytes,
     action: numbered,

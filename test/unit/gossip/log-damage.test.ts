@@ -12,7 +12,7 @@ import { runs } from '../../support/seeds.ts'
 const A = asPeerId('a')
 const B = asPeerId('b')
 const C = asPeerId('c')
-/** Every STRIDE-th byte of the last 64 KiB of the log is damaged; `npm run test:full` takes more, and `SHOAL_STRIDE=1` each. */
+/** Every STRIDE-th byte of the last 64 KiB of the log is damaged; `SHOAL_SEEDS=many` takes more, and `SHOAL_STRIDE=1` each. */
 const STRIDE = Number(process.env['SHOAL_STRIDE'] ?? runs(4_999, 499))
 /** The offset of the first damaged byte. */
 const FIRST = Number(process.env['SHOAL_SEED'] ?? 0) % STRIDE

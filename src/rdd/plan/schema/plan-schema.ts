@@ -293,10 +293,7 @@ export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
 })
 
 export const plan = z.object({
-  /**
-   * New plans have version 3, which needs the operators and column types of 0.4.0. Older clients and stored jobs also have
-   * version 1 (up to 0.2.0) and version 2, from which on closures are deserialized together.
-   */
+  /** 1: up to 0.2.0. 2: its closures are deserialized together. 3: as 2; 0.4.0 used it to exclude peers of 0.3.0. */
   version: z.literal([1, 2, 3]),
   nodes: z.array(node).min(1),
   /** Serialized closures, referenced by index. */

@@ -219,6 +219,10 @@ describe('decodePlan', () => {
     return encodePlan(await planOf(rdd.join(rdd.mapValues(n => n + 1)).union(rdd.join(rdd))))
   }
 
+  test('reads a new plan as version 2, the newest that clients of 0.3.0 can resume', async () => {
+    expect(decodePlan(await encodedPlan()).version).toBe(2)
+  })
+
   test('either decodes corrupted bytes or rejects them with BAD_MESSAGE', async () => {
     const bytes = await encodedPlan()
     fc.assert(
