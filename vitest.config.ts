@@ -1,6 +1,5 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
-import { isFull } from './test/support/seeds.ts'
 
 /**
  * Every test process, peer and worker loads the program, which takes half the processor time with a compile cache. They all

@@ -15,7 +15,7 @@ const WIDTH = 1_200
 
 await interruptible(async signal => {
   using screen = new Screen()
-  await using local = await DemoMesh.prepare()
+  await using local = DemoMesh.prepare()
   await using browser = await launchChromium()
   const page = await browser.newPage({
     viewport: { width: WIDTH, height: 1_100 },
