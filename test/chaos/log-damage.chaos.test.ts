@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.ts'
 // Runs the unit test with a shorter stride: it flips and truncates the last 64 KiB of a log on a real disk.
 process.env['SHOAL_STRIDE'] ??= '61'
 process.env['SHOAL_SEED'] ??= String(SEED)
-await import('../unit/gossip/log-damage.test.ts')
+await import('../unit/gossip/log-damage.slow.test.ts')
 
 const TAIL_BYTES = 64 * 1024
 

@@ -26,6 +26,13 @@ test('every limit and every error code is used', async () => {
   expect([...options, ...Object.keys(ERROR_EXPLANATIONS)].filter(isIdle)).toEqual([])
 })
 
+test('no two paths differ only in case, which a Mac could not check out', () => {
+  const paths = globSync('{*,{bin,docs,scripts,src,test}/**,{examples,tools}/*/*}', { cwd: ROOT })
+  const groups = Map.groupBy(paths, path => path.normalize().toLowerCase())
+  expect(paths.length).toBeGreaterThan(1_000)
+  expect([...groups.values()].filter(group => new Set(group).size > 1)).toEqual([])
+})
+
 /** The anchors that GitHub generates for headings. */
 function anchorsOf(markdown: string): string[] {
   return [...markdown.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>

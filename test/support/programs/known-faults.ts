@@ -1,5 +1,5 @@
 /**
- * Known engine bugs that generated programs avoid. Each has a `test.fails` in test/unit/closure/whole-programs.test.ts.
+ * Known engine bugs that generated programs avoid. Each has a `test.fails` in test/unit/closure/whole-programs.slow.test.ts.
  * Remove the entry when that test shows that the bug is fixed.
  */
 export const KNOWN_FAULTS = {

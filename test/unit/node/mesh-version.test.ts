@@ -67,14 +67,14 @@ function gateTo(...rounds: (number | undefined)[][]): { gate: VersionGate; reque
   const callLeader = async type => {
     const known = rounds[requests++]!
     const namesWith = version => known.flatMap((each, at) => (each === version ? [`p${at + 1}`] : []))
-    const version = Math.min(...known.map(each => each ?? 1))
-    return type.reply.parse({ version, outdated: namesWith(1), silent: namesWith(undefined) })
+    const version = Math.min(...known.map(each => each ?? 2))
+    return type.reply.parse({ version, outdated: namesWith(2), silent: namesWith(undefined) })
   }
   return { gate: new VersionGate({ callLeader }), requests: () => requests }
 }
 
 test('a client asks for the version once for all its jobs, and not at all for plans of version 1', async () => {
-  const { gate, requests } = gateTo([2, 2])
+  const { gate, requests } = gateTo([3, 3])
   await gate.admit(1, {})
   expect(requests()).toBe(0)
   await Promise.all([gate.admit(2, {}), gate.admit(2, {})])
@@ -83,23 +83,23 @@ test('a client asks for the version once for all its jobs, and not at all for pl
 })
 
 test('a job is refused at once while a peer is outdated, and waits for a peer whose version is unknown', async () => {
-  const { gate } = gateTo([2, 1, undefined], [2, 2, undefined], [2, 2])
+  const { gate } = gateTo([3, 2, undefined], [3, 3, undefined], [3, 3])
   await expect(gate.admit(2, {})).rejects.toMatchObject({
     code: 'TOO_OLD',
-    details: { version: 1, needed: 2 },
+    details: { version: 2, needed: 3 },
     message: expect.stringContaining('upgrade p2.'),
   })
   await gate.admit(2, {})
 })
 
 test('VersionGate sends a request optimistically, and asks for the version only after a rejection', async () => {
-  const taken = gateTo([2, 2])
+  const taken = gateTo([3, 3])
   expect(await taken.gate.send(2, {}, () => Promise.resolve('taken'))).toBe('taken')
   await taken.gate.admit(2, {})
   expect(taken.requests()).toBe(0)
 
-  const refusal = new ShoalError('TOO_OLD', { what: 'the mesh', version: 1, needed: 2 })
-  const { gate } = gateTo([2, 1], [2, 2])
+  const refusal = new ShoalError('TOO_OLD', { what: 'the mesh', version: 2, needed: 3 })
+  const { gate } = gateTo([3, 2], [3, 3])
   await expect(gate.send(2, {}, () => Promise.reject(refusal))).rejects.toMatchObject({ code: 'TOO_OLD' })
   let tries = 0
   const refusedOnce = (): Promise<number> =>

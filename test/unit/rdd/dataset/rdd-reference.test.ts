@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { RDD } from '../../../../src/rdd/index.ts'
 
-/** The doc comments of RDD are its reference. test/e2e/docs/examples.test.ts runs their examples. */
+/** The doc comments of RDD are its reference. test/e2e/docs/examples.slow.test.ts runs their examples. */
 
 const read = (path: string): string => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8')
 const METHODS = Object.getOwnPropertyNames(RDD.prototype).filter(name => name !== 'constructor')

@@ -98,7 +98,7 @@ test.for<[string, { bitmap?: Buffer; checksum?: number; cut?: number; log?: obje
   ['contradicts its header', { bitmap: bitmapOf(1, 1) }],
   ['outside its directory', { log: { storageType: 'p', pathOrInlineDv: '/other/vector.bin' } }],
   ['outside its directory', { log: { pathOrInlineDv: `..${'0'.repeat(20)}` } }],
-  ['no valid Z85', { log: { pathOrInlineDv: '~'.repeat(20) } }],
+  ['not valid Z85', { log: { pathOrInlineDv: '~'.repeat(20) } }],
   ['negative number', { log: { offset: -1 } }],
 ])(
   'a corrupt deletion vector is rejected: %s',

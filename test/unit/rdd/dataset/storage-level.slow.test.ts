@@ -24,7 +24,7 @@ describe('storage levels', () => {
     expect([numbers.isCached, numbers.getStorageLevel()]).toEqual([true, StorageLevel.MEMORY_AND_DISK])
     expect([...local.getPersistentRDDs()]).toEqual([[numbers.id(), numbers]])
     expect(() => numbers.cache()).toThrow(
-      'RDD "numbers" range at storage-level.test.ts:21 is persisted as MEMORY_AND_DISK; unpersist() it before it can be MEMORY_ONLY',
+      'RDD "numbers" range at storage-level.slow.test.ts:21 is persisted as MEMORY_AND_DISK; unpersist() it before it can be MEMORY_ONLY',
     )
     numbers.unpersist()
     expect([numbers.getStorageLevel(), local.getPersistentRDDs().size]).toEqual([StorageLevel.NONE, 0])

@@ -6,7 +6,7 @@ import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-const HERE = /^page-jobs\.test\.ts:\d+$/
+const HERE = /^page-jobs\.slow\.test\.ts:\d+$/
 
 describe.runIf(hasBrowser)('jobs in the web UI', () => {
   const ui = useWebUi(2)

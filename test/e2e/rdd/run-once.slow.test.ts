@@ -53,9 +53,9 @@ describe('on three peers', () => {
     await warned.fs.setAttributes(own('/b.txt'), attributes)
     await warned.status(misspelt)
     expect(warnings).toEqual([
-      expect.stringMatching(/^put\(\) at run-once\.test\.ts:\d+: .*"overwite".*"overwrite"/),
-      expect.stringMatching(/^setAttributes\(\) at run-once\.test\.ts:\d+/),
-      expect.stringMatching(/^status\(\) at run-once\.test\.ts:\d+/),
+      expect.stringMatching(/^put\(\) at run-once\.slow\.test\.ts:\d+: .*"overwite".*"overwrite"/),
+      expect.stringMatching(/^setAttributes\(\) at run-once\.slow\.test\.ts:\d+/),
+      expect.stringMatching(/^status\(\) at run-once\.slow\.test\.ts:\d+/),
     ])
   })
 

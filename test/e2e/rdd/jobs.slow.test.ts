@@ -212,7 +212,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     expect(message).toContain('no place for 25')
     const lines = readFileSync(import.meta.filename, 'utf8').split('\n')
     const thrower = lines.findIndex(line => line.includes('throw new RangeError(')) + 1
-    expect(details.stack).toContain(`jobs.test.ts:${thrower}:`)
+    expect(details.stack).toContain(`jobs.slow.test.ts:${thrower}:`)
     expect(details.partition).toBe(2)
     expect(details.attempt).toBeGreaterThanOrEqual(0)
     expect(cluster().peers.map(peer => peer.id)).toContain(details.peer)

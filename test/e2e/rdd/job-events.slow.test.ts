@@ -131,7 +131,7 @@ test('events say which file a stage reads, where and when a task ran, and at whi
   await expect(picky.collect({ name: `fail ${path}` })).rejects.toThrow('not two')
   expect((await eventsOf(`fail ${path}`)).find(({ outcome }) => outcome === 'failed')).toMatchObject({
     at: { path, line: 'line 2' },
-    stack: expect.stringContaining('job-events.test.ts'),
+    stack: expect.stringContaining('job-events.slow.test.ts'),
   })
 })
 

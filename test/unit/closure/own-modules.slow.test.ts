@@ -5,7 +5,7 @@ import { OwnProject } from '../../support/closure/own-project.ts'
 
 /**
  * Tests which of the user's modules are chosen to run on workers, and the related warnings.
- * test/e2e/closure/own-modules.test.ts runs such modules on real workers.
+ * test/e2e/closure/own-modules.slow.test.ts runs such modules on real workers.
  */
 
 const project = new OwnProject()
@@ -274,7 +274,7 @@ describe('an environment variable that is set in the program but not listed in e
     vi.stubEnv('SHOAL_TEST_TOKEN', 'secret')
     const { warnings } = await run(fn)
     expect(warnings).toEqual([
-      expect.stringMatching(/own-modules\.test\.ts:\d+: process\.env\.SHOAL_TEST_TOKEN is set/),
+      expect.stringMatching(/own-modules\.slow\.test\.ts:\d+: process\.env\.SHOAL_TEST_TOKEN is set/),
     ])
     expect(warnings[0]).not.toContain('secret')
     expect((await run(fn, { runtimeEnv: { envVars: { SHOAL_TEST_TOKEN: 'x' } } })).warnings).toEqual([])
