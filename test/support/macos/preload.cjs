@@ -6,7 +6,8 @@ const fs = require('node:fs')
 const { syncBuiltinESMExports } = require('node:module')
 
 const LINUX_ONLY = /^\/(?:proc(?:\/|$)|dev\/full$)/
-const NOT_SHOAL = /\bnode:|node_modules\/(?!shoal\/(?!node_modules\/))/
+/** Shoal's `packages/platform` says which native code can run here, and that is still Linux's. */
+const SEES_LINUX = /\bnode:|packages\/platform\.|node_modules\/(?!shoal\/(?!node_modules\/))/
 const PATH_FUNCTIONS = [
   'access',
   'exists',
@@ -24,7 +25,7 @@ function platformOfCaller() {
   const holder = { stack: '' }
   Error.captureStackTrace(holder, platformOfCaller)
   const [, caller] = holder.stack.split('\n')
-  return caller === undefined || NOT_SHOAL.test(caller) ? realPlatform : 'darwin'
+  return caller === undefined || SEES_LINUX.test(caller) ? realPlatform : 'darwin'
 }
 
 function hideLinuxPaths(owner, name) {

@@ -165,7 +165,7 @@ describe('values', () => {
       /last digits/,
       'ignore_errors',
     ],
-    ['the nonexistent 29 February 1900', [formatted(60, 14)], ['60'], /no date/, 'ignore_errors'],
+    ['the nonexistent 29 February 1900', [formatted(60, 14)], ['60'], /not dates/, 'ignore_errors'],
   ])(
     '%s: a warning names the file, the column and the option that silences it',
     async (_, cells, values, cause, option) => {

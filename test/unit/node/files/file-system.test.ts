@@ -334,15 +334,19 @@ describe('trees', () => {
       if (name !== 'taken') await writeFile(join(root, name, 'page'), name)
     }
     await chmod(join(root, 'closed'), 0)
-    await writeFile(Buffer.concat([Buffer.from(`${root}/caf`), Buffer.from([0xe9])]), 'latin-1')
+    // A Mac's file system refuses names that are not UTF-8.
+    const latin1 = await writeFile(Buffer.concat([Buffer.from(`${root}/caf`), Buffer.from([0xe9])]), '').then(
+      () => ['caf\uFFFD'],
+      error => (error.code === 'EILSEQ' ? [] : Promise.reject(error)),
+    )
     await put('/home/taken', 'a file of the mesh where a directory is to go')
     const failed = new Map<string, string>()
     const tree = await asNobody(() => scanLocal(root))
     await uploadTrees(fs, [tree], '/', {
       onFailed: (local, error) => failed.set(local.slice(root.length + 1), (error as Error).message),
     })
-    expect([...failed.keys()].sort()).toEqual(['.snapshot/page', 'caf\uFFFD', 'closed', 'taken'])
-    expect(failed.get('caf\uFFFD')).toMatch(/not UTF-8/)
+    expect([...failed.keys()].sort()).toEqual(['.snapshot/page', ...latin1, 'closed', 'taken'])
+    for (const name of latin1) expect(failed.get(name)).toMatch(/not UTF-8/)
     expect(failed.get('closed')).toMatch(/permission denied/)
     expect((await fs.usage('/home/notes')).files).toBe(1)
     // Without onFailed, the first failure is thrown before anything is stored.
@@ -364,8 +368,8 @@ describe('trees', () => {
 
   it.each([
     ['m'.repeat(255), false],
-    ['ü'.repeat(127), false],
-    ['ü'.repeat(127), true],
+    ['ж'.repeat(127), false],
+    ['ж'.repeat(127), true],
   ])('a file with a maximum-length name can be downloaded (%s, resumed: %s)', async (name, resume) => {
     await using folder = await tempFolder('tree')
     await put(`/long/${name}`, 'long')
