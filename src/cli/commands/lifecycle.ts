@@ -1,8 +1,7 @@
-import { Command, Option } from 'commander'
-import { parseResources } from '../../base/resources.ts'
-import { PEER } from '../../node/config.ts'
+import { Command } from 'commander'
 import type { UpOptions } from '../mesh/mesh-up.ts'
-import { byteCount, settingsOf, shared, wholeNumber } from '../settings.ts'
+import { settingsOf, shared, wholeNumber } from '../settings.ts'
+import { addBudgetOptions } from './budget-options.ts'
 
 const DIR = 'directory that contains .shoal (default: search upwards from here)'
 
@@ -25,37 +24,7 @@ export function upCommand(): Command {
       'task workers per peer (default: the cores divided among the peers, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
     )
-    .option(
-      '--resources <labels>',
-      'custom resources of each peer, which tasks request with withResources(), such as gpu=1,ssd=2 (repeatable)',
-      parseResources,
-    )
-    .addOption(
-      new Option(
-        '--tasks <place>',
-        'run tasks in child processes or in threads of the peer (default: processes on Linux, elsewhere threads)',
-      ).choices(['processes', 'threads']),
-    )
-    .option(
-      '--memory <size>',
-      'memory budget per peer for tasks, cache and outputs, in addition to what an idle peer uses, such as 512mb (default: based on system memory)',
-      byteCount('--memory', PEER.memoryBytesMin),
-    )
-    .option(
-      '--cache-memory <size>',
-      'memory for cached partitions per peer, such as 256mb (default: a quarter of --memory, or an eighth of the system memory available to its workers)',
-      byteCount('--cache-memory', 0),
-    )
-    .option(
-      '--cache-disk <size>',
-      'disk space for cached partitions, for storage levels such as DISK_ONLY (default: 8gb)',
-      byteCount('--cache-disk', 0),
-    )
-    .option(
-      '--packages-disk <size>',
-      'disk space for the packages and files that programs send (default: 16gb)',
-      byteCount('--packages-disk', 0),
-    )
+  addBudgetOptions(command)
     .option(
       '--packages <dir>',
       'directory whose node_modules has the npm packages that programs cannot send (default: the directory that contains .shoal)',

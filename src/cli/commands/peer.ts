@@ -1,9 +1,8 @@
 import { Command, Option } from 'commander'
-import { parseResources } from '../../base/resources.ts'
-import { PEER } from '../../node/config.ts'
 import { givenOptions } from '../option-sources.ts'
 import type { PeerProcessOptions } from '../peer/peer-process.ts'
 import { byteCount, numberFrom, settingsOf, several, shared, wholeNumber } from '../settings.ts'
+import { addBudgetOptions } from './budget-options.ts'
 
 /** A smaller log would not hold a peer's start-up messages. */
 const LOG_BYTES_MIN = 64 * 1024
@@ -47,37 +46,7 @@ export function peerCommand(): Command {
       'number of task workers (default: one per core, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
     )
-    .option(
-      '--resources <labels>',
-      'custom resources that tasks request with withResources(), such as gpu=1,ssd=2 (repeatable)',
-      parseResources,
-    )
-    .addOption(
-      new Option(
-        '--tasks <place>',
-        'run tasks in child processes or in threads of the peer (default: processes on Linux, elsewhere threads)',
-      ).choices(['processes', 'threads']),
-    )
-    .option(
-      '--memory <size>',
-      'memory budget for tasks, cache and outputs, in addition to what an idle peer uses, such as 512mb (default: based on system memory)',
-      byteCount('--memory', PEER.memoryBytesMin),
-    )
-    .option(
-      '--cache-memory <size>',
-      'memory for cached partitions, such as 256mb (default: a quarter of --memory, or an eighth of the system memory available to its workers)',
-      byteCount('--cache-memory', 0),
-    )
-    .option(
-      '--cache-disk <size>',
-      'disk space for cached partitions, for storage levels such as DISK_ONLY (default: 8gb)',
-      byteCount('--cache-disk', 0),
-    )
-    .option(
-      '--packages-disk <size>',
-      'disk space for the packages and files that programs send (default: 16gb)',
-      byteCount('--packages-disk', 0),
-    )
+  addBudgetOptions(command)
     .option(
       '--packages <dir>',
       'directory whose node_modules has the npm packages that programs cannot send (default: the working directory)',

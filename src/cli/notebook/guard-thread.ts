@@ -7,6 +7,7 @@ import type { Connection } from './protocol/connection-file.ts'
 import { Wire, type Message } from './protocol/wire.ts'
 import type { Frames } from './protocol/zmtp-frames.ts'
 import { ZmtpSocket } from './protocol/zmtp-socket.ts'
+import { processExists } from '../../base/process/process-exists.ts'
 
 /**
  * A watchdog and I/O thread that stays responsive while a cell blocks the main thread. It owns all sockets, so output
@@ -135,12 +136,7 @@ async function terminate(): Promise<void> {
 }
 
 function hasParent(): boolean {
-  if (process.platform !== 'win32') return process.ppid === parentPid
-  try {
-    return process.kill(parentPid, 0)
-  } catch {
-    return false
-  }
+  return process.platform === 'win32' ? processExists(parentPid) : process.ppid === parentPid
 }
 
 function post(message: FromGuard): void {

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { orUndefined, ShoalError } from '../../base/index.ts'
+import { processExists } from '../../base/process/process-exists.ts'
 
 /** Identifies a process. The pid alone does not, because pids are reused. */
 export interface ProcessRun {
@@ -25,13 +26,14 @@ export function signalProcess(
   directory: string,
 ): void {
   const now = startTimeOf(pid)
-  if (now === UNKNOWN_START) {
+  if (now !== undefined && [now, startTime].includes(UNKNOWN_START)) {
     const text = `cannot tell whether process ${pid} is a peer of ${directory}, because \`ps\` does not work here: check it, and stop it yourself`
     throw new ShoalError('DATA_DIR_LOCKED', { directory, pid }, text)
   }
   if (now === startTime) orUndefined(() => process.kill(pid, signal))
 }
 
+/** False on macOS. */
 export const hasProc = startTimeFromProc(process.pid) !== undefined
 
 /** In clock ticks since boot, or without /proc in seconds since 1970. Undefined if the process is gone or a zombie. */
@@ -46,7 +48,7 @@ function startTimeFromProc(pid: number): string | undefined {
 }
 
 function startTimeFromPs(pid: number): string | undefined {
-  if (!exists(pid)) return undefined
+  if (!processExists(pid)) return undefined
   // The output depends on time zone and locale, in which a peer and a later command may differ.
   const env = { PATH: '/bin:/usr/bin', TZ: 'UTC', LC_ALL: 'C' }
   const args = ['-o', 'state=', '-o', 'lstart=', '-p', String(pid)]
@@ -54,16 +56,7 @@ function startTimeFromPs(pid: number): string | undefined {
     () => spawnSync('ps', args, { env, encoding: 'utf8', timeout: PS_TIMEOUT_MS }).stdout,
   )
   const [state, ...date] = (line ?? '').trim().split(/\s+/)
-  if (state?.startsWith('Z') === true || !exists(pid)) return undefined
+  if (state?.startsWith('Z') === true || !processExists(pid)) return undefined
   const startMs = Date.parse(`${date.join(' ')} UTC`)
   return Number.isNaN(startMs) ? UNKNOWN_START : String(startMs / 1_000)
-}
-
-function exists(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch (error) {
-    // EPERM means that the process belongs to another user.
-    return error instanceof Error && 'code' in error && error.code === 'EPERM'
-  }
 }

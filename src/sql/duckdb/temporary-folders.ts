@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
+import { processExists } from '../../base/process/process-exists.ts'
 import { temporaryFileError } from '../../base/process/temporary-folder.ts'
 
 let shared: string | undefined
@@ -33,7 +34,7 @@ export function makeSandbox(directory: string): void {
 function removeAbandoned(prefix: string): void {
   const names = orUndefined(() => readdirSync(tmpdir())) ?? []
   for (const name of names) {
-    if (name.startsWith(prefix) && isDead(Number.parseInt(name.slice(prefix.length), 10)))
+    if (name.startsWith(prefix) && !processExists(Number.parseInt(name.slice(prefix.length), 10)))
       orUndefined(() => rmSync(join(tmpdir(), name), { recursive: true, force: true }))
   }
 }
@@ -41,13 +42,4 @@ function removeAbandoned(prefix: string): void {
 /** Containers may share a temporary directory without seeing each other's processes. */
 function pidNamespace(): string {
   return orUndefined(() => readlinkSync('/proc/self/ns/pid')) ?? ''
-}
-
-function isDead(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return false
-  } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'ESRCH'
-  }
 }

@@ -42,7 +42,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
     },
   },
   'changes voters before its no-op': {
-    scenario: 'no-voters-change-before-the-no-op',
+    scenario: 'voters-do-not-change-before-the-no-op-is-committed',
     mutant: class extends RaftMachine {
       protected override mayChangeConfig(): boolean {
         return true
@@ -58,7 +58,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
     },
   },
   'answers reads without confirming a quorum': {
-    scenario: 'a-read-waits-for-a-majority-that-still-follows',
+    scenario: 'a-read-waits-until-a-majority-confirms-the-leader',
     mutant: class extends RaftMachine {
       protected override mayAnswerRead(): boolean {
         return true
@@ -66,7 +66,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
     },
   },
   'counts its own entries before they are durable': {
-    scenario: 'nothing-is-said-before-it-is-durable',
+    scenario: 'no-message-is-sent-before-its-state-is-durable',
     mutant: class extends RaftMachine {
       protected override ownMatch(): number {
         return this.log.lastIndex
@@ -74,7 +74,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
     },
   },
   'lets any candidate depose a live leader': {
-    scenario: 'whoever-heard-a-leader-refuses-votes',
+    scenario: 'a-peer-that-recently-heard-a-leader-refuses-votes',
     mutant: class extends RaftMachine {
       protected override mayDisturbLeader(): boolean {
         return true
@@ -82,7 +82,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
     },
   },
   'campaigns as a joiner': {
-    scenario: 'a-joiner-learns-and-never-campaigns',
+    scenario: 'a-new-peer-is-a-learner-and-never-campaigns',
     mutant: class extends RaftMachine {
       protected override mayCampaign(): boolean {
         return true
