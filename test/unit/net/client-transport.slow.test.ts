@@ -13,7 +13,7 @@ import { BulkLane } from '../../../src/net/rpc/bulk-lane.ts'
 import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
 import { TRANSFERS_SOCKETS } from '../../support/net/socket-transfer.ts'
 
-/** Clients connect without libp2p. The transport contract (peer-transport.test.ts) covers the shared behaviour. */
+/** Clients connect without libp2p. The transport contract (peer-transport.slow.test.ts) covers the shared behaviour. */
 
 const secret = randomBytes(32)
 const meshId = asMeshId('0123456789abcdef0123456789abcdef')
