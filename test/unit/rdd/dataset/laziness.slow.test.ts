@@ -92,10 +92,10 @@ describe('operators', () => {
     }
     expect(refused).toMatchObject({
       code: 'CLOSURE_REFUSED',
-      message: expect.stringMatching(/laziness\.test\.ts:\d+: filter\(\):.*registry/),
+      message: expect.stringMatching(/laziness\.slow\.test\.ts:\d+: filter\(\):.*registry/),
       details: {
         variable: 'registry',
-        file: expect.stringMatching(/laziness\.test\.ts$/),
+        file: expect.stringMatching(/laziness\.slow\.test\.ts$/),
         line: expect.any(Number),
       },
     })
@@ -146,7 +146,7 @@ describe('operators', () => {
 
 test("inspect and toString show an RDD's name, operator and call site, not its internals", () => {
   const rdd = createLocal().range(3).distinct().setName('all')
-  expect(inspect({ rdd })).toMatch(/^\{ rdd: RDD "all" distinct at laziness\.test\.ts:\d+ \}$/)
+  expect(inspect({ rdd })).toMatch(/^\{ rdd: RDD "all" distinct at laziness\.slow\.test\.ts:\d+ \}$/)
   expect(rdd.toString()).toMatch(/^RDD "all" distinct at/)
 })
 

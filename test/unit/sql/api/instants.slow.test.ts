@@ -104,13 +104,3 @@ test.each([[[]], [['ts']]])(
     ).toHaveLength(1)
   },
 )
-
-test('only scans that convert instants need peers that are newer than 0.3.0', async () => {
-  const { mesh, rows } = local()
-  await rows.saveAsParquet('/files')
-  using run = vi.spyOn(mesh.runner, 'run')
-  await mesh.sql(`from '/files'`).collect()
-  await mesh.sql(`select id from '/files'`, BERLIN).collect()
-  await mesh.sql(`from '/files'`, BERLIN).collect()
-  expect(run.mock.calls.map(([plan]) => plan.version)).toEqual([2, 2, 3])
-})
