@@ -387,10 +387,15 @@ describe('reads', () => {
       waitsMs.push(performance.now() - beganMs)
     }
     const { reads } = await mesh.peer(reader).service.health.status()
-    expect(stalled.store.reads).toBeGreaterThan(0)
-    // No read reached the idle timeout, and only the first was hedged.
+    // The stalled holder was asked only once, and no read reached the idle timeout.
+    expect(stalled.store.reads).toBe(1)
     expect(Math.max(...waitsMs)).toBeLessThan(options.readIdleMs)
-    expect(reads).toMatchObject({ reads: 30, hedged: 1, won: 1 })
+    // Twenty reads earn a second hedge, which a pause of this process can spend on a healthy holder.
+    expect(reads).toMatchObject({
+      reads: 30,
+      hedged: expect.toBeOneOf([1, 2]),
+      won: expect.toBeOneOf([1, 2]),
+    })
     await eventually('the slow read was given up', () => stalled.store.cancelled === stalled.store.reads)
   })
 
