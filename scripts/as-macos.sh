@@ -11,6 +11,8 @@ if [ "$$" != 1 ]; then
   fi
   place=$(mktemp -d /tmp/shoal-macos-XXXXXX)
   trap 'rm -rf "$place"' EXIT
+  # Some tests give up root.
+  chmod 755 "$place"
   unshare --mount --net --pid --mount-proc --fork --kill-child bash "$0" "$place" "$@"
   exit
 fi
