@@ -161,7 +161,13 @@ test('the command and the library both tell an older Node which version they nee
 
 test('the files that run before the version check use only ES2022 syntax', async () => {
   const plain = (await readdir(join(ROOT, 'bin'))).map(name => `bin/${name}`)
-  for (const file of [...plain, 'scripts/build.js', 'scripts/require-node.js', 'tools/runtime/shoal.js']) {
+  for (const file of [
+    ...plain,
+    'scripts/build.js',
+    'scripts/require-node.js',
+    'tools/runtime/shoal.js',
+    'tools/runtime/link-node.js',
+  ]) {
     const code = await readFile(join(ROOT, file), 'utf8')
     const sourceType = file.endsWith('.cjs') ? 'commonjs' : 'module'
     expect(() => parse(code, { ecmaVersion: 2022, sourceType, allowHashBang: true }), file).not.toThrow()
