@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
+import { silentLogger } from '../../src/base/index.ts'
 import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
+import { GossipTopics } from '../../src/net/libp2p/gossip-topics.ts'
 
 /** The private interfaces of docs/internals/architecture.md whose loss no other test would notice. */
 
@@ -30,4 +32,16 @@ test('readline passes each key through _ttyWrite, where the REPL intercepts it',
   input.emit('data', Buffer.from('ab'))
   lines.close()
   expect([held, lines.line]).toEqual([['a', 'b'], ''])
+})
+
+test.for([
+  ['heartbeat', { getMeshPeers: () => [] }],
+  ['getMeshPeers', { heartbeat: async () => {} }],
+])('a gossipsub without %s is reported when the peer starts', ([member, pubsub]) => {
+  expect(() => new GossipTopics({ services: { pubsub } }, 1_000, silentLogger)).toThrow(
+    expect.objectContaining({
+      code: 'PACKAGE_MISSING',
+      message: expect.stringContaining(`lacks \`${member}\``),
+    }),
+  )
 })
