@@ -35,9 +35,9 @@ test('readline passes each key through _ttyWrite, where the REPL intercepts it',
 })
 
 test.for([
-  ['heartbeat', { getMeshPeers: () => [] }],
-  ['getMeshPeers', { heartbeat: async () => {} }],
-])('a gossipsub without %s is reported when the peer starts', ([member, pubsub]) => {
+  { member: 'heartbeat', pubsub: { getMeshPeers: () => [] } },
+  { member: 'getMeshPeers', pubsub: { heartbeat: async () => {} } },
+])('a gossipsub without $member is reported when the peer starts', ({ member, pubsub }) => {
   expect(() => new GossipTopics({ services: { pubsub } }, 1_000, silentLogger)).toThrow(
     expect.objectContaining({
       code: 'PACKAGE_MISSING',
