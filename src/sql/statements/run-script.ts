@@ -49,9 +49,14 @@ export async function runScript<Query extends ScriptQuery>(
 }
 
 /** Implements the option `replaceWhere` of a save. @throws SQL_INVALID */
-export function rowReplacer(condition: string, host: QueryHost): NonNullable<TableWrite['replaceWhere']> {
-  const script = new Script(condition, new Map())
-  const { session } = new ScriptRun(script, {}, host)
+export function rowReplacer(
+  condition: string,
+  host: QueryHost,
+  options: QueryOptions = {},
+): NonNullable<TableWrite['replaceWhere']> {
+  checkOptions(options)
+  const script = new Script(condition, parametersOf(options))
+  const { session } = new ScriptRun(script, options, host)
   return (transaction, tables) => replaceWhere(session, script, transaction, tables)
 }
 
