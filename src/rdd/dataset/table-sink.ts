@@ -45,8 +45,8 @@ export interface TableSaveOptions extends ActionOptions {
   /** As in Spark, `'dynamic'` turns `mode: 'overwrite'` into `'overwritePartitions'`. @default 'static' */
   partitionOverwriteMode?: 'static' | 'dynamic'
   /**
-   * Adds the columns that the table lacks, as nullable ones, and keeps its own, even with `mode: 'overwrite'`. It
-   * changes no type, and adds no field to a struct.
+   * Adds the columns and struct fields that the table lacks, as nullable ones, and keeps its own, even with
+   * `mode: 'overwrite'`. It changes no other type. The objects of an RDD add fields only with `nested: true`.
    * @default false
    */
   mergeSchema?: boolean

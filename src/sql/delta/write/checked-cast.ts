@@ -2,7 +2,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { parseSqlType, withLists, type SqlType } from '../../duckdb/sql-types.ts'
 import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
-import { typesIn } from './delta-types.ts'
+import { DECLARED_TYPE, typesIn } from './delta-types.ts'
 import { jsonValue } from './json-value.ts'
 
 /**
@@ -34,8 +34,6 @@ const TEXT = parseSqlType('VARCHAR')
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: SqlType = { kind: 'scalar', text: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
-/** The metadata key under which Spark keeps a declared type with lengths, such as `array<varchar(3)>`. */
-const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
 const DECLARED_STRINGS = /(?<=^|[<,:] ?)(?:string(?: collate \w+)?|(?:var)?char\(\d+\))(?=$|[,>])/g
 /** The relative error allowed when casting a float to a decimal: a few ULPs. */
 const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
@@ -83,8 +81,14 @@ function fromJson(source: Source, to: DeltaType): Source {
 }
 
 /** Checks values rather than types, because a NULL literal is described as INTEGER. */
-function checked({ value }: Source, { name, type }: Target, fits: string, result: string): string {
-  const failure = castFailure(name, type, value, 'does not fit it')
+function checked(
+  { value }: Source,
+  { name, type }: Target,
+  fits: string,
+  result: string,
+  advice = '',
+): string {
+  const failure = castFailure(name, type, value, `does not fit it${advice}`)
   return `CASE WHEN ${value} IS NULL THEN NULL::${duckTypeOf(type)} WHEN ${fits} THEN ${result} ELSE ${failure} END`
 }
 
@@ -163,7 +167,9 @@ function castNested(source: Source, target: Target, to: Nested): string {
   const { value, type } = source
   if (type === JSON_PART) {
     const { fits, opened } = openedJson(value, to)
-    return checked(source, target, fits, castNested(opened, target, to))
+    const advice =
+      to.type === 'struct' ? '; mergeSchema adds fields only from structs, as with nested: true' : ''
+    return checked(source, target, fits, castNested(opened, target, to), advice)
   }
   if (type.text === 'VARCHAR') {
     const shape = duckTypeOf(withTextLeaves(to))
@@ -215,7 +221,9 @@ function fieldIndexes(
   const extra = given.findIndex((_, at) => !wanted.some(({ name }) => folded(name) === names[at]))
   if (extra < 0) return wanted.map(({ name }) => names.indexOf(folded(name)))
   const field = given[extra]!.name || String(extra + 1)
-  throw sqlInvalid(`column "${target.name}" is ${duckTypeOf(target.type)}, which has no field "${field}"`)
+  throw sqlInvalid(
+    `column "${target.name}" is ${duckTypeOf(target.type)}, which has no field "${field}"; mergeSchema adds fields`,
+  )
 }
 
 /** The outermost level of JSON as a list, map or struct of its parts. */

@@ -1,7 +1,11 @@
-import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import type { DeltaType, Field } from '../log/schema.ts'
+import { fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
+
+/** The metadata key under which Spark keeps a declared type with lengths, such as `array<varchar(3)>`. */
+export const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
 
 /** Lossless mappings, except for HUGEINT and nanosecond timestamps, whose values are checked on write. */
 const SCALARS = new Map([
@@ -72,6 +76,31 @@ function deltaTypeOf(type: SqlType, column: string): DeltaType {
       throw sqlInvalid(`column "${column}" has the type ${text}, which Delta Lake tables lack: ${advice}`)
     }
   }
+}
+
+/** A column whose structs have gained the fields of `given` that they lack. @throws SQL_INVALID, SQL_REFUSED */
+export function mergedField(field: Field, given: SqlType, column = field.name): Field {
+  const type = mergedType(field.type, given, column)
+  if (isDeepStrictEqual(type, field.type)) return field
+  if (DECLARED_TYPE in field.metadata)
+    throw sqlRefused(`column "${column}" has strings with a declared length: add its new fields with Spark`)
+  return { ...field, type }
+}
+
+/** The keys of a map stay as they are, so that lookups keep finding them. */
+function mergedType(stored: DeltaType, given: SqlType, column: string): DeltaType {
+  if (typeof stored === 'string') return stored
+  if (stored.type === 'array' && given.kind === 'list')
+    return { ...stored, elementType: mergedType(stored.elementType, given.item, column) }
+  if (stored.type === 'map' && given.kind === 'map')
+    return { ...stored, valueType: mergedType(stored.valueType, given.value, column) }
+  if (stored.type !== 'struct' || given.kind !== 'struct') return stored
+  const kept = stored.fields.map(field => {
+    const member = given.fields.find(({ name }) => name.toLowerCase() === field.name.toLowerCase())
+    return member === undefined ? field : mergedField(field, member.type, column)
+  })
+  const added = given.fields.filter(({ name }) => name !== '' && fieldNamed(kept, name) === undefined)
+  return { ...stored, fields: [...kept, ...structFields(added, column)] }
 }
 
 /** Rejects declared types that a table would store as text and could not enforce. @throws SQL_INVALID */

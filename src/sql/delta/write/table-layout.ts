@@ -1,11 +1,12 @@
 import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
+import { parseSqlType } from '../../duckdb/sql-types.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { duckTypeOf, fieldNamed, INSTANT, isInstant, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { atUtc, type SourceColumn } from '../../duckdb/instants.ts'
-import { schemaFor } from './delta-types.ts'
+import { mergedField, schemaFor } from './delta-types.ts'
 import { checkedCast } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 
@@ -74,10 +75,21 @@ export function newSchema(
   return { fields, partitionFields }
 }
 
-/** Appends the columns that a table lacks. They are nullable, because its rows have no values for them. */
+/**
+ * Appends the columns that a table lacks, and the fields that its structs lack. They are nullable, because its rows
+ * have no values for them. Compare the result deeply: it may differ from `schema` and have as many columns.
+ * @throws SQL_INVALID, SQL_REFUSED
+ */
 export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[]): TableSchema {
+  const given = new Map(columns.map(({ name, type }) => [name.toLowerCase(), type]))
+  const kept = schema.fields.map(field => {
+    const type = given.get(field.name.toLowerCase())
+    return type === undefined || typeof field.type === 'string'
+      ? field
+      : mergedField(field, parseSqlType(type))
+  })
   const added = columns.filter(({ name }) => fieldNamed(schema.fields, name) === undefined)
-  return { ...schema, fields: [...schema.fields, ...newSchema(added, [], []).fields] }
+  return { ...schema, fields: [...kept, ...newSchema(added, [], []).fields] }
 }
 
 /** @throws SQL_INVALID where the columns do not match */

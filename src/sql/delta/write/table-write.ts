@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -27,7 +28,7 @@ export interface TableWrite {
   match?: ColumnMatch
   /** NOT NULL columns, if this write defines the schema. */
   notNull?: readonly string[]
-  /** Keeps the table's columns, and adds those that it lacks. */
+  /** Keeps the table's columns, and adds the columns and struct fields that it lacks. */
   mergeSchema?: boolean | undefined
   /** The write is skipped if the table has this version of the application, or a later one. */
   txn?: Txn | undefined
@@ -153,7 +154,7 @@ async function writeOnce(
   const rowCount =
     columns.length === 0 ? 0 : await transaction.write(rows, schema, isDefining ? 'position' : match)
   const changesTable =
-    mode === 'overwrite' || txn !== undefined || schema.fields.length !== base?.fields.length
+    mode === 'overwrite' || txn !== undefined || !isDeepStrictEqual(schema.fields, base?.fields)
   if (base !== undefined && rowCount === 0 && !changesTable)
     return { version: base.version, rowCount, skipped: false }
 
