@@ -87,7 +87,11 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
   }
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
   const relation = await storedTable(found, plain, directories, lookup)
-  return { columns: async () => relation.columns, relation: async () => ({ relation, steps: [] }) }
+  const columns =
+    relation.scan.format === 'json'
+      ? relation.columns.map(column => ({ ...column, isField: true }))
+      : relation.columns
+  return { columns: async () => columns, relation: async () => ({ relation, steps: [] }) }
 }
 
 /**

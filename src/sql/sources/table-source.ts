@@ -5,9 +5,16 @@ import type { SqlStep } from '../planner/steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Expression } from '../parser/tree.ts'
 
+export interface TableColumn extends SourceColumn {
+  /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */
+  isField?: boolean
+  /** The values are JavaScript numbers, so integers convert to text without `.0`. */
+  isNumber?: boolean
+}
+
 /** A table that a query can read. Its schema is known before its rows are computed. */
 export interface TableSource {
-  columns(action: ActionContext): Promise<SourceColumn[]>
+  columns(action: ActionContext): Promise<TableColumn[]>
   relation(action: ActionContext): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
   /**
    * Data skipping: the table without the files that cannot match all conditions, which use unqualified column names.
