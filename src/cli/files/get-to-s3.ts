@@ -92,6 +92,7 @@ export async function copyToS3(
       await target.put(key, counted(content, onBytes), {
         overwrite,
         fingerprint: fingerprintOf(file),
+        sizeBytes: file.sizeBytes,
         signal,
       })
       onFile({ path, local: key, bytes: file.sizeBytes })

@@ -34,11 +34,10 @@ export const REMOTE = {
   copyPieceBytes: 16 * 2 ** 20,
   /** The maximum size of such a download, as for local files. */
   copyBytesMax: 64 * 2 ** 30,
-  /**
-   * The size of an upload's first thousand parts, and the increment for each further thousand. S3 allows 10,000 parts:
-   * 429 GiB.
-   */
+  /** The size of an upload's parts, unless the object is known to need larger ones. Otherwise it limits an object to 78 GiB. */
   partBytes: 8 * 2 ** 20,
+  /** The number of parts that S3 allows. */
+  partsMax: 10_000,
   /** Bytes that one task uploads at a time. */
   uploadingBytesMax: 24 * 2 ** 20,
   /** The delay before a failed save lists unfinished uploads, which lets its tasks stop first. */

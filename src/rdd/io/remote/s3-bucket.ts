@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ignoring, invalidPath } from '../../../base/errors.ts'
@@ -131,8 +132,9 @@ export class Bucket {
   }
 
   async putEmpty(Key: string, writer: string): Promise<void> {
+    const body = withDigest(new Uint8Array())
     await this.#client.send(this.pathOf(Key), this.#options, (s3, how) =>
-      s3.putObject({ Bucket: this.#name, Key, Body: new Uint8Array(), Metadata: { [WRITER]: writer } }, how),
+      s3.putObject({ Bucket: this.#name, Key, ...body, Metadata: { [WRITER]: writer } }, how),
     )
   }
 
@@ -151,10 +153,11 @@ export class Bucket {
   }
 
   /** @returns the part's ETag */
-  async uploadPart(upload: Upload, PartNumber: number, Body: Uint8Array): Promise<string> {
+  async uploadPart(upload: Upload, PartNumber: number, bytes: Uint8Array): Promise<string> {
+    const body = withDigest(bytes)
     const { ETag = '' } = await this.#client
       .send(this.pathOf(upload.key), this.#writing, (s3, how) =>
-        s3.uploadPart({ ...this.#named(upload), PartNumber, Body }, how),
+        s3.uploadPart({ ...this.#named(upload), PartNumber, ...body }, how),
       )
       .catch((error: unknown) => Promise.reject(hasCode(error, 'NOT_FOUND') ? this.#aborted(upload) : error))
     return ETag
@@ -220,6 +223,11 @@ export function tooMany(path: string): Error {
     path,
     `it has more than ${REMOTE.objectsMax} objects: name a narrower prefix or pattern`,
   )
+}
+
+/** A bucket with Object Lock requires a digest, and MD5 is the one that other servers accept too. */
+function withDigest(Body: Uint8Array): { Body: Uint8Array; ContentMD5: string } {
+  return { Body, ContentMD5: hash('md5', Body, 'base64') }
 }
 
 /** Some servers quote an ETag in headers, but not in listings. */

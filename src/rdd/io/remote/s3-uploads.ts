@@ -1,4 +1,5 @@
 import { withDeadline } from '../../../base/time/deadline.ts'
+import { humanBytes } from '../../../base/units.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import { REMOTE } from './config.ts'
 import { mapRequests, remoteFailure } from './requests.ts'
@@ -11,22 +12,20 @@ export interface StagedObject extends Upload {
   writer: string
 }
 
-/** The limit of S3. */
-const PARTS_MAX = 10_000
-/** The part size grows after each run of this length. */
-const PARTS_OF_ONE_SIZE = 1_000
-
 /**
  * Uploads the files of a stream, each of which begins with a marker. After a failure it aborts them.
  * @param writer Unique for this call.
+ * @param sizeBytes The size of the largest file, if it is known.
  */
 export async function stageObjects(
   bucket: Bucket,
   prefix: string,
   pieces: AsyncIterable<FilePiece>,
   writer: string,
+  sizeBytes = 0,
 ): Promise<StagedObject[]> {
-  const uploader = new Uploader(bucket, writer)
+  const partBytes = Math.max(REMOTE.partBytes, Math.ceil(sizeBytes / REMOTE.partsMax))
+  const uploader = new Uploader(bucket, writer, partBytes)
   try {
     for await (const piece of pieces) {
       if (piece instanceof Uint8Array) await uploader.write(piece)
@@ -57,6 +56,8 @@ interface OpenFile {
 class Uploader {
   readonly #bucket: Bucket
   readonly #writer: string
+  /** Cloudflare R2 completes an upload only if all parts but the last have one size. */
+  readonly #partBytes: number
   readonly #staged: StagedObject[] = []
   /** These never reject. */
   readonly #sending = new Set<Promise<void>>()
@@ -66,9 +67,10 @@ class Uploader {
   #held: Uint8Array[] = []
   #heldBytes = 0
 
-  constructor(bucket: Bucket, writer: string) {
+  constructor(bucket: Bucket, writer: string, partBytes: number) {
     this.#bucket = bucket
     this.#writer = writer
+    this.#partBytes = partBytes
   }
 
   async begin(key: string): Promise<void> {
@@ -79,13 +81,12 @@ class Uploader {
   async write(bytes: Uint8Array): Promise<void> {
     const file = this.#file!
     for (let rest = bytes; rest.length > 0;) {
-      const partBytes = REMOTE.partBytes * (1 + Math.floor(file.parts / PARTS_OF_ONE_SIZE))
-      const taken = rest.subarray(0, partBytes - this.#heldBytes)
+      const taken = rest.subarray(0, this.#partBytes - this.#heldBytes)
       rest = rest.subarray(taken.length)
       // A copy, because the user's function may fill the same buffer with the next file.
       this.#held.push(new Uint8Array(taken))
       this.#heldBytes += taken.length
-      if (this.#heldBytes === partBytes) await this.#sendPart(file)
+      if (this.#heldBytes === this.#partBytes) await this.#sendPart(file)
     }
   }
 
@@ -114,10 +115,11 @@ class Uploader {
       this.#sendingBytes + this.#heldBytes > REMOTE.uploadingBytesMax
     while (this.#sending.size > 0 && isFull()) await Promise.race(this.#sending)
     if (this.#errors.length > 0) throw this.#errors[0]
-    if (file.parts === PARTS_MAX)
+    if (file.parts === REMOTE.partsMax)
       throw remoteFailure(
         this.#bucket.pathOf(file.key),
-        `it needs more than ${PARTS_MAX} parts: write smaller files`,
+        `it exceeds ${humanBytes(file.parts * this.#partBytes)}, the limit for a file that a task writes to S3: ` +
+          'use more partitions, or save it in the mesh and copy it with `shoal fs get`',
       )
     const body = Buffer.concat(this.#held)
     this.#held = []

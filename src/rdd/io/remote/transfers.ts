@@ -136,8 +136,9 @@ export class S3Target {
   async put(
     key: string,
     bytes: AsyncIterable<Uint8Array>,
-    { overwrite, fingerprint, signal }: AbortOptions & { overwrite: boolean; fingerprint: string },
+    options: AbortOptions & { overwrite: boolean; fingerprint: string; sizeBytes: number },
   ): Promise<void> {
+    const { overwrite, fingerprint, sizeBytes, signal } = options
     const bucket = this.#bucket.withSignal({ signal })
     const path = bucket.pathOf(key)
     if (!overwrite && (await bucket.head(key)) !== undefined)
@@ -146,7 +147,7 @@ export class S3Target {
       yield { file: key }
       yield* bytes
     }
-    const staged = await stageObjects(bucket, '', pieces(), fingerprint)
+    const staged = await stageObjects(bucket, '', pieces(), fingerprint, sizeBytes)
     try {
       for (const object of staged) await bucket.completeUpload(object, object.tags, object.writer)
     } catch (error) {
