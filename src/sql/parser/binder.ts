@@ -18,6 +18,7 @@ import {
   type Select,
 } from './tree.ts'
 import { NotDistributable } from './not-distributable.ts'
+import { withReusedCtesMaterialized } from './reused-ctes.ts'
 
 declare global {
   interface JSON {
@@ -78,7 +79,7 @@ export class Binder {
     const known = this.#printed.get(wanted)
     if (known !== undefined) return known
     try {
-      const sql = await this.#unchecked(query)
+      const sql = withReusedCtesMaterialized(query, await this.#unchecked(query))
       if (signature(await this.parse(sql)) === wanted) return this.#printed.set(wanted, sql).get(wanted)!
     } catch (error) {
       if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
