@@ -33,6 +33,7 @@ const UNLOCKED_SETTINGS = [
   'max_temp_directory_size',
   'TimeZone',
   'preserve_insertion_order',
+  'pivot_filter_threshold',
   'partitioned_write_flush_threshold',
   'allocator_bulk_deallocation_flush_threshold',
 ] as const

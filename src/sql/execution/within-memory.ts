@@ -23,6 +23,8 @@ const BUFFERS = { exchangeBytes: 32 * MIB, flushRows: 65_536 } as const
 const SAVED_GROUP_FRACTION = 1 / 16
 /** A last resort: the writer buffers metadata for each row group, and narrow rows would create too many. */
 const WIDE_ROW_BUFFERS = { exchangeBytes: 4 * MIB, flushRows: 2_048 } as const
+/** DuckDB's default. Up to this many PIVOT columns, it uses a faster plan that ignores an aggregate's FILTER. */
+const PIVOT_FILTER_THRESHOLD = '20'
 
 export interface FragmentTask {
   database: Database
@@ -81,7 +83,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
 }
 
 async function configure(
-  { database, spillBytes }: FragmentTask,
+  { database, fragment, spillBytes }: FragmentTask,
   { way, bytes, threads }: Attempt,
   isTight: boolean,
 ): Promise<void> {
@@ -91,6 +93,8 @@ async function configure(
   )
   await database.set('max_temp_directory_size', `${way === 'trial' ? 0 : spillBytes}B`)
   await database.set('preserve_insertion_order', 'true')
+  const hasPivotFilter = /\bpivot(?:_wider)?\b/i.test(fragment.sql) && /\bfilter\b/i.test(fragment.sql)
+  await database.set('pivot_filter_threshold', hasPivotFilter ? '0' : PIVOT_FILTER_THRESHOLD)
   await database.set('threads', String(threads))
   await database.set('memory_limit', `${bytes}B`)
 }

@@ -50,7 +50,6 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
   const { binder, catalog, functions, runner } = context
   const calls = pivot.aggregates.map(each => {
     const [call, other] = functions.aggregatesIn(each)
-    // DuckDB ignores the FILTER if there are few columns.
     if (call === undefined || other !== undefined || call.filter)
       throw new NotDistributable('its PIVOT has a FILTER')
     return call
