@@ -89,6 +89,12 @@ export class BenchMesh implements AsyncDisposable {
     }
   }
 
+  /** Another client, which counts as another program. */
+  async attach(): Promise<Mesh> {
+    const peers = this.peers.flatMap(({ addresses }) => addresses)
+    return await this.#build.attach({ peers, meshKey: await this.meshKey(), name: 'other' })
+  }
+
   /** The peers that run now. */
   async localPeers(): Promise<LocalPeer[]> {
     return await this.#local.peers()

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { BenchMesh } from './bench-mesh.ts'
 import { median, ms, quantile, timeMs, type Figures } from './figures.ts'
 
@@ -58,4 +59,42 @@ export async function latency(figures: Figures): Promise<void> {
     score: perTask,
     target: { atMost: 0.3 },
   })
+  await besideLongTasks(figures, bench)
+}
+
+/** Small work while another program's tasks of 15 s occupy every worker. The first run includes starting the extra workers. */
+async function besideLongTasks(figures: Figures, bench: BenchMesh): Promise<void> {
+  const { mesh } = bench
+  await mesh.execute('create table six as from range(6)')
+  const works = {
+    query: () => mesh.sql('select range % 2, count(*) from six group by 1').collect(),
+    'RDD job': () =>
+      mesh
+        .range(1_000)
+        .map(n => n % 7)
+        .distinct()
+        .collect(),
+  }
+  for (const [name, work] of Object.entries(works)) {
+    const thrice = async (): Promise<number[]> => [await timeMs(work), await timeMs(work), await timeMs(work)]
+    const alone = median(await thrice())
+    await using other = await bench.attach()
+    const stop = new AbortController()
+    const long = other
+      .range(0, 64, 1, 64)
+      .map(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15_000))
+      .count({ signal: stop.signal })
+      .catch(() => undefined)
+    await sleep(3_000)
+    const beside = await thrice()
+    stop.abort()
+    await long
+    figures.add({
+      name: `small ${name} beside long tasks, three runs against alone`,
+      value: beside.map(each => ms(each)).join(', '),
+      against: ms(alone),
+      score: Math.max(...beside) - alone,
+      target: { atMost: 2_000 },
+    })
+  }
 }

@@ -1,4 +1,6 @@
-import { readFileSync } from 'node:fs'
+import { randomUUID } from 'node:crypto'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { hasCode } from '../../../src/base/index.ts'
 import { sleepSync } from '../../support/sleep-sync.ts'
@@ -20,6 +22,32 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     const statuses = await Promise.all(clients.map(client => client.status()))
     expect(statuses.map(({ pid }) => pid)).toEqual(peers.map(({ pid }) => pid))
   }
+
+  test("a query and a job finish while another program's tasks occupy every worker", async () => {
+    const [busy, mesh] = await cluster().clients(2)
+    const begun = join(cluster().directory, `begun-${randomUUID()}`)
+    writeFileSync(begun, '')
+    const stop = new AbortController()
+    const endless = busy!
+      .range(0, 64, 1, 64)
+      .map(() => {
+        appendFileSync(begun, 'x')
+        sleepSync(600_000)
+      })
+      .count({ signal: stop.signal })
+      .catch(() => 'cancelled')
+    try {
+      await waitFor('all workers to be busy', () => readFileSync(begun).length >= 3 * workers)
+      const options = { signal: AbortSignal.timeout(60_000) }
+      expect(await mesh!.sql('select 6 as n').collect(options)).toEqual([{ n: 6 }])
+      const residues = mesh!.range(0, 100, 1, 4).map(n => n % 7)
+      expect(await residues.distinct().count(options)).toBe(7)
+      expect(readFileSync(begun).length).toBe(3 * workers)
+    } finally {
+      stop.abort()
+    }
+    expect(await endless).toBe('cancelled')
+  })
 
   test('a word count over a file of several partitions equals a single-process count', async () => {
     const [mesh] = await cluster().clients(1)

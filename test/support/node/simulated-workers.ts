@@ -168,6 +168,7 @@ export class SimulatedWorkers implements TaskHosts {
     return (this.#workers = this.#workers.filter(({ isGone }) => !isGone))
   }
 
+  isMemoryShort = false
   readonly usage = { residentBytes: 0, processorMs: 0 }
 
   close(): void {}

@@ -1,7 +1,7 @@
 import { sessionOf } from '../../../rdd/index.ts'
 import type { PoolTask } from './pool-types.ts'
 import type { PoolWorkers } from './pool-workers.ts'
-import { partitioned } from './waiting-tasks.ts'
+import { needsResources, partitioned } from './waiting-tasks.ts'
 
 /** Usage counts half after each worker has run tasks for this long. */
 const HALF_LIFE_MS = 5_000
@@ -9,6 +9,16 @@ const HALF_LIFE_MS = 5_000
 const USAGE_MIN = 1e-3
 /** Programs whose usage is remembered. The one that ran longest ago goes first. */
 const PROGRAMS_MAX = 256
+/** A job is not small once one of its tasks has taken this long. That leaves time to load DuckDB or packages. */
+const SMALL_TASK_MS_MAX = 2_000
+
+interface Usage {
+  /** The moving average of the program's fraction of the workers' time, as of `atMs`. */
+  fraction: number
+  atMs: number
+  /** The latest of its jobs that proved not to be small. */
+  largeJob: string | undefined
+}
 
 /**
  * Decides which program gets a free worker: the one with the fewest busy workers, and among those the one with the
@@ -16,8 +26,8 @@ const PROGRAMS_MAX = 256
  */
 export class FairShares<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
-  /** Session → the moving average of its fraction of the workers' time, as of `atMs`. */
-  readonly #usage = new Map<string, { fraction: number; atMs: number }>()
+  /** By session. */
+  readonly #usage = new Map<string, Usage>()
   /** The duration of all ended tasks, per slot. */
   #workedMs = 0
 
@@ -30,8 +40,9 @@ export class FairShares<Task extends PoolTask> {
     const ms = durationMs / this.#workers.slots
     this.#workedMs += ms
     const fraction = this.#usageOf(session) + 1 - decay(ms)
+    const largeJob = durationMs > SMALL_TASK_MS_MAX ? task.task.jobId : this.#usage.get(session)?.largeJob
     this.#usage.delete(session)
-    this.#usage.set(session, { fraction, atMs: this.#workedMs })
+    this.#usage.set(session, { fraction, atMs: this.#workedMs, largeJob })
     if (this.#usage.size > PROGRAMS_MAX) this.#usage.delete(this.#usage.keys().next().value!)
   }
 
@@ -44,7 +55,7 @@ export class FairShares<Task extends PoolTask> {
   ordered(queue: Task[]): Task[] {
     const programs = programsOf(queue)
     if (programs.length < 2) return queue
-    const busy = this.#workers.all.flatMap(({ batch: [first] }) => (first ? programOf(first.task) : []))
+    const busy = this.#runningPrograms()
     // Usage is at most 1, so it only breaks ties.
     const ranks = programs.map(
       session =>
@@ -52,6 +63,17 @@ export class FairShares<Task extends PoolTask> {
     )
     const next = programs[ranks.indexOf(Math.min(...ranks))]
     return partitioned(queue, task => programOf(task) === next).flat()
+  }
+
+  /** The first task of each job that may be small, and whose program has no worker. */
+  starved(queue: readonly Task[]): Task[] {
+    const running = this.#runningPrograms()
+    return firstsOfJobs(queue).filter(
+      task =>
+        !needsResources(task) &&
+        !running.includes(programOf(task)) &&
+        this.#usage.get(programOf(task))?.largeJob !== task.task.jobId,
+    )
   }
 
   /** Workers that would go on with their batch while another program waits. */
@@ -64,6 +86,11 @@ export class FairShares<Task extends PoolTask> {
         batch.length > 1 &&
         programs.some(session => session !== programOf(batch[0]!.task)),
     )
+  }
+
+  /** One entry for each busy worker. */
+  #runningPrograms(): string[] {
+    return this.#workers.all.flatMap(({ batch: [first] }) => (first ? programOf(first.task) : []))
   }
 
   #usageOf(session: string): number {
@@ -82,8 +109,10 @@ function programOf({ task }: PoolTask): string {
 
 /** In the order of their first tasks. */
 function programsOf(queue: readonly PoolTask[]): string[] {
-  const programs = new Set<string>()
-  let jobId: string | undefined
-  for (const { task } of queue) if (task.jobId !== jobId) programs.add(sessionOf((jobId = task.jobId)))
-  return [...programs]
+  return [...new Set(firstsOfJobs(queue).map(programOf))]
+}
+
+/** The first task of each run of tasks that belong to one job. */
+function firstsOfJobs<Task extends PoolTask>(queue: readonly Task[]): Task[] {
+  return queue.filter(({ task }, at) => at === 0 || task.jobId !== queue[at - 1]!.task.jobId)
 }

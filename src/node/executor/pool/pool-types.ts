@@ -33,6 +33,8 @@ export type PoolEvent<Task> =
   | { type: 'ended'; worker: number; durationMs: number }
   /** The timer of `start-slice` fired. */
   | { type: 'slice-ended' }
+  /** The timer of `start-wait` fired. `isMemoryShort`: the peer cannot afford another task. */
+  | { type: 'wait-ended'; isMemoryShort: boolean }
   /** The reply to `take-back`: the first `begun` tasks of the batch have started, and no other will. */
   | { type: 'taken-back'; worker: number; begun: number }
   /** The worker has exited. This follows all of its `ended` events. */
@@ -53,6 +55,8 @@ export type PoolEffect<Task> =
   | { type: 'run'; worker: number; tasks: readonly [Task, ...Task[]] }
   /** Another program waits. Batches that outlast this time slice are recalled. */
   | { type: 'start-slice' }
+  /** A program without a worker waits. If the running tasks outlast this timer, it gets the extra slot. */
+  | { type: 'start-wait' }
   | { type: 'take-back'; worker: number }
   /** Stops a started task. The worker is killed if the task still runs after `graceMs`. */
   | { type: 'stop'; worker: number; task: Task; graceMs: number }

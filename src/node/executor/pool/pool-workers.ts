@@ -10,6 +10,8 @@ export interface Entry<Task> {
   /** Set if the task was cancelled after its assignment: how long it may take to stop. */
   graceMs: number | undefined
   isRecalled: boolean
+  /** It has been running throughout another program's wait for a worker. */
+  isLong: boolean
 }
 
 export interface Worker<Task> {
@@ -37,7 +39,7 @@ export interface Worker<Task> {
 
 /** The state of a pool's workers, and the commands to them. Part of `PoolMachine`. */
 export class PoolWorkers<Task extends PoolTask> {
-  /** How many may run at once. */
+  /** How many may run at once, not counting the extra slot. */
   readonly slots: number
   readonly all: Worker<Task>[] = []
   readonly affinity = new CacheAffinity()
@@ -55,6 +57,12 @@ export class PoolWorkers<Task extends PoolTask> {
 
   get hasFreeSlot(): boolean {
     return this.all.filter(isBusy).length < this.slots
+  }
+
+  /** While long tasks fill all slots, one more task may run, so that small work does not wait for them. */
+  get hasExtraSlot(): boolean {
+    const busy = this.all.filter(isBusy)
+    return busy.length === this.slots && busy.every(({ batch }) => batch[0]?.isLong)
   }
 
   at(number: number): Worker<Task> {
@@ -93,7 +101,7 @@ export class PoolWorkers<Task extends PoolTask> {
   }
 
   assign(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
-    worker.batch = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
+    worker.batch = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false, isLong: false }))
     worker.environment ??= tasks[0].task.environment ?? PEER_ENVIRONMENT
     worker.resources = tasks[0].task.resources
     worker.lastUse = ++this.#uses
@@ -122,7 +130,7 @@ export class PoolWorkers<Task extends PoolTask> {
 
   assertInvariants(): void {
     invariant(this.all.length <= WORKERS_PER_SLOT * this.slots, 'there are no more workers than there may be')
-    invariant(this.all.filter(isBusy).length <= this.slots, 'no more workers run than there are slots')
+    invariant(this.all.filter(isBusy).length <= this.slots + 1, 'only one worker runs beyond the slots')
     invariant(
       this.all.every(worker => worker.batch.every(({ task }) => serves(worker, task))),
       'a worker serves one environment and one set of labels',

@@ -15,6 +15,8 @@ export class PoolMachine<Task extends PoolTask> {
   readonly #placement: TaskPlacement<Task>
   readonly #shares: FairShares<Task>
   #isSliceRunning = false
+  /** While the timer of `start-wait` runs: the tasks that were running when it began. */
+  #awaited: Entry<Task>[] | undefined
   #isHeld = false
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
@@ -45,7 +47,10 @@ export class PoolMachine<Task extends PoolTask> {
     if (event.type !== 'added' && !this.#isClosed) {
       this.#placement.decide(this.#isHeld)
       // The end of a task within a batch, by far the most frequent event, starts no contention.
-      if (event.type !== 'ended' || this.#effects.length > 0) this.#startSliceIfContended()
+      if (event.type !== 'ended' || this.#effects.length > 0) {
+        this.#startSliceIfContended()
+        this.#startWaitIfStarved()
+      }
     }
     const effects = this.#effects
     this.#effects = []
@@ -56,6 +61,14 @@ export class PoolMachine<Task extends PoolTask> {
     if (this.#isSliceRunning || this.#shares.contended(this.#waiting.queue).length === 0) return
     this.#isSliceRunning = true
     this.#effects.push({ type: 'start-slice' })
+  }
+
+  #startWaitIfStarved(): void {
+    if (this.#awaited !== undefined || this.#shares.starved(this.#waiting.queue).length === 0) return
+    this.#awaited = this.#workers.all.flatMap(({ phase, batch }) =>
+      phase === 'starting' ? [] : batch.slice(0, 1),
+    )
+    this.#effects.push({ type: 'start-wait' })
   }
 
   #apply(event: PoolEvent<Task>): void {
@@ -80,6 +93,10 @@ export class PoolMachine<Task extends PoolTask> {
       case 'slice-ended':
         this.#isSliceRunning = false
         this.#placement.preempt()
+        break
+      case 'wait-ended':
+        for (const entry of this.#awaited ?? []) entry.isLong = !event.isMemoryShort
+        this.#awaited = undefined
         break
       case 'taken-back':
         this.#onTakenBack(this.#workers.at(event.worker), event.begun)

@@ -75,6 +75,8 @@ export interface WorkerUsage {
 /** A factory for one kind of worker: threads or processes. */
 export interface TaskHosts {
   readonly usage: WorkerUsage
+  /** The peer is close to its memory budget. */
+  readonly isMemoryShort: boolean
   /** @param start.isLarge The worker runs alone, and may use the memory of all. */
   start(start: { worker: number; isLarge: boolean; events: TaskHostEvents }): TaskHost
   /** No more workers will be started. The pool kills the existing ones. */

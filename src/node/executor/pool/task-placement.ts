@@ -1,7 +1,15 @@
 import { invariant } from '../../../base/index.ts'
 import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 import type { PoolTask } from './pool-types.ts'
-import { isIdle, isStaying, serves, waitingAt, type PoolWorkers, type Worker } from './pool-workers.ts'
+import {
+  isBusy,
+  isIdle,
+  isStaying,
+  serves,
+  waitingAt,
+  type PoolWorkers,
+  type Worker,
+} from './pool-workers.ts'
 import { needsResources, partitioned, type WaitingTasks } from './waiting-tasks.ts'
 import type { FairShares } from './fair-shares.ts'
 
@@ -56,6 +64,7 @@ export class TaskPlacement<Task extends PoolTask> {
     else {
       this.#assignFresh()
       this.#assign()
+      this.#assignExtraSlot()
       this.#freeSlotForUrgent()
       this.#steal()
     }
@@ -94,12 +103,24 @@ export class TaskPlacement<Task extends PoolTask> {
     for (const worker of this.#workers.all) if (worker.batch.length > 1) this.#workers.recall(worker)
   }
 
+  /** Tasks go singly, so that the slot is free again as soon as possible. */
+  #assignExtraSlot(): void {
+    if (!this.#workers.hasExtraSlot) return
+    const [next] = this.#shares.ordered(this.#shares.starved(this.#waiting.queue))
+    if (next === undefined) return
+    const idle = this.#workers.all.find(worker => isIdle(worker) && serves(worker, next))
+    const worker = idle ?? this.#startFor(next, this.#workers.slots + 1)
+    if (worker === undefined) return
+    this.#waiting.take(task => task === next)
+    this.#workers.assign(worker, [next])
+  }
+
   /**
    * Starts a worker for the task. At the limit, kills the least recently used worker of another environment instead.
    */
-  #startFor(task: Task): Worker<Task> | undefined {
+  #startFor(task: Task, slots = this.#workers.slots): Worker<Task> | undefined {
     const [serving, others] = partitioned(this.#workers.all, worker => serves(worker, task))
-    if (!this.#workers.hasFreeSlot || serving.length >= this.#workers.slots) return undefined
+    if (this.#workers.all.filter(isBusy).length >= slots || serving.length >= slots) return undefined
     if (this.#workers.all.length < WORKERS_PER_SLOT * this.#workers.slots) return this.#start(false)
     const [oldest] = others.filter(isIdle).sort((a, b) => a.lastUse - b.lastUse)
     if (oldest !== undefined && this.#workers.all.every(({ phase }) => phase !== 'ending'))

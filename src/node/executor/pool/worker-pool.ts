@@ -16,9 +16,12 @@ import type { PoolEffect, PoolEvent } from './pool-types.ts'
 import { PoolMachine } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
+import { TaskCounters } from './task-counters.ts'
 
 /** How long a worker goes on with its batch while another program waits. A batch of tiny tasks ends sooner. */
 const SLICE_MS = 10
+/** How long a program waits for a slot before it gets the extra one. Starting a worker for it takes about as long. */
+const EXTRA_SLOT_AFTER_MS = 250
 
 /** A task's own outcome, the death of its worker, or its recall before it started. */
 export type PoolOutcome = TaskOutcome | WorkerDeath | { type: 'returned' }
@@ -228,6 +231,11 @@ export class WorkerPool {
       case 'start-slice':
         setTimeout(() => this.#step({ type: 'slice-ended' }), SLICE_MS).unref()
         break
+      case 'start-wait': {
+        const end = (): void => this.#step({ type: 'wait-ended', isMemoryShort: this.#hosts.isMemoryShort })
+        setTimeout(end, EXTRA_SLOT_AFTER_MS).unref()
+        break
+      }
       case 'take-back':
         this.#entry(effect.worker).host.takeBack()
         break
@@ -370,29 +378,4 @@ function timeout({ input: { id }, timeoutMs = 0 }: RunningTask): WireError {
 function lacking(stage: number, needed: Resources): WireError {
   const message = `each task of stage ${stage} needs ${resourcesText(needed)}, which its peer no longer has`
   return toWire(new ShoalError('RESOURCE_MISSING', { stage, needed, peers: {} }, message))
-}
-
-/** Cumulative task counters of a peer. */
-export class TaskCounters {
-  /** Attempts, by how they ended. */
-  readonly outcomes = { done: 0, failed: 0, cancelled: 0, 'fetch-failed': 0, 'worker-died': 0 }
-  /** These totals cover successful attempts only. */
-  durationMs = 0
-  rowsRead = 0
-  rowsWritten = 0
-  shuffleWrittenBytes = 0
-  /** Workers that have ended, for whatever reason. */
-  workerExits = 0
-
-  add(outcome: TaskOutcome | { type: 'worker-died' | 'returned' }): void {
-    if ('metrics' in outcome) {
-      const { durationMs, recordsRead, recordsWritten = 0, bytesWritten } = outcome.metrics
-      this.outcomes.done += 1
-      this.durationMs += durationMs
-      this.rowsRead += recordsRead
-      this.rowsWritten += recordsWritten
-      if ('offsets' in outcome) this.shuffleWrittenBytes += bytesWritten
-    } else if (outcome.type === 'failed' && outcome.error.code === 'CANCELLED') this.outcomes.cancelled += 1
-    else if (outcome.type !== 'returned') this.outcomes[outcome.type] += 1
-  }
 }

@@ -158,6 +158,10 @@ export class WorkerProcesses implements TaskHosts {
     return { residentBytes, processorMs: this.#processorMs }
   }
 
+  get isMemoryShort(): boolean {
+    return this.#isShort
+  }
+
   #takeSpare(): ChildProcess | undefined {
     const spare = this.#spare?.child
     this.#spare = undefined

@@ -22,6 +22,8 @@ export interface WorkerThreadsOptions {
 
 /** Workers as threads of the peer's process. Their tasks share one memory pool. */
 export class WorkerThreads implements TaskHosts {
+  /** The memory of threads is not measured. */
+  readonly isMemoryShort = false
   readonly #options: WorkerThreadsOptions
   readonly #grants: MemoryGrants
 

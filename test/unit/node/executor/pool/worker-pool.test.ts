@@ -238,7 +238,7 @@ test('in any order of events, each task ends once, and no worker is idle while t
           else if (what === 'lose') scene.lose(first)
           else if (what === 'retire') worker?.retire()
           else if (what === 'end') scene.pool.endProgram(`${second}`)
-          else if (what === 'wait') vi.advanceTimersByTime(GRACE_MS)
+          else if (what === 'wait') vi.advanceTimersByTime(GRACE_MS * (1 + 2 * second))
           else scene.pool.hold(what === 'hold')
           await turn()
           scene.check()
@@ -333,8 +333,11 @@ test("a worker's first task gets a longer cancellation grace period if it must l
   expect(scene.tasks[0].outcomes).toMatchObject([{ type: 'worker-died' }])
 })
 
-/** Runs the workers in virtual time. Tasks of job 0 take 200 ms, and others 1 ms. */
-function timed(scene: Scene): (ms: number) => Promise<void> {
+/** Runs the workers in virtual time. Tasks take 1 ms, unless `taskMs` has their job. */
+function timed(
+  scene: Scene,
+  taskMs: Record<string, number> = { 's0/0': 200 },
+): (ms: number) => Promise<void> {
   const endsMs = new Map<RunningTask, number>()
   return async ms => {
     for (let passed = 0; passed < ms; passed++) {
@@ -344,7 +347,7 @@ function timed(scene: Scene): (ms: number) => Promise<void> {
         if (worker.running === undefined) worker.work()
         const { running } = worker
         if (running !== undefined && !endsMs.has(running))
-          endsMs.set(running, performance.now() + (running.jobId === 's0/0' ? 200 : 1))
+          endsMs.set(running, performance.now() + (taskMs[running.jobId] ?? 1))
         while (worker.hear(true));
       }
       vi.advanceTimersByTime(1)
@@ -375,4 +378,69 @@ test('programs with long and short tasks get equal time', async () => {
   await timed(scene)(2_000)
   const long = scene.tasks.slice(-20).filter(({ outcomes }) => outcomes.length > 0)
   expect(Math.abs(long.length - 5)).toBeLessThanOrEqual(1)
+})
+
+const unfinished = (scene: Scene, jobId: string) =>
+  scene.tasks.filter(({ task, outcomes }) => task.jobId === jobId && outcomes.length === 0).length
+const running = (scene: Scene) => scene.workers.present.flatMap(worker => worker.running?.jobId ?? [])
+
+test.each([
+  [1, false],
+  [1, true],
+  [4, false],
+])(
+  'with %i workers on long tasks, a small job of another program runs beside them (own packages: %s)',
+  async (workers, hasEnvironments) => {
+    const scene = new Scene(workers, false)
+    scene.hasEnvironments = hasEnvironments
+    const pass = timed(scene, { 's0/0': 15_000 })
+    scene.add(0, 10 * workers)
+    await pass(50)
+    // Only the first stage waits to see whether the tasks are long. Job 5 is of a third program.
+    for (const [job, ms] of [
+      [1, 300],
+      [1, 30],
+      [5, 40],
+    ]) {
+      scene.add(job, 12)
+      await pass(ms)
+      expect(unfinished(scene, `s${job % 3}/${job}`)).toBe(0)
+    }
+    expect(running(scene)).toEqual(Array(workers).fill('s0/0'))
+    scene.check()
+  },
+)
+
+test('one program never runs more tasks than there are workers', async () => {
+  const scene = new Scene(1, false)
+  scene.add(0, 2)
+  scene.add(6, 2)
+  await timed(scene, { 's0/0': 15_000, 's0/6': 15_000 })(600)
+  expect(running(scene)).toEqual(['s0/0'])
+})
+
+test('a job whose task was long leaves the extra worker to small jobs', async () => {
+  const scene = new Scene(1, false)
+  const pass = timed(scene, { 's0/0': 15_000, 's1/1': 2_100 })
+  scene.add(0, 5)
+  scene.add(1, 5)
+  await pass(2_700)
+  expect([unfinished(scene, 's1/1'), running(scene)]).toEqual([4, ['s0/0']])
+  scene.add(4, 3)
+  await pass(20)
+  expect(unfinished(scene, 's1/4')).toBe(0)
+})
+
+test('no extra worker runs while memory is short', async () => {
+  const scene = new Scene(1, false)
+  const pass = timed(scene, { 's0/0': 15_000 })
+  scene.add(0, 5)
+  await pass(10)
+  scene.workers.isMemoryShort = true
+  scene.add(1, 1)
+  await pass(600)
+  expect(unfinished(scene, 's1/1')).toBe(1)
+  scene.workers.isMemoryShort = false
+  await pass(300)
+  expect(unfinished(scene, 's1/1')).toBe(0)
 })
