@@ -10,6 +10,7 @@ import { nextDueMs } from './jobs/runs/due-times.ts'
 import { submitProgram, type Submission } from './jobs/runs/submit-program.ts'
 
 export { withNamedVariables } from './client/connect.ts'
+export { nextStoredDueMs } from './jobs/runs/due-times.ts'
 
 export interface Submitter extends MeshControl {
   /** @returns the id of the run; undefined for a schedule */

@@ -1,11 +1,17 @@
 import { invalidOption } from '../../base/errors.ts'
-import { checkTimetable, connectToSubmit, withNamedVariables, type Submitter } from '../../node/submit.ts'
+import type { Schedule } from '../../node/control.ts'
+import {
+  checkTimetable,
+  connectToSubmit,
+  nextStoredDueMs,
+  withNamedVariables,
+  type Submitter,
+} from '../../node/submit.ts'
 import { RUNS } from '../../node/run-config.ts'
 import { withConnection } from '../attached.ts'
 import { followRun } from '../job/follow-run.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
-import { humanTime } from '../terminal/units.ts'
 import { jobFiles } from './job-files.ts'
 
 export interface SubmitOptions {
@@ -101,6 +107,15 @@ async function showSchedule(
     print(`${name} is paused: \`shoal schedule resume ${name}\` continues it`)
   else
     print(
-      `${name} runs at "${schedule.cron}" in ${schedule.timeZone}, next at ${humanTime(schedule.nextMs)} local time`,
+      `${name} runs at "${schedule.cron}" in ${schedule.timeZone}, next at\n${nextTimes(schedule, schedule.nextMs)}`,
     )
+}
+
+/** Three times with their weekdays show whether the expression means what its author thinks. */
+function nextTimes(schedule: Schedule, firstMs: number): string {
+  const secondMs = nextStoredDueMs(schedule, Math.max(firstMs, Date.now()))
+  const style = { timeZone: schedule.timeZone, dateStyle: 'full', timeStyle: 'long' } as const
+  return [firstMs, secondMs, nextStoredDueMs(schedule, secondMs)]
+    .map(atMs => `  ${new Date(atMs).toLocaleString('en-GB', style)}`)
+    .join('\n')
 }

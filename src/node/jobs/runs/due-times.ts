@@ -1,11 +1,11 @@
-import { Cron } from 'croner'
+import { Cron, CronPattern } from 'croner'
 import { invalidOption } from '../../../base/index.ts'
 import type { Timetable } from '../../messages/run-messages.ts'
 import { RUNS } from '../../run-config.ts'
 
 /**
- * The times of a cron expression. A local time that the clocks skip is due when they jump, and a time of day that they
- * repeat is due once.
+ * The times of a cron expression. Times of day, given as values, lists or ranges, are due when the clocks jump over them,
+ * and once if the clocks repeat them. Intervals, with a `*` or a step or in every hour, follow the clocks instead.
  */
 
 export interface DueTimes {
@@ -16,8 +16,20 @@ export interface DueTimes {
   nextMs: number
 }
 
-/** The first due time after `afterMs`. @throws CONFIG_INVALID */
+/** The names of three letters that cannot be misread. Node takes BST for Bangladesh, and EST has no summer time. */
+const SHORT_ZONES = new Set(['CET', 'EET', 'MET', 'WET', 'HST', 'PRC', 'ROC', 'ROK'])
+
+/** The first due time after `afterMs`, of a new timetable. @throws CONFIG_INVALID, also if it might be misread */
 export function nextDueMs(timetable: Timetable, afterMs: number): number {
+  const { cron, timeZone } = timetable
+  const [dialect, zone] = [dialectProblem(cron), zoneProblem(timeZone)]
+  if (dialect !== undefined) throw invalidOption('--schedule', `${JSON.stringify(cron)} ${dialect}`)
+  if (zone !== undefined) throw invalidOption('--time-zone', `${JSON.stringify(timeZone)} ${zone}`)
+  return nextStoredDueMs(timetable, afterMs)
+}
+
+/** As `nextDueMs`, but accepts whatever an earlier release has stored. @throws CONFIG_INVALID */
+export function nextStoredDueMs(timetable: Timetable, afterMs: number): number {
   const nextMs = finderFor(timetable)(afterMs)
   if (nextMs === Infinity) throw invalidOption('--schedule', `${JSON.stringify(timetable.cron)} is never due`)
   return nextMs
@@ -38,22 +50,52 @@ export function dueTimes(timetable: Timetable, firstMs: number, nowMs: number): 
 }
 
 function finderFor({ cron, timeZone }: Timetable): (afterMs: number) => number {
+  canonicalZone(timeZone)
   try {
-    new Date().toLocaleString('en', { timeZone })
+    // The library also takes single dates and years, after which a schedule would silently end.
+    if (cron.includes(':') || !/^\s*(@\w+|\S+(\s+\S+){4,5})\s*$/.test(cron))
+      throw new Error('it needs five fields: minute, hour, day of the month, month and day of the week')
+    const fixedTimeRule = new CronPattern(cron).hour.every(Boolean) ? 'single-value' : 'no-wildcard'
+    const times = new Cron(cron, { timezone: timeZone, fixedTimeRule })
+    return afterMs => times.nextRun(new Date(afterMs))?.getTime() ?? Infinity
+  } catch (error) {
+    const cause = error instanceof Error ? error.message.replace('CronPattern: ', '') : String(error)
+    throw invalidOption('--schedule', `${JSON.stringify(cron)} is not a cron expression: ${cause}`)
+  }
+}
+
+/** Finds expressions that are valid here, but mean other times in the scheduler that they may come from. */
+function dialectProblem(cron: string): string | undefined {
+  const fields = cron.trim().split(/\s+/)
+  if (fields.length !== 5 && fields.length !== 6) return undefined
+  const [day = '', month = '', weekday = ''] = fields.slice(-3)
+  if ([...fields.slice(0, -3), month].some(field => field.includes('?')))
+    return 'has a ? outside the day fields: six fields begin with seconds, so remove a year as in EventBridge, or write *'
+  if (day === '?' && /(^|[,+-])\d/.test(weekday))
+    return 'looks like Quartz or EventBridge, where day 1 is Sunday and not Monday: write names, such as MON-FRI'
+  const restricted = [day, weekday].filter(field => !/^[*?]$/.test(field))
+  if (restricted.length === 2 && restricted.some(field => field.startsWith('*/')) && !weekday.startsWith('+'))
+    return 'is due when either day field matches, but in crontab when both do: put + before the day of the week for both, or use a range such as 1-31/2 for either'
+  return undefined
+}
+
+/** The program gets its zone as `TZ`, which takes offsets, most abbreviations and names in another case for UTC. */
+function zoneProblem(timeZone: string): string | undefined {
+  const canonical = canonicalZone(timeZone)
+  if (canonical === 'UTC' || SHORT_ZONES.has(timeZone)) return undefined
+  if (/^([a-z]{3}$|[^a-z])/i.test(timeZone))
+    return 'is an abbreviation or an offset, which would be misread: name a place, such as Europe/London or America/New_York'
+  const hasOtherCase = timeZone !== canonical && timeZone.toLowerCase() === canonical.toLowerCase()
+  return hasOtherCase || /(^|\/)[a-z]/.test(timeZone) ? `is in the wrong case: write ${canonical}` : undefined
+}
+
+function canonicalZone(timeZone: string): string {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
   } catch {
     throw invalidOption(
       '--time-zone',
       `${JSON.stringify(timeZone)} is not a time zone such as Europe/Berlin or UTC`,
     )
-  }
-  try {
-    // The library also takes single dates and years, after which a schedule would silently end.
-    if (cron.includes(':') || !/^\s*(@\w+|\S+(\s+\S+){4,5})\s*$/.test(cron))
-      throw new Error('it needs five fields: minute, hour, day of the month, month and day of the week')
-    const times = new Cron(cron, { timezone: timeZone })
-    return afterMs => times.nextRun(new Date(afterMs))?.getTime() ?? Infinity
-  } catch (error) {
-    const cause = error instanceof Error ? error.message.replace('CronPattern: ', '') : String(error)
-    throw invalidOption('--schedule', `${JSON.stringify(cron)} is not a cron expression: ${cause}`)
   }
 }

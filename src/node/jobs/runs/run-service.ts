@@ -13,7 +13,7 @@ import {
   type RunChange,
   type RunRecord,
 } from '../../messages/run-messages.ts'
-import { nextDueMs } from './due-times.ts'
+import { nextStoredDueMs } from './due-times.ts'
 
 /** Serves the requests of clients about runs and schedules. @param catchUp Waits briefly for the latest log entries. */
 export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () => Promise<void>): void {
@@ -36,13 +36,13 @@ export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () =>
 
   /** Due times follow the clock of a peer, not that of the client. */
   function commandFor(change: RunChange): RunsCommand {
-    if (change.type === 'schedule') return { ...change, nextMs: nextDueMs(change, Date.now()) }
+    if (change.type === 'schedule') return { ...change, nextMs: nextStoredDueMs(change, Date.now()) }
     if ('jobId' in change) return change
     const { type, name } = change
     if (type !== 'resume') return { type, name }
     const schedule = runs.schedules().find(each => each.name === name)
     if (schedule === undefined) throw unknownSchedule(name)
-    return { type, name, nextMs: nextDueMs(schedule, Date.now()) }
+    return { type, name, nextMs: nextStoredDueMs(schedule, Date.now()) }
   }
 }
 
