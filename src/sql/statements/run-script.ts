@@ -77,11 +77,8 @@ class ScriptRun<Query extends ScriptQuery> {
     this.#statement = script.text
     this.#hasSeveral = script.statements.length > 1
     this.session = {
-      files: host.files,
-      signal: host.signal,
-      warn: host.warn,
+      ...host,
       meshOnly: options.meshOnly ?? false,
-      isRegistered: name => host.isRegistered(name),
       withQuery: (text, use, binding) => this.#withQuery(text, use, binding),
     }
   }
