@@ -69,7 +69,7 @@ export async function writeRows(
   }
   // These options say what is to happen to whatever the table holds by then.
   const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
-  return await (isRerun ? withReruns(attempt, options) : attempt())
+  return await (isRerun ? withReruns(attempt, context) : attempt())
 }
 
 async function existingTable(
