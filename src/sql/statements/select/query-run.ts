@@ -14,6 +14,7 @@ import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { withInstants } from './with-instants.ts'
+import { withObjectFields } from './with-object-fields.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf, type Workers } from '../../planner/steps/locality.ts'
@@ -171,7 +172,8 @@ class QueryRun {
     }
     await pinCurrentTime(tree, known, binder, this.#spec.clocks ?? new Map())
     const described = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
-    const columns = await withInstants(await binder.print(tree), described, schemas, binder)
+    const zoned = await withInstants(await binder.print(tree), described, schemas, binder)
+    const columns = await withObjectFields(zoned, tree, declared, this.#action)
     return this.#bound(columns, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
         tree.modifiers.push(limit(rowsMax))
