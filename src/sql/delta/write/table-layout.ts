@@ -102,6 +102,7 @@ export function tableFiles(
   const isUpdate = typeof match === 'object' && 'updates' in match
   const targets = isUpdate ? fields : targetsOf(table, fields, columns, match)
   const updates = isUpdate ? match.updates : []
+  const updatesOf = Map.groupBy(updates.entries(), ([, { column }]) => fieldNamed(fields, column))
   const stored = fields.filter(field => !partitionFields.includes(field))
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
@@ -111,8 +112,8 @@ export function tableFiles(
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
     const value = (index: number): string => storedValue(`__c${index}`, columns[index]!, field, isZoned)
-    const cases = updates.flatMap(({ column, clause }, index) =>
-      fieldNamed(fields, column) === field ? `WHEN ${clause} THEN ${value(fields.length + 1 + index)}` : [],
+    const cases = (updatesOf.get(field) ?? []).map(
+      ([index, { clause }]) => `WHEN ${clause} THEN ${value(fields.length + 1 + index)}`,
     )
     const chosen =
       cases.length === 0 ? value(at) : `CASE __c${fields.length} ${cases.join(' ')} ELSE ${value(at)} END`
@@ -136,7 +137,13 @@ export function tableFiles(
   }
 }
 
-function storedValue(value: string, { type, isNumber }: GivenColumn, field: Field, isZoned: boolean): string {
+/** SQL that converts a value to a column's type, and fails if that would change it. */
+export function storedValue(
+  value: string,
+  { type, isNumber }: GivenColumn,
+  field: Field,
+  isZoned: boolean,
+): string {
   if (isZoned && isInstant(field)) return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }))
   if (isNumber && field.type === 'string')
     return checkedCast(`regexp_replace(${value}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)

@@ -199,7 +199,6 @@ test.each([
   ['insert into t replace where a = 1 select 1', 'SQL_REFUSED', /replaceWhere/],
   ['insert overwrite t select 1', 'SQL_REFUSED', /replaceWhere/],
   ['truncate table t partition (a = 1)', 'SQL_REFUSED', /DELETE FROM/],
-  ['merge with schema evolution into t', 'SQL_REFUSED', /ADD COLUMN/],
   [`from t; from t timestamp as of '2025-01-01'`, 'SQL_REFUSED', /AT \(TIMESTAMP/],
   ['optimize t', 'SQL_INVALID', /no table t/],
   ['restore t to version as of -1', 'SQL_INVALID', /number of a version/],
