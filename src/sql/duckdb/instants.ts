@@ -9,6 +9,7 @@ export interface SourceColumn extends Column {
 }
 
 export const TIMESTAMPTZ = 'TIMESTAMP WITH TIME ZONE'
+export const DAY_MS = 86_400_000
 
 /** Marks a TIMESTAMP column as one of instants, if `isInstant`. */
 export function marked(column: Column, isInstant: boolean): SourceColumn {
@@ -23,4 +24,13 @@ export function withZones(columns: readonly SourceColumn[]): Column[] {
 /** Converts between an instant and its time in UTC, in either direction and in every time zone. */
 export function atUtc(value: string): string {
   return `timezone('UTC', ${value})`
+}
+
+export function isUtcMidnight(instant: string): string {
+  return `epoch_us(${instant}) % ${DAY_MS * 1_000} = 0`
+}
+
+/** The DATE of a TIMESTAMPTZ. Midnight UTC is how a `Date` holds a day, so it keeps that day in every time zone. */
+export function dayOf(instant: string): string {
+  return `CASE WHEN ${isUtcMidnight(instant)} THEN ${atUtc(instant)}::DATE ELSE TRY_CAST(${instant} AS DATE) END`
 }

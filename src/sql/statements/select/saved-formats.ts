@@ -9,7 +9,7 @@ import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/
 import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
-import { atUtc, marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
+import { atUtc, dayOf, marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 
 /** A format that DuckDB writes, with the options that datasets have for it. */
@@ -40,8 +40,8 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
   )
   const columns = all.filter(({ name }) => stored.includes(name))
   const items = columns.map(({ name, type, isInstant }) => {
-    if (findColumn(step.columns, name).type === type) return identifier(name)
-    return isInstant ? atUtc(identifier(name)) : `${identifier(name)}::${type}`
+    const given = findColumn(step.columns, name)
+    return isInstant && given.type !== type ? atUtc(identifier(name)) : castTo(type, given)
   })
   const options = copyOptions(saved, columns)
   const keys = partitionBy.map(name => folderText(findColumn(step.columns, name), all))
@@ -57,6 +57,13 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
   }
 }
 
+function castTo(wanted: string, { name, type }: Column): string {
+  if (wanted === type) return identifier(name)
+  return type === TIMESTAMPTZ && wanted === 'DATE'
+    ? dayOf(identifier(name))
+    : `${identifier(name)}::${wanted}`
+}
+
 /** As in Spark, an empty string is null. @param declared The column may have another type there. */
 function folderText({ name, type }: Column, declared: readonly Column[]): string {
   if (/^(?:BLOB|STRUCT|MAP|UNION)\b|\]$/.test(type))
@@ -64,7 +71,7 @@ function folderText({ name, type }: Column, declared: readonly Column[]): string
       `partitionBy: column "${name}" is ${type}, which cannot name a folder: cast it to VARCHAR`,
     )
   const wanted = declared.find(each => each.name === name)?.type ?? type
-  return `nullif(${identifier(name)}${wanted === type ? '' : `::${wanted}`}::VARCHAR, '')`
+  return `nullif((${castTo(wanted, { name, type })})::VARCHAR, '')`
 }
 
 const NUMERIC = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\([\d, ]+\))$/
