@@ -60,6 +60,7 @@ export interface ErrorDetails {
   UNDER_REPLICATED: { path: string; acks: number; wanted: number }
   BLOCK_UNAVAILABLE: { path: string; block: number; tried: string[] }
   CORRUPT_REPLICA: { block: string; peer: string }
+  TOO_MANY_DELETIONS: { files: number; limit: number }
   LOCAL_FILE: { path: string; reason: string }
   REMOTE_FILE: { path: string; reason: string }
   /** `dropped`: the report of a task that exceeded `maxErrors`, for its requester. */

@@ -222,6 +222,10 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     "Nothing. If it happens repeatedly, check that peer's disk.",
     AUTOMATIC,
   ),
+  TOO_MANY_DELETIONS: explain(
+    '`shoal fs sync` would delete more files than --max-delete allows, so it deleted none.',
+    'Check that the source is complete. If it is, run the command with a higher limit.',
+  ),
   LOCAL_FILE: explain(
     'A file on this machine cannot be read or written. The message says why.',
     'Check the path, its permissions and the free space.',

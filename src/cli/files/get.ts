@@ -10,6 +10,7 @@ import {
   type DownloadItem,
 } from '../../node/files/download.ts'
 import { targetIn } from '../../node/files/local-file.ts'
+import { withoutCollisions } from '../../node/files/local-names.ts'
 import type { MeshOperations } from '../../node/control.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { attached } from '../attached.ts'
@@ -88,17 +89,19 @@ export async function getFiles(
     // In order, because two of them may have the same name.
     const getNamed = (): Promise<void> =>
       downloadFiles(mesh.fs, files.splice(0), { ...how, parallel: 1, onFile })
-    for (const [index, { type, path, sizeBytes }] of entries.entries()) {
+    const onFailed = (path: string, error: unknown): void => summary.fail(path, error)
+    const named = entries.map((entry, index) => ({ ...entry, to: target(index) }))
+    for (const { type, path, sizeBytes, to } of await withoutCollisions(local ?? '.', named, onFailed)) {
       if (type === 'file') {
-        files.push({ path, sizeBytes, local: target(index) })
+        files.push({ path, sizeBytes, local: to })
         continue
       }
       await getNamed()
-      await downloadTree(mesh.fs, path, target(index), {
+      await downloadTree(mesh.fs, path, to, {
         ...how,
         ...(options.parallel !== undefined && { parallel: options.parallel }),
         onFile,
-        onFailed: (failed, error) => summary.fail(failed, error),
+        onFailed,
       })
     }
     await getNamed()

@@ -13,6 +13,8 @@ type Counts = Partial<Record<'unchanged' | 'deleted', number>>
 
 /** Totals of the files that one command transferred, skipped or failed on. */
 export class TransferSummary {
+  /** Kinds of things that the command does not copy, although a user may expect it to. */
+  leftOut: readonly string[] = []
   #files = 0
   #bytes = 0
   #partitions = 0
@@ -55,6 +57,7 @@ export class TransferSummary {
   /** Prints each skipped or failed file. Any failure sets the exit code. */
   reportProblems(): void {
     if (this.hasFailed) process.exitCode = EXIT_FAILED
+    for (const what of this.leftOut) note(`left out ${what}`)
     for (const { local, what } of this.#skipped) note(`left out ${local}: ${what}, not a file`)
     for (const { error } of this.#failed) note(describeError(error))
   }
@@ -83,6 +86,7 @@ export class TransferSummary {
       degraded: this.#degraded,
       ...(this.#fullDisks.size > 0 && { fullDisks: [...this.#fullDisks] }),
       skipped: this.#skipped,
+      ...(this.leftOut.length > 0 && { leftOut: this.leftOut }),
       failed: this.#failed.map(({ path, error }) => ({
         path,
         error: error instanceof ShoalError ? error.code : 'INTERNAL',

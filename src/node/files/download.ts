@@ -4,7 +4,7 @@ import { mkdir, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { bodyOf, ShoalError, inParallel } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS, TRASH_NAME } from '../../dht/client.ts'
-import type { FileEntry, PartitionPlace, ReadOptions } from '../../dht/index.ts'
+import type { PartitionPlace, ReadOptions } from '../../dht/index.ts'
 import {
   appendLocal,
   draftOf,
@@ -15,6 +15,7 @@ import {
   commitDraft,
   writeLocal,
 } from './local-file.ts'
+import { withoutCollisions } from './local-names.ts'
 import { writeSmall } from './small-local-file.ts'
 import { walkTree } from './tree.ts'
 
@@ -154,7 +155,10 @@ export interface TreeDownloadOptions extends DownloadOptions {
   onFailed?: (path: string, error: unknown) => void
 }
 
-/** Downloads a directory recursively, creating the local one. For `/`, the trash is skipped. */
+/**
+ * Downloads a directory recursively, creating the local one. For `/`, the trash is skipped. Of names that the local disk
+ * cannot tell apart, all but the first fail.
+ */
 export async function downloadTree(
   files: FileClient,
   directory: string,
@@ -164,24 +168,27 @@ export async function downloadTree(
   const { onFailed, signal, consistency } = options
   const root = await files.stat(directory, { signal })
   const prefix = root.path === '/' ? 1 : root.path.length + 1
-  const localOf = (entry: FileEntry): string => join(local, entry.path.slice(prefix))
+  const localOf = (path: string): string => join(local, path.slice(prefix))
   await makeFolder(local)
   const fail = (path: string, error: unknown): void => {
     if (onFailed === undefined || !isPerFileError(error)) throw error
     onFailed(path, error)
   }
+  const unwanted = new Set(root.path === '/' ? [`/${TRASH_NAME}`] : [])
+  const reader: Pick<FileClient, 'ls' | 'stat'> = {
+    stat: (path, how) => files.stat(path, how),
+    ls: async (path, how) =>
+      unwanted.has(path) ? [] : await withoutCollisions(localOf(path), await files.ls(path, how), fail),
+  }
   // The mesh lists folders before their entries, so each folder exists before its first file comes.
   const found = async function* (): AsyncGenerator<DownloadItem> {
-    /** A directory that could not be created. Its contents follow it directly in the listing. */
-    let missing: string | undefined
-    for await (const entry of walkTree(files, directory, { signal, ...(consistency && { consistency }) })) {
-      if (root.path === '/' && `${entry.path}/`.startsWith(`/${TRASH_NAME}/`)) continue
-      if (missing !== undefined && entry.path.startsWith(`${missing}/`)) continue
-      if (entry.type === 'file') yield { path: entry.path, sizeBytes: entry.sizeBytes, local: localOf(entry) }
-      else
-        await makeFolder(localOf(entry)).catch((error: unknown) => {
-          missing = entry.path
-          fail(entry.path, error)
+    const reading = { signal, ...(consistency && { consistency }) }
+    for await (const { type, path, sizeBytes } of walkTree(reader, root.path, reading)) {
+      if (type === 'file') yield { path, sizeBytes, local: localOf(path) }
+      else if (!unwanted.has(path))
+        await makeFolder(localOf(path)).catch((error: unknown) => {
+          unwanted.add(path)
+          fail(path, error)
         })
     }
   }

@@ -106,7 +106,8 @@ test('an upload copies only what changed, and skips symlinks and mesh keys', asy
 test('syncing the root skips the internal directories of the mesh', async () => {
   await put('/.packages', { x: 'x' })
   await put('/root', { x: 'x' })
-  await sync('/', 'file:all')
+  expect(await sync('/', 'file:all')).toMatchObject({ leftOut: { 0: expect.stringContaining('schedules') } })
+  expect((await cli.run('fs', 'sync', '/', 'file:all')).stderr).toMatch(/left out schedules.*schedule export/)
   expect((await readdir(join(cwd, 'all'))).filter(name => name.startsWith('.'))).toEqual([])
   expect(await sync('file:all', '/', '--delete')).toMatchObject({ files: 0, deleted: 0 })
 })
@@ -122,12 +123,35 @@ test('wrong arguments and missing sources are refused, and delete nothing', asyn
     ['file:nothing', '/kept', 1, 'no such file'],
     ['/kept/a', 'file:kept', 1, 'takes directories'],
     ['file:kept/a/inner', '/kept', 1, 'takes directories'],
-    ['/kept', 'file:kept', 1, 'a is a file on one side'],
   ] as const) {
     const ran = await cli.run('fs', 'sync', source, target, '--delete')
     expect(ran, `${source} ${target}`).toMatchObject({ code, stderr: expect.stringContaining(message) })
   }
   expect([await inMesh('/kept'), await onDisk('kept')]).toEqual([{ a: 'a', b: 'b' }, { 'a/inner': 'a' }])
+})
+
+test('a file that became a directory, or the reverse, stops no other file, and --delete replaces it', async () => {
+  const before = { a: 'old', 'd/inner': 'x', f: 'x' }
+  const after = { a: 'new', d: 'y', 'f/inner': 'y' }
+  await Promise.all([put('/kinds', before), write('kinds', after), write('kinds-copy', before)])
+  const refused = await cli.run('fs', 'sync', 'file:kinds', '/kinds')
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('d is a file on one side') })
+  expect(await inMesh('/kinds')).toEqual({ ...before, a: 'new' })
+  expect(await sync('file:kinds', '/kinds', '--delete')).toMatchObject({ files: 2, deleted: 2 })
+  expect(await sync('/kinds', 'file:kinds-copy', '--delete')).toMatchObject({ files: 3, deleted: 2 })
+  expect(await onDisk('kinds-copy')).toEqual(after)
+})
+
+test('beyond --max-delete, sync copies but deletes nothing; excluded files neither count nor go', async () => {
+  await put('/few', { new: 'n', 'new.tmp': 'n' })
+  const old = { a: 'a', 'd/b': 'b', 'd/c.tmp': 'c' }
+  await write('few', old)
+  const args = ['/few', 'file:few', '--delete', '--exclude', '*.tmp', '--max-delete']
+  const refused = await cli.run('fs', 'sync', ...args, '1')
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/TOO_MANY_DELETIONS.* 2 files/) })
+  expect(await onDisk('few')).toEqual({ ...old, new: 'n' })
+  expect(await sync(...args, '2')).toMatchObject({ deleted: 2 })
+  expect(await onDisk('few')).toEqual({ new: 'n', 'd/c.tmp': 'c' })
 })
 
 test("sync can read from or below a user's snapshot, and does not delete the snapshot", async () => {

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander'
 import type { FileFormat } from '../../../dht/index.ts'
 import { tuneForStreams } from '../../../node/garbage-collection.ts'
-import { wholeNumber } from '../../settings.ts'
+import { several, wholeNumber } from '../../settings.ts'
 import { requireTarget, withAction, splitTarget } from './action.ts'
 
 const FORMATS: readonly FileFormat[] = ['lines', 'csv', 'binary']
@@ -121,9 +121,22 @@ function sync(): Command {
     .argument('<source>', '/path in the mesh, file:FOLDER or s3://BUCKET/PREFIX')
     .argument('<target>', 'directory that gets the contents of the source, in the same notation')
     .option('--delete', 'also delete files that only the target has; in the mesh they go to the trash')
+    .option(
+      '--max-delete <n>',
+      'delete nothing and fail if --delete would remove more files',
+      wholeNumber('--max-delete', 0, 1e9),
+    )
+    .option(
+      '--exclude <pattern>',
+      'neither copy nor delete these names, or these paths below the source (repeatable)',
+      several,
+    )
     .option('--dry-run', 'list the copies and deletions, and change nothing')
     .option('-q, --quiet', 'do not show progress')
-  const examples = ['shoal fs sync /tables s3://backup/tables --delete', 'shoal fs sync file:logs /logs']
+  const examples = [
+    'shoal fs sync /tables s3://backup/tables --delete --max-delete 100',
+    "shoal fs sync file:logs /logs --exclude '*.tmp'",
+  ]
   return withAction(command, examples, async ([source = '', target = ''], options, settings) => {
     const { syncFiles } = await import('../../files/sync/sync.ts')
     await prepareStreams()

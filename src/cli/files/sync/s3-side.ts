@@ -30,7 +30,7 @@ export async function s3Side(fs: FileClient, url: string, signal: AbortSignal): 
     skipped,
     pathOf,
     mkdir: () => Promise.resolve(),
-    remove: name => s3.delete(pathOf(listing.get(name) === 'directory' ? `${name}/` : name)),
+    remove: (name, isDirectory) => s3.delete(pathOf(isDirectory ? `${name}/` : name)),
     sourceOf: name => objects.get(name)!,
     // The object is read only if neither copy was made from the other.
     isEqual: async (name, file) =>

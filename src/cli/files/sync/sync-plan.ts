@@ -1,4 +1,4 @@
-import { ShoalError } from '../../../base/errors.ts'
+import { posix } from 'node:path'
 
 /** Everything below a directory, by relative path: the size of a file, or `directory`. */
 export type Listing = Map<string, number | 'directory'>
@@ -12,26 +12,32 @@ export interface LogPlan {
   copies: string[]
 }
 
+/** Names by kind. */
+export type Entries = Record<'logs' | 'data' | 'directories', string[]>
+
 /** The steps of a sync, in the order that keeps each Delta table of the target readable. */
 export interface SyncPlan {
+  /** Names that are a file on one side and a directory on the other. */
+  conflicts: string[]
+  /** What the target has at and below them, in the order of deletion. */
+  obstacles: Entries
   directories: string[]
   data: string[]
   logs: LogPlan[]
   /** What only the target has, in the order of deletion. */
-  extra: { logs: string[]; data: string[]; directories: string[] }
+  extra: Entries
 }
 
 const LOG_FILE = /(?<=^|\/)_delta_log\/[^/]+$/
 const COMMIT = /\/\d{20}\.json$/
 const CHECKPOINT = /^.*\/\d{20}\.checkpoint(?=.*\.(?:parquet|json)$)/
 
-/** @param equal The files that have the same content on both sides. @throws ALREADY_EXISTS */
+/** @param equal The files that have the same content on both sides. */
 export function planSync(source: Listing, target: Listing, equal: ReadonlySet<string>): SyncPlan {
-  for (const [path, size] of source) {
-    if (!target.has(path) || (size === 'directory') === (target.get(path) === 'directory')) continue
-    const message = `${path} is a file on one side and a directory on the other: remove it from the target`
-    throw new ShoalError('ALREADY_EXISTS', { path }, message)
-  }
+  const conflicts = [...source.keys()].filter(
+    name => target.has(name) && (source.get(name) === 'directory') !== (target.get(name) === 'directory'),
+  )
+  const isObstacle = within(conflicts)
   const [from, to] = [byKind(source), byKind(target)]
   const isChanged = (name: string): boolean => !equal.has(name)
   const targetLogs = Map.groupBy(to.logs, tableOf)
@@ -49,18 +55,59 @@ export function planSync(source: Listing, target: Listing, equal: ReadonlySet<st
     return { table, diverged, copies: copies.sort((a, b) => Number(a < start) - Number(b < start)) }
   }).filter(({ copies }) => copies.length > 0)
   const rewound = new Set(logs.flatMap(({ diverged }) => diverged))
-  const extra = (names: string[]): string[] =>
-    names.filter(name => !source.has(name) && !rewound.has(name)).reverse()
+  const deleted = (isWanted: (name: string) => boolean): Entries => ({
+    logs: to.logs.filter(isWanted).reverse(),
+    data: to.data.filter(isWanted).reverse(),
+    directories: to.directories.filter(isWanted).reverse(),
+  })
   return {
-    directories: from.directories.filter(name => !target.has(name)),
+    conflicts,
+    obstacles: deleted(isObstacle),
+    directories: from.directories.filter(name => target.get(name) !== 'directory'),
     data: from.data.filter(isChanged),
     logs,
-    extra: { logs: extra(to.logs), data: extra(to.data), directories: extra(to.directories) },
+    extra: deleted(name => !source.has(name) && !rewound.has(name) && !isObstacle(name)),
   }
 }
 
+const NONE: Entries = { logs: [], data: [], directories: [] }
+
+/** The files that a plan deletes. */
+export function deletionsOf({ obstacles, logs, extra }: SyncPlan): string[] {
+  return [obstacles.logs, obstacles.data, ...logs.map(log => log.diverged), extra.logs, extra.data].flat()
+}
+
+/**
+ * The plan without its deletions, and without the copies that need some.
+ * @param failed Further names that are not copied. The log of a table with such a name stays as it is.
+ */
+export function withoutDeletions(plan: SyncPlan, failed: readonly string[]): SyncPlan {
+  const isBlocked = within(plan.conflicts)
+  const missing = [...plan.conflicts, ...failed]
+  return {
+    conflicts: [],
+    obstacles: NONE,
+    directories: plan.directories.filter(name => !isBlocked(name)),
+    data: plan.data.filter(name => !isBlocked(name)),
+    logs: plan.logs.filter(
+      ({ table, diverged }) =>
+        diverged.length === 0 &&
+        !isBlocked(`${table}_delta_log`) &&
+        !missing.some(name => name.startsWith(table)),
+    ),
+    extra: NONE,
+  }
+}
+
+/** Tests whether a name is one of these, or below one. */
+function within(names: readonly string[]): (name: string) => boolean {
+  const roots = new Set(names)
+  const test = (name: string): boolean => name !== '.' && (roots.has(name) || test(posix.dirname(name)))
+  return test
+}
+
 /** Name order is version order within a log, and puts `_last_checkpoint` at its end. */
-function byKind(listing: Listing): SyncPlan['extra'] {
+function byKind(listing: Listing): Entries {
   const {
     logs = [],
     data = [],

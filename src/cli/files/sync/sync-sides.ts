@@ -1,11 +1,14 @@
-import { mkdir, rm, rmdir } from 'node:fs/promises'
-import { join, posix } from 'node:path'
-import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { randomUUID } from 'node:crypto'
+import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises'
+import { join, posix, relative } from 'node:path'
+import { hasCode, ignoring, ShoalError } from '../../../base/errors.ts'
 import type { FileClient, Located } from '../../../dht/client.ts'
 import { downloadFiles, hasContent, type DownloadItem } from '../../../node/files/download.ts'
-import { localFailure, type LocalSource } from '../../../node/files/local-file.ts'
-import { scanLocal } from '../../../node/files/local-tree.ts'
+import { draftOf, localFailure, type LocalSource } from '../../../node/files/local-file.ts'
+import { localKeys, type KeyOf } from '../../../node/files/local-names.ts'
+import { scanLocal, type LocalEntry } from '../../../node/files/local-tree.ts'
 import { unlessMissing, walkTree } from '../../../node/files/tree.ts'
+import type { IsLeftOut } from './sync-names.ts'
 import type { Listing } from './sync-plan.ts'
 
 /** A directory that a sync reads or writes. Names are relative to it. */
@@ -14,8 +17,13 @@ export interface Side {
   listing: Listing | undefined
   pathOf(name: string): string
   mkdir(name: string): Promise<unknown>
-  /** Removes a file or an empty directory. */
-  remove(name: string): Promise<unknown>
+  /** A directory stays if it is not empty, as when it has excluded files. */
+  remove(name: string, isDirectory: boolean): Promise<unknown>
+  /** For a side that may take different names for the same one. */
+  spelling?: {
+    keysOf(names: string[]): Promise<KeyOf>
+    rename(from: string, to: string): Promise<unknown>
+  }
 }
 
 export interface CopyEvents {
@@ -60,15 +68,15 @@ export async function meshSide(
     modifiedMs,
     pathOf,
     mkdir: name => fs.mkdir(pathOf(name), { parents: true, signal }),
-    remove: name => unlessMissing(fs.rm(pathOf(name), { signal })),
+    remove: name => unlessMissing(fs.rm(pathOf(name), { signal })).catch(ignoring('DIRECTORY_NOT_EMPTY')),
   }
 }
 
-/** @param isSource Only a target may be missing, or have directories that cannot be read. */
+/** @param options.isSource Only a target may be missing, or have directories that cannot be read. */
 export async function localSide(
   fs: FileClient,
   root: string,
-  isSource: boolean,
+  { isSource, isLeftOut }: { isSource: boolean; isLeftOut: IsLeftOut },
   signal: AbortSignal,
 ): Promise<OuterSide> {
   const pathOf = (name: string): string => join(root, name)
@@ -76,24 +84,39 @@ export async function localSide(
     if (isSource || !hasCode(error, 'LOCAL_FILE')) throw error
   })
   if (tree?.isFolder === false) throw notADirectory(root)
-  if (isSource && tree?.failed[0] !== undefined) throw tree.failed[0].error
+  const unreadable = tree?.failed.find(({ local }) => !isLeftOut(relative(root, local), true))
+  if (isSource && unreadable !== undefined) throw unreadable.error
   const listing: Listing = new Map()
-  const nameOf = (relative: string): string => relative.slice(relative.indexOf('/') + 1)
-  for (const { relative } of tree?.folders.slice(1) ?? []) listing.set(nameOf(relative), 'directory')
-  for (const { relative, sizeBytes } of tree?.files ?? []) listing.set(nameOf(relative), sizeBytes)
+  const nameOf = (entry: LocalEntry): string => entry.relative.slice(entry.relative.indexOf('/') + 1)
+  for (const folder of tree?.folders.slice(1) ?? []) listing.set(nameOf(folder), 'directory')
+  for (const file of tree?.files ?? []) listing.set(nameOf(file), file.sizeBytes)
   const change = (name: string, work: (path: string) => Promise<unknown>): Promise<unknown> =>
     work(pathOf(name)).catch((error: unknown) => Promise.reject(localFailure(pathOf(name), 'write', error)))
   return {
     listing: tree ? listing : undefined,
-    skipped: tree?.skipped ?? [],
+    skipped: tree?.skipped.filter(({ local }) => !isLeftOut(relative(root, local), false)) ?? [],
     pathOf,
     mkdir: name => change(name, path => mkdir(path, { recursive: true })),
-    remove: name =>
-      change(name, path => (listing.get(name) === 'directory' ? rmdir(path) : rm(path, { force: true }))),
+    remove: (name, isDirectory) =>
+      change(name, path => (isDirectory ? removeIfEmpty(path) : rm(path, { force: true }))),
+    spelling: {
+      keysOf: names => localKeys(root, names),
+      // In two steps, because some disks ignore a rename to what they take for the same name.
+      rename: (from, to) =>
+        change(to, async path => {
+          const draft = draftOf(path, randomUUID().slice(0, 8))
+          await rename(pathOf(from), draft)
+          await rename(draft, path)
+        }),
+    },
     isEqual: (name, file) => hasContent(pathOf(name), file.partitions),
     download: (files, events) =>
       downloadFiles(fs, files, { ...events, overwrite: true, resume: true, signal }),
   }
+}
+
+async function removeIfEmpty(path: string): Promise<void> {
+  if ((await readdir(path)).length === 0) await rmdir(path)
 }
 
 function notADirectory(path: string): ShoalError {

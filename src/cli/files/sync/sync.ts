@@ -1,8 +1,9 @@
-import { inParallel, invalidPath, ShoalError } from '../../../base/index.ts'
-import { FileClient, normalisePath, TRASH_NAME } from '../../../dht/client.ts'
-import { MESH_DIRECTORY } from '../../../node/control.ts'
-import { isInternalPath } from '../../../node/files/internal-paths.ts'
+import { invalidOption, invalidPath, ShoalError } from '../../../base/errors.ts'
+import { inParallel } from '../../../base/index.ts'
+import { FileClient, normalisePath } from '../../../dht/client.ts'
+import { isPerFileError } from '../../../node/files/download.ts'
 import { leaseSnapshot } from '../../../node/files/leased-snapshot.ts'
+import { nameCollision } from '../../../node/files/local-names.ts'
 import { isLocalPath, onThisMachine } from '../../../node/files/local-paths.ts'
 import { uploadTrees } from '../../../node/files/upload-tree.ts'
 import { isS3Path, shownPath } from '../../../rdd/plan/remote-access.ts'
@@ -10,24 +11,46 @@ import { attached } from '../../attached.ts'
 import type { Settings } from '../../settings.ts'
 import { ByteProgress } from '../../terminal/byte-progress.ts'
 import { print, printJson } from '../../terminal/terminal.ts'
+import { counted } from '../../terminal/units.ts'
 import { TransferSummary } from '../transfer-summary.ts'
-import { planSync, type Listing, type SyncPlan } from './sync-plan.ts'
+import { leftOutBy, matchNames, type MatchedNames } from './sync-names.ts'
+import {
+  deletionsOf,
+  planSync,
+  withoutDeletions,
+  type Entries,
+  type Listing,
+  type SyncPlan,
+} from './sync-plan.ts'
 import { localSide, meshSide, type CopyEvents, type OuterSide, type Side } from './sync-sides.ts'
 
 /** Comparisons, deletions, or logs of tables at a time. */
 const AT_ONCE = 16
 
+/** What a user would miss after restoring a copy of `/`. */
+const NOT_IN_A_COPY_OF_ROOT = [
+  'schedules, which `shoal schedule export FOLDER` backs up',
+  'the trash, snapshots, quotas, and the records and results of jobs',
+]
+
+interface SyncOptions {
+  delete?: boolean
+  maxDelete?: number
+  exclude?: string[]
+  dryRun?: boolean
+  quiet?: boolean
+}
+
 /** `shoal fs sync`. */
 export async function syncFiles(
   source: string,
   target: string,
-  {
-    delete: deletes = false,
-    dryRun = false,
-    quiet = false,
-  }: { delete?: boolean; dryRun?: boolean; quiet?: boolean },
+  options: SyncOptions,
   settings: Settings,
 ): Promise<void> {
+  const { exclude = [], dryRun = false, quiet = false } = options
+  if (options.maxDelete !== undefined && options.delete !== true)
+    throw invalidOption('--max-delete', 'it limits --delete, which is missing')
   const isUpload = target.startsWith('/')
   const [inMesh, outside] = isUpload ? [target, source] : [source, target]
   if (!inMesh.startsWith('/') || !(isLocalPath(outside) || isS3Path(outside))) {
@@ -38,6 +61,7 @@ export async function syncFiles(
   if (/^file:$/i.test(outside))
     throw invalidPath(outside, 'it names no folder; the working directory is file:.')
   const root = normalisePath(inMesh)
+  const isLeftOut = leftOutBy(exclude, root)
   await attached(settings, async ({ fs }, signal) => {
     const startedMs = performance.now()
     const needsSnapshot =
@@ -48,15 +72,17 @@ export async function syncFiles(
     await using snapshot = needsSnapshot ? await leaseSnapshot(fs, root, signal) : undefined
     const mesh = await meshSide(fs, snapshot?.path ?? root, signal)
     const outer = isLocalPath(outside)
-      ? await localSide(fs, onThisMachine(outside), isUpload, signal)
+      ? await localSide(fs, onThisMachine(outside), { isSource: isUpload, isLeftOut }, signal)
       : await (await import('./s3-side.ts')).s3Side(fs, outside, signal)
-    const [from, to] = isUpload ? [outer, mesh] : [mesh, outer]
+    const [from, to]: [Side, Side] = isUpload ? [outer, mesh] : [mesh, outer]
     if (from.listing === undefined) throw new ShoalError('NOT_FOUND', { path: shownPath(source) })
-    const [sources, targets] = [syncedPart(from.listing, root), syncedPart(to.listing, root)]
+    const present: Listing = to.listing ?? new Map()
+    const keyOf = await to.spelling?.keysOf([...from.listing.keys(), ...present.keys()])
+    const { sources, targets, renames, collisions } = matchNames(from.listing, present, isLeftOut, keyOf)
     const equal = await equalFiles(fs, mesh, outer, sameSized(sources, targets), signal)
-    const plan = planSync(sources, targets, equal)
     const summary = new TransferSummary(isUpload ? outer.skipped : [], { unchanged: equal.size, deleted: 0 })
-    if (!deletes) keepTarget(plan, summary)
+    if (root === '/' && !isUpload) summary.leftOut = NOT_IN_A_COPY_OF_ROOT
+    const plan = permitted(planSync(sources, targets, equal), collisions, options, summary)
     const copies = [...plan.data, ...plan.logs.flatMap(log => log.copies)]
     if (dryRun) return printPlan(plan, copies, summary, settings)
     const sizeOf = (name: string): number => Number(sources.get(name))
@@ -83,6 +109,7 @@ export async function syncFiles(
       await (isUpload ? upload(fs, outer, root, files, { ...events, signal }) : outer.download(files, events))
       return names.filter(name => !isCopied(name))
     }
+    for (const each of renames) await to.spelling?.rename(each.from, each.to)
     await applyPlan(plan, to, copy, summary, signal)
     // With the time of its object, the next sync recognizes a file without reading the object.
     await inParallel(isUpload ? [...equal, ...copies.filter(isCopied)] : [], AT_ONCE, signal, async name => {
@@ -93,14 +120,6 @@ export async function syncFiles(
     progress[Symbol.dispose]()
     summary.report(shownPath(target), performance.now() - startedMs, settings)
   })
-}
-
-/** Without the mesh's own directories, which are neither copied nor deleted. `.shoal` has the mesh key. */
-function syncedPart(listing: Listing | undefined, root: string): Listing {
-  const isOwn = ([top = '', ...below]: string[]): boolean =>
-    [top, ...below].includes(MESH_DIRECTORY) ||
-    (root === '/' && (top === TRASH_NAME || isInternalPath(`/${top}`)))
-  return new Map(listing?.entries().filter(([name]) => !isOwn(name.split('/'))))
 }
 
 function sameSized(sources: Listing, targets: Listing): string[] {
@@ -129,24 +148,37 @@ async function equalFiles(
   return equal
 }
 
-/** Drops the deletions from a plan, and the tables that need some. */
-function keepTarget(plan: SyncPlan, summary: TransferSummary): void {
-  plan.extra = { logs: [], data: [], directories: [] }
-  for (const { table, diverged } of plan.logs) {
-    const path = `${table}_delta_log`
-    const message = `${path} has versions in the target that the source lacks: --delete replaces the table`
-    if (diverged.length > 0) summary.fail(path, new ShoalError('ALREADY_EXISTS', { path }, message))
+/** The part of a plan that may be carried out. What has to be omitted counts as failed. */
+function permitted(
+  plan: SyncPlan,
+  collisions: MatchedNames['collisions'],
+  { delete: deletes = false, maxDelete: limit = Infinity }: SyncOptions,
+  summary: TransferSummary,
+): SyncPlan {
+  for (const { name, other } of collisions) summary.fail(name, nameCollision(name, other))
+  const files = deletionsOf(plan).length
+  if (files > limit) {
+    const message = `nothing is deleted, because ${counted(files, 'file')} would be, and --max-delete allows ${limit}: check the source, or raise the limit`
+    summary.fail('.', new ShoalError('TOO_MANY_DELETIONS', { files, limit }, message))
   }
-  plan.logs = plan.logs.filter(({ diverged }) => diverged.length === 0)
+  if (deletes && !summary.hasFailed) return plan
+  const refuse = (path: string, why: string): void =>
+    summary.fail(path, new ShoalError('ALREADY_EXISTS', { path }, `${path} ${why}`))
+  for (const name of plan.conflicts)
+    refuse(name, 'is a file on one side and a directory on the other: --delete replaces it')
+  for (const { table } of plan.logs.filter(({ diverged }) => diverged.length > 0))
+    refuse(
+      `${table}_delta_log`,
+      'has versions in the target that the source lacks: --delete replaces the table',
+    )
+  return withoutDeletions(
+    plan,
+    collisions.map(({ name }) => name),
+  )
 }
 
-function printPlan(
-  { logs, extra }: SyncPlan,
-  copies: string[],
-  summary: TransferSummary,
-  settings: Settings,
-): void {
-  const deletions = [...logs.flatMap(({ diverged }) => diverged), ...extra.logs, ...extra.data]
+function printPlan(plan: SyncPlan, copies: string[], summary: TransferSummary, settings: Settings): void {
+  const deletions = deletionsOf(plan)
   if (settings.json) printJson({ copy: copies, delete: deletions })
   else {
     for (const name of copies) print(`copy ${name}`)
@@ -157,7 +189,7 @@ function printPlan(
 
 /** @param copy Resolves to the names that failed. */
 async function applyPlan(
-  { directories, data, logs, extra }: SyncPlan,
+  { obstacles, directories, data, logs, extra }: SyncPlan,
   target: Side,
   copy: (names: string[]) => Promise<string[]>,
   summary: TransferSummary,
@@ -165,10 +197,22 @@ async function applyPlan(
 ): Promise<void> {
   const remove = (names: string[], atOnce: number): Promise<void> =>
     inParallel(names, atOnce, signal, async name => {
-      await target.remove(name)
+      await target.remove(name, false)
       summary.count('deleted')
     })
-  await inParallel(['', ...directories], AT_ONCE, signal, async name => void (await target.mkdir(name)))
+  const removeAll = async (entries: Entries): Promise<void> => {
+    await remove(entries.logs, 1)
+    await remove(entries.data, AT_ONCE)
+    for (const name of entries.directories) await target.remove(name, true)
+  }
+  await target.mkdir('')
+  await removeAll(obstacles)
+  await inParallel(directories, AT_ONCE, signal, async name => {
+    await target.mkdir(name).catch((error: unknown) => {
+      if (!isPerFileError(error)) throw error
+      summary.fail(target.pathOf(name), error)
+    })
+  })
   const failed = await copy(data)
   await inParallel(logs, AT_ONCE, signal, async ({ table, diverged, copies }) => {
     if (failed.some(name => name.startsWith(table))) return
@@ -176,10 +220,7 @@ async function applyPlan(
     for (const name of copies) if ((await copy([name])).length > 0) return
   })
   // A table that was not brought up to date still needs its old files.
-  if (summary.hasFailed) return
-  await remove(extra.logs, 1)
-  await remove(extra.data, AT_ONCE)
-  for (const name of extra.directories) await target.remove(name)
+  if (!summary.hasFailed) await removeAll(extra)
 }
 
 async function upload(

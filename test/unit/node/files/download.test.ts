@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -97,3 +98,24 @@ it('downloads in order with parallel: 1, and reports a file deleted since the li
   })
   expect(events).toMatchObject(['/in/a', { code: 'NOT_FOUND' }, '/in/c', '/in/d', '/in/e'])
 })
+
+it.each([
+  ['case', 'DE', 'de'],
+  ['normal form', 'e\u0301', '\u00e9'],
+])(
+  'reports names that differ only in %s if the disk ignores that, and else copies both',
+  async (what, first, second) => {
+    await using folder = await tempFolder('download')
+    await writeFile(join(folder.path, first), '')
+    const isFolding = existsSync(join(folder.path, second))
+    const { files } = client()
+    for (const name of [first, second]) await files.put(`/${what}/${name}/part`, name, { parents: true })
+    const copy = join(folder.path, 'copy')
+    const failed: string[] = []
+    await downloadTree(files, `/${what}`, copy, { overwrite: true, onFailed: path => failed.push(path) })
+    const copied = isFolding ? [first] : [first, second]
+    expect(failed).toEqual(isFolding ? [`/${what}/${second}`] : [])
+    expect(await readdir(copy)).toHaveLength(copied.length)
+    for (const name of copied) expect(await contentOf(join(copy, name))).toEqual({ part: name })
+  },
+)
