@@ -145,6 +145,7 @@ export const RDD_OPTIONS = {
       ...SCHEMA,
       partitionBy: true,
       replaceWhere: true,
+      values: true,
       partitionOverwriteMode: true,
       mergeSchema: true,
       txnAppId: true,

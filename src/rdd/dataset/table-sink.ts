@@ -15,13 +15,25 @@ export interface TableSink {
 /** What `saveAsTable` does if the table exists. See {@link TableSaveOptions.mode}. */
 export type TableMode = 'errorIfExists' | 'append' | 'overwrite' | 'overwritePartitions' | 'ignore'
 
+/** A value that SQL takes as a parameter. */
+type ParameterValue =
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | Date
+  | Uint8Array
+  | readonly ParameterValue[]
+
 /** Options of `saveAsTable`. */
 export interface TableSaveOptions extends ActionOptions {
   /**
    * What happens if the table exists:
    * - `'errorIfExists'` fails with ALREADY_EXISTS.
    * - `'append'` adds the rows. Columns are matched by name, and missing ones are NULL.
-   * - `'overwrite'` replaces the rows and the columns. Earlier versions stay readable until VACUUM.
+   * - `'overwrite'` replaces the rows and the columns, and warns if a column loses its type or NOT NULL. Earlier
+   *   versions stay readable until VACUUM.
    * - `'overwritePartitions'` replaces the partitions that get rows. Columns are matched as for an append.
    * - `'ignore'` saves nothing.
    * @default 'errorIfExists'
@@ -42,6 +54,8 @@ export interface TableSaveOptions extends ActionOptions {
    * `timeZone`, and UTC for an RDD.
    */
   replaceWhere?: string
+  /** The parameters of `replaceWhere`: `$1`, `$2` and `?` as an array, or `$name` as an object. */
+  values?: readonly ParameterValue[] | Readonly<Record<string, ParameterValue>>
   /** As in Spark, `'dynamic'` turns `mode: 'overwrite'` into `'overwritePartitions'`. @default 'static' */
   partitionOverwriteMode?: 'static' | 'dynamic'
   /**
@@ -54,7 +68,8 @@ export interface TableSaveOptions extends ActionOptions {
   txnAppId?: string
   /**
    * A non-negative integer that the commit records for `txnAppId`. The save is skipped if the table already has this
-   * number or a higher one, so a repeated run appends nothing twice.
+   * number or a higher one, so a repeated run appends nothing twice. It warns if the table has a higher one, or has
+   * been restored, truncated or replaced since this one.
    */
   txnVersion?: number
 }

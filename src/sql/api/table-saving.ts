@@ -74,6 +74,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       columns: described.map(column => ({
         ...column,
         isNumber: rows.isInferred && column.type === 'DOUBLE',
+        isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
       })),
       isZoned: false,
       isCounted: rows.isCached,
@@ -100,7 +101,7 @@ export async function saveAsTable(
   given: TableSaveOptions = {},
   timeZone = 'UTC',
 ): Promise<SavedTable> {
-  const { overwrite: _overwrite, partitionBy, replaceWhere, ...rest } = given
+  const { overwrite: _overwrite, partitionBy, replaceWhere, values, ...rest } = given
   const options = { name: 'saveAsTable', ...rest }
   if (typeof name !== 'string')
     throw invalid(`saveAsTable() takes the name of a table, as in saveAsTable('sales')`)
@@ -115,7 +116,11 @@ export async function saveAsTable(
   const write: TableWrite = { mode, partitionBy: names, txn }
   const hostOf = queryHosts.get(environment)!
   if (replaceWhere !== undefined && mode === 'overwrite')
-    write.replaceWhere = rowReplacer(replaceWhere, hostOf(replaceWhere, timeZone, options))
+    write.replaceWhere = rowReplacer(
+      replaceWhere,
+      hostOf(replaceWhere, timeZone, options),
+      values && { values },
+    )
   else if (replaceWhere !== undefined)
     environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
   const path = await writablePath(environment.files, name, { signal: options.signal })

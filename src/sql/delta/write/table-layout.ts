@@ -33,6 +33,8 @@ export interface TableFiles {
 export interface GivenColumn extends SourceColumn {
   /** The values are JavaScript numbers, so integers convert to text without `.0`. */
   isNumber?: boolean
+  /** An option of the save has given its type. */
+  isDeclared?: boolean
 }
 
 export interface GivenRows {
@@ -63,6 +65,11 @@ export function newSchema(
   const fields = schemaFor(columns)
   for (const [at, field] of fields.entries()) if (columns[at]!.isInstant) field.metadata[INSTANT] = true
   for (const name of notNull) named(fields, name, 'the query').nullable = false
+  return partitionedSchema(fields, partitionBy)
+}
+
+/** @throws SQL_INVALID */
+export function partitionedSchema(fields: Field[], partitionBy: readonly string[]): TableSchema {
   const partitionFields = partitionBy.map(name =>
     named(fields, name, 'cannot partition the table: the query'),
   )

@@ -11,6 +11,7 @@ import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { withReruns, type ReadSet } from './conflicts.ts'
 import { partitionKey } from './partition-values.ts'
+import { overwriteWarning, skipWarning } from './save-warnings.ts'
 import { mergedSchema, newSchema, schemaOf, type ColumnMatch, type TableSchema } from './table-layout.ts'
 import { Transaction, type TableRows, type WriteContext } from './transaction.ts'
 import { checkWritable } from './writer-features.ts'
@@ -26,7 +27,7 @@ export interface TableWrite {
   partitionBy?: readonly string[] | undefined
   /** How columns are matched to those of an existing table. @default 'name' */
   match?: ColumnMatch
-  /** NOT NULL columns, if this write defines the schema. */
+  /** NOT NULL columns, if this write defines the schema. Absent for a save, which cannot declare any. */
   notNull?: readonly string[]
   /** Keeps the table's columns, and adds the columns and struct fields that it lacks. */
   mergeSchema?: boolean | undefined
@@ -43,7 +44,10 @@ export interface ReplacedTables {
   base: Snapshot | undefined
 }
 
-export type Replaced = Pick<ReadSet, 'removes' | 'dependsOn'>
+export interface Replaced extends Pick<ReadSet, 'removes' | 'dependsOn'> {
+  /** The condition, for the table's history. */
+  predicate?: string
+}
 
 /** @param open Called once, and only if there is something to write. */
 export async function writeRows(
@@ -60,8 +64,11 @@ export async function writeRows(
   const attempt = async (): Promise<SavedTable> => {
     const base = await existingTable(context.files, path, write, options)
     const isRepeated = txn && (base?.transactions.get(txn.appId)?.version ?? -1) >= txn.version
-    if (base !== undefined && (write.mode === 'ignore' || isRepeated))
+    if (base !== undefined && (write.mode === 'ignore' || isRepeated)) {
+      const warning = isRepeated && (await skipWarning(context.files, base, txn, options))
+      if (warning) context.warn(warning)
       return { version: base.version, rowCount: 0, skipped: true }
+    }
     checkMode(path, base, write)
     rows ??= stack.use(await open())
     // A writer that loses the race to create the table retries against the existing one.
@@ -164,13 +171,18 @@ async function writeOnce(
     parameters: {
       mode: base === undefined ? 'ErrorIfExists' : mode === 'append' ? 'Append' : 'Overwrite',
       partitionBy: JSON.stringify(schema.partitionFields.map(({ name }) => name)),
+      ...(replaced?.predicate !== undefined && { predicate: replaced.predicate }),
+      ...(mode === 'overwritePartitions' && { isDynamicPartitionOverwrite: 'true' }),
     },
     metrics: { numOutputRows: rowCount },
     schema,
     txn,
     ...(replaced ?? replacedBy(mode, base, transaction, schema)),
   })
-  return version === undefined ? undefined : { version, rowCount, skipped: false }
+  if (version === undefined) return undefined
+  const warning = isDefining && write.notNull === undefined && base && overwriteWarning(base, schema, columns)
+  if (warning) context.warn(warning)
+  return { version, rowCount, skipped: false }
 }
 
 function replacedBy(

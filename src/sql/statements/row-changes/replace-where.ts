@@ -40,5 +40,5 @@ export async function replaceWhere(
   const readsAll = transaction.reads.length > 0
   const dependsOn = async (changed: Snapshot): Promise<boolean> =>
     readsAll || (await run.selectsAny(change, { ...changed, fields: written.fields }))
-  return { removes, dependsOn }
+  return { removes, dependsOn, predicate: condition }
 }

@@ -47,6 +47,16 @@ test('replaceWhere is evaluated in the time zone of the query', async () => {
   expect(await ids()).toEqual([2, 3])
 })
 
+test('replaceWhere takes parameters of its own, by position or by name', async () => {
+  await save(`(1, 'a'), (2, 'it''s'), (3, 'c')`)
+  await save(`(4, 'it''s')`, { mode: 'overwrite', replaceWhere: 'p = ? and id > ?', values: [`it's`, 1] })
+  await mesh
+    .sql(`select $p::int id, 'a' p`, { values: { p: 5 } })
+    .saveAsTable('t', { mode: 'overwrite', replaceWhere: 'p in $p', values: { p: ['a', 'c'] } })
+  expect(await ids()).toEqual([4, 5])
+  await expect(save(`(6, 'a')`, { mode: 'overwrite', replaceWhere: 'p = $1' })).rejects.toThrow('{ values }')
+})
+
 test('a dynamic overwrite keeps the other partitions', async () => {
   await save(`(1, 'a'), (2, 'b')`, { partitionBy: 'p' })
   await save(`(3, 'a')`, { mode: 'overwrite', partitionOverwriteMode: 'dynamic' })
@@ -78,6 +88,7 @@ test('a save with txnAppId and txnVersion is idempotent', async () => {
   const results = await Promise.all([batch(2, 5), batch(2, 5)])
   expect(results.map(({ rowCount }) => rowCount).sort((a, b) => a - b)).toEqual([0, 1])
   expect(await batch(3, 4)).toEqual({ version: 1, rowCount: 0, skipped: true })
+  expect(warnings.splice(0)).toEqual([expect.stringMatching(/txnVersion 4 was skipped.* has recorded 5/)])
   await batch(4, 0, 'other')
   expect(await ids()).toEqual([1, 2, 4])
 })

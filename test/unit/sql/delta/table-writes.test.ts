@@ -216,6 +216,7 @@ describe('concurrent writes', () => {
     expect(await ids()).toEqual([2, 3])
     beforeCommit(() => save(`(4, 5)`, 'overwrite'))
     await expect(save(`(6, 'a')`)).rejects.toMatchObject(CONFLICT)
+    expect(warnings.splice(0)).toEqual([expect.stringContaining('"p" from VARCHAR to INTEGER')])
     expect(files.list(T).filter(path => path.endsWith('.parquet'))).toHaveLength(4)
   })
 

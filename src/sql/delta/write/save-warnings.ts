@@ -1,0 +1,127 @@
+import { z } from 'zod'
+import { ignoring } from '../../../base/errors.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { actionsOf, type Txn } from '../log/actions.ts'
+import { commitInfoOf } from '../log/history.ts'
+import { commitName, LOG_FOLDER } from '../log/log-files.ts'
+import { duckTypeOf, fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { loadSnapshot } from '../log/table-log.ts'
+import { statisticsOf } from '../read/statistics.ts'
+import { DECLARED_TYPE } from './delta-types.ts'
+import type { GivenColumn, TableSchema } from './table-layout.ts'
+
+/** Warnings for saves that follow their options, with an effect that is rarely wanted. */
+
+/** A skipped save reads at most this many commits. If its batch is older, it gives no warning. */
+const SEARCHED_COMMITS_MAX = 1_000
+const SHOWN_COLUMNS_MAX = 10
+
+const operationParameters = z.record(z.string(), z.unknown()).catch({})
+
+/** Names the types and NOT NULL constraints that an overwrite has dropped from columns that it keeps. */
+export function overwriteWarning(
+  base: Snapshot,
+  { fields }: TableSchema,
+  columns: readonly GivenColumn[],
+): string | undefined {
+  const losses = fields.flatMap((field, at) => {
+    const before = fieldNamed(base.fields, field.name)
+    if (before === undefined) return []
+    const losesType = !columns[at]!.isDeclared && !isUntyped(before, base) && !keepsType(before, field)
+    if (before.nullable && !losesType) return []
+    const declared = before.metadata[DECLARED_TYPE]
+    const type = typeof declared === 'string' ? declared : duckTypeOf(before.type)
+    return `"${field.name}" from ${type}${before.nullable ? '' : ' NOT NULL'} to ${duckTypeOf(field.type)}`
+  })
+  if (losses.length === 0) return undefined
+  const shown =
+    losses.slice(0, SHOWN_COLUMNS_MAX).join(', ') + (losses.length > SHOWN_COLUMNS_MAX ? ', …' : '')
+  return (
+    `the overwrite of ${base.path} has changed ${shown}: mergeSchema: true keeps a table's types and NOT NULL, ` +
+    `and RESTORE of version ${base.version} brings them back. CREATE OR REPLACE TABLE changes them on purpose`
+  )
+}
+
+/** A column that had only nulls became VARCHAR for lack of a better type. */
+function isUntyped(field: Field, { files }: Snapshot): boolean {
+  const statistics = statisticsOf(field)
+  return (
+    field.type === 'string' && files.size > 0 && files.values().every(add => statistics(add).hasOnlyNulls)
+  )
+}
+
+function keepsType(before: Field, after: Field): boolean {
+  return !(DECLARED_TYPE in before.metadata) && isAlike(before.type, after.type)
+}
+
+/** Structs may gain, lose and reorder fields, as a table does its columns. */
+function isAlike(before: DeltaType, after: DeltaType): boolean {
+  if (typeof before === 'string' || typeof after === 'string') return before === after
+  if (before.type === 'array') return after.type === 'array' && isAlike(before.elementType, after.elementType)
+  if (before.type === 'map')
+    return (
+      after.type === 'map' &&
+      isAlike(before.keyType, after.keyType) &&
+      isAlike(before.valueType, after.valueType)
+    )
+  return (
+    after.type === 'struct' &&
+    before.fields.every(({ name, type }) => isAlike(type, fieldNamed(after.fields, name)?.type ?? type))
+  )
+}
+
+/** Explains a save that `txnVersion` skips, unless it repeats the latest batch and the table still holds that. */
+export async function skipWarning(
+  files: FileResolver,
+  table: Snapshot,
+  { appId, version }: Txn,
+  options: AbortOptions,
+): Promise<string | undefined> {
+  const recorded = table.transactions.get(appId)!
+  const skipped = `the save to ${table.path} with txnAppId ${JSON.stringify(appId)} and txnVersion ${version} was skipped`
+  const remedy = 'to save these rows, pass a higher txnVersion or another txnAppId'
+  if (version < recorded.version)
+    return `${skipped}, because the table has recorded ${recorded.version}: ${remedy}`
+  const undoing = await undoingVersion(files, table, recorded, options)
+  if (undoing === undefined) return undefined
+  return `${skipped}, although version ${undoing} has since restored, emptied or replaced the table: ${remedy}`
+}
+
+/** Searches the log backwards for a commit that has discarded the rows of `txn`. The record outlives them. */
+async function undoingVersion(
+  files: FileResolver,
+  { path, version: latest }: Snapshot,
+  txn: Txn,
+  options: AbortOptions,
+): Promise<number | undefined> {
+  for (let version = latest, count = 0; version >= 0 && count < SEARCHED_COMMITS_MAX; count++) {
+    const file = `${path}/${LOG_FOLDER}/${commitName(version)}`
+    const content = await files.store.read(file, options)
+    if (content === undefined) return undefined
+    const actions = actionsOf(file, content)
+    if (actions.some(action => action.txn?.appId === txn.appId)) return undefined
+    const { operation, operationParameters: given } = commitInfoOf(actions)
+    const parameters = operationParameters.parse(given)
+    if (replacesAllRows(String(operation), parameters)) return version
+    const restored = operation === 'RESTORE' ? Number(parameters['version'] ?? NaN) : NaN
+    if (!(restored < version)) {
+      version--
+      continue
+    }
+    const earlier = await loadSnapshot(files, path, { ...options, version: restored }).catch(
+      ignoring('NOT_FOUND'),
+    )
+    if (earlier !== undefined && earlier.transactions.get(txn.appId)?.version !== txn.version) return version
+    version = restored
+  }
+  return undefined
+}
+
+/** Spark has operations of its own for CREATE OR REPLACE. */
+function replacesAllRows(operation: string, parameters: Record<string, unknown>): boolean {
+  const { mode, predicate, isDynamicPartitionOverwrite } = parameters
+  if (operation !== 'WRITE') return /^TRUNCATE$|REPLACE TABLE/.test(operation)
+  return mode === 'Overwrite' && predicate === undefined && isDynamicPartitionOverwrite !== 'true'
+}
