@@ -1,13 +1,13 @@
-import { INSTANT, type Field } from '../delta/log/schema.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
 import { inBatches } from '../delta/log/table-files.ts'
-import type { DataFile } from '../delta/read/data-files.ts'
+import { partitionFields, type DataFile } from '../delta/read/data-files.ts'
+import { localTimeOf } from '../delta/read/partition-values.ts'
 import { compactionBatches } from '../delta/read/small-files.ts'
 import { schemaOf } from '../delta/write/table-layout.ts'
 import { Transaction } from '../delta/write/transaction.ts'
 import { checkWritable } from '../delta/write/writer-features.ts'
 import type { Cursor } from './cursor.ts'
-import { generated } from './script.ts'
-import { Pins } from './select/pins.ts'
+import { rewriteFiles } from './rewrite-files.ts'
 import { counted, type Outcome, type ParsedStatement, type Session } from './session.ts'
 import { Target } from './target.ts'
 
@@ -25,19 +25,19 @@ export function parseOptimize(cursor: Cursor): ParsedStatement {
     const errors: unknown[] = []
     const compact = async (batch: readonly DataFile[]): Promise<void> => {
       if (errors.length > 0) return
-      const pins = new Pins()
-      pins.bind('batch', { ...snapshot, files: new Map(batch.map(({ path, add }) => [path, add])) })
+      const source = { ...snapshot, files: new Map(batch.map(({ path, add }) => [path, add])) }
       using transaction = new Transaction(session, snapshot.path, snapshot)
-      const schema = schemaOf({ ...snapshot, fields: snapshot.fields.map(withoutLengths) })
-      const query = generated('FROM batch', target.position)
-      await session.withQuery(query, rows => rows.stage(transaction, schema, 'position'), { pins, parts: 1 })
+      await rewriteFiles(session, transaction, source, schemaOf(snapshot), {
+        position: target.position,
+        parts: 1,
+      })
       const removes = batch.map(({ add }) => add)
       const committed = await transaction.commit({ operation: 'OPTIMIZE', removes, dataChange: false })
       version = Math.max(version, committed!)
       merged += batch.length
     }
     // The other batches must end before the statement fails or runs again.
-    await inBatches(compactionBatches(snapshot), batch => compact(batch).catch(error => errors.push(error)))
+    await inBatches(batchesOf(snapshot), batch => compact(batch).catch(error => errors.push(error)))
     if (errors.length > 0) throw errors[0]
     const message = `merged ${counted(merged, 'small file')} of ${target.name} (version ${version})`
     return { ...target.fields, version, message }
@@ -45,7 +45,11 @@ export function parseOptimize(cursor: Cursor): ParsedStatement {
   return { command: 'OPTIMIZE', run }
 }
 
-/** Texts are copied as they are, even if they do not have their declared length. */
-function withoutLengths(field: Field): Field {
-  return { ...field, metadata: { [INSTANT]: field.metadata[INSTANT] } }
+/** Partition times with and without an offset are merged separately: to their writer, they may be different instants. */
+function batchesOf(snapshot: Snapshot): DataFile[][] {
+  const columns = partitionFields(snapshot)
+  const groups = Map.groupBy(snapshot.files, ([, add]) =>
+    columns.map(column => localTimeOf(add.partitionValues, column) === undefined).join(),
+  )
+  return [...groups.values()].flatMap(files => compactionBatches({ ...snapshot, files: new Map(files) }))
 }

@@ -1,5 +1,5 @@
 import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
-import { decimalOf, type DeltaType } from '../log/schema.ts'
+import { decimalOf, type DeltaType, type Field } from '../log/schema.ts'
 
 /** Normalizes partition values, which the log stores as text in writer-specific formats. */
 
@@ -11,6 +11,17 @@ const INTEGER_BITS = new Map([
 ])
 const NUMBER = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,3}))?$/i
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(\.\d{1,6})?0*(Z|[+-]\d\d:\d\d)?$/
+
+/** The text of a partition column among the values of a file. */
+export function partitionTextOf(values: Record<string, string | null>, { name }: Field): string | null {
+  return Object.entries(values).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1] ?? null
+}
+
+/** The text of a `timestamp` column if it has no offset. It is read as UTC, but to its writer it was a local time. */
+export function localTimeOf(values: Record<string, string | null>, column: Field): string | undefined {
+  const text = column.type === 'timestamp' ? partitionTextOf(values, column) : null
+  return text && !/(?:Z|[+-]\d\d:\d\d)$/.test(text) ? text : undefined
+}
 
 /** The canonical text of a value, whose cast is independent of the session's time zone. Undefined if invalid. */
 export function canonicalValue(type: DeltaType, text: string): string | undefined {

@@ -5,8 +5,9 @@ import type { Action, Add, Metadata } from '../log/actions.ts'
 import { fieldsOf } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import type { ReadSet } from './conflicts.ts'
+import { localTimesIn, partitionKey } from './partition-values.ts'
 import { schemaOf, type TableSchema } from './table-layout.ts'
-import { protocolFor } from './writer-features.ts'
+import { columnNeedingNtz, protocolFor } from './writer-features.ts'
 
 /** What a commit does besides adding the files that were written for it. */
 export interface Change extends Omit<ReadSet, 'snapshot'> {
@@ -73,8 +74,50 @@ export function commitActions(change: Change, { id, base, adds, readsTable }: Wr
     ...removes.map(({ path, partitionValues, size, deletionVector }) => ({
       remove: { path, ...removal, partitionValues, size, deletionVector },
     })),
-    ...[...restores, ...adds].map(add => ({ add: { ...add, dataChange } })),
+    ...[...restores, ...withLocalTimes(adds, change, base)].map(add => ({ add: { ...add, dataChange } })),
   ]
+}
+
+/** What a committed change means for the table's other readers. */
+export function commitWarnings(change: Change, base: Snapshot | undefined): string[] {
+  if (base === undefined) return []
+  const warnings = schemaOf(base)
+    .partitionFields.filter(field => [...localTimesIn(rewrittenBy(change), field).values()].includes(null))
+    .map(
+      ({ name }) =>
+        `partition column "${name}" of ${base.path} had the same time with and without an offset, and its rewritten ` +
+        `rows now have it in UTC: if their writer meant another zone, RESTORE version ${base.version} and make the change there`,
+    )
+  const column = columnNeedingNtz(change.schema?.fields ?? [], base.protocol)
+  if (column !== undefined)
+    warnings.push(
+      `column "${column.name}" needs the Delta feature timestampNtz, so ${base.path} now has reader version 3, which older ` +
+        `Delta readers cannot open and RESTORE does not lower: declare times as TIMESTAMPTZ to keep a table's protocol`,
+    )
+  return warnings
+}
+
+/** The removed files whose rows the new files may hold. An overwrite without a condition keeps no row of them. */
+function rewrittenBy({ operation, parameters, removes = [] }: Change): readonly Add[] {
+  return operation === 'WRITE' && parameters?.['predicate'] === undefined ? [] : removes
+}
+
+/** Rewritten rows keep a partition time without an offset, so that it stays the same instant to its writer. */
+function withLocalTimes(adds: readonly Add[], change: Change, base: Snapshot | undefined): readonly Add[] {
+  if (base === undefined) return adds
+  const before = schemaOf(base)
+  let result = adds
+  for (const [at, field] of before.partitionFields.entries()) {
+    const times = localTimesIn(rewrittenBy(change), field)
+    if (times.size === 0) continue
+    // The change may rename the column.
+    const column = (change.schema ?? before).partitionFields[at]!
+    result = result.map(add => {
+      const text = times.get(partitionKey(add.partitionValues, [column]))
+      return text ? { ...add, partitionValues: { ...add.partitionValues, [column.name]: text } } : add
+    })
+  }
+  return result
 }
 
 /** Unchanged metadata is omitted, so that concurrent appends do not conflict with an overwrite. */

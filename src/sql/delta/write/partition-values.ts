@@ -1,7 +1,8 @@
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
+import type { Add } from '../log/actions.ts'
 import { decimalOf, duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
-import { canonicalValue } from '../read/partition-values.ts'
+import { canonicalValue, localTimeOf, partitionTextOf } from '../read/partition-values.ts'
 import { castFailure } from './checked-cast.ts'
 
 /** The values of partition columns, which a log holds as text. */
@@ -44,13 +45,26 @@ export function partitionText(value: string, { name, type, nullable }: Field): s
 
 /** A key that is equal for all files of a partition, regardless of how their writers formatted the values. */
 export function partitionKey(values: Record<string, string | null>, columns: readonly Field[]): string {
-  const byName = new Map(Object.entries(values).map(([name, text]) => [name.toLowerCase(), text]))
   return JSON.stringify(
-    columns.map(({ name, type }) => {
-      const text = byName.get(name.toLowerCase())
-      return text ? canonical(text, type) : null
+    columns.map(column => {
+      const text = partitionTextOf(values, column)
+      return text ? canonical(text, column.type) : null
     }),
   )
+}
+
+/**
+ * The local times that some files have in a partition column, by `partitionKey`. One that another of the files has
+ * with an offset is null, because their rows cannot be told apart once they are rewritten.
+ */
+export function localTimesIn(files: readonly Add[], column: Field): Map<string, string | null> {
+  if (column.type !== 'timestamp') return new Map()
+  const times = new Map<string, string | null>()
+  for (const [key, same] of Map.groupBy(files, file => partitionKey(file.partitionValues, [column]))) {
+    const local = same.flatMap(file => localTimeOf(file.partitionValues, column) ?? [])
+    if (local.length > 0) times.set(key, local.length === same.length ? local[0]! : null)
+  }
+  return times
 }
 
 function canonical(text: string, type: DeltaType): string {

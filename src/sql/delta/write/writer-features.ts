@@ -11,6 +11,7 @@ import { typesIn } from './delta-types.ts'
 
 /** From these versions on, a protocol lists its table features explicitly. */
 const LISTING = { minReaderVersion: 3, minWriterVersion: 7 } as const
+const DEFAULT_PROTOCOL: Protocol = { minReaderVersion: 1, minWriterVersion: 2 }
 const NTZ = 'timestampNtz'
 
 /** The features implied by legacy writer versions, each with the first version that implies it. */
@@ -88,17 +89,31 @@ export function mayCheckpoint({ metadata: { configuration }, transactions }: Sna
 
 /** The lowest protocol for these fields. Undefined if the table has it already. */
 export function protocolFor(fields: readonly Field[], current: Protocol | undefined): Protocol | undefined {
-  if (!fields.some(({ type }) => typesIn(type).includes('timestamp_ntz')))
-    return current === undefined ? { minReaderVersion: 1, minWriterVersion: 2 } : undefined
-  if (current?.writerFeatures?.includes(NTZ) === true) return undefined
-  // NOT NULL is an invariant to Spark, so a new table keeps the features of writer version 2.
-  const version = current?.minWriterVersion ?? 2
-  const written =
-    version === LISTING.minWriterVersion
-      ? (current?.writerFeatures ?? [])
-      : Object.entries(IMPLIED).flatMap(([name, since]) => (since <= version ? [name] : []))
-  const read = current?.readerFeatures ?? written.filter(name => name === 'columnMapping')
-  return { ...LISTING, readerFeatures: [...read, NTZ], writerFeatures: [...written, NTZ] }
+  const protocol = current ?? DEFAULT_PROTOCOL
+  const version = protocol.minWriterVersion
+  const isListing = version === LISTING.minWriterVersion
+  const written = isListing
+    ? (protocol.writerFeatures ?? [])
+    : Object.entries(IMPLIED).flatMap(([name, since]) => (since <= version ? [name] : []))
+  // NOT NULL is an invariant to Spark, which opens no version of a table that uses a feature without having it.
+  const hasNotNull = fieldsByPath({ type: 'struct', fields }).some(([, { nullable }]) => !nullable)
+  const lacksInvariants = hasNotNull && !written.includes('invariants')
+  const writerFeatures = lacksInvariants ? [...written, 'invariants'] : written
+  if (columnNeedingNtz(fields, protocol) !== undefined) {
+    const read = protocol.readerFeatures ?? written.filter(name => name === 'columnMapping')
+    return { ...LISTING, readerFeatures: [...read, NTZ], writerFeatures: [...writerFeatures, NTZ] }
+  }
+  if (!lacksInvariants) return current === undefined ? protocol : undefined
+  return isListing ? { ...protocol, writerFeatures } : { ...protocol, minWriterVersion: IMPLIED.invariants }
+}
+
+/** The first column with a TIMESTAMP in it, unless the protocol has the feature for that. */
+export function columnNeedingNtz(
+  fields: readonly Field[],
+  { writerFeatures = [] }: Protocol,
+): Field | undefined {
+  if (writerFeatures.includes(NTZ)) return undefined
+  return fields.find(({ type }) => typesIn(type).includes('timestamp_ntz'))
 }
 
 function unwritable(table: string, what: string): Error {
