@@ -1,23 +1,53 @@
 import { fieldNamed } from '../delta/log/schema.ts'
+import { isDeltaTable } from '../delta/read/delta-path.ts'
 import { checkDeclared, schemaFor } from '../delta/write/delta-types.ts'
 import { schemaOf } from '../delta/write/table-layout.ts'
 import { Transaction } from '../delta/write/transaction.ts'
 import { checkWritable } from '../delta/write/writer-features.ts'
 import { parseSqlType } from '../duckdb/sql-types.ts'
+import { isSign, isWord } from '../parser/tokens.ts'
+import { parseDropColumns, parseRenameColumn } from './alter-columns.ts'
 import { emptyQuery, parseColumn } from './create.ts'
 import type { Cursor } from './cursor.ts'
+import { parseRenameTable } from './rename-table.ts'
 import { itemsOf } from './script.ts'
 import { counted, type ParsedStatement } from './session.ts'
 import { Target } from './target.ts'
 
-const ONLY_ADDS = 'ALTER only adds columns: CREATE OR REPLACE TABLE … AS SELECT makes other changes'
+const SUPPORTED =
+  'ALTER TABLE adds, renames and drops columns, and renames a table: CREATE OR REPLACE makes other changes'
+/** Without COLUMN before them, these words begin other forms of DROP. */
+const OTHER_OBJECTS = ['constraint', 'partition', 'feature']
 
-/** `ALTER TABLE t ADD [COLUMN] [IF NOT EXISTS] a INT`, or `… ADD COLUMNS (a INT, b DATE)`. It rewrites no file. */
+/** `ALTER TABLE [IF EXISTS] t` with ADD, RENAME or DROP. */
 export function parseAlter(cursor: Cursor): ParsedStatement {
-  const { script } = cursor
-  if (!cursor.accept('alter', 'table')) throw cursor.refused(ONLY_ADDS)
+  if (!cursor.accept('alter', 'table')) throw cursor.refused(SUPPORTED)
+  const mayLack = cursor.accept('if', 'exists')
   const target = new Target(cursor)
-  if (!cursor.accept('add')) throw cursor.refused(ONLY_ADDS)
+  const statement = parseAction(cursor, target)
+  return {
+    ...statement,
+    run: async session => {
+      if (mayLack && !(await isDeltaTable(session.files, target.path, { signal: session.signal })))
+        return { ...target.fields, message: `there is no table ${target.name} to alter` }
+      return await statement.run(session)
+    },
+  }
+}
+
+function parseAction(cursor: Cursor, target: Target): ParsedStatement {
+  if (cursor.accept('rename', 'to')) return parseRenameTable(cursor, target)
+  if (cursor.accept('rename')) return parseRenameColumn(cursor, target)
+  if (cursor.accept('add')) return parseAddColumns(cursor, target)
+  const [, object, more] = cursor.rest
+  if ((isWord(object, ...OTHER_OBJECTS) && more !== undefined) || !cursor.accept('drop'))
+    throw cursor.refused(SUPPORTED)
+  return parseDropColumns(cursor, target)
+}
+
+/** `ADD [COLUMN] [IF NOT EXISTS] a INT`, or `ADD COLUMNS (a INT, b DATE)`, after its first word. It rewrites no file. */
+function parseAddColumns(cursor: Cursor, target: Target): ParsedStatement {
+  const { script } = cursor
   if (!cursor.accept('column')) cursor.accept('columns')
   const mayExist = cursor.accept('if', 'not', 'exists')
   const { position } = cursor
@@ -28,6 +58,8 @@ export function parseAlter(cursor: Cursor): ParsedStatement {
   cursor.checkColumns(position, names)
   for (const { name, type, isNotNull, position: at } of columns) {
     if (type.length === 0) throw script.invalid(at, `the column "${name}" needs a type`)
+    if (isSign(type[0], '.'))
+      throw script.refused(at, 'ADD takes whole columns: mergeSchema adds fields to a struct')
     if (isNotNull) throw script.refused(at, `a new column cannot be NOT NULL: existing rows get NULL in it`)
   }
   const query = emptyQuery(script, columns)
