@@ -1,3 +1,4 @@
+import { dayOf, isUtcMidnight, TIMESTAMPTZ } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { parseSqlType, withLists, type SqlType } from '../../duckdb/sql-types.ts'
@@ -119,6 +120,8 @@ interface Conversion {
 }
 
 function converted(value: string, from: string, to: string): Conversion {
+  if (from === TIMESTAMPTZ && to === 'DATE')
+    return { cast: dayOf(value), isExact: `(${isUtcMidnight(value)} OR ${dayOf(value)} = ${value})` }
   const tolerance = TOLERANCES[from]
   if (tolerance !== undefined && to.startsWith('DECIMAL')) {
     // The shortest text of a float is the number that was meant: 19.99, not 19.98999977.

@@ -151,7 +151,8 @@ export function storedValue(
   field: Field,
   isZoned: boolean,
 ): string {
-  if (isZoned && isInstant(field)) return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }))
+  if (isZoned && isInstant(field) && type !== 'DATE')
+    return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }))
   if (isNumber && field.type === 'string')
     return checkedCast(`regexp_replace(${value}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
   return checkedCast(value, type, field)
