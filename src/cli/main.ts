@@ -28,6 +28,7 @@ import { sqlCommand } from './commands/sql.ts'
 import { submitCommand } from './commands/submit.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
+import { forTerminal } from './terminal/own-colors.ts'
 import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
 
 /** How long open connections may keep the process alive after the command is done. */
@@ -82,6 +83,7 @@ export function program(): Command {
     .version(version, '-v, --version')
     .enablePositionalOptions()
     .exitOverride()
+    .configureOutput({ outputError: (text, write) => write(forTerminal(text)) })
     .showHelpAfterError('(add --help for usage)')
     .helpCommand(false)
     .configureHelp({ subcommandTerm: command => command.name() })

@@ -22,6 +22,7 @@ import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
 import { pickFault, injectFault, restartPeer, type FaultContext } from './faults.ts'
 import { signalProcess } from '../../node/control.ts'
+import { forTerminal } from '../terminal/own-colors.ts'
 
 export interface ChaosOptions {
   actions: FaultName[]
@@ -208,7 +209,9 @@ async function confirm(directory: MeshDirectory, peers: readonly RunningPeer[]):
   try {
     const names = peers.map(({ name }) => name).join(', ')
     const answer = await prompt.question(
-      `This injects faults into ${names} in ${directory.path}, and leaves files in /chaos. Go on? [y/N] `,
+      forTerminal(
+        `This injects faults into ${names} in ${directory.path}, and leaves files in /chaos. Go on? [y/N] `,
+      ),
     )
     if (!/^y(es)?$/i.test(answer.trim())) {
       throw new ShoalError('CANCELLED', { what: 'shoal chaos' }, 'nothing was done')

@@ -3,7 +3,7 @@ import { attached } from '../attached.ts'
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
-import { print, printJson } from '../terminal/terminal.ts'
+import { print, printJson, printPath } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanTime } from '../terminal/units.ts'
 import { touchTime } from './touch-time.ts'
 import { consistency, expandPaths } from './paths.ts'
@@ -58,7 +58,7 @@ export async function createSnapshot(
   await attached(settings, async (mesh, signal) => {
     const made = await mesh.fs.createSnapshot(directory, name, { signal })
     if (settings.json) printJson(made)
-    else print(made.path)
+    else printPath(made.path)
   })
 }
 

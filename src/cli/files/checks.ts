@@ -5,7 +5,7 @@ import { ByteProgress } from '../terminal/byte-progress.ts'
 import { EXIT_FAILED, reportError } from '../terminal/error-report.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson } from '../terminal/terminal.ts'
+import { printJson, printPath } from '../terminal/terminal.ts'
 import { consistency, expandAll } from './paths.ts'
 
 /** Exit code of `shoal fs test` when the result is unknown: neither true (0) nor false (1). */
@@ -59,7 +59,7 @@ export async function showChecksums(
       })
       progress[Symbol.dispose]()
       if (settings.json) sums.push(sum)
-      else print(`${sum.value}  ${path}`)
+      else printPath(`${sum.value}  ${path}`)
     }
     if (settings.json) printJson(sums.length === 1 ? sums[0] : sums)
   })

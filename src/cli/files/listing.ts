@@ -2,10 +2,11 @@ import type { FileEntry } from '../../dht/index.ts'
 import { attached, peerNames } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table, type Column } from '../terminal/table.ts'
-import { colors, print, printJson } from '../terminal/terminal.ts'
+import { colors, print, printData, printJson, printPath } from '../terminal/terminal.ts'
 import { humanBytes, humanTime } from '../terminal/units.ts'
 import { parseFind } from './find.ts'
 import { consistency, expandAll } from './paths.ts'
+import { printable } from '../../base/printable.ts'
 
 export interface ListOptions {
   recursive?: boolean
@@ -41,7 +42,7 @@ export async function list(
     if (options.recursive === true) entries.sort((a, b) => (a.path < b.path ? -1 : 1))
     sortEntries(entries, options)
     if (settings.json) printJson(entries)
-    else if (options.pathsOnly === true) for (const { path } of entries) print(path)
+    else if (options.pathsOnly === true) for (const { path } of entries) printPath(path)
     else if (entries.length > 0) {
       const withPath = isMixed || entries.some(({ path }) => path !== entryPath(path, patterns[0]!))
       print(entryTable(entries, { withPath, bytes: options.bytes === true }))
@@ -100,7 +101,7 @@ export async function find(words: readonly string[], settings: Settings): Promis
     const visit = (entry: FileEntry): void => {
       if (!tests.every(test => test(entry))) return
       if (settings.json) found.push(entry)
-      else print(entry.path)
+      else printPath(entry.path)
     }
     for (const root of await expandAll(mesh, paths, signal, settings)) {
       visit(root)
@@ -120,7 +121,7 @@ export async function showEntries(
     const entries = await expandAll(mesh, patterns, signal, settings)
     if (settings.json) printJson(entries.length === 1 ? entries[0] : entries)
     else if (options.format !== undefined)
-      for (const entry of entries) print(formatted(entry, options.format))
+      for (const entry of entries) printData(formatted(entry, options.format))
     else print(entries.map(described).join('\n\n'))
   })
 }
@@ -143,7 +144,7 @@ function described(entry: FileEntry): string {
       ['file id', entry.fileId ?? ''],
     )
   }
-  return rows.map(([name, value]) => `${colors.dim(name.padEnd(10))}  ${value}`).join('\n')
+  return rows.map(([name, value]) => `${colors.dim(name.padEnd(10))}  ${printable(value)}`).join('\n')
 }
 
 function octal(mode: number): string {
@@ -246,7 +247,7 @@ export async function countEntries(
           ? ['none', 'inf', 'none', 'inf']
           : [...left(quota.names, String), ...left(quota.bytes, size)]
       const cells = [...(options.quota === true ? named : []), directories, files, size(sizeBytes)]
-      print(`${cells.map(wide).join('')} ${path}`)
+      printPath(`${cells.map(wide).join('')} ${path}`)
     }
   })
 }

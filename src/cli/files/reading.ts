@@ -3,8 +3,9 @@ import type { MeshOperations } from '../../node/control.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
-import { note, printBytes } from '../terminal/terminal.ts'
+import { note, print, printBytes } from '../terminal/terminal.ts'
 import { consistency, expandAll } from './paths.ts'
+import { printable } from '../../base/printable.ts'
 
 /** `shoal fs cat` and `text`. `-` is standard input. */
 export async function printFiles(
@@ -60,7 +61,7 @@ export async function printEnds(
         `--follow: it takes one file, not ${entries.length}`,
       )
     for (const [index, entry] of entries.entries()) {
-      if (entries.length > 1) await printBytes(Buffer.from(`${index > 0 ? '\n' : ''}==> ${entry.path} <==\n`))
+      if (entries.length > 1) print(`${index > 0 ? '\n' : ''}==> ${printable(entry.path)} <==`)
       if (options.follow === true) await followEnd(mesh, entry, options, signal)
       else await printEnd(end, mesh, entry, options, { signal, ...consistency(settings) })
     }

@@ -1,12 +1,13 @@
 import type { DetachedJob, RDD } from '../../index.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson, shown } from '../terminal/terminal.ts'
+import { printData, printJson, shown } from '../terminal/terminal.ts'
 
 /** Prints a job's result: one array element per line, and strings unquoted. */
 export function printValue(value: unknown, settings: Settings): void {
   if (settings.json) printJson({ result: plain(value) })
-  else if (Array.isArray(value)) for (const row of value) print(typeof row === 'string' ? row : shown(row))
-  else if (value !== undefined) print(typeof value === 'string' ? value : shown(value))
+  else if (Array.isArray(value))
+    for (const row of value) printData(typeof row === 'string' ? row : shown(row))
+  else if (value !== undefined) printData(typeof value === 'string' ? value : shown(value))
 }
 
 export function isDataset(value: unknown): value is RDD<unknown> {

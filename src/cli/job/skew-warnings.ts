@@ -60,6 +60,6 @@ export class SkewWarnings {
 }
 
 function onTerminal(line: string): void {
-  // Erases a progress bar that may be there.
-  if (isTerminal()) note(`\r\x1b[2K${errorColors.yellow(line)}`)
+  // A progress line erases itself before other output.
+  if (isTerminal()) note(errorColors.yellow(line))
 }

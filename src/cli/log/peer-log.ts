@@ -1,6 +1,7 @@
 import { writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pino, type Logger } from 'pino'
+import { forTerminal } from '../terminal/own-colors.ts'
 import { LogFile } from './log-file.ts'
 import { readableLine } from './log-line.ts'
 
@@ -22,7 +23,7 @@ export function openPeerLog(peer: string, file: string | undefined, bytesMax: nu
   }
   const isTerminal = process.stderr.isTTY === true
   const write = (line: string): void =>
-    toStandardError(isTerminal ? `${readableLine(line.trimEnd())}\n` : line)
+    toStandardError(isTerminal ? `${forTerminal(readableLine(line.trimEnd()))}\n` : line)
   return { logger: pino(options, { write }), file: undefined }
 }
 

@@ -82,8 +82,7 @@ export async function drain(
         )
       }
       const text = `${progress.name}: ${describe(progress)}`
-      if (text !== shown && !settings.json && (isTerminal() || shown === ''))
-        process.stderr.write(`${text}\n`)
+      if (text !== shown && !settings.json && (isTerminal() || shown === '')) note(text)
       shown = text
       await sleep(POLL_MS, { signal })
     }

@@ -12,7 +12,6 @@ import {
 import { attached } from '../attached.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
 import type { Settings } from '../settings.ts'
-import { printable } from '../sql/show-rows.ts'
 import { compactTable, type Column } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { humanMs, humanTime } from '../terminal/units.ts'
@@ -63,12 +62,12 @@ export function jobTable(
   const progress = new Map(views.map(view => [view.jobId, progressOf(view)]))
   const entries = groupJobs(jobs, nowMs).map(entry => {
     if (entry.jobs === undefined && entry.submitted === undefined) return entry
-    const { name, reason, status, tasks } = entry
+    const { reason, status, tasks } = entry
     if (status === 'running' && entry.jobs !== undefined) {
       const done = tasksDone(entry.jobs, ({ jobId }) => progress.get(jobId)?.left)
       progress.set(entry.jobId, { tasks: `${done}/${tasks}` })
     }
-    return { ...entry, name: printable(name), reason: reason && printable(reason.split('\n', 1)[0]!) }
+    return { ...entry, reason: reason && reason.split('\n', 1)[0]! }
   })
   const rows = entries.map(({ jobId, name, status, startedMs, endedMs, reason, ...rest }) => {
     const { tasks, retried } = progress.get(jobId) ?? rest

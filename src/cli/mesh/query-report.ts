@@ -10,7 +10,6 @@ import {
 } from '../../node/control.ts'
 import { runLines } from '../job/job-report.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
-import { printable } from '../sql/show-rows.ts'
 import { table } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs, humanTime } from '../terminal/units.ts'
@@ -78,12 +77,12 @@ function stepTable({ steps, jobs }: QueryDetails, nowMs: number): string {
       ...ran(job),
       String(step.tasks),
       amountOf(step),
-      printable(`${step.how}, ${step.what}${readsOf(step)}`),
+      `${step.how}, ${step.what}${readsOf(step)}`,
     ])
   })
   const others = jobs
     .filter(({ query }) => query?.step === undefined || query.step >= steps.length)
-    .map(job => ['', ...ran(job), String(job.query?.tasks ?? ''), '', printable(job.name)])
+    .map(job => ['', ...ran(job), String(job.query?.tasks ?? ''), '', job.name])
   return table(
     [
       { title: 'STEP', align: 'right' },
@@ -116,6 +115,6 @@ function amountOf({ rows, bytes }: Pick<QueryStep, 'rows' | 'bytes'>): string {
 export function indented(text: string): string {
   return text
     .split(/\r?\n/)
-    .map(line => `  ${printable(line.replaceAll('\t', '  '))}`)
+    .map(line => `  ${line.replaceAll('\t', '  ')}`)
     .join('\n')
 }

@@ -2,7 +2,6 @@ import { stripVTControlCharacters } from 'node:util'
 import { statusOf, type JobListing, type MeshOperations, type RunOutput } from '../../node/control.ts'
 import { findRun, type ListedRun } from '../job/follow-run.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
-import { printable } from '../sql/show-rows.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
 import { humanBytes, humanMs, humanTime } from '../terminal/units.ts'
@@ -76,7 +75,7 @@ function attemptTable({ submitted }: ListedRun, nameOf: (peer: string) => string
     humanTime(startedMs),
     humanMs(Math.max(0, (end?.atMs ?? nowMs) - startedMs)),
     String(end?.exitCode ?? ''),
-    printable(end?.reason ?? ''),
+    end?.reason ?? '',
   ])
   return compactTable(
     [

@@ -23,8 +23,10 @@ export async function watch<Seen>(
 ): Promise<void> {
   const everyMs = (every === true ? WATCH_SECONDS_DEFAULT : every) * 1_000
   const isScreen = process.stdout.isTTY === true && !json
-  const show = (text: string): void =>
-    print(isScreen ? `${REDRAW}${humanTime(Date.now())}, every ${everyMs / 1_000} s\n\n${text}` : text)
+  const show = (text: string): void => {
+    if (isScreen) process.stdout.write(REDRAW)
+    print(isScreen ? `${humanTime(Date.now())}, every ${everyMs / 1_000} s\n\n${text}` : text)
+  }
   try {
     const first = await poll()
     if (isScreen) process.stdout.write(CLEAR)

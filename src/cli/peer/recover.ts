@@ -11,6 +11,7 @@ import {
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { colors, errorColors, note, print, printJson } from '../terminal/terminal.ts'
+import { forTerminal } from '../terminal/own-colors.ts'
 
 export interface RecoverOptions {
   inspect?: boolean
@@ -135,7 +136,7 @@ async function confirm({ directory, name, voters, lastIndex, isDamaged }: Direct
   if (!process.stdin.isTTY) throw usageError('there is no terminal to ask at: confirm with --yes')
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
-    const answer = await terminal.question(`Type the peer's name, ${bold(name)}, to go on: `)
+    const answer = await terminal.question(forTerminal(`Type the peer's name, ${bold(name)}, to go on: `))
     if (answer.trim() !== name)
       throw new ShoalError('CANCELLED', { what: 'the recovery' }, 'nothing was changed')
   } finally {

@@ -1,6 +1,7 @@
 import type { Mesh } from '../../node/index.ts'
 import { RDD } from '../../rdd/index.ts'
 import { shadows } from './shadows.ts'
+import { printable } from '../../base/printable.ts'
 
 export type Completions = [matches: string[], part: string]
 
@@ -56,7 +57,7 @@ async function completePath(path: string, mesh: Mesh): Promise<Completions> {
   try {
     const entries = await mesh.fs.ls(path.slice(0, cut), { consistency: 'stale', signal })
     const found = entries.map(
-      entry => path.slice(0, cut) + entry.name + (entry.type === 'directory' ? '/' : ''),
+      entry => path.slice(0, cut) + printable(entry.name) + (entry.type === 'directory' ? '/' : ''),
     )
     return [found.filter(each => each.startsWith(path)), path]
   } catch {

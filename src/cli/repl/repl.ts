@@ -13,6 +13,7 @@ import { JobBar } from '../job/job-bar.ts'
 import { RunningJobs } from '../job/running-jobs.ts'
 import { SkewWarnings } from '../job/skew-warnings.ts'
 import type { Settings } from '../settings.ts'
+import { forTerminal } from '../terminal/own-colors.ts'
 import { colors, note, print, shown } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 import { complete, type Completions } from './completion.ts'
@@ -95,7 +96,7 @@ class Session {
       prompt: PROMPT,
       useGlobal: true,
       ignoreUndefined: true,
-      writer: shown,
+      writer: value => forTerminal(shown(value)),
       eval: (source, _context, _file, done) =>
         this.#isQueryNext ? this.#onQueryInput(server, source, done) : this.#onInput(source, done),
       completer: (line: string, done: (error: Error | null, found: Completions) => void) => {

@@ -1,6 +1,6 @@
 import type { Mesh } from '../../node/index.ts'
 import { listTables } from '../sql/list-tables.ts'
-import { printable, showResult } from '../sql/show-rows.ts'
+import { showResult } from '../sql/show-rows.ts'
 import { table } from '../terminal/table.ts'
 import { note, print } from '../terminal/terminal.ts'
 
@@ -12,9 +12,7 @@ export async function showQuery(mesh: Mesh, text: string, signal: AbortSignal): 
 
 /** `.tables` */
 export async function showTables(mesh: Mesh, signal: AbortSignal): Promise<void> {
-  const rows = (await listTables(mesh, signal)).map(({ name, source, columns }) =>
-    [name, source, columns].map(printable),
-  )
+  const rows = (await listTables(mesh, signal)).map(({ name, source, columns }) => [name, source, columns])
   if (rows.length > 0) print(table([{ title: 'table' }, { title: 'of' }, { title: 'columns' }], rows))
   else
     note(

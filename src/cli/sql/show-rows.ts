@@ -1,3 +1,5 @@
+import { printable } from '../../base/printable.ts'
+import { forTerminal } from '../terminal/own-colors.ts'
 import { table as drawn, type Column } from '../terminal/table.ts'
 import { colors, errorColors, note, print, printBytes } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
@@ -9,7 +11,6 @@ const PAGE_ROWS = 1_000
 /** One long value must not make all later rows as long. */
 const PADDED_CHARS_MAX = 120
 const NUMBER_TYPE = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
-const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 interface ShowOptions {
   /** @default 100 on a terminal, else all */
@@ -40,7 +41,7 @@ async function showRows(table: Table, options: ShowOptions): Promise<void> {
     signal,
   } = options
   const write = async (text: string): Promise<void> =>
-    isAside ? note(text) : await printBytes(Buffer.from(`${text}\n`))
+    isAside ? note(text) : await printBytes(Buffer.from(`${forTerminal(text)}\n`))
   const startMs = performance.now()
   const columns = await table.columns({ signal })
   const titles = columns.map(({ name, type }): Column => ({
@@ -86,10 +87,4 @@ function cellOf(value: unknown): string {
   return process.stdout.isTTY ? colors.dim('NULL') : 'NULL'
 }
 
-/** Escapes control characters, so that data can neither break table rows nor inject terminal escape sequences. */
-export function printable(text: string): string {
-  return text.replace(
-    /\p{Cc}/gu,
-    control => ESCAPES[control] ?? `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  )
-}
+export { printable }

@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url'
+import { stripVTControlCharacters } from 'node:util'
 import { hasCode, ShoalError, toWire } from '../../base/errors.ts'
 import { EXIT_INTERRUPTED, Interrupted } from './interrupt.ts'
 import { errorColors, note } from './terminal.ts'
@@ -68,6 +69,8 @@ function whereItFailed(error: ShoalError): string[] {
 
 function headline(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
+  // `node:assert` colours its message on a terminal, and those codes would be shown escaped.
+  if (error.name === 'AssertionError') return `${error.name}: ${stripVTControlCharacters(error.message)}`
   return error.name === 'Error' ? error.message : `${error.name}: ${error.message}`
 }
 

@@ -1,4 +1,5 @@
 import { SingleBar } from 'cli-progress'
+import { asOneLine, forTerminal } from './own-colors.ts'
 import { isTerminal } from './terminal.ts'
 
 const TICK_MS = 100
@@ -28,7 +29,7 @@ export class ProgressLine implements Disposable {
     const line = this.#text()
     if (line === undefined || this.#isMidLine) return
     this.#bar ??= this.#start()
-    this.#bar.update(0, { line })
+    this.#bar.update(0, { line: forTerminal(asOneLine(line)) })
   }
 
   #start(): SingleBar {

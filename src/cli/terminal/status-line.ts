@@ -1,10 +1,12 @@
+import { printable } from '../../base/printable.ts'
 import { isTerminal } from './terminal.ts'
 
 /** One line on stderr that changes in place on a terminal; elsewhere nothing. */
 export class StatusLine implements Disposable {
   #shown = ''
 
-  show(text: string): void {
+  show(status: string): void {
+    const text = printable(status)
     if (!isTerminal() || text === this.#shown) return
     this.#shown = text
     const width = process.stderr.columns || 80

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import Table from 'cli-table3'
+import { asOneLine } from './own-colors.ts'
 import { colors } from './terminal.ts'
 
 const NO_LINES = {
@@ -38,9 +39,10 @@ const GAP = NO_LINES.middle.length
  */
 export function table(
   columns: readonly Column[],
-  rows: readonly (readonly string[])[],
+  cells: readonly (readonly string[])[],
   { width = process.stdout.columns ?? Infinity }: { width?: number } = {},
 ): string {
+  const rows = cells.map(row => row.map(asOneLine))
   const widths = columns.map(({ title }, at) =>
     Math.max(...[title, ...rows.map(row => row[at] ?? '')].map(textWidth)),
   )

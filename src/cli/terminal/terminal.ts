@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { inspect } from 'node:util'
 import picocolors from 'picocolors'
+import { asOneLine, forTerminal, withOwnColors } from './own-colors.ts'
 
 /** Exits quietly on EPIPE, as in `shoal fs cat … | head`. */
 export function quietOnBrokenPipe(): void {
@@ -20,9 +21,20 @@ export function quietOnExperiments(): void {
   })
 }
 
-/** Prints a result to stdout, as one line. */
+/** Prints a result to stdout, with its control characters escaped. */
 export function print(text: string): void {
-  process.stdout.write(`${text}\n`)
+  process.stdout.write(`${forTerminal(text)}\n`)
+}
+
+/** Prints a result that scripts read, so a pipe or a file gets it unescaped. */
+export function printData(text: string): void {
+  if (process.stdout.isTTY) print(text)
+  else process.stdout.write(`${text}\n`)
+}
+
+/** Like `printData`, for a line with a path, whose line breaks a terminal shows escaped too. */
+export function printPath(line: string): void {
+  printData(process.stdout.isTTY ? asOneLine(line) : line)
 }
 
 export function printJson(value: unknown): void {
@@ -31,7 +43,7 @@ export function printJson(value: unknown): void {
 
 /** Prints a diagnostic line to stderr. */
 export function note(text: string): void {
-  process.stderr.write(`${text}\n`)
+  process.stderr.write(`${forTerminal(text)}\n`)
 }
 
 /** Writes bytes to stdout, with backpressure. */
@@ -52,12 +64,30 @@ function hasColors(stream: NodeJS.WriteStream): boolean {
   return stream.isTTY === true && TERM !== 'dumb'
 }
 
-/** Colours for stdout. */
-export const colors = picocolors.createColors(hasColors(process.stdout))
+type Style = 'bold' | 'dim' | 'red' | 'yellow' | 'green' | 'cyan' | 'blue'
+
+function colorsOf(stream: NodeJS.WriteStream): Record<Style, (text: string) => string> {
+  const isOn = hasColors(stream)
+  const all = picocolors.createColors(isOn)
+  const style = (name: Style) => (text: string) => (isOn ? withOwnColors(all[name](forTerminal(text))) : text)
+  return {
+    bold: style('bold'),
+    dim: style('dim'),
+    red: style('red'),
+    yellow: style('yellow'),
+    green: style('green'),
+    cyan: style('cyan'),
+    blue: style('blue'),
+  }
+}
+
+/** Colours for stdout. Coloured text must be written with `print`, `note` or `forTerminal`. */
+export const colors = colorsOf(process.stdout)
 
 /** Colours for stderr. */
-export const errorColors = picocolors.createColors(hasColors(process.stderr))
+export const errorColors = colorsOf(process.stderr)
 
 export function shown(value: unknown): string {
-  return inspect(value, { colors: process.stdout.isTTY === true && colors.isColorSupported })
+  const isColored = process.stdout.isTTY === true && hasColors(process.stdout)
+  return isColored ? withOwnColors(inspect(value, { colors: true })) : inspect(value)
 }

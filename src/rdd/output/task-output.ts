@@ -3,6 +3,7 @@ import { message } from '../../base/transport.ts'
 import { TASK_OUTPUT } from '../shared/shared-config.ts'
 import { count } from '../plan/schema/fields.ts'
 import { taskId } from '../plan/schema/task-schema.ts'
+import { printable } from '../../base/printable.ts'
 
 /** Console output of tasks, which executors forward to the requester and the leader. */
 
@@ -81,11 +82,11 @@ export type TaskOutput =
  * line // → '[3 forEach · stage 0 · partition 2 · p1] hello'
  */
 export function formatTaskOutput(output: TaskOutput): string {
-  const job = `${output.jobId.slice(output.jobId.lastIndexOf('/') + 1)} ${output.name}`
+  const job = `${output.jobId.slice(output.jobId.lastIndexOf('/') + 1)} ${printable(output.name)}`
   if (output.type === 'job-suppressed') return `[${job}] … ${lines(output.lines)} of its tasks left out`
   const { stage, partition, attempt, peerName } = output
   const again = attempt > 0 ? ` · attempt ${attempt}` : ''
-  const label = `[${job} · stage ${stage} · partition ${partition}${again} · ${peerName}]`
+  const label = `[${job} · stage ${stage} · partition ${partition}${again} · ${printable(peerName)}]`
   if (output.type === 'suppressed') return `${label} … ${lines(output.lines)} left out`
   return `${label} ${output.text}`
 }

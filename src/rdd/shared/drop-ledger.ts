@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { counted } from '../../base/units.ts'
 import { ShoalError, invariant } from '../../base/errors.ts'
 import { EXAMPLES_MAX, type DropReport } from './drop-report.ts'
+import { printable } from '../../base/printable.ts'
 
 /** A record that `mode: 'dropMalformed'` has dropped. */
 export interface MalformedRecord {
@@ -178,10 +179,5 @@ export function tooManyErrors(
 }
 
 function shown({ path, line, reason, text }: MalformedRecord): string {
-  // Escapes control characters, which a terminal would obey.
-  const printable = `${reason}: ${text}`.replaceAll(
-    /\p{Cc}/gu,
-    char => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  )
-  return `  ${path}, line ${line}: ${printable}`
+  return printable(`  ${path}, line ${line}: ${reason}: ${text}`)
 }

@@ -8,6 +8,9 @@ import { isInternalPath } from '../../../node/files/internal-paths.ts'
 import type { KeyOf } from '../../../node/files/local-names.ts'
 import type { Listing } from './sync-plan.ts'
 
+/** Short-lived files by which the running statements of a table coordinate. */
+const TABLE_MARKER = /(?:^|\/)_delta_log\/_(?:reservation|vacuum)-[^/]+$/
+
 /** Whether an entry is neither copied nor deleted. */
 export type IsLeftOut = (name: string, isDirectory: boolean) => boolean
 
@@ -18,6 +21,7 @@ export function leftOutBy(patterns: readonly string[], root: string): IsLeftOut 
     const parts = name.split('/')
     return (
       parts.includes(MESH_DIRECTORY) ||
+      TABLE_MARKER.test(name) ||
       (root === '/' && (parts[0] === TRASH_NAME || isInternalPath(`/${parts[0]}`))) ||
       tests.some(test => test(parts, isDirectory))
     )

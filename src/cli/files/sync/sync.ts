@@ -10,7 +10,7 @@ import { isS3Path, shownPath } from '../../../rdd/plan/remote-access.ts'
 import { attached } from '../../attached.ts'
 import type { Settings } from '../../settings.ts'
 import { ByteProgress } from '../../terminal/byte-progress.ts'
-import { print, printJson } from '../../terminal/terminal.ts'
+import { printJson, printPath } from '../../terminal/terminal.ts'
 import { counted } from '../../terminal/units.ts'
 import { TransferSummary } from '../transfer-summary.ts'
 import { leftOutBy, matchNames, type MatchedNames } from './sync-names.ts'
@@ -181,8 +181,8 @@ function printPlan(plan: SyncPlan, copies: string[], summary: TransferSummary, s
   const deletions = deletionsOf(plan)
   if (settings.json) printJson({ copy: copies, delete: deletions })
   else {
-    for (const name of copies) print(`copy ${name}`)
-    for (const name of deletions) print(`delete ${name}`)
+    for (const name of copies) printPath(`copy ${name}`)
+    for (const name of deletions) printPath(`delete ${name}`)
   }
   summary.reportProblems()
 }

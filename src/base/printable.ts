@@ -1,0 +1,12 @@
+const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
+
+/**
+ * Escapes control characters, so that text can neither break a line nor command a terminal. Those that
+ * `JSON.stringify` leaves get an escape that JSON has too.
+ */
+export function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, control => {
+    const hex = control.charCodeAt(0).toString(16).padStart(2, '0')
+    return ESCAPES[control] ?? (control < ' ' ? `\\x${hex}` : `\\u00${hex}`)
+  })
+}

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { describeError } from '../../../src/cli/terminal/error-report.ts'
+import { asOneLine, forTerminal, withOwnColors } from '../../../src/cli/terminal/own-colors.ts'
+import { table } from '../../../src/cli/terminal/table.ts'
+
+const RED = '\x1b[31m'
+
+test("only the command's own colours pass, and the same code in a name is escaped", () => {
+  const text = `${withOwnColors(RED)}a${RED}\r\n\tb`
+  expect(forTerminal(text)).toBe(`${RED}a\\x1b[31m\\r\n\tb`)
+  expect(forTerminal(asOneLine(text))).toBe(`${RED}a\\x1b[31m\\r\\n\\tb`)
+})
+
+test('JSON keeps its value, and loses all control characters', () => {
+  const all = String.fromCharCode(...Array.from({ length: 256 }, (_, code) => code))
+  const printed = forTerminal(JSON.stringify(all))
+  expect(JSON.parse(printed)).toBe(all)
+  expect(printed).not.toMatch(/\p{Cc}/u)
+})
+
+test('a table aligns its cells as they are shown', () => {
+  const rows = [
+    ['a\n\x07', 'x'],
+    [withOwnColors(`${RED}b`), 'y'],
+  ]
+  const lines = forTerminal(table([{ title: 'A' }, { title: 'B' }], rows)).split('\n')
+  expect(lines.slice(1)).toEqual(['a\\n\\x07  x', `${RED}b        y`])
+})
+
+test('a failed assertion is reported without its colours', () => {
+  const error = Object.assign(new Error(`${RED}- expected`), { name: 'AssertionError' })
+  expect(describeError(error)).toContain('AssertionError: - expected')
+})
