@@ -25,9 +25,15 @@ export interface StatementResult<Row extends object = Record<string, unknown>> e
   table?: Table<Row>
 }
 
-/** The options of `execute`: those of `sql` except `columns`, those of actions, and two callbacks. */
+/** The options of `execute`: those of `sql` except `columns`, those of actions, `mergeSchema` and two callbacks. */
 export interface ExecuteOptions<Row extends object = Record<string, unknown>>
   extends Omit<SqlOptions, 'columns'>, ActionOptions {
+  /**
+   * MERGE, and INSERT by name, add the columns and struct fields of their source that the table lacks, as an append
+   * with this option does.
+   * @default false
+   */
+  mergeSchema?: boolean
   /** Called with the `command` of every statement before any runs. If it throws, none runs. */
   onStart?: (commands: readonly StatementCommand[]) => unknown
   /**
@@ -54,7 +60,9 @@ export async function execute<Row extends object>(
     throw sqlInvalid(
       `execute() takes the text of statements, as in execute('insert into t values ($1)', { values: [1] })`,
     )
-  const { onStart, onResult, signal, name, taskTimeoutMs, speculation, tags, ...sqlOptions } = given
+  const { onStart, onResult, mergeSchema = false, ...options } = given
+  if (typeof mergeSchema !== 'boolean') throw sqlInvalid('mergeSchema is true or false')
+  const { signal, name, taskTimeoutMs, speculation, tags, ...sqlOptions } = options
   const action: ActionOptions = {
     signal,
     ...(name !== undefined && { name }),
@@ -68,6 +76,7 @@ export async function execute<Row extends object>(
     const { runScript } = await import('./query-engine.ts')
     await runScript<HostedQuery<Row>>(text, scope.options, {
       ...queryHost<Row>(environment, scope, action),
+      mergeSchema,
       onStart: commands => onStart?.(commands),
       onResult: async (report, rows, isLast) => {
         last = { ...report, ...(rows && { table: rows.table }) }
@@ -93,6 +102,10 @@ export function queryHost<Row extends object>(
     return {
       table,
       columns: () => table.columns({ signal }),
+      givenColumns: async () => {
+        using rows = await tableRows(environment, rowsOf(table), action)
+        return rows.columns
+      },
       explain: analyze => table.explain({ analyze, signal }),
       write: (path, how) => writeTable(table, path, { ...action, ...how }),
       stage: async (transaction, schema, match) => {
@@ -125,6 +138,8 @@ export function queryHost<Row extends object>(
     signal,
     warn: environment.onWarning,
     isRegistered: table => scope.has(table),
+    datasetShape: async (table, isNested) =>
+      await scope.dataset(table)?.shape(isNested, { ...action, labels: environment.runner.labels(action) }),
     query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
   }
 }

@@ -47,7 +47,10 @@ const OWN_OPTIONS = {
   parquet: [1, PARQUET],
   sql: [1, { values: true, columns: true, ...QUERY, tables: true }],
   table: [1, { columns: true, ...QUERY, version: true }],
-  execute: [1, { values: true, ...QUERY, ...ACTION, tables: true, onStart: true, onResult: true }],
+  execute: [
+    1,
+    { values: true, ...QUERY, ...ACTION, tables: true, mergeSchema: true, onStart: true, onResult: true },
+  ],
   storedTables: [0, ABORT],
   registerTable: [2, {}],
 } as const

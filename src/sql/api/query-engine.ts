@@ -12,7 +12,7 @@ export {
   type DatasetSource,
 } from '../statements/select/sql-query.ts'
 export { rowReplacer, runScript, type QueryHost, type QueryOrigin } from '../statements/run-script.ts'
-export type { ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
+export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'
 export type { ActionContext } from '../planner/steps/step-runner.ts'
 export type { SqlStep } from '../planner/steps/step.ts'

@@ -2,31 +2,16 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { callSite } from '../../rdd/call-site.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
-import type {
-  ComputedSource,
-  DeclaredColumns,
-  ActionContext,
-  QueryOptions,
-  QueryOrigin,
-  Workers,
-} from './query-engine.ts'
+import type { DeclaredColumns, ActionContext, QueryOptions, QueryOrigin, Workers } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
-import { Lazy } from '../../rdd/dataset/lazy.ts'
+import { NamedDataset, type TypedRows } from './named-dataset.ts'
 import { NamedResult } from './named-result.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { SCHEMA } from '../../rdd/dataset/option-names.ts'
-import { freeUnreachableResults, storeResult } from './stored-results.ts'
+import { storeResult } from './stored-results.ts'
 import { holdQuery, Table } from './table.ts'
-import { typedRows, typedSource, warnOfJson } from './typed-source.ts'
-
-/** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
-interface TypedRows extends SchemaOptions {
-  /** The rows of the table. */
-  rows: RDD<object>
-}
 
 const TYPED_ROWS = { rows: true, ...SCHEMA } satisfies OptionNames<TypedRows>
 
@@ -57,6 +42,8 @@ export interface TableOptions<Row = Record<string, unknown>> extends Omit<
 export interface QueryScope {
   options: QueryOptions
   has(name: string): boolean
+  /** Undefined unless the name refers to an RDD of objects. */
+  dataset(name: string): NamedDataset | undefined
   query<Row extends object>(sql: string, options: QueryOptions, origin?: QueryOrigin): Table<Row>
 }
 
@@ -115,6 +102,10 @@ export class TableRegistry {
     return {
       options: copyOf(given),
       has: name => names.has(folded(name)),
+      dataset(name) {
+        const source = names.get(folded(name))
+        return source instanceof NamedDataset ? source : undefined
+      },
       query: (sql, options, { statement = sql, ...binding } = {}) =>
         new Table(this.#environment, statement, async () => {
           const { SqlQuery } = await import('./query-engine.ts')
@@ -142,8 +133,7 @@ export class TableRegistry {
       throw sqlInvalid(`table ${name} belongs to another connection`)
     const isRegistered = method === 'registerTable'
     if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
-    const source = new Lazy((options: ActionContext['options']) => ofDataset(name, typed, options))
-    return new NamedResult({ source, release: freeUnreachableResults }, isRegistered)
+    return new NamedDataset(name, typed, isRegistered)
   }
 }
 
@@ -159,19 +149,4 @@ function copyOf<Options>(options: Options): Options {
   } catch {
     throw sqlInvalid('the values of a query are plain data, without functions or symbols')
   }
-}
-
-/** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
-async function ofDataset(
-  name: string,
-  content: TypedRows,
-  options: ActionContext['options'],
-): Promise<ComputedSource> {
-  const naming = { operator: 'sql', subject: `table ${name}` }
-  using rows = await typedRows(naming, insideOf(content.rows), content, options)
-  warnOfJson(naming, rows.dataset, rows.asJson)
-  const source = await typedSource(naming, rows, options)
-  // The stored result takes over from the cache, whether or not a query goes on to run.
-  if (rows.isCached) await source.relation({ runsJobs: true, options })
-  return source
 }

@@ -1,3 +1,4 @@
+import type { ShoalError } from '../../base/errors.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
@@ -15,7 +16,7 @@ import { storeResult } from './stored-results.ts'
 
 /** Datasets of objects on their way into a query or a table. */
 
-interface Naming {
+export interface Naming {
   operator: string
   /** The dataset, for messages. */
   subject: string
@@ -28,6 +29,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   isInferred: boolean
   /** The columns of arrays or objects that became JSON text, although the user did not ask for it. */
   asJson: string[]
+  /** The columns that are text for lack of a value. */
+  onlyNull: string[]
   /** The only known columns are those of the option `types`. */
   isPartial?: boolean
   /** The number of rows, if inference has counted them. */
@@ -49,25 +52,42 @@ export async function typedRows(
     signal: options.signal,
   })
   if (columns !== undefined)
-    return { dataset, types: columns, asJson: [], isInferred: false, isCached: false, [Symbol.dispose]() {} }
+    return {
+      dataset,
+      types: columns,
+      asJson: [],
+      onlyNull: [],
+      isInferred: false,
+      isCached: false,
+      [Symbol.dispose]() {},
+    }
   const { seen, ...rows } = await inferColumns(dataset, operator, { format: 'parquet', inference }, options)
   const types = inferredTypes(seen, inference.types)
   const isJson = (name: string): boolean => types[name] === 'JSON' && !Object.hasOwn(inference.types, name)
   const asJson = nested === undefined ? Object.keys(types).filter(isJson) : []
   const isPartial = seen.columns.length === 0 && given.typeSources === undefined
-  return { ...rows, types, asJson, isPartial, isInferred: true, count: seen.rows }
+  const onlyNull = seen.columns.flatMap(([name, kind]) =>
+    kind === null && !Object.hasOwn(inference.types, name) ? [name] : [],
+  )
+  return { ...rows, types, asJson, onlyNull, isPartial, isInferred: true, count: seen.rows }
 }
 
 /** @param columns Those of `asJson` that stay text. */
 export function warnOfJson(
   { operator, subject }: Naming,
-  { environment }: Dataset,
+  { environment }: Pick<Dataset, 'environment'>,
   columns: readonly string[],
 ): void {
   if (columns.length === 0) return
   environment.onWarning(
     `${subject} has arrays or objects in ${columns.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
       `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
+  )
+}
+
+export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
+  return sqlInvalid(
+    `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'BIGINT' } }`,
   )
 }
 
@@ -79,10 +99,7 @@ export async function typedSource(
 ): Promise<DatasetSource> {
   const options = { signal, ...(labels && { labels }) }
   const names = Object.keys(types)
-  if (names.length === 0)
-    throw sqlInvalid(
-      `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'BIGINT' } }`,
-    )
+  if (names.length === 0) throw noColumns({ subject })
   if (new Set(names.map(folded)).size < names.length)
     throw sqlInvalid(`${subject} has columns whose names differ only in case, which SQL cannot tell apart`)
   const fn = builtin(

@@ -1,11 +1,15 @@
-import { duckTypeOf } from '../delta/log/schema.ts'
+import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
+import { duckTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
-import { folded } from '../duckdb/sql-text.ts'
+import { folded, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
+import type { TableColumn } from '../sources/table-source.ts'
+import { firstMisplaced, goesByName, positionWarning, surplusOf } from './column-matching.ts'
 import type { Cursor } from './cursor.ts'
 import { indexOfWord, itemsOf, outermost, replacing, wrapping, type Script, type Tokens } from './script.ts'
-import { counted, type ParsedStatement } from './session.ts'
+import { counted, type ParsedStatement, type ScriptQuery, type Session } from './session.ts'
+import { withTargetTypes } from './target-types.ts'
 import { Target } from './target.ts'
 
 const TO_REPLACE = `MERGE replaces rows by key, saveAsTable()'s replaceWhere by a condition, and CREATE OR REPLACE TABLE all`
@@ -20,7 +24,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
   cursor.accept('table')
   const target = new Target(cursor)
   const isByName = cursor.accept('by', 'name')
-  if (!isByName) cursor.accept('by', 'position')
+  const isByPosition = !isByName && cursor.accept('by', 'position')
   if (cursor.peek('replace')) throw cursor.refused(`INSERT only appends rows: ${TO_REPLACE}`)
   const { position } = cursor
   const inner = cursor.over(cursor.rest).parenthesized()
@@ -45,15 +49,52 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
     run: async session => {
       const snapshot = await target.snapshot(session)
       const query = queryWith(isByName ? [] : castsOf(script, rows, typesOf(snapshot, names)))
-      const match = names ?? (isByName ? 'name' : 'position')
-      const written = await session.withQuery(query, each =>
-        each.write(target.path, { mode: 'append', mustExist: true, match }),
+      const fields = names?.flatMap(name => fieldNamed(snapshot.fields, name) ?? []) ?? snapshot.fields
+      const columns = { names: names ?? fields.map(({ name }) => name), isListed: names !== undefined }
+      const insert = async (source: ScriptQuery): Promise<SavedTable> => {
+        const { byName = isByName, warning } =
+          isByName || isByPosition || rows.length > 0
+            ? {}
+            : implicitMatch(session, target, await source.givenColumns(), columns)
+        const written = await source.write(target.path, {
+          mode: 'append',
+          mustExist: true,
+          match: byName ? 'name' : (names ?? 'position'),
+          mergeSchema: byName && session.mergeSchema,
+        })
+        if (warning !== undefined) session.warn(warning)
+        return written
+      }
+      const { version, rowCount } = await withTargetTypes(session, query, { fields }, typed =>
+        session.withQuery(typed, insert),
       )
-      const { version, rowCount } = written
       const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`
       return { ...target.fields, version, rowCount, message }
     },
   }
+}
+
+/** As in standard SQL, columns go by position, except for the fields of objects. */
+function implicitMatch(
+  { mergeSchema }: Session,
+  target: Target,
+  source: readonly TableColumn[],
+  { names, isListed }: { names: readonly string[]; isListed: boolean },
+): { byName?: boolean; warning?: string } {
+  const surplus = surplusOf(source, names)
+  // A list of columns may rename fields, and needs a value for each.
+  const mayGoByName = !isListed || (surplus.length === 0 && source.length === names.length)
+  if (mayGoByName && goesByName(source, names)) {
+    if (surplus.length === 0 || mergeSchema) return { byName: true }
+    throw target.invalid(
+      `${target.name} has no column ${nameList(surplus)}: add it with the option mergeSchema, omit it with ` +
+        `SELECT * EXCLUDE (…), or write BY POSITION to ignore the names`,
+    )
+  }
+  const at = firstMisplaced(source, names)
+  if (at < 0 || at >= names.length || (isListed && !source[at]!.isField)) return {}
+  const remedy = isListed ? 'select the fields in the order of the list' : 'write BY NAME'
+  return { warning: positionWarning(target.name, source[at]!.name, names[at]!, remedy) }
 }
 
 function refuseClauses(script: Script, tokens: Tokens): void {

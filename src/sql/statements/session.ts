@@ -4,7 +4,7 @@ import type { TableWrite } from '../delta/write/table-write.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
 import type { Column, TableVersion } from '../../rdd/plan/fragment.ts'
-import type { TableSource } from '../sources/table-source.ts'
+import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
 import type { EditedText } from '../parser/source-text.ts'
@@ -56,6 +56,8 @@ export interface StatementReport {
 /** A query of a script, with the actions that statements run on it. */
 export interface ScriptQuery {
   columns(): Promise<readonly Column[]>
+  /** The columns as a write gets them, with what is known of their origin. */
+  givenColumns(): Promise<readonly TableColumn[]>
   rows(): Promise<object[]>
   /** Runs all steps but the last. Afterwards it always gives the same rows, also to queries that read `source`. */
   prepare(): Promise<{ source: TableSource; isDeterministic: boolean; reads: TableVersion[] }>
@@ -66,10 +68,28 @@ export interface ScriptQuery {
   save(path: string, saved: SavedFormat, mode: 'errorIfExists' | 'overwrite' | 'append'): Promise<void>
 }
 
+/** What inference has found in an RDD of objects. */
+export interface DatasetShape {
+  columns: TableColumn[]
+  /** The columns of arrays or objects that became JSON text, although the user did not ask for it. */
+  asJson: readonly string[]
+  /** The columns that are text for lack of a value. */
+  onlyNull: readonly string[]
+  /** It has no rows, so only declared columns are known. */
+  isUnknown: boolean
+}
+
 /** The context in which statements run. */
 export interface Session extends WriteContext {
   meshOnly: boolean
+  /** MERGE, and INSERT by name, add the columns that the table lacks. */
+  mergeSchema?: boolean
   isRegistered(name: string): boolean
+  /**
+   * Computes the RDD of this name, if there is one.
+   * @param isNested Whether the statement converts a JSON column to a nested type, so that it needs no warning.
+   */
+  datasetShape(name: string, isNested: (column: string) => boolean): Promise<DatasetShape | undefined>
   /** Errors get positions in the script. */
   withQuery<T>(text: EditedText, use: (query: ScriptQuery) => Promise<T>, binding?: Binding): Promise<T>
 }

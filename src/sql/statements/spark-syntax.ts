@@ -10,7 +10,6 @@ const ADVICE = new Map([
   [/^restore .* timestamp as of /, 'RESTORE takes VERSION AS OF: DESCRIBE HISTORY has the time of each'],
   [/^optimize \S+ (?:where|zorder)/, 'OPTIMIZE merges all small files: omit WHERE and ZORDER'],
   [/^truncate (?:table )?\S+ partition /, 'TRUNCATE removes all rows: write DELETE FROM t WHERE …'],
-  [/^merge with schema /, 'MERGE adds no columns: run ALTER TABLE … ADD COLUMN first'],
 ])
 
 /** @param tokens One statement. @throws SQL_REFUSED */

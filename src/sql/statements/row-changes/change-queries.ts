@@ -1,4 +1,6 @@
 import type { Updates } from '../../delta/write/table-layout.ts'
+import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
+import { tokensOf } from '../../parser/tokens.ts'
 import type { Assignment } from './assignments.ts'
 
 /** The queries that carry out a row change. They read the table, or some of its files, under pinned names. */
@@ -8,6 +10,8 @@ export const TOUCHED = '__touched'
 export const SOURCE = '__source'
 /** The column of both with each row's file. */
 export const FILE = '__shoal_file'
+
+const SHOWN_KEY_CHARACTERS_MAX = 80
 
 /** A WHEN clause of MERGE. */
 export interface Clause {
@@ -54,6 +58,22 @@ export function touchedQuery(change: RowChange): string {
   const counts =
     'count(*) AS changed, count(CASE WHEN __deleted THEN 1 END) AS deleted, max(__matches) AS matches'
   return `${prefix} SELECT ${FILE} AS file, ${counts} FROM (${rows}) GROUP BY ${FILE}`
+}
+
+/** One row of the table that several source rows would change: the values of these columns, and its matches. */
+export function clashQuery(change: RowChange, keys: readonly string[]): string {
+  const { prefix, alias, clauses } = change
+  const values = keys.map(name => {
+    const text = `left(${alias}.${identifier(name)}::VARCHAR, ${SHOWN_KEY_CHARACTERS_MAX})`
+    return `${literal(`${name} = `)} || coalesce(${text}, 'NULL')`
+  })
+  const items = `concat_ws(', ', ${values.join(', ')}) AS __key, (SELECT count(*) ${matchesOf(change, clauses)}) AS __matches`
+  return `${prefix} FROM (SELECT ${items} FROM ${TARGET} AS ${alias}) WHERE __matches > 1 LIMIT 1`
+}
+
+/** The folded words and quoted names of an expression, among which are its columns. */
+export function namesIn(sql: string): Set<string> {
+  return new Set(tokensOf(sql).flatMap(({ kind, value }) => (kind === 'text' ? [] : folded(value))))
 }
 
 /** The rows that remain of the touched files. New values are columns of their own, so that no UNION converts them. */

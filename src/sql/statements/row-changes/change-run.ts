@@ -1,20 +1,25 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
+import type { ShoalError } from '../../../base/errors.ts'
 import type { Add } from '../../delta/log/actions.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { rowCountOf } from '../../delta/read/statistics.ts'
 import { schemaOf } from '../../delta/write/table-layout.ts'
 import type { Transaction } from '../../delta/write/transaction.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
 import { generated } from '../script.ts'
 import { Pins } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
 import {
   checkQuery,
+  clashQuery,
   FILE,
   insertQuery,
+  namesIn,
   readQuery,
   rewriteQuery,
+  SOURCE,
   TARGET,
   TOUCHED,
   touchedQuery,
@@ -26,6 +31,7 @@ const CONFLICT_CHECKS_MAX = 20
 
 const count = z.coerce.number()
 const touchedRow = z.object({ file: z.string(), changed: count, deleted: count, matches: count })
+const clashRow = z.object({ __key: z.string(), __matches: count })
 
 export interface StagedChange {
   removes: Add[]
@@ -54,11 +60,20 @@ export class ChangeRun {
     this.#position = position
   }
 
+  /** Binds all expressions of the change. @throws SQL_INVALID */
+  async check(change: RowChange, snapshot: Snapshot): Promise<void> {
+    this.pins.bind(TARGET, snapshot, FILE)
+    await this.#query(checkQuery(change), query => query.columns())
+  }
+
+  async isSourceEmpty(): Promise<boolean> {
+    return (await this.#query(`SELECT 1 FROM ${SOURCE} LIMIT 1`, query => query.rows())).length === 0
+  }
+
   /** Writes the new files to the transaction. */
   async stage(change: RowChange, snapshot: Snapshot): Promise<StagedChange> {
     const [transaction, schema] = [this.#transaction, schemaOf(snapshot)]
     this.pins.bind(TARGET, snapshot, FILE)
-    await this.#query(checkQuery(change), query => query.columns())
     const touched = await this.#touchedFiles(change, snapshot)
     const counts = { updated: 0, deleted: 0, inserted: 0 }
     for (const { changed, deleted } of touched) {
@@ -108,14 +123,21 @@ export class ChangeRun {
       return await query.rows()
     })
     const byPath = new Map(all.map(file => [posix.join(snapshot.path, file.path), file]))
-    return rows.map(row => {
-      const { file, changed, deleted, matches } = touchedRow.parse(row)
-      if (matches > 1)
-        throw sqlInvalid(
-          `a row of ${snapshot.path} matches ${matches} rows of the source, so its new values are ambiguous: keep one source row for each key`,
-        )
-      return { ...byPath.get(file)!, changed, deleted }
-    })
+    const touched = rows.map(row => touchedRow.parse(row))
+    if (touched.some(({ matches }) => matches > 1)) throw await this.#ambiguity(change, snapshot)
+    return touched.map(({ file, changed, deleted }) => ({ ...byPath.get(file)!, changed, deleted }))
+  }
+
+  /** The error for a row with several matches, which it identifies by the columns of the join's condition. */
+  async #ambiguity(change: RowChange, { path, fields }: Snapshot): Promise<ShoalError> {
+    const [names, joined] = [fields.map(({ name }) => name), namesIn(change.join!.on)]
+    const keys = names.filter(name => joined.has(folded(name)))
+    const sql = clashQuery(change, keys.length > 0 ? keys : names.slice(0, 1))
+    const [row] = await this.#query(sql, query => query.rows())
+    const { __key: key, __matches: matches } = clashRow.parse(row)
+    return sqlInvalid(
+      `the row of ${path} with ${key} matches ${matches} rows of the source, so its new values are ambiguous: keep one source row for each key`,
+    )
   }
 
   #query<T>(sql: string, use: (query: ScriptQuery) => Promise<T>): Promise<T> {

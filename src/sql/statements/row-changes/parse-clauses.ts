@@ -1,17 +1,18 @@
-import { folded, identifier } from '../../duckdb/sql-text.ts'
+import { identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
 import { isSign, isWord } from '../../parser/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { indexOfWord, outermost, type Tokens } from '../script.ts'
-import { paired, parseAssignments, parseValues, textOf, type Assignment } from './assignments.ts'
+import { allColumns, type MergeColumns } from './all-columns.ts'
+import { paired, parseAssignments, parseValues, textOf } from './assignments.ts'
 import { SOURCE, type Clause, type RowChange } from './change-queries.ts'
 
 /** Parses what follows the table of UPDATE, DELETE and MERGE, all into the clauses of a MERGE. Throws SQL_INVALID. */
 
 type Clauses = Pick<RowChange, 'join' | 'clauses'>
 
-/** The names of the columns, which are unknown while a script's syntax is checked. */
-export type ColumnNames = Record<'target' | 'source', readonly string[]> | undefined
+/** Undefined while a script's syntax is checked. */
+export type ColumnNames = MergeColumns | undefined
 
 /** `SET … [FROM …] [WHERE …]` */
 export function parseUpdate(cursor: Cursor, alias: string): Clauses {
@@ -89,23 +90,4 @@ function parseAction(
   cursor.expect('values')
   const values = parseValues(cursor)
   return paired(cursor, names ?? values, values)
-}
-
-/** `*` matches by name, as in Spark, or else by position, as in DuckDB, unless the names contradict the positions. */
-function allColumns(
-  cursor: Cursor,
-  alias: string,
-  { target, source }: NonNullable<ColumnNames>,
-  by: string | undefined,
-): Assignment[] {
-  const shared = source.filter(name => target.some(own => folded(own) === folded(name)))
-  const isByName = by === 'name' || (by === undefined && shared.length === target.length)
-  const isMisplaced = (name: string): boolean => folded(target[source.indexOf(name)] ?? '') !== folded(name)
-  if (!isByName && by === undefined && (source.length !== target.length || shared.some(isMisplaced))) {
-    const missing = target.filter(own => !shared.some(name => folded(name) === folded(own))).map(identifier)
-    const reason = `the source lacks ${missing.join(', ')}: list the columns, or write BY NAME or BY POSITION`
-    throw cursor.script.invalid(cursor.position, reason)
-  }
-  const values = (isByName ? shared : source).map(name => `${alias}.${identifier(name)}`)
-  return paired(cursor, isByName ? shared : target, values)
 }

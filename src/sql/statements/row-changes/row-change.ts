@@ -1,19 +1,31 @@
 import { fieldNamed } from '../../delta/log/schema.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
+import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
 import { Transaction } from '../../delta/write/transaction.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
 import { isSign, isWord } from '../../parser/tokens.ts'
+import type { TableColumn } from '../../sources/table-source.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, indexOfWord, itemsOf, type Tokens } from '../script.ts'
 import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
+import { withTargetTypes } from '../target-types.ts'
 import { Target } from '../target.ts'
 import { textOf } from './assignments.ts'
-import { checkQuery, SOURCE, type RowChange } from './change-queries.ts'
+import { checkQuery, namesIn, SOURCE, type RowChange } from './change-queries.ts'
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
 
 export const ROW_CHANGES = ['UPDATE', 'DELETE', 'MERGE', 'TRUNCATE'] as const
+
+/** A change whose expressions fit the table and the source. */
+interface Bound {
+  change: RowChange
+  /** The table's columns after the change. */
+  schema: TableSchema
+  warnings: Iterable<string>
+}
 
 /** UPDATE, DELETE, MERGE or TRUNCATE. */
 export class RowChangeStatement implements ParsedStatement {
@@ -24,6 +36,7 @@ export class RowChangeStatement implements ParsedStatement {
   readonly #prefix: string
   /** A WITH clause for the source alone need not be deterministic. */
   readonly #usesPrefix: boolean
+  readonly #evolvesSchema: boolean
   readonly #source: Tokens
   /** What follows the table, and the source of a MERGE. */
   readonly #clauses: Cursor
@@ -32,6 +45,7 @@ export class RowChangeStatement implements ParsedStatement {
   constructor(command: RowChangeStatement['command'], cursor: Cursor, prefix: Tokens) {
     this.command = command
     cursor.skip()
+    this.#evolvesSchema = command === 'MERGE' && cursor.accept('with', 'schema', 'evolution')
     if (command === 'TRUNCATE') cursor.accept('table')
     else if (command !== 'UPDATE') cursor.expect(command === 'MERGE' ? 'into' : 'from')
     this.#target = new Target(cursor)
@@ -52,22 +66,20 @@ export class RowChangeStatement implements ParsedStatement {
   }
 
   async run(session: Session): Promise<Outcome> {
-    const [target, cursor] = [this.#target, this.#clauses]
+    const target = this.#target
     const snapshot = await target.snapshot(session)
     using transaction = new Transaction(session, snapshot.path, snapshot)
-    const run = new ChangeRun(session, transaction, cursor.start)
-    const source = this.command === 'MERGE' ? await this.#pinSource(session, run, transaction) : []
-    const names = snapshot.fields.map(({ name }) => name)
-    refuseWholeRow(cursor, this.#alias, [...names, ...source])
-    const change = this.#parse({ target: names, source })
-    for (const { column } of change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action)))
-      if (!fieldNamed(snapshot.fields, column))
-        throw target.invalid(`${target.name} has no column "${column}"`)
+    const run = new ChangeRun(session, transaction, this.#clauses.start)
+    const { change, schema, warnings } =
+      this.command === 'MERGE'
+        ? await this.#bindMerge(session, run, transaction, snapshot)
+        : await this.#bind(run, snapshot, [], false)
+    const { fields } = schema
     checkWritable(
       snapshot,
       change.clauses.some(({ side }) => side !== 'source'),
     )
-    const { removes, counts } = await run.stage(change, snapshot)
+    const { removes, counts } = await run.stage(change, { ...snapshot, fields })
     // Any row may affect a subquery or source that reads the table, or a clause for the rows without a match.
     const readsAll =
       transaction.reads.length > 0 ||
@@ -79,9 +91,11 @@ export class RowChangeStatement implements ParsedStatement {
         : (await transaction.commit({
             operation: this.command,
             metrics: metricsOf(this.command, counts),
+            schema,
             removes,
-            dependsOn: changed => readsAll || run.selectsAny(change, changed),
+            dependsOn: changed => readsAll || run.selectsAny(change, { ...changed, fields }),
           }))!
+    for (const warning of warnings) session.warn(warning)
     const message = `${summaryOf(this.command, counts)} ${target.name} (version ${version})`
     return { ...target.fields, version, rowCount, rowCounts: counts, message }
   }
@@ -96,19 +110,53 @@ export class RowChangeStatement implements ParsedStatement {
     }
   }
 
-  /** The source is computed once, so all queries see the same rows. @returns the names of its columns */
-  #pinSource(session: Session, { pins }: ChangeRun, transaction: Transaction): Promise<string[]> {
+  /** The source is computed once, so all queries see the same rows. */
+  #bindMerge(session: Session, run: ChangeRun, transaction: Transaction, snapshot: Snapshot): Promise<Bound> {
+    const { pins } = run
     const text = generated(
       `${this.#prefix} FROM ${textOf(this.#clauses, this.#source)}`,
       this.#source[0]!.start,
     )
-    const pin = async (query: ScriptQuery): Promise<string[]> => {
+    const pin = async (query: ScriptQuery): Promise<readonly TableColumn[]> => {
       const { source, reads } = await query.prepare()
       pins.tables.set(SOURCE, async () => source)
       transaction.addReads(reads)
-      return (await query.columns()).map(({ name }) => name)
+      return await query.givenColumns()
     }
-    return session.withQuery(text, pin, { pins })
+    const written = this.#parse(undefined)
+    const compared = namesIn([written.join!.on, ...written.clauses.map(({ guard }) => guard)].join(' '))
+    return withTargetTypes(session, text, { fields: snapshot.fields, compared }, async (typed, isGuessed) => {
+      const source = await session.withQuery(typed, pin, { pins })
+      if (!isGuessed || !(await run.isSourceEmpty()))
+        return await this.#bind(run, snapshot, source, this.#evolvesSchema || session.mergeSchema === true)
+      // The other clauses have no rows, and may name fields that an empty RDD lacks.
+      const clauses = written.clauses.filter(({ side }) => side === 'target')
+      const change = { ...written, join: { ...written.join!, on: 'false' }, clauses }
+      await run.check(change, snapshot)
+      return { change, schema: schemaOf(snapshot), warnings: [] }
+    })
+  }
+
+  async #bind(
+    run: ChangeRun,
+    snapshot: Snapshot,
+    source: readonly TableColumn[],
+    mergesSchema: boolean,
+  ): Promise<Bound> {
+    const { name: table } = this.#target
+    const target = snapshot.fields.map(({ name }) => name)
+    refuseWholeRow(this.#clauses, this.#alias, [...target, ...source.map(({ name }) => name)])
+    const warnings = new Set<string>()
+    const used = namesIn(this.#clauses.rest.length === 0 ? '' : textOf(this.#clauses, this.#clauses.rest))
+    const change = this.#parse({ table, target, source, used, mergesSchema, warnings })
+    const assigned = change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action))
+    const names = new Set(assigned.map(({ column }) => folded(column)))
+    const added = source.filter(({ name }) => mergesSchema && names.has(folded(name)))
+    const schema = mergedSchema(schemaOf(snapshot), added)
+    const unknown = assigned.find(({ column }) => !fieldNamed(schema.fields, column))
+    if (unknown !== undefined) throw this.#target.invalid(`${table} has no column "${unknown.column}"`)
+    await run.check(change, { ...snapshot, fields: schema.fields })
+    return { change, schema, warnings }
   }
 }
 

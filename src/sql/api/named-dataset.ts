@@ -1,0 +1,85 @@
+import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
+import { Lazy } from '../../rdd/dataset/lazy.ts'
+import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
+import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import { NamedResult } from './named-result.ts'
+import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
+import { freeUnreachableResults } from './stored-results.ts'
+import { noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
+
+/** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
+export interface TypedRows extends SchemaOptions {
+  /** The rows of the table. */
+  rows: RDD<object>
+}
+
+type Options = ActionContext['options']
+
+interface Encoded {
+  shape: DatasetShape
+  /** Undefined without columns. */
+  source: ComputedSource | undefined
+  /** The JSON columns that the user has yet to be warned of. */
+  unreported: string[]
+}
+
+/** An RDD of objects that queries read by name. It is computed once. */
+export class NamedDataset extends NamedResult {
+  readonly #encoded: Lazy<Encoded, Options>
+
+  constructor(name: string, content: TypedRows, isRegistered: boolean) {
+    const naming = { operator: 'sql', subject: `table ${name}` }
+    const { environment } = insideOf(content.rows)
+    const encoded = lazilyEncoded(naming, content)
+    const get = async (options: Options): Promise<ComputedSource> => {
+      const { source, unreported } = await encoded.get(options)
+      if (source === undefined) throw noColumns(naming)
+      warnOfJson(naming, { environment }, unreported.splice(0))
+      return source
+    }
+    super({ source: { get }, release: freeUnreachableResults }, isRegistered)
+    this.#encoded = encoded
+  }
+
+  /** @param isNested Whether the caller converts a JSON column to a nested type, so that it needs no warning. */
+  async shape(isNested: (column: string) => boolean, options: Options): Promise<DatasetShape> {
+    const encoded = await this.#encoded.get(options)
+    encoded.unreported = encoded.unreported.filter(column => !isNested(column))
+    return encoded.shape
+  }
+}
+
+/** Made outside of the constructor, whose scope would keep the RDD and the stored results that it reads alive. */
+function lazilyEncoded(naming: Naming, content: TypedRows): Lazy<Encoded, Options> {
+  return new Lazy(options => encode(naming, content, options))
+}
+
+/** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
+async function encode(naming: Naming, content: TypedRows, options: Options): Promise<Encoded> {
+  using rows = await typedRows(naming, insideOf(content.rows), content, options)
+  const { asJson, onlyNull, isInferred } = rows
+  const hasColumns = Object.keys(rows.types).length > 0
+  const isUnknown =
+    (rows.isPartial || !hasColumns) && (await isEmpty(rows.dataset, { signal: options.signal }))
+  const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options)
+  // The stored result takes over from the cache, whether or not a query goes on to run.
+  if (rows.isCached) await source?.relation({ runsJobs: true, options })
+  const columns = ((await source?.columns()) ?? []).map(column => ({
+    ...column,
+    isField: true,
+    isNumber: isInferred && column.type === 'DOUBLE',
+  }))
+  return {
+    shape: { columns, asJson, onlyNull, isUnknown },
+    source: source && withColumns(source, columns),
+    unreported: [...asJson],
+  }
+}
+
+function withColumns(source: ComputedSource, columns: DatasetShape['columns']): ComputedSource {
+  return {
+    columns: async () => columns,
+    relation: action => source.relation(action),
+    store: action => source.store(action),
+  }
+}

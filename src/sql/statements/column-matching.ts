@@ -1,0 +1,29 @@
+import { folded, identifier } from '../duckdb/sql-text.ts'
+import type { TableColumn } from '../sources/table-source.ts'
+
+/** Compares the columns of a source with those of a table, for statements that do not say how to match them. */
+
+/** The columns that the table lacks. */
+export function surplusOf(source: readonly TableColumn[], target: readonly string[]): TableColumn[] {
+  const names = new Set(target.map(folded))
+  return source.filter(({ name }) => !names.has(folded(name)))
+}
+
+/** Objects go by name if a name overlaps. A computed column that the table lacks, such as `now()`, needs its position. */
+export function goesByName(source: readonly TableColumn[], target: readonly string[]): boolean {
+  const surplus = surplusOf(source, target)
+  return (
+    surplus.every(({ isField }) => isField) && source.filter(({ isField }) => isField).length > surplus.length
+  )
+}
+
+/** The position of the first column that has the name of another column of the table than the one it goes to, or -1. */
+export function firstMisplaced(source: readonly TableColumn[], target: readonly string[]): number {
+  const positions = new Map(target.map((name, at) => [folded(name), at]))
+  return source.findIndex(({ name }, at) => (positions.get(folded(name)) ?? at) !== at)
+}
+
+export function positionWarning(table: string, from: string, to: string, remedy: string): string {
+  const stored = `${identifier(from)} was stored in the column ${identifier(to)} of ${table}`
+  return `${stored}, because columns are matched by position: ${remedy}, or write BY POSITION if that is intended`
+}

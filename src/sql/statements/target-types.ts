@@ -1,0 +1,99 @@
+import { hasCode } from '../../base/errors.ts'
+import { duckTypeOf, fieldNamed, isInstant, type Field } from '../delta/log/schema.ts'
+import { storedValue } from '../delta/write/table-layout.ts'
+import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
+import { editedAgain, type EditedText } from '../parser/source-text.ts'
+import { opensTable } from '../parser/table-names.ts'
+import { tokensOf } from '../parser/tokens.ts'
+import type { TableColumn } from '../sources/table-source.ts'
+import type { DatasetShape, Session } from './session.ts'
+
+/** Gives the RDDs that a statement reads the types of the table that it writes. */
+
+interface TargetColumns {
+  fields: readonly Field[]
+  /** The folded names in the conditions of a MERGE. */
+  compared?: ReadonlySet<string>
+}
+
+type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolean
+
+/**
+ * A statement may compute with a field before it stores it, as in `round(s.n)` or `strptime(s.day, …)`, so the write
+ * converts most values. This first converts the fields whose inferred types are accidental. If the statement does not
+ * bind then, it converts none, and finally all fields that are or become text.
+ * @param bind Must change nothing if it throws SQL_INVALID. It is told whether an RDD without rows was given the table's columns.
+ */
+export async function withTargetTypes<T>(
+  session: Session,
+  query: EditedText,
+  { fields, compared }: TargetColumns,
+  bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
+): Promise<T> {
+  const shapes = await datasetsIn(session, query.sql, fields)
+  const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
+  const isAccidental: Choice = ({ name, isNumber = false }, { type }, { onlyNull, asJson }) =>
+    onlyNull.includes(name) ||
+    (asJson.includes(name) && typeof type !== 'string') ||
+    (isNumber && type === 'string' && compared?.has(folded(name)) === true)
+  const isText: Choice = (column, { type }) => type === 'string' || /^(?:VARCHAR|JSON)$/.test(column.type)
+  const ctesFor = (choice: Choice): string =>
+    [...shapes].flatMap(([name, shape]) => converted(name, shape, fields, choice)).join(', ')
+  const errors: unknown[] = []
+  for (const ctes of new Set([ctesFor(isAccidental), '', ctesFor(isText)])) {
+    try {
+      return await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
+    } catch (error) {
+      if (!hasCode(error, 'SQL_INVALID')) throw error
+      errors.push(error)
+    }
+  }
+  // The second error says how to declare the columns of an empty RDD.
+  throw errors[isGuessed ? 1 : 0]
+}
+
+async function datasetsIn(
+  session: Session,
+  sql: string,
+  fields: readonly Field[],
+): Promise<Map<string, DatasetShape>> {
+  const isNested = (column: string): boolean => typeof fieldNamed(fields, column)?.type === 'object'
+  const names = tokensOf(sql).filter((_, index, tokens) => opensTable(tokens[index - 1]))
+  const shapes = new Map<string, DatasetShape>()
+  for (const name of new Set(names.map(({ value }) => folded(value)))) {
+    const shape = await session.datasetShape(name, isNested)
+    if (shape !== undefined) shapes.set(name, shape)
+  }
+  return shapes
+}
+
+/** A CTE with the name of the dataset, if it needs one. */
+function converted(name: string, shape: DatasetShape, fields: readonly Field[], isChosen: Choice): string[] {
+  const table = identifier(name)
+  if (shape.isUnknown) {
+    const columns = fields.map(field => ({ name: field.name, type: duckTypeOf(unconstrained(field).type) }))
+    const declared = shape.columns.filter(column => fieldNamed(fields, column.name) === undefined)
+    return [`${table} AS (${noRows([...columns, ...declared])})`]
+  }
+  const items = shape.columns.flatMap(column => {
+    const field = fieldNamed(fields, column.name)
+    if (field === undefined || duckTypeOf(field.type) === column.type || !isChosen(column, field, shape))
+      return []
+    const value = identifier(column.name)
+    return `${storedValue(value, column, unconstrained(field), false)} AS ${value}`
+  })
+  return items.length === 0 ? [] : [`${table} AS (SELECT * REPLACE (${items.join(', ')}) FROM ${table})`]
+}
+
+/** Only the values that get stored have to satisfy NOT NULL and declared lengths. Instants stay so in every zone. */
+function unconstrained(field: Field): Field {
+  return { name: field.name, type: isInstant(field) ? 'timestamp' : field.type, nullable: true, metadata: {} }
+}
+
+function shadowed(query: EditedText, ctes: string): EditedText {
+  const end = query.sql.length
+  return editedAgain(query, [
+    { start: 0, end: 0, text: `WITH ${ctes} FROM (` },
+    { start: end, end, text: ')' },
+  ])
+}
