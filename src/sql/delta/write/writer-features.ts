@@ -88,7 +88,7 @@ export function mayCheckpoint({ metadata: { configuration }, transactions }: Sna
 }
 
 /** The lowest protocol for these fields. Undefined if the table has it already. */
-export function protocolFor(fields: readonly Field[], current: Protocol | undefined): Protocol | undefined {
+export function protocolFor(fields: Field[], current: Protocol | undefined): Protocol | undefined {
   const protocol = current ?? DEFAULT_PROTOCOL
   const version = protocol.minWriterVersion
   const isListing = version === LISTING.minWriterVersion
