@@ -142,6 +142,15 @@ test('a file that became a directory, or the reverse, stops no other file, and -
   expect(await onDisk('kinds-copy')).toEqual(after)
 })
 
+test('after a rename by case alone, the copy has the new spelling on any disk', async () => {
+  await put('/spelled', { 'Old/Invoice': 'paid' })
+  await sync('/spelled', 'file:spelled')
+  await mesh.fs.rm('/spelled/Old', { recursive: true })
+  await put('/spelled', { 'old/invoice': 'paid' })
+  await sync('/spelled', 'file:spelled', '--delete')
+  expect(await onDisk('spelled')).toEqual({ 'old/invoice': 'paid' })
+})
+
 test('beyond --max-delete, sync copies but deletes nothing; excluded files neither count nor go', async () => {
   await put('/few', { new: 'n', 'new.tmp': 'n' })
   const old = { a: 'a', 'd/b': 'b', 'd/c.tmp': 'c' }

@@ -116,7 +116,7 @@ function get(): Command {
 function sync(): Command {
   const command = new Command('sync')
     .description(
-      'Copy what has changed between the mesh and a local folder or S3. If one file fails, the others are copied, nothing is deleted, and the exit code is 1.',
+      'Copy what has changed between the mesh and a local folder or S3. If one file fails, the others are copied, the target keeps its extra files, and the exit code is 1.',
     )
     .argument('<source>', '/path in the mesh, file:FOLDER or s3://BUCKET/PREFIX')
     .argument('<target>', 'directory that gets the contents of the source, in the same notation')
