@@ -1,5 +1,6 @@
 import { Command } from 'commander'
-import { settingsOf, shared } from '../settings.ts'
+import { settingsOf, several, shared } from '../settings.ts'
+import type { ImportFlags } from '../submit/back-up-schedules.ts'
 
 const CHANGES = {
   pause: 'Pause a schedule. A run that has already started continues.',
@@ -9,12 +10,13 @@ const CHANGES = {
 
 export function scheduleCommand(): Command {
   const command = new Command('schedule')
-    .description('List, pause, trigger or remove schedules. `shoal submit --schedule` adds one.')
+    .description('List, pause, trigger, remove or back up schedules. `shoal submit --schedule` adds one.')
     .addCommand(
       listing(new Command('list').description('List the schedules, with their next and last runs.')),
     )
     .addCommand(triggerCommand())
   for (const change of ['pause', 'resume', 'remove'] as const) command.addCommand(changeCommand(change))
+  command.addCommand(exportCommand()).addCommand(importCommand())
   return listing(command, 'shoal schedule', 'shoal schedule trigger nightly --wait')
 }
 
@@ -46,6 +48,38 @@ function triggerCommand(): Command {
     async (name: string, { wait = false }: { wait?: boolean }, self: Command) => {
       const { triggerSchedule } = await import('../mesh/schedules.ts')
       await triggerSchedule(name, wait, settingsOf(self))
+    },
+  )
+}
+
+function exportCommand(): Command {
+  const command = new Command('export')
+    .description('Back up all schedules with their programs. The values of their variables are left out.')
+    .argument('<folder>', 'local folder; an earlier export in it is replaced')
+  return shared(command, 'shoal schedule export schedules').action(
+    async (folder: string, _options: unknown, self: Command) => {
+      const { exportSchedules } = await import('../submit/back-up-schedules.ts')
+      await exportSchedules(folder, settingsOf(self))
+    },
+  )
+}
+
+function importCommand(): Command {
+  const command = new Command('import')
+    .description('Restore exported schedules, into this mesh or another.')
+    .argument('<folder>', 'local folder that `shoal schedule export` has written')
+    .argument('[names...]', 'schedules to restore (default: all)')
+    .option(
+      '--env <name[=value]>',
+      'value of a variable that they had, by default the local one (repeatable)',
+      several,
+    )
+    .option('--paused', 'restore them paused')
+    .option('--overwrite', 'replace schedules of the same names')
+  return shared(command, 'shoal schedule import schedules --env DATABASE_URL').action(
+    async (folder: string, names: string[], flags: ImportFlags, self: Command) => {
+      const { importSchedules } = await import('../submit/back-up-schedules.ts')
+      await importSchedules(folder, names, flags, settingsOf(self))
     },
   )
 }

@@ -82,7 +82,8 @@ function checkOptions({ name, schedule, timeout = 0, follow }: SubmitOptions): v
     )
 }
 
-function variablesOf(given: readonly string[]): Record<string, string> {
+/** The variables of `--env NAME[=VALUE]`. */
+export function variablesOf(given: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     given.map(text => {
       const at = text.indexOf('=')

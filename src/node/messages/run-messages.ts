@@ -128,6 +128,14 @@ export const listSchedules = message({
   reply: z.object({ schedules: z.array(listedSchedule) }),
 })
 
+/** The names of a schedule's variables. Their values and their key never leave the peers. */
+export const listVariables = message({
+  name: 'node.schedules.variables',
+  from: 'everyone',
+  request: z.object({ name: runName, encryptedVariables: z.instanceof(Uint8Array) }),
+  reply: z.object({ names: z.array(z.string()) }),
+})
+
 export const submitRun = z.object({ type: z.literal('submit'), jobId: runId, name: runName, program })
 export const cancelRun = z.object({ type: z.literal('cancel'), jobId: runId, reason: runReason })
 export const triggerSchedule = z.object({ type: z.literal('trigger'), name: runName, jobId: runId })

@@ -83,6 +83,13 @@ describe('a mesh of 0.4.0', () => {
     await run('fs', 'verify', '/')
   })
 
+  test('schedules can be exported, with the names of their variables', async () => {
+    const names = ['after-overdue', 'after-paused', 'before-overdue', 'before-paused']
+    expect(JSON.parse((await run('schedule', 'export', 'schedules', '--json')).stdout)).toEqual(
+      names.map(name => ({ name, variables: [expect.any(String)] })),
+    )
+  })
+
   describe.each([
     {
       when: 'before',

@@ -8,11 +8,14 @@ import type { JobListing } from '../../messages/log-messages.ts'
 import {
   changeRuns,
   listSchedules,
+  listVariables,
   unknownSchedule,
   type Program,
   type RunChange,
   type RunRecord,
+  type ScheduleRecord,
 } from '../../messages/run-messages.ts'
+import { decryptVariables } from '../encrypted-variables.ts'
 import { nextStoredDueMs } from './due-times.ts'
 
 /** Serves the requests of clients about runs and schedules. @param catchUp Waits briefly for the latest log entries. */
@@ -27,6 +30,11 @@ export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () =>
     })
     return { schedules: schedules.sort((a, b) => byName(a.name, b.name)) }
   })
+  transport.handle(listVariables, ({ head: { name, encryptedVariables } }) => {
+    const { timeZone, program } = scheduleNamed(name)
+    const { variables = {} } = decryptVariables({ timeZone, encryptedVariables }, program.variablesKey)
+    return { names: Object.keys(variables) }
+  })
   transport.handle(changeRuns, async ({ head, signal }) => {
     await meshLog.readBarrier({ signal })
     const result = await meshLog.proposeRuns(commandFor(head), { signal })
@@ -40,9 +48,13 @@ export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () =>
     if ('jobId' in change) return change
     const { type, name } = change
     if (type !== 'resume') return { type, name }
+    return { type, name, nextMs: nextStoredDueMs(scheduleNamed(name), Date.now()) }
+  }
+
+  function scheduleNamed(name: string): ScheduleRecord {
     const schedule = runs.schedules().find(each => each.name === name)
     if (schedule === undefined) throw unknownSchedule(name)
-    return { type, name, nextMs: nextStoredDueMs(schedule, Date.now()) }
+    return schedule
   }
 }
 

@@ -8,7 +8,7 @@ import { namedAtSubmission } from '../../run-identity.ts'
 import { RUNS } from '../../run-config.ts'
 
 /** A submitted program has a directory like that of a detached job. It holds this file, and the manifest of its bundle. */
-const storedProgram = z.object({
+export const storedProgram = z.object({
   version: z.literal(1),
   /** The absolute path of the entry file on the machine that submitted it. */
   file: z.string(),

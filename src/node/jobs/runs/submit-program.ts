@@ -5,6 +5,7 @@ import {
   checkProgram,
   detachedDirectory,
   processTimeZone,
+  type Bundle,
   type ProgramFiles,
   type RuntimeEnvOptions,
 } from '../../../rdd/client.ts'
@@ -13,12 +14,12 @@ import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newRunId } from '../../run-identity.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { LocalProgress } from '../../files/session-files.ts'
-import { changeRuns, type RunChange } from '../../messages/run-messages.ts'
+import { changeRuns, type Program, type RunChange } from '../../messages/run-messages.ts'
 import { BundleBuilder } from '../../packages/bundle-builder.ts'
 import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import { RUN_LIMITS, RUNS } from '../../run-config.ts'
-import { storeProgram } from './stored-program.ts'
+import { storeProgram, type StoredProgram } from './stored-program.ts'
 
 export interface Submission extends ProgramFiles {
   args: readonly string[]
@@ -51,6 +52,7 @@ export async function submitProgram(
 ): Promise<string | undefined> {
   const {
     entry,
+    name,
     cron,
     timeZone = processTimeZone(),
     retries = 0,
@@ -63,15 +65,8 @@ export async function submitProgram(
     entry,
     onProgress: submission.onProgress,
   })
-  const built = await builder.build({ ...submission, needsCwd: true }, signal)
+  const bundle = await builder.build({ ...submission, needsCwd: true }, signal)
   const packages = [...submission.imported].map(([root, name]) => ({ name, root }))
-  await access.callLeader(checkProgram, { bundle: built, packages }, { signal })
-
-  const { runtimeEnv, ...key } = encryptVariables({ timeZone, variables })
-  const file = basename(entry).slice(0, RUN_LIMITS.nameMax)
-  const program = { id: newRunId(), file, retries, memoryBytes, ...key }
-  const directory = detachedDirectory(program.id)
-  const bundle = await pinBundle(files, built, directory, { signal })
   const stored = {
     file: entry,
     args: [...submission.args],
@@ -79,23 +74,56 @@ export async function submitProgram(
     named: { files: named.files.filter(pattern => !isAbsolute(pattern)), packages: [...named.packages] },
     ...(submission.timeoutMs !== undefined && { timeoutMs: submission.timeoutMs }),
     packages,
-    runtimeEnv: { ...runtimeEnv, bundle },
   }
-  await storeProgram(files, program, stored, { signal })
+  const bundled = { name, cron, timeZone, retries, memoryBytes, variables, bundle, stored }
+  const change = await commitProgram(access, files, bundled, { signal })
+  return 'jobId' in change ? change.jobId : undefined
+}
 
-  const { name = file } = submission
+/** A submission whose bundle is in the mesh. */
+interface BundledProgram extends Pick<Submission, 'name' | 'cron'>, Pick<Program, 'retries' | 'memoryBytes'> {
+  timeZone: string
+  variables: Record<string, string>
+  bundle: Bundle
+  stored: Omit<StoredProgram, 'version' | 'runtimeEnv'>
+}
+
+/** Gives a program its directory, and commits its run or schedule. @returns the committed change */
+export async function commitProgram(
+  access: MeshAccess,
+  files: FileSystem,
+  { name: givenName, cron, timeZone, retries, memoryBytes, variables, bundle, stored }: BundledProgram,
+  { signal }: AbortOptions,
+): Promise<RunChange & { program: Program }> {
+  await access.callLeader(checkProgram, { bundle, packages: stored.packages }, { signal })
+  const { runtimeEnv, ...key } = encryptVariables({ timeZone, variables })
+  const file = basename(stored.file).slice(0, RUN_LIMITS.nameMax)
+  const program = { id: newRunId(), file, retries, memoryBytes, ...key }
+  const directory = detachedDirectory(program.id)
+  const pinned = await pinBundle(files, bundle, directory, { signal })
+  await storeProgram(files, program, { ...stored, runtimeEnv: { ...runtimeEnv, bundle: pinned } }, { signal })
+
+  const name = givenName ?? file
   const change: RunChange =
     cron === undefined
       ? { type: 'submit', jobId: newRunId(), name, program }
       : { type: 'schedule', name, cron, timeZone, program }
   try {
-    const options = { signal, timeoutMs: RUNS.requestTimeoutMs }
-    await withFailover(() => access.callAttached(changeRuns, change, options), { signal })
+    await commitChange(access, change, { signal })
   } catch (error) {
     // After any other error the change may have been committed. If not, the leader removes the directory later.
     if (hasCode(error, 'BUSY') || hasCode(error, 'CONFIG_INVALID'))
       await files.rm(directory, { recursive: true, skipTrash: true, signal })
     throw error
   }
-  return 'jobId' in change ? change.jobId : undefined
+  return change
+}
+
+export async function commitChange(
+  access: MeshAccess,
+  change: RunChange,
+  { signal }: AbortOptions,
+): Promise<void> {
+  const options = { signal, timeoutMs: RUNS.requestTimeoutMs }
+  await withFailover(() => access.callAttached(changeRuns, change, options), { signal })
 }
