@@ -3,7 +3,6 @@ import { attached } from '../attached.ts'
 import { followRun } from '../job/follow-run.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
 import type { Settings } from '../settings.ts'
-import { printable } from '../sql/show-rows.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { humanTime } from '../terminal/units.ts'
@@ -18,8 +17,8 @@ export async function showSchedules(settings: Settings): Promise<void> {
 
 export function scheduleTable(schedules: readonly Schedule[], nowMs: number): string {
   const rows = schedules.map(({ name, program, cron, timeZone, nextMs, running, last, missed }) => [
-    printable(name),
-    printable(cron),
+    name,
+    cron,
     timeZone,
     nextMs === undefined
       ? colors.yellow('paused')
@@ -27,7 +26,7 @@ export function scheduleTable(schedules: readonly Schedule[], nowMs: number): st
     running ?? '',
     last === undefined ? '' : `${last.jobId} ${STATUS_COLORS[last.status](last.status)}`,
     missed === 0 ? '' : String(missed),
-    printable(program.file),
+    program.file,
   ])
   const titles = ['NAME', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'CURRENT RUN', 'LAST RUN', 'MISSED', 'FILE']
   return compactTable(

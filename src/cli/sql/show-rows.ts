@@ -86,5 +86,3 @@ function cellOf(value: unknown): string {
   if (typeof value === 'string') return printable(value)
   return process.stdout.isTTY ? colors.dim('NULL') : 'NULL'
 }
-
-export { printable }
