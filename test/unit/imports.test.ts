@@ -114,7 +114,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/node/executor': [
     { results: '*' },
-    { pool: 'task-host worker-pool worker-processes worker-services worker-threads' },
+    { pool: 'task-counters task-host worker-pool worker-processes worker-services worker-threads' },
     { cache: '*', shuffle: '*' },
     {
       worker:
