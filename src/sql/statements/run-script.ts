@@ -94,9 +94,7 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const { rows, values, ...report } = await withReruns(() => statement.run(this.session), {
-          signal: this.#host.signal,
-        })
+        const { rows, values, ...report } = await withReruns(() => statement.run(this.session), this.session)
         const bound =
           rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
         await listener.onResult(

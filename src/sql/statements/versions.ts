@@ -1,9 +1,10 @@
 import { historyOf } from '../delta/log/history.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import { dataFilesOf, locateFiles } from '../delta/read/data-files.ts'
+import { dataFilesOf } from '../delta/read/data-files.ts'
 import { filesOnlyIn } from '../delta/write/conflicts.ts'
 import { noTable } from '../delta/write/table-write.ts'
 import { Transaction } from '../delta/write/transaction.ts'
+import { checkRestorable } from '../delta/write/vacuum.ts'
 import { checkWritable } from '../delta/write/writer-features.ts'
 import type { Cursor } from './cursor.ts'
 import { generated } from './script.ts'
@@ -53,8 +54,6 @@ export function parseRestore(cursor: Cursor): ParsedStatement {
       checkWritable(latest, true)
       checkWritable(earlier, false)
       const restores = dataFilesOf({ ...earlier, files: filesOnlyIn(earlier, latest) })
-      // This fails if VACUUM has removed one of them.
-      await locateFiles(files, earlier, restores, { signal, isLatest: false })
       using transaction = new Transaction(session, latest.path, latest)
       const version = await transaction.commit({
         operation: 'RESTORE',
@@ -63,6 +62,7 @@ export function parseRestore(cursor: Cursor): ParsedStatement {
         restores: restores.map(({ add }) => add),
         removes: [...filesOnlyIn(latest, earlier).values()],
         dependsOn: () => true,
+        checkPending: () => checkRestorable(files, earlier, restores, { signal }),
       })
       const message = `restored version ${wanted} of ${target.name} (version ${version})`
       return { ...target.fields, version: version!, message }

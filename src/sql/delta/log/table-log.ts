@@ -41,6 +41,11 @@ interface Loaded {
   anchor: { name: string; identity: string }
 }
 
+interface LoadOptions extends AbortOptions {
+  /** Gets the names of each listing of the log, which include those that are not versions. */
+  onListing?: ((names: readonly string[]) => void) | undefined
+}
+
 const PROCESS = {}
 const caches = new WeakMap<object, LRUCache<string, Loaded>>()
 
@@ -63,10 +68,10 @@ function cacheOf({ cacheScope = PROCESS }: FileResolver): LRUCache<string, Loade
 export async function loadSnapshot(
   files: FileResolver,
   path: string,
-  { signal, version }: AbortOptions & { version?: number | undefined } = {},
+  { signal, version, onListing }: LoadOptions & { version?: number | undefined } = {},
 ): Promise<Snapshot | undefined> {
   const table = path.replace(/\/+$/, '')
-  const log = new TableLog(files, table, { signal })
+  const log = new TableLog(files, table, { signal }, onListing)
   if (version !== undefined) return (await log.load(version))?.snapshot
   const cache = cacheOf(files)
   const cached = cache.get(table)
@@ -82,8 +87,15 @@ class TableLog {
   readonly #files: FileResolver
   readonly #table: string
   readonly #options: AbortOptions
+  readonly #onListing: LoadOptions['onListing']
 
-  constructor(files: FileResolver, table: string, options: AbortOptions) {
+  constructor(
+    files: FileResolver,
+    table: string,
+    options: AbortOptions,
+    onListing: LoadOptions['onListing'],
+  ) {
+    this.#onListing = onListing
     this.#files = files
     this.#table = table
     this.#options = options
@@ -178,7 +190,9 @@ class TableLog {
 
   async #list(from?: number): Promise<LogListing> {
     const options = { ...this.#options, ...(from !== undefined && { startAfter: paddedVersion(from) }) }
-    return listingOf((await this.#files.namesIn?.(`${this.#table}/${LOG_FOLDER}`, Infinity, options)) ?? [])
+    const names = (await this.#files.namesIn?.(`${this.#table}/${LOG_FOLDER}`, Infinity, options)) ?? []
+    this.#onListing?.(names)
+    return listingOf(names)
   }
 
   #find(names: readonly string[]): Promise<FoundFile[]> {

@@ -12,13 +12,19 @@ export const COMMIT = {
   triesMax: 6,
   /** The initial backoff, which doubles with each attempt. */
   firstPauseMs: 50,
+  /** A write that has lost this many races for a version reserves the next one. */
+  racesMax: 8,
 } as const
 
 export type CommitRequest =
   /** Moves the folder with the data and the pending commit into the table. */
   | { type: 'move' }
   /** Loads the latest version, and fails if the write conflicts with it. */
-  | { type: 'validate' }
+  | { type: 'validate'; heedsReservations: boolean }
+  /** Waits for the reservations of other writers. */
+  | { type: 'wait' }
+  /** Makes a reservation, and waits for its turn. */
+  | { type: 'reserve' }
   | { type: 'publish'; version: number }
   /** Removes the pending commit. */
   | { type: 'withdraw' }
@@ -28,9 +34,11 @@ export type CommitRequest =
   | { type: 'discard' }
 
 export type CommitEvent =
-  /** Answers `move`, `publish` and `discard`. */
+  /** Answers `move`, `wait`, `reserve`, `publish` and `discard`. */
   | { type: 'done' }
   | { type: 'validated'; version: number }
+  /** Answers `validate`: another writer has reserved the next version. */
+  | { type: 'reserved' }
   /** Answers `publish`: the pending commit still exists, but another writer has taken the version. */
   | { type: 'taken' }
   /** Answers `publish`: the pending commit does not exist. */
@@ -64,6 +72,9 @@ export class CommitMachine {
   /** The outcome to report, unless the write turns out to be committed. */
   #abortOutcome: CommitOutcome = { type: 'lost' }
   #isWithdrawn = false
+  #lostRaces = 0
+  /** A write waits only once, so that a stream of reservations cannot starve it. */
+  #hasWaited = false
 
   constructor(isCreation: boolean) {
     this.#isCreation = isCreation
@@ -78,8 +89,10 @@ export class CommitMachine {
     invariant(request !== undefined, 'an event answers a request')
     switch (event.type) {
       case 'done':
-        if (request.type === 'move') return this.#send({ type: 'validate' })
-        return request.type === 'publish' ? this.#committed() : this.#end(this.#abortOutcome)
+        if (request.type === 'publish') return this.#committed()
+        return request.type === 'discard' ? this.#end(this.#abortOutcome) : this.#validate()
+      case 'reserved':
+        return this.#wait('wait')
       case 'validated':
         // Retries are unbounded, because each lost race means that another writer made progress.
         this.#version = event.version + 1
@@ -88,7 +101,7 @@ export class CommitMachine {
         if (this.#isCreation) return this.#abort({ type: 'taken' })
         // The version is taken, so no earlier `publish` has succeeded or still can.
         this.#inDoubt = undefined
-        return this.#send({ type: 'validate' })
+        return ++this.#lostRaces === COMMIT.racesMax ? this.#wait('reserve') : this.#validate()
       case 'missing':
         return this.#send({ type: 'read', version: this.#version })
       case 'withdrawn':
@@ -116,10 +129,20 @@ export class CommitMachine {
     invariant(!this.#isCreation || this.#version === 0, 'a new table begins with version 0')
   }
 
+  #validate(): CommitEffect {
+    return this.#send({ type: 'validate', heedsReservations: !this.#hasWaited })
+  }
+
+  #wait(type: 'wait' | 'reserve'): CommitEffect {
+    this.#hasWaited = true
+    return this.#send({ type })
+  }
+
   #failed(request: CommitRequest, error: unknown, isTransient: boolean): CommitEffect {
     if (request.type === 'publish') this.#inDoubt = { error }
     if (isTransient && this.#tries < COMMIT.triesMax)
       return { request, pauseMs: COMMIT.firstPauseMs * 2 ** (this.#tries++ - 1) }
+    if (request.type === 'wait' || request.type === 'reserve') return this.#validate()
     if (request.type === 'discard') return this.#end(this.#abortOutcome)
     if (request.type === 'withdraw') return this.#undecided()
     // A missing pending commit may have been published by a request that the client repeated on its own.

@@ -7,7 +7,9 @@ import { commitName, LOG_FOLDER } from '../log/log-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { CommitMachine, type CommitEvent, type CommitOutcome, type CommitRequest } from './commit.machine.ts'
 import { checkConflicts, conflict, type ReadSet } from './conflicts.ts'
+import { Reservation, waitForTurn } from './reservation.ts'
 import { isTransient, PENDING_COMMIT, type StagedWrite } from './staged-write.ts'
+import { reservationsBefore } from './turn.machine.ts'
 
 /** Timeout of each request that resolves a write's outcome. These requests run even after the caller cancels. */
 const SETTLE_TIMEOUT_MS = 30_000
@@ -35,6 +37,8 @@ export async function commit(
   { signal }: AbortOptions,
 ): Promise<number | undefined> {
   const machine = new CommitMachine(write.readSet === undefined)
+  await using own = new Reservation(files, write.path)
+  const reservation = Reservation.current(write.path) ?? own
   let effect = machine.start()
   while ('request' in effect) {
     const { request, pauseMs } = effect
@@ -47,7 +51,7 @@ export async function commit(
     try {
       if (pauseMs > 0) await sleep(pauseMs, options)
       options.signal?.throwIfAborted()
-      event = await perform(files, write, request, options)
+      event = await perform(files, write, reservation, request, options)
     } catch (error) {
       event = { type: 'failed', error, isTransient: options.signal?.aborted !== true && isTransient(error) }
     }
@@ -60,6 +64,7 @@ export async function commit(
 async function perform(
   files: FileResolver,
   write: PendingWrite,
+  reservation: Reservation,
   request: CommitRequest,
   options: AbortOptions,
 ): Promise<CommitEvent> {
@@ -71,11 +76,21 @@ async function perform(
     case 'move':
       // An earlier attempt may have succeeded, or the table may be gone. The next steps detect both.
       await renamed(store.rename(`${staged.table}/${staged.folder}`, folder, options), 'ALREADY_EXISTS')
+      await readSet?.checkPending?.()
       return { type: 'done' }
     case 'validate': {
-      const latest = await loadSnapshot(files, path, options)
+      let names: readonly string[] = []
+      const latest = await loadSnapshot(files, path, { ...options, onListing: listed => (names = listed) })
+      if (request.heedsReservations && reservationsBefore(names, reservation.ticket).length > 0)
+        return { type: 'reserved' }
       return { type: 'validated', version: await checkConflicts(readSet!, latest) }
     }
+    case 'wait':
+      await waitForTurn(files, path, reservation.ticket, options)
+      return { type: 'done' }
+    case 'reserve':
+      if (reservation.ticket === undefined) await reservation.acquire(0, options)
+      return { type: 'done' }
     case 'publish':
       if (readSet === undefined)
         return await renamed(

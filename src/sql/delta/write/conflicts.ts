@@ -1,18 +1,22 @@
 import { isDeepStrictEqual } from 'node:util'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add, Txn } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'
+import { loadSnapshot } from '../log/table-log.ts'
+import { Reservation } from './reservation.ts'
+import { TURN } from './turn.machine.ts'
 
 /** Optimistic concurrency control at Delta's isolation level Serializable. */
 
 const RERUNS = {
   /** Attempts of a statement that conflicts with other writes. */
   attemptsMax: 10,
-  /** The random pause after the nth attempt is up to n times its duration, which counts as at least this. */
-  durationMinMs: 100,
-  /** A longer attempt counts as this. */
-  durationMaxMs: 5_000,
+  /** The attempts before it reserves the table. */
+  unreservedAttempts: 2,
+  /** Each later attempt holds the reservation for at most this multiple of the longest earlier one. */
+  holdFactor: 4,
 } as const
 
 /** The table state that a write depends on. Every write depends on the metadata and the protocol. */
@@ -27,6 +31,8 @@ export interface ReadSet {
   dependsOn?: ((changed: Snapshot) => boolean | Promise<boolean>) | undefined
   /** The application's version that the write records. No other write may have recorded one. */
   txn?: Txn | undefined
+  /** Runs once VACUUM can see the pending commit. An error aborts the write. */
+  checkPending?: (() => Promise<void>) | undefined
 }
 
 /** @returns the latest version @throws WRITE_CONFLICT if the write would undo or miss a change, or no longer fits */
@@ -58,20 +64,37 @@ export function filesOnlyIn(some: Snapshot, other: Snapshot): Map<string, Add> {
   return new Map(some.files.entries().filter(isMissing))
 }
 
-/** Repeats a write that fails with WRITE_CONFLICT. Each attempt must start from the latest version. */
-export async function withReruns<T>(attempt: () => Promise<T>, options: AbortOptions): Promise<T> {
+/**
+ * Repeats a write that fails with WRITE_CONFLICT. Each attempt must start from the latest version. After a few
+ * attempts it reserves the table, so that it also finishes beside writers that never pause.
+ */
+export async function withReruns<T>(
+  attempt: () => Promise<T>,
+  { files, signal }: AbortOptions & { files: FileResolver },
+): Promise<T> {
+  await using stack = new AsyncDisposableStack()
+  let reservation: Reservation | undefined
+  let reservedVersion: number | undefined
+  let longestMs = 0
   for (let attempts = 1; ; attempts++) {
     const startMs = performance.now()
     try {
-      return await attempt()
+      return await (reservation?.run(attempt) ?? attempt())
     } catch (error) {
       if (attempts === RERUNS.attemptsMax || !hasCode(error, 'WRITE_CONFLICT')) throw error
-      // After a pause that is short for their attempts, two writers would only overlap again.
-      const durationMs = Math.min(
-        Math.max(performance.now() - startMs, RERUNS.durationMinMs),
-        RERUNS.durationMaxMs,
-      )
-      await sleep(Math.random() * durationMs * attempts, options)
+      const { path } = error.details
+      // An enclosing call holds the reservation, and runs the write again.
+      if (Reservation.current(path) !== undefined) throw error
+      longestMs = Math.max(longestMs, performance.now() - startMs)
+      if (attempts < RERUNS.unreservedAttempts) continue
+      // Writers that did not see the reservation, or have waited for an earlier one, get time to finish.
+      if (reservation !== undefined) await sleep(TURN.pauseMaxMs * (attempts - 1), { signal })
+      reservation ??= stack.use(new Reservation(files, path))
+      await reservation.acquire(longestMs * RERUNS.holdFactor, { signal })
+      // If nobody has committed meanwhile, the write's input is an outdated version, and no rerun can succeed.
+      const latest = await loadSnapshot(files, path, { signal })
+      if (latest !== undefined && latest.version === reservedVersion) throw error
+      reservedVersion = latest?.version
     }
   }
 }

@@ -1,3 +1,4 @@
+import { ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { FileStore, StoreEntry } from '../../../rdd/plan/file-store.ts'
@@ -8,7 +9,9 @@ import { checkpointAt, commitName, listingOf, LOG_FOLDER, paddedVersion } from '
 import { LogReplay, pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { inBatches } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
+import { locateFiles, type DataFile } from '../read/data-files.ts'
 import { writeCheckpoint } from './checkpoint.ts'
+import { putVacuumMarker, removeFromLog, vacuumMarkers } from './log-markers.ts'
 import { DAY_MS, logRetentionMs, RETENTION_PROPERTY, retentionMs } from './retention.ts'
 import { DATA_FOLDER, PENDING_COMMIT } from './staged-write.ts'
 import { noTable } from './table-write.ts'
@@ -49,6 +52,8 @@ export async function vacuum(
   const expiredMs = Date.now() - retainMs
   const abandonedMs = Math.min(expiredMs, Date.now() - DAY_MS)
 
+  // These are read first, so a file that they name and that is not found is gone.
+  const markers = await vacuumMarkers(files, root, options)
   const { found, foreign } = await everythingBelow(store, root, options)
   const pending = found.filter(({ path }) => path === `${writeFolderOf(path)}/${PENDING_COMMIT}`)
   const { abandoned = [], unfinished = [] } = Object.groupBy(pending, ({ modifiedMs }) =>
@@ -76,7 +81,17 @@ export async function vacuum(
     return removedMs.has(path) ? removedMs.get(path)! <= expiredMs : modifiedMs <= abandonedMs
   }
   const data = found.filter(({ isDirectory, name }) => !isDirectory && !isHidden(name))
-  const { garbage = [], spared = [] } = Object.groupBy(data, file => (isGarbage(file) ? 'garbage' : 'spared'))
+  const candidates = new Set(data.filter(isGarbage).map(({ path }) => path))
+  const finished: string[] = []
+  if (!dryRun && candidates.size > 0) {
+    // Each side announces itself before it looks for the other, so a RESTORE sees this marker or is seen here.
+    finished.push(await putVacuumMarker(files, root, [...candidates], options))
+    const settled = new Set(found.map(({ path }) => path).filter(path => !writing.has(path)))
+    for (const path of await neededNow(files, snapshot, settled, expiredMs, options)) candidates.delete(path)
+  }
+  const { garbage = [], spared = [] } = Object.groupBy(data, ({ path }) =>
+    candidates.has(path) ? 'garbage' : 'spared',
+  )
   const needed = [...snapshot.files.keys(), ...spared.map(({ path }) => path), ...foreign].map(writeFolderOf)
   const inUse = new Set([...writing, ...needed])
   // A write's folder is removed as a whole, including its empty partition folders.
@@ -89,12 +104,68 @@ export async function vacuum(
   const folder = [...live].map(writeFolderOf).find(name => name !== '')
   const isDue = garbage.length > 0 && snapshot.checkpointVersion !== snapshot.version
   if (!dryRun && isDue && folder !== undefined) await writeCheckpoint(files, snapshot, folder, options)
-  if (!dryRun)
+  if (!dryRun) {
     await inBatches([...folders, ...single, ...expired], ({ path }) =>
       store.remove(`${root}/${path}`, options),
     )
+    const left = new Set(spared.map(({ path }) => path))
+    for (const { name, paths } of markers) if (!paths.some(path => left.has(path))) finished.push(name)
+    await removeFromLog(files, root, finished, options)
+  }
   const removed = [...garbage, ...expired]
   return { files: removed.length, bytes: removed.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) }
+}
+
+/**
+ * Fails unless files that a pending commit adds again exist, and no VACUUM is about to remove them. A VACUUM that
+ * begins later sees the commit, and spares them.
+ * @throws NOT_FOUND
+ */
+export async function checkRestorable(
+  files: FileResolver,
+  earlier: Snapshot,
+  restores: readonly DataFile[],
+  options: AbortOptions,
+): Promise<void> {
+  const { path, version } = earlier
+  const needed = new Set(restores.flatMap(({ add }) => pathsOf(path, add)))
+  const marker = (await vacuumMarkers(files, path, options)).find(({ paths }) =>
+    paths.some(file => needed.has(file)),
+  )
+  // This comes second, because a VACUUM removes its marker after the files.
+  await locateFiles(files, earlier, restores, { ...options, isLatest: false })
+  if (marker === undefined) return
+  throw new ShoalError(
+    'NOT_FOUND',
+    { path },
+    `version ${version} of ${path} cannot be restored, because a VACUUM is removing its files. If that VACUUM ` +
+      `was interrupted and no longer runs, remove ${path}/${LOG_FOLDER}/${marker.name} and try again`,
+  )
+}
+
+/**
+ * The files that pending commits add, and those of the versions since `sinceMs`.
+ * @param settled Folders that are known to have no pending commit.
+ */
+async function neededNow(
+  files: FileResolver,
+  { path: root, metadata }: Snapshot,
+  settled: ReadonlySet<string>,
+  sinceMs: number,
+  options: AbortOptions,
+): Promise<string[]> {
+  const entries = await files.store.list(root, options)
+  const writes = entries.filter(({ name }) => DATA_FOLDER.test(name) && !settled.has(name))
+  const adds = await inBatches(writes, async ({ name }) => {
+    const file = `${root}/${name}/${PENDING_COMMIT}`
+    const content = await files.store.read(file, options)
+    return content === undefined ? [] : actionsOf(file, content).flatMap(({ add }) => add ?? [])
+  })
+  // This has the commits that were published before they could be read.
+  const latest = await loadSnapshot(files, root, options)
+  if (latest?.metadata.id !== metadata.id) throw noTable(root)
+  const recent = latest.tombstones.values().filter(({ deletionTimestamp = 0 }) => deletionTimestamp > sinceMs)
+  return [...adds.flat(), ...latest.files.values(), ...recent].flatMap(action => pathsOf(root, action))
 }
 
 /**
@@ -168,9 +239,9 @@ async function everythingBelow(
   return { found: levels.flat(), foreign }
 }
 
-/** The name of a partition column may begin with an underscore. */
+/** The name of a partition column may begin with an underscore. The change data feed expires like other data. */
 function isHidden(name: string): boolean {
-  return /^[._][^=]*$/.test(name)
+  return name !== '_change_data' && /^[._][^=]*$/.test(name)
 }
 
 /** Empty for the files of other writers. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { pick, seededRandom } from '../../../../src/base/random.ts'
 import {
+  COMMIT,
   CommitMachine,
   type CommitEffect,
   type CommitEvent,
@@ -27,6 +28,8 @@ interface Writer {
 
 class World {
   table: Table | undefined
+  /** It changes at random, because no guarantee may depend on reservations. */
+  isReserved = false
   /** Dropped ones too. */
   readonly tables: Table[] = []
 
@@ -40,7 +43,11 @@ class World {
           writer.isStaged = false
         }
         return { type: 'done' }
+      case 'wait':
+      case 'reserve':
+        return { type: 'done' }
       case 'validate':
+        if (request.heedsReservations && this.isReserved) return { type: 'reserved' }
         return table !== undefined && table === writer.base
           ? { type: 'validated', version: table.log.length - 1 }
           : { type: 'failed', error: 'conflict', isTransient: false }
@@ -88,6 +95,7 @@ function play(seed: number, faultRate: number): string[] {
     if (writers.length < 2) continue
     if (happens(0.05)) world.table = undefined
     if (happens(0.05)) world.vacuum()
+    world.isReserved = random.next() < 0.3
     if (happens(0.5)) delayed.splice(Math.floor(random.next() * delayed.length), 1)[0]?.()
     const writer = pick(random, running())
     if (writer?.effect === undefined || !('request' in writer.effect)) continue
@@ -134,4 +142,18 @@ test('with faults, a write takes effect at most once, and its outcome is never w
     play(seed, seed % 2 === 0 ? 0.2 : 0.6),
   ).flat()
   expect(new Set(outcomes)).toEqual(new Set(['committed', 'taken', 'lost', 'failed', 'unknown']))
+})
+
+test('a write waits for reservations only once, and makes its own when it keeps losing the race', () => {
+  const machine = new CommitMachine(false)
+  machine.start()
+  const next = (event: CommitEvent): unknown => Reflect.get(machine.step(event), 'request')
+  expect(next({ type: 'done' })).toEqual({ type: 'validate', heedsReservations: true })
+  expect(next({ type: 'reserved' })).toEqual({ type: 'wait' })
+  expect(next({ type: 'done' })).toEqual({ type: 'validate', heedsReservations: false })
+  const afterLosses = Array.from({ length: COMMIT.racesMax }, (_, version) => {
+    machine.step({ type: 'validated', version })
+    return next({ type: 'taken' })
+  })
+  expect(afterLosses.slice(-2)).toEqual([{ type: 'validate', heedsReservations: false }, { type: 'reserve' }])
 })
