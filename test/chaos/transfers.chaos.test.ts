@@ -1,5 +1,14 @@
 import { afterAll, expect, test } from 'vitest'
-import { below, hasCode, seededRandom, shuffled, sleep, toWire, type Random } from '../../src/base/index.ts'
+import {
+  below,
+  hasCode,
+  ignoring,
+  seededRandom,
+  shuffled,
+  sleep,
+  toWire,
+  type Random,
+} from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { useCluster } from '../support/cluster/use-cluster.ts'
@@ -12,6 +21,8 @@ const TELLERS = 3
 /** Transfers that are acknowledged before the fault, and again after it. */
 const TRANSFERS = 4
 const PROGRESS_MS = 240_000
+/** The id of the empty accounts that one writer opens without a pause, and that the keeper deletes. */
+const VISITOR = -1
 
 const cluster = useCluster(5)
 const report = new ChaosRounds()
@@ -23,19 +34,30 @@ interface Transfer {
   from: number
   to: number
   amount: number
-  isAcknowledged?: true
+  /** Set once it is acknowledged. */
+  version?: number
   error?: unknown
 }
 
-/** Clients that transfer amounts, maintain the table and read its total, until they are stopped. */
+interface Commit {
+  version: number
+  operation: string
+  /** The version that a RESTORE went back to. */
+  restored: number | null
+}
+
+/** Clients that transfer amounts, open accounts, maintain and restore the table and read its total, until they are stopped. */
 class Bank implements AsyncDisposable {
   readonly transfers: Transfer[] = []
+  /** The versions of the acknowledged appends. */
+  readonly appends: number[] = []
   readonly errors: unknown[] = []
   /** Those of the latest version, read while the others write. */
   readonly totals: number[] = []
   readonly #table: string
   readonly #loops: Promise<void>[]
   #maintenanceRuns = 0
+  #restoreRuns = 0
   #isStopped = false
 
   /** @param vacuum The statement that the keeper runs after each OPTIMIZE. */
@@ -47,20 +69,35 @@ class Bank implements AsyncDisposable {
         return this.#repeat(() => this.#transfer(mesh, own))
       }),
       this.#repeat(async () => {
-        // The new account gives OPTIMIZE a small file to merge.
-        await keeper.execute(`insert into ${table} values (-1, 0); optimize ${table}; ${vacuum}`)
+        await keeper.execute(`optimize ${table}; delete from ${table} where id = ${VISITOR}; ${vacuum}`)
         this.#maintenanceRuns++
       }),
+      this.#repeat(async () => {
+        const { version } = await tellers[0]!.execute(`insert into ${table} values (${VISITOR}, 0)`)
+        this.appends.push(version!)
+      }, 0),
+      this.#repeat(() => this.#restore(tellers[1]!), 2_000),
       this.#repeat(async () => void this.totals.push(await totalOf(keeper, table))),
     ]
   }
 
-  async #repeat(work: () => Promise<void>): Promise<void> {
+  async #repeat(work: () => Promise<void>, pauseMs = 500): Promise<void> {
     while (!this.#isStopped) {
-      await work().catch((error: unknown) => this.errors.push(error))
-      // Without a pause, the writers would mostly make each other run again.
-      await sleep(500)
+      try {
+        await work()
+        await sleep(pauseMs)
+      } catch (error) {
+        this.errors.push(error)
+        await sleep(500)
+      }
     }
+  }
+
+  /** Undoes the latest transfer and all that followed it. VACUUM may be removing the files that this needs. */
+  async #restore(mesh: Mesh): Promise<void> {
+    const version = Math.max(1, ...this.transfers.map(transfer => transfer.version ?? 0)) - 1
+    await mesh.execute(`restore ${this.#table} version as of ${version}`).catch(ignoring('NOT_FOUND'))
+    this.#restoreRuns++
   }
 
   async #transfer(mesh: Mesh, random: Random): Promise<void> {
@@ -74,14 +111,14 @@ class Bank implements AsyncDisposable {
     }
     this.transfers.push(transfer)
     try {
-      await mesh.execute(
+      const { version } = await mesh.execute(
         `merge into ${this.#table} a using (values ($1::int, -$3::int), ($2::int, $3::int), ($4::int, 0)) m(id, amount)
          on a.id = m.id
          when matched then update set balance = a.balance + m.amount
          when not matched then insert values (m.id, 0)`,
         { values: [from, to, transfer.amount, transfer.receipt] },
       )
-      transfer.isAcknowledged = true
+      transfer.version = version!
     } catch (error) {
       transfer.error = error
       throw error
@@ -89,20 +126,21 @@ class Bank implements AsyncDisposable {
   }
 
   get acknowledged(): number {
-    return this.transfers.filter(({ isAcknowledged }) => isAcknowledged).length
+    return this.transfers.filter(({ version }) => version !== undefined).length
   }
 
   async advance(): Promise<void> {
-    const [transfers, runs, reads] = [
-      this.acknowledged + TRANSFERS,
+    const counts = (): number[] => [
       this.#maintenanceRuns,
+      this.#restoreRuns,
+      this.appends.length,
       this.totals.length,
     ]
+    const [transfers, before] = [this.acknowledged + TRANSFERS, counts()]
     await waitFor(
-      'transfers, maintenance and reads',
+      'transfers, maintenance, restores, appends and reads',
       () => {
-        if (this.acknowledged >= transfers && this.#maintenanceRuns > runs && this.totals.length > reads)
-          return true
+        if (this.acknowledged >= transfers && counts().every((count, at) => count > before[at]!)) return true
         throw this.errors.at(-1) ?? new Error('none has failed')
       },
       PROGRESS_MS,
@@ -119,15 +157,52 @@ async function totalOf(mesh: Mesh, from: string): Promise<number> {
   return (await mesh.sql<{ total: number }>(`select sum(balance)::int as total from ${from}`).first()).total
 }
 
+/** Newest first. */
+async function historyOf(mesh: Mesh, table: string): Promise<Commit[]> {
+  const history = (await mesh.execute(`describe history ${table}`)).table!
+  const columns = `version::int as version, operation, operationParameters['version']::int as restored`
+  return await mesh
+    .sql<Commit>(`select ${columns} from history order by version desc`, { tables: { history } })
+    .collect()
+}
+
+/** The commits that no RESTORE has undone. */
+function inEffect(history: readonly Commit[]): Commit[] {
+  let newest = Infinity
+  return history.filter(({ version, restored }) => {
+    if (version > newest) return false
+    newest = restored ?? version
+    return true
+  })
+}
+
+/** A DELETE removes exactly the accounts that were opened before its commit. */
+async function auditAppends(mesh: Mesh, table: string, history: Commit[], { appends }: Bank): Promise<void> {
+  const writes = history.filter(({ version, operation }) => version > 0 && operation === 'WRITE')
+  expect(new Set(appends).size).toBe(appends.length)
+  expect(writes.map(({ version }) => version)).toEqual(expect.arrayContaining(appends))
+  const commits = inEffect(history)
+  const deletedAt = commits.find(({ operation }) => operation === 'DELETE')?.version ?? 0
+  const expected = commits.filter(commit => commit.version > deletedAt && writes.includes(commit))
+  expect(await mesh.sql(`from ${table} where id = ${VISITOR}`).count()).toBe(expected.length)
+}
+
 /** The total alone would not show a lost or repeated transfer. */
-async function auditBalances(mesh: Mesh, table: string, { transfers }: Bank): Promise<void> {
+async function auditBalances(
+  mesh: Mesh,
+  table: string,
+  history: Commit[],
+  { transfers }: Bank,
+): Promise<void> {
+  const versions = new Set(inEffect(history).map(({ version }) => version))
   const rows = await mesh
     .sql<{ id: number; balance: number }>(`from ${table} where id >= 0 order by id`)
     .collect()
   // Only a transfer whose outcome is reported as unknown may have taken effect without an acknowledgement.
-  const applied = transfers.filter(
-    ({ isAcknowledged, error, receipt }) =>
-      isAcknowledged ?? (hasCode(error, 'UNKNOWN_OUTCOME') && rows.some(({ id }) => id === receipt)),
+  const applied = transfers.filter(({ version, error, receipt }) =>
+    version === undefined
+      ? hasCode(error, 'UNKNOWN_OUTCOME') && rows.some(({ id }) => id === receipt)
+      : versions.has(version),
   )
   const expected = Array.from({ length: ACCOUNTS }, (_, id) => ({ id, balance: BALANCE }))
   for (const { receipt, from, to, amount } of applied) {
@@ -138,9 +213,15 @@ async function auditBalances(mesh: Mesh, table: string, { transfers }: Bank): Pr
   expect(rows).toEqual(expected)
 }
 
-async function auditVersions(mesh: Mesh, table: string, mayBeVacuumed: boolean): Promise<void> {
-  const history = await mesh.execute<{ version: bigint }>(`describe history ${table}`)
-  for (const [age, { version }] of (await history.table!.collect()).entries()) {
+async function auditVersions(
+  mesh: Mesh,
+  table: string,
+  history: Commit[],
+  mayBeVacuumed: boolean,
+): Promise<void> {
+  for (const [age, { version, operation }] of history.entries()) {
+    // The many appends add only empty accounts.
+    if (age > 0 && operation === 'WRITE') continue
     const total = await totalOf(mesh, `${table} at (version => ${version})`).catch((error: unknown) => {
       if (!(mayBeVacuumed && age > 0 && hasCode(error, 'NOT_FOUND'))) throw error
     })
@@ -148,7 +229,7 @@ async function auditVersions(mesh: Mesh, table: string, mayBeVacuumed: boolean):
   }
 }
 
-test('every table version has the same total when peers are killed during MERGE, OPTIMIZE and VACUUM', async () => {
+test('every table version has the same total when peers are killed during MERGE, RESTORE, VACUUM and steady appends', async () => {
   const failures = await report.run(
     'kill peers during transfers between accounts',
     Math.ceil(ROUNDS / 4),
@@ -162,8 +243,8 @@ test('every table version has the same total when peers are killed during MERGE,
       await keeper!.execute(
         `create table ${table} as select id::int as id, ${BALANCE} as balance from range(${ACCOUNTS}) t(id)`,
       )
-      // Half of the rounds retain all versions for the audit. In the others, VACUUM removes files that are being read.
-      const retainsAll = round % 4 < 2
+      // Half of the rounds retain all versions for the audit. In the others, VACUUM removes files that are being read or restored.
+      const retainsAll = round % 4 >= 2
       const vacuum = `vacuum ${table} retain ${retainsAll ? 24 : 0} hours`
       await using bank = new Bank(table, keeper!, tellers, vacuum, random)
       await bank.advance()
@@ -177,10 +258,16 @@ test('every table version has the same total when peers are killed during MERGE,
       for (const error of bank.errors) console.log(`  ${String(error)}`)
       const auditor = stack.use(await cluster().connect())
       expect(new Set(bank.totals)).toEqual(new Set([TOTAL]))
-      await auditBalances(auditor, table, bank)
-      await auditVersions(auditor, table, !retainsAll)
+      const history = await historyOf(auditor, table)
+      const restores = history.filter(({ operation }) => operation === 'RESTORE')
+      console.log(`  ${bank.appends.length} appends, ${restores.length} restores`)
+      await auditBalances(auditor, table, history, bank)
+      await auditAppends(auditor, table, history, bank)
+      await auditVersions(auditor, table, history, !retainsAll)
       const codes = bank.errors.map(error => toWire(error).code)
-      expect(codes.filter(code => ['BAD_CONTENT', 'SQL_INVALID', 'INTERNAL'].includes(code))).toEqual([])
+      // NOT_FOUND would mean a broken table, and WRITE_CONFLICT a starved statement.
+      const forbidden = ['BAD_CONTENT', 'SQL_INVALID', 'INTERNAL', 'NOT_FOUND', 'WRITE_CONFLICT']
+      expect(codes.filter(code => forbidden.includes(code))).toEqual([])
     },
     () => cluster().heal(),
   )
