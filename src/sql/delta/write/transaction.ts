@@ -8,7 +8,7 @@ import type { Add } from '../log/actions.ts'
 import { LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { checkpointIfDue } from './checkpoint.ts'
-import { actionLines, addsOf, commitActions, type Change } from './commit-actions.ts'
+import { actionLines, addsOf, commitActions, commitWarnings, type Change } from './commit-actions.ts'
 import { commit } from './commit.ts'
 import { checkConflicts, conflict } from './conflicts.ts'
 import { StagedWrite } from './staged-write.ts'
@@ -99,7 +99,7 @@ export class Transaction implements Disposable {
     const version = await commit(files, { path, id, staged, readSet }, options)
     if (version === undefined) return undefined
 
-    for (const warning of this.#warnings) warn(warning)
+    for (const warning of [...this.#warnings, ...commitWarnings(change, base)]) warn(warning)
     if (base === undefined) return version
     // The write is committed, so later errors must not fail it.
     await checkpointIfDue(files, base, version, staged.folder, options).catch((error: unknown) =>
