@@ -32,7 +32,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
-    { submit: 'submit-job' },
+    { submit: 'back-up-schedules submit-job' },
     { repl: 'completion evaluator operator-commands repl snippet-parser snippet-runtime' },
     { chaos: 'check-history names run-chaos', mesh: '*' },
     {
