@@ -69,6 +69,7 @@ test('mergeSchema adds columns, also in concurrent saves', async () => {
     mesh.parallelize([row]).saveAsTable('t', { mode: 'append', mergeSchema: true, ...options })
   await expect(add({ id: 1, x: true }, { mergeSchema: false })).rejects.toThrow('has no column "x"')
   await Promise.all([add({ ID: 1, x: true }), add({ id: 2, at: new Date(5) })])
+  expect(warnings.splice(0)).toEqual([expect.stringContaining('timestampNtz')])
   await add({ id: 3, y: 'y' }, { mode: 'overwrite', replaceWhere: `y = 'y'` })
   const empty = { p: null, x: null, at: null, y: null }
   expect(await mesh.sql('from t order by id').collect()).toEqual([

@@ -82,6 +82,7 @@ describe('saveAsTable', () => {
     await mesh.sql(`select 3.5 x, timestamp '2020-01-01' t`).saveAsTable('t', { overwrite: true })
     expect(await mesh.table('t').collect()).toEqual([{ x: 3.5, t: new Date('2020-01-01') }])
     expect((await latest()).protocol.writerFeatures).toEqual(['appendOnly', 'invariants', 'timestampNtz'])
+    expect(warnings.splice(0)).toEqual([expect.stringContaining('timestampNtz')])
     expect(await ids('t at (version => 1)')).toEqual([1, 2])
     expect(files.list('/.sessions')).toEqual([])
   })
