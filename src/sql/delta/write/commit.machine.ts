@@ -13,7 +13,9 @@ export const COMMIT = {
   /** The initial backoff, which doubles with each attempt. */
   firstPauseMs: 50,
   /** A write that has lost this many races for a version reserves the next one. */
-  racesMax: 8,
+  racesMax: 64,
+  /** The same for a write that depends on other rows, whose validation may run a query. */
+  dependentRacesMax: 8,
 } as const
 
 export type CommitRequest =
@@ -64,6 +66,7 @@ export type CommitEffect = { request: CommitRequest; pauseMs: number } | { outco
 /** One request is in flight at a time. Each event answers it and yields the next effect. */
 export class CommitMachine {
   readonly #isCreation: boolean
+  readonly #racesMax: number
   #request: CommitRequest | undefined
   #tries = 0
   #version = 0
@@ -76,8 +79,9 @@ export class CommitMachine {
   /** A write waits only once, so that a stream of reservations cannot starve it. */
   #hasWaited = false
 
-  constructor(isCreation: boolean) {
+  constructor(isCreation: boolean, dependsOnRows = false) {
     this.#isCreation = isCreation
+    this.#racesMax = dependsOnRows ? COMMIT.dependentRacesMax : COMMIT.racesMax
   }
 
   start(): CommitEffect {
@@ -101,7 +105,7 @@ export class CommitMachine {
         if (this.#isCreation) return this.#abort({ type: 'taken' })
         // The version is taken, so no earlier `publish` has succeeded or still can.
         this.#inDoubt = undefined
-        return ++this.#lostRaces === COMMIT.racesMax ? this.#wait('reserve') : this.#validate()
+        return ++this.#lostRaces === this.#racesMax ? this.#wait('reserve') : this.#validate()
       case 'missing':
         return this.#send({ type: 'read', version: this.#version })
       case 'withdrawn':

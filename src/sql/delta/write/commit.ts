@@ -36,7 +36,7 @@ export async function commit(
   write: PendingWrite,
   { signal }: AbortOptions,
 ): Promise<number | undefined> {
-  const machine = new CommitMachine(write.readSet === undefined)
+  const machine = new CommitMachine(write.readSet === undefined, write.readSet?.dependsOn !== undefined)
   await using own = new Reservation(files, write.path)
   const reservation = Reservation.current(write.path) ?? own
   let effect = machine.start()

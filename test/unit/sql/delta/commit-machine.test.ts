@@ -145,13 +145,13 @@ test('with faults, a write takes effect at most once, and its outcome is never w
 })
 
 test('a write waits for reservations only once, and makes its own when it keeps losing the race', () => {
-  const machine = new CommitMachine(false)
+  const machine = new CommitMachine(false, true)
   machine.start()
   const next = (event: CommitEvent): unknown => Reflect.get(machine.step(event), 'request')
   expect(next({ type: 'done' })).toEqual({ type: 'validate', heedsReservations: true })
   expect(next({ type: 'reserved' })).toEqual({ type: 'wait' })
   expect(next({ type: 'done' })).toEqual({ type: 'validate', heedsReservations: false })
-  const afterLosses = Array.from({ length: COMMIT.racesMax }, (_, version) => {
+  const afterLosses = Array.from({ length: COMMIT.dependentRacesMax }, (_, version) => {
     machine.step({ type: 'validated', version })
     return next({ type: 'taken' })
   })
