@@ -130,7 +130,7 @@ function entriesOf(struct: DuckDBType): Map<string, DuckDBType> {
 }
 
 function entryAt(struct: DuckDBType, { names, storedName }: Place): [string, DuckDBType] | undefined {
-  const entries = entriesOf(struct)
-  const name = storedName(names, [...entries.keys()])
-  return name === undefined ? undefined : [name, entries.get(name)!]
+  if (!('entryNames' in struct)) return undefined
+  const name = storedName(names, struct.entryNames)
+  return name === undefined ? undefined : [name, struct.entryTypes[struct.entryNames.indexOf(name)]!]
 }
