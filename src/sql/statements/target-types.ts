@@ -1,8 +1,8 @@
-import { hasCode } from '../../base/errors.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import { duckTypeOf, fieldNamed, isInstant, type Field } from '../delta/log/schema.ts'
 import { storedValue } from '../delta/write/table-layout.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
-import { editedAgain, type EditedText } from '../parser/source-text.ts'
+import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
 import { opensTable } from '../parser/table-names.ts'
 import { tokensOf } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
@@ -39,7 +39,7 @@ export async function withTargetTypes<T>(
   const isText: Choice = (column, { type }) => type === 'string' || /^(?:VARCHAR|JSON)$/.test(column.type)
   const ctesFor = (choice: Choice): string =>
     [...shapes].flatMap(([name, shape]) => converted(name, shape, fields, choice)).join(', ')
-  const errors: unknown[] = []
+  const errors: ShoalError[] = []
   for (const ctes of new Set([ctesFor(isAccidental), '', ctesFor(isText)])) {
     try {
       return await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
@@ -48,8 +48,11 @@ export async function withTargetTypes<T>(
       errors.push(error)
     }
   }
-  // The second error says how to declare the columns of an empty RDD.
-  throw errors[isGuessed ? 1 : 0]
+  const [first, plain] = [errors[0]!, errors[1]]
+  if (!isGuessed || plain === undefined) throw first
+  // The error without conversions says how to declare the columns of an empty RDD.
+  const message = `${withoutLine(plain)}. The columns of the target do not suffice: ${first.message}`
+  throw new ShoalError(first.code, first.details, message)
 }
 
 async function datasetsIn(

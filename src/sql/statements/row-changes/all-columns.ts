@@ -9,7 +9,7 @@ export interface MergeColumns {
   table: string
   target: readonly string[]
   source: readonly TableColumn[]
-  /** The folded names in the clauses. A column that they use, such as the kind of a change, need not be stored. */
+  /** The folded names in its expressions. A column that they use, such as the kind of a change, need not be stored. */
   used: ReadonlySet<string>
   mergesSchema: boolean
   /** Receives the warnings. */

@@ -71,9 +71,13 @@ export function clashQuery(change: RowChange, keys: readonly string[]): string {
   return `${prefix} FROM (SELECT ${items} FROM ${TARGET} AS ${alias}) WHERE __matches > 1 LIMIT 1`
 }
 
-/** The folded words and quoted names of an expression, among which are its columns. */
-export function namesIn(sql: string): Set<string> {
-  return new Set(tokensOf(sql).flatMap(({ kind, value }) => (kind === 'text' ? [] : folded(value))))
+/** The folded words and quoted names of expressions, among which are their columns. */
+export function namesIn(expressions: readonly string[]): Set<string> {
+  return new Set(
+    expressions
+      .flatMap(sql => tokensOf(sql))
+      .flatMap(({ kind, value }) => (kind === 'text' ? [] : folded(value))),
+  )
 }
 
 /** The rows that remain of the touched files. New values are columns of their own, so that no UNION converts them. */

@@ -130,7 +130,7 @@ export class ChangeRun {
 
   /** The error for a row with several matches, which it identifies by the columns of the join's condition. */
   async #ambiguity(change: RowChange, { path, fields }: Snapshot): Promise<ShoalError> {
-    const [names, joined] = [fields.map(({ name }) => name), namesIn(change.join!.on)]
+    const [names, joined] = [fields.map(({ name }) => name), namesIn([change.join!.on])]
     const keys = names.filter(name => joined.has(folded(name)))
     const sql = clashQuery(change, keys.length > 0 ? keys : names.slice(0, 1))
     const [row] = await this.#query(sql, query => query.rows())

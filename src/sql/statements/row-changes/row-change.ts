@@ -73,7 +73,7 @@ export class RowChangeStatement implements ParsedStatement {
     const { change, schema, warnings } =
       this.command === 'MERGE'
         ? await this.#bindMerge(session, run, transaction, snapshot)
-        : await this.#bind(run, snapshot, [], false)
+        : await this.#bind(session, run, snapshot, [])
     const { fields } = schema
     checkWritable(
       snapshot,
@@ -123,32 +123,31 @@ export class RowChangeStatement implements ParsedStatement {
       transaction.addReads(reads)
       return await query.givenColumns()
     }
-    const written = this.#parse(undefined)
-    const compared = namesIn([written.join!.on, ...written.clauses.map(({ guard }) => guard)].join(' '))
+    const compared = namesIn(expressionsOf(this.#parse(undefined)).conditions)
     return withTargetTypes(session, text, { fields: snapshot.fields, compared }, async (typed, isGuessed) => {
       const source = await session.withQuery(typed, pin, { pins })
-      if (!isGuessed || !(await run.isSourceEmpty()))
-        return await this.#bind(run, snapshot, source, this.#evolvesSchema || session.mergeSchema === true)
-      // The other clauses have no rows, and may name fields that an empty RDD lacks.
-      const clauses = written.clauses.filter(({ side }) => side === 'target')
-      const change = { ...written, join: { ...written.join!, on: 'false' }, clauses }
-      await run.check(change, snapshot)
-      return { change, schema: schemaOf(snapshot), warnings: [] }
+      return await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
     })
   }
 
+  /** @param isEmpty The source has no rows, and may lack fields that the clauses name. */
   async #bind(
+    session: Session,
     run: ChangeRun,
     snapshot: Snapshot,
     source: readonly TableColumn[],
-    mergesSchema: boolean,
+    isEmpty = false,
   ): Promise<Bound> {
     const { name: table } = this.#target
     const target = snapshot.fields.map(({ name }) => name)
     refuseWholeRow(this.#clauses, this.#alias, [...target, ...source.map(({ name }) => name)])
-    const warnings = new Set<string>()
-    const used = namesIn(this.#clauses.rest.length === 0 ? '' : textOf(this.#clauses, this.#clauses.rest))
-    const change = this.#parse({ table, target, source, used, mergesSchema, warnings })
+    const mergesSchema = this.#evolvesSchema || session.mergeSchema === true
+    const [written, warnings] = [this.#parse(undefined), new Set<string>()]
+    const { conditions, values } = expressionsOf(written)
+    const used = namesIn([...conditions, ...values])
+    const change = isEmpty
+      ? withoutMatches(written)
+      : this.#parse({ table, target, source, used, mergesSchema, warnings })
     const assigned = change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action))
     const names = new Set(assigned.map(({ column }) => folded(column)))
     const added = source.filter(({ name }) => mergesSchema && names.has(folded(name)))
@@ -158,6 +157,19 @@ export class RowChangeStatement implements ParsedStatement {
     await run.check(change, { ...snapshot, fields: schema.fields })
     return { change, schema, warnings }
   }
+}
+
+function expressionsOf({ join, clauses }: RowChange): Record<'conditions' | 'values', string[]> {
+  return {
+    conditions: [join?.on ?? '', ...clauses.map(({ guard }) => guard)],
+    values: clauses.flatMap(({ action }) => (action === 'delete' ? [] : action.map(({ value }) => value))),
+  }
+}
+
+/** What remains of a MERGE whose source has no rows. */
+function withoutMatches(change: RowChange): RowChange {
+  const clauses = change.clauses.filter(({ side }) => side === 'target')
+  return { ...change, join: { ...change.join!, on: 'false' }, clauses }
 }
 
 /** @throws SQL_REFUSED */

@@ -100,10 +100,10 @@ describe('MERGE', () => {
   })
 
   test('a field that is neither stored nor used gets a warning', async () => {
-    const statement = UPSERT.replace('when matched', `when matched and op = 'U'`)
-    await run(`${PHONES}; ${statement}`, [{ op: 'U', phone: '7', tier: 'pro', id: 1 }])
+    const statement = `merge into t using s using (id) when matched and op = 'U' then update by name`
+    await run(`${PHONES}; ${statement}`, [{ op: 'U', phone: '7', name: 'Bo', id: 1 }])
     expect(await contents()).toEqual([{ id: 1, phone: '7' }])
-    oneWarning(/^t has no column "tier",.*mergeSchema/)
+    oneWarning(/^t has no column "name",.*mergeSchema/)
   })
 
   test('numbers match the keys of a text column as text', async () => {
@@ -121,7 +121,9 @@ describe('MERGE', () => {
     const statement = `merge into t using s on t.id = s.key when matched and s.op = 'D' then delete`
     for (const each of [UPSERT, statement])
       expect(await run(each, [])).toMatchObject({ rowCount: 0, version: 0 })
-    await run(`${statement} when not matched by source then update set phone = 'gone'`, [])
+    const unmatched = `${statement} when not matched by source then update set`
+    await expect(run(`${unmatched} typo = 'gone'`, [])).rejects.toThrow('t has no column "typo"')
+    await run(`${unmatched} phone = 'gone'`, [])
     expect(await contents()).toEqual([{ id: 1, phone: 'gone' }])
   })
 
