@@ -25,7 +25,7 @@ import { unknownKey } from '../sources/json/json-keys.ts'
 import { hasOpenQuote, mayDropRecords, strictOptions } from '../sources/csv/open-quotes.ts'
 import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
-import { identifier, noRows, reader } from '../duckdb/sql-text.ts'
+import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
 
@@ -39,7 +39,7 @@ export class InputViews {
   readonly #host: FragmentHost
   readonly #signal: AbortSignal
   readonly #inputs: readonly FragmentInput[]
-  /** The task returns whole structs, not just fields that the query names. */
+  /** The task returns whole structs. This stands in for `usedPaths` in plans of clients up to 0.4.0. */
   readonly #givesStructs: boolean
   readonly #mayCallMax: boolean
   readonly #scans: CheckedScan[] = []
@@ -157,7 +157,7 @@ export class InputViews {
       }
     }
     // All readings of JSON have the same names.
-    if (unsure.length > 0) await this.#checkKeys(unsure, scan.readings[0]!.names, columns)
+    if (unsure.length > 0) await this.#checkKeys(unsure, scan.readings[0]!, columns)
     for (const run of runs) this.#scans.push(run.scan)
     return runs.map(run =>
       run.where === undefined ? run.scan.select() : `FROM (${run.scan.select()}) WHERE ${run.where}`,
@@ -178,7 +178,9 @@ export class InputViews {
       files.map(({ file, range }) => [file.path, file.fileId, range]),
       format,
       encoding,
-      files.length > 1 ? [reading, first.file.constants] : [reading.quoting, reading.footerLines],
+      files.length > 1
+        ? [reading, first.file.constants]
+        : [reading.quoting, reading.footerLines, reading.spacesAreNull],
       [...wanted],
       scan.mapping,
     ])
@@ -212,18 +214,17 @@ export class InputViews {
     return staged
   }
 
-  /** A query that wants all columns must not miss a key, and one that returns a struct should not miss a field. */
-  async #checkKeys(
-    staged: readonly Staged[],
-    names: readonly string[],
-    columns: readonly Column[],
-  ): Promise<void> {
-    const wantsAll = names.every(name => columns.some(each => each.name === name))
-    const structs = this.#givesStructs ? columns.filter(hasStruct) : []
-    if (!wantsAll && structs.length === 0) return
+  /** A query that wants all columns must not miss a key, and any other is warned of a nested key that it needs. */
+  async #checkKeys(staged: readonly Staged[], reading: Reading, columns: readonly Column[]): Promise<void> {
+    const wantsAll = reading.names.every(name => columns.some(each => each.name === name))
+    const structs = columns.filter(hasStruct).map(({ name }) => folded(name))
+    const used =
+      reading.usedPaths?.filter(([name = '']) => structs.includes(name)) ??
+      (this.#givesStructs ? structs.map(name => [name]) : [])
+    if (!wantsAll && used.length === 0) return
     const { file, split } = staged[0]!
     const paths = staged.map(({ path }) => path)
-    const found = await unknownKey(this.#database, paths, wantsAll ? columns : structs, wantsAll).catch(
+    const found = await unknownKey(this.#database, paths, columns, wantsAll ? undefined : used).catch(
       (error: unknown) => {
         if (!(error instanceof DuckError)) throw error
         return error
@@ -232,7 +233,7 @@ export class InputViews {
     if (found === undefined) return
     if (staged.length > 1 || split !== undefined) {
       for (const each of staged.length === 1 && split ? await split() : staged)
-        await this.#checkKeys([each], names, columns)
+        await this.#checkKeys([each], reading, columns)
       return
     }
     if (found instanceof DuckError) throw (await fileError(found, staged)) ?? found

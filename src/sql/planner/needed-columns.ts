@@ -18,6 +18,7 @@ import {
   type Select,
 } from '../parser/tree.ts'
 import type { QueryCatalog } from './planner-context.ts'
+import { usedPaths } from './used-paths.ts'
 
 /**
  * Column pruning: a table keeps every column whose name appears anywhere in the query. This over-approximates, but
@@ -33,10 +34,12 @@ export class NeededColumns {
   readonly #entire = new Set<BaseTable>()
   /** Subqueries whose `*` needs only the columns that the outer query mentions. */
   readonly #passing = new Set<Query>()
+  readonly #query: Query
   #hasStar = false
 
   /** @param without Predicates to ignore, because they will be removed. */
   constructor(query: Query, without: readonly Expression[] = []) {
+    this.#query = query
     walk(query, node => {
       if (isFrom(node) && node.type === 'JOIN')
         for (const name of node.using_columns) this.#mention([folded(name)])
@@ -61,6 +64,20 @@ export class NeededColumns {
     const fractionOf = ({ name }: Column): number =>
       relation.kind === 'stored' ? (relation.columnFractions?.get(folded(name)) ?? 0) : 0
     return [columns.reduce((least, each) => (fractionOf(each) < fractionOf(least) ? each : least))]
+  }
+
+  /** The relation, with checks for only the nested values and keys of its files that the query may use. */
+  narrowed(relation: Relation): Relation {
+    if (relation.kind !== 'stored' || relation.readingsFor === undefined) return relation
+    const names = new Set(relation.columns.map(({ name }) => folded(name)))
+    // A path may begin with the name of a table.
+    const used = usedPaths(this.#query).flatMap(path =>
+      path.slice(0, 2).flatMap((name, at) => (names.has(name) ? [path.slice(at)] : [])),
+    )
+    const readings = relation
+      .readingsFor(check => this.mayUse(check))
+      .map(each => ({ ...each, usedPaths: used }))
+    return { ...relation, scan: { ...relation.scan, readings } }
   }
 
   /** Whether the query may use a value nested in a column. `item.price` uses no other field of `item`. */

@@ -62,6 +62,8 @@ export const valueCheck = z.object({
   marks: z.object({ decimal: text, thousands: text }).exactOptional(),
   /** The planner has warned that long fractions are rounded. */
   mayRound: z.boolean().exactOptional(),
+  /** The sample's timestamps have no zone, so one with `Z` fits only a query in UTC. Releases up to 0.4.0 accept it. */
+  isWallClock: z.boolean().exactOptional(),
 })
 
 /** The version of a Delta table that a plan reads. */
@@ -102,6 +104,8 @@ export const reading = z.object({
   instants: texts.exactOptional(),
   /** JSON: the keys were inferred from a sample. */
   mayHaveMore: z.boolean().exactOptional(),
+  /** JSON: the values that the query uses whole, each as a column and its folded keys. @default the structs that it returns */
+  usedPaths: z.array(texts).exactOptional(),
   /** CSV. An empty string means none. */
   quoting: z.object({ delimiter: text, quote: text, escape: text }).exactOptional(),
   /** CSV: lines before the first record. */
@@ -111,6 +115,8 @@ export const reading = z.object({
   isLenient: z.boolean().exactOptional(),
   /** CSV: whether to skip records that have only delimiters. @default they are rows of NULL, with a warning */
   skipsEmptyRows: z.boolean().exactOptional(),
+  /** CSV with one column: a line of spaces is NULL. @default it is text */
+  spacesAreNull: z.boolean().exactOptional(),
   /** CSV: lines to skip at the end of each file. @default none, with a warning for a row of totals */
   footerLines: count.exactOptional(),
 })

@@ -1,4 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
+import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import { leavesAt } from './value-checks.ts'
 import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
@@ -88,12 +89,13 @@ export function checkOf(inferred: InferredColumn, format: 'csv' | 'json'): Value
     sample.isComplete &&
     check.format === undefined &&
     check.marks === undefined &&
-    !/^DECIMAL|HUGEINT/.test(type)
+    !/^DECIMAL|HUGEINT/.test(type) &&
+    (format === 'csv' || type !== TIMESTAMPTZ)
   if (isNative) return undefined
   if (isEmpty === true) return { ...check, kind: 'empty' }
   // Writing JSON's fractions as text again would cost more than reading the file.
   if (format === 'json' && type === 'DOUBLE')
     return isVast === true ? undefined : { ...check, kind: 'double' }
   if (!CHECKED_TYPE.test(type) || (format === 'csv' && type === 'BOOLEAN')) return undefined
-  return { ...check, kind: 'parsed' }
+  return { ...check, kind: 'parsed', ...(type === 'TIMESTAMP' && { isWallClock: true }) }
 }

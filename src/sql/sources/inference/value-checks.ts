@@ -25,6 +25,8 @@ const POWERS = Array.from({ length: 19 }, (_, zeros) => 10n ** BigInt(zeros))
 const LEAST_BY_LENGTH = `[0, ${POWERS.slice(1).join(', ')}]`
 const NEGATIVE_BY_LENGTH = `[-1, ${POWERS.map(power => -power).join(', ')}]`
 const EARLIEST = `'1000-01-01'`
+/** The parameter of lambdas. */
+const ELEMENT = '__e'
 
 export function matches(text: string, pattern: string): string {
   return `regexp_full_match(${text}, ${literal(pattern)})`
@@ -59,23 +61,30 @@ export function leafVerdict(check: ValueCheck, raw: string, value: string, isLen
 
 /** The worst verdict on the values at the check's path. @param raw @param value The whole column, as for `leafVerdict`. */
 export function verdictOf(check: ValueCheck, raw: string, value: string, isLenient: boolean): string {
-  const below = (path: readonly string[], text: string, typed: string | undefined): string => {
-    const [step, ...rest] = path
-    if (step === undefined) return leafVerdict(check, text, typed ?? parsed(check, text), isLenient)
-    if (isField(step)) return below(rest, field(text, step), typed && field(typed, step))
-    const each = `__e${rest.length}`
-    return `list_max(list_transform(${elements(text, step)}, lambda ${each}: ${below(rest, each, undefined)}))`
+  if (!check.path.every(isField)) {
+    const verdict = leafVerdict(check, ELEMENT, parsed(check, ELEMENT), isLenient)
+    return `list_max(${transformed(leavesAt(check.path, raw), verdict)})`
   }
-  return below(check.path, raw, value)
+  return leafVerdict(check, check.path.reduce(field, raw), check.path.reduce(field, value), isLenient)
 }
 
-/** The list of all values at a path. */
+/** The list of all values at a path. Its lambdas are chained, because DuckDB binds nested ones in exponential time. */
 export function leavesAt(path: readonly string[], raw: string): string {
-  const [step, ...rest] = path
-  if (step === undefined) return `[${raw}]`
-  if (isField(step)) return leavesAt(rest, field(raw, step))
-  const each = `__e${rest.length}`
-  return `flatten(list_transform(${elements(raw, step)}, lambda ${each}: ${leavesAt(rest, each)}))`
+  let list: string | undefined
+  let value = raw
+  for (const step of path) {
+    if (isField(step)) value = field(value, step)
+    else {
+      list =
+        list === undefined ? elements(value, step) : `flatten(${transformed(list, elements(value, step))})`
+      value = ELEMENT
+    }
+  }
+  return list === undefined ? `[${value}]` : transformed(list, value)
+}
+
+function transformed(list: string, value: string): string {
+  return value === ELEMENT ? list : `list_transform(${list}, lambda ${ELEMENT}: ${value})`
 }
 
 function isField(step: string): boolean {
@@ -121,7 +130,7 @@ function groupingRules({ marks }: ValueCheck, raw: string): Rules {
   return [[`contains(${raw}, ${literal(marks.thousands)}) AND NOT ${grouped}`, CHANGED]]
 }
 
-function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
+function parsedRules({ type, isWallClock }: ValueCheck, text: string, value: string): Rules {
   const length = `strlen(${text})`
   // 007.5, -007.5 and phone numbers. The first comparison rules out most values.
   const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`
@@ -177,8 +186,10 @@ function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
       const fits = (chars: number, unit: number): string =>
         `${length} <= ${chars} AND epoch_us(${value}) % ${unit} <> 0`
       const utc = String.raw`\s*(?:Z|UTC|[+-]00(?::?00)?)?\s*`
+      const isShifted = `(suffix(${text}, 'Z') OR contains(${text}, '+')) AND TRY_CAST(${text} AS TIMESTAMPTZ) <> ${value}`
       return [
         [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
+        [isWallClock ? isShifted : 'false', CHANGED],
         // Too short for both a fraction and an offset.
         [`${length} <= 21`, 'NULL'],
         [`NOT isfinite(${value}) OR ${fits(24, 100_000)} OR ${fits(26, 1_000)}`, 'NULL'],

@@ -1,4 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
+import { marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { noRows } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed } from '../inference/value-checks.ts'
 import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
@@ -15,9 +16,10 @@ import { nestedColumns, type Leaf } from '../inference/nested-types.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
+import { inferInstants } from './json-instants.ts'
 
 export interface JsonColumns {
-  columns: Column[]
+  columns: SourceColumn[]
   /** The columns as tasks read them: with text for the values that these checks parse. */
   readFor: (checks: readonly ValueCheck[]) => Column[]
   checks: ValueCheck[]
@@ -34,19 +36,21 @@ export async function jsonColumns(
   sampled: Omit<TextSample, 'rows'>,
   rowsAs: (columns: Column[]) => string,
   records: string,
-  { database, options }: InspectionContext,
+  { database, options, isZoned }: InspectionContext,
 ): Promise<JsonColumns> {
   const { passed, isLenient, sampleRows } = options
   const { leaves, mapped } = await nestedColumns(detected, database)
   const sample = { ...sampled, rows: rowsAs(mapped(() => 'VARCHAR')) }
-  const hasFormat = [...DATE_OPTIONS, ...TIMESTAMP_OPTIONS].some(name => passed.has(name))
+  const hasTimeFormat = TIMESTAMP_OPTIONS.some(name => passed.has(name))
+  const hasFormat = hasTimeFormat || DATE_OPTIONS.some(name => passed.has(name))
   const isOpen = ({ type }: Leaf): boolean =>
     /^(?:DATE|TIMESTAMP)/.test(type)
-      ? !hasFormat
+      ? !(type === 'DATE' ? hasFormat : hasTimeFormat)
       : CHECKED_TYPE.test(type) || type === 'VARCHAR' || (type === 'JSON' && !passed.has('maximum_depth'))
   const inferredColumns = new Map<string, InferredColumn>(
     leaves.filter(isOpen).map(leaf => [keyOf(leaf), { ...leaf, sample }]),
   )
+  if (!hasTimeFormat) await inferInstants([...inferredColumns.values()], database)
   // JSON has one spelling for each of these, so the sample cannot contradict them.
   const isProved = ({ type }: InferredColumn): boolean =>
     type === 'BOOLEAN' || (type === 'BIGINT' && !passed.has('convert_strings_to_integers'))
@@ -56,18 +60,24 @@ export async function jsonColumns(
     { format: 'json', database, isLenient, sampleRows },
   )
   warnings.push(...(await longFractionWarnings(numbers, records, database)))
-  const years = await yearChecks(leaves, passed, database)
+  const formatted = await formatChecks(leaves, passed, database)
   // Tasks parse by a format only whole columns, so nested values are checked in the sample.
-  const nested = years.filter(({ path }) => path.length > 0).map(check => ({ ...check, sample }))
-  warnings.push(...(await shortYearWarnings(nested, database)))
+  const nested = formatted.filter(({ path }) => path.length > 0).map(check => ({ ...check, sample }))
+  warnings.push(...(await nestedFormatWarnings(nested, isZoned, database)))
+  const whole = formatted.filter(({ path }) => path.length === 0)
   const checks = [
     ...[...inferredColumns.values()].flatMap(inferred => checkOf(inferred, 'json') ?? []),
-    ...years.filter(({ path }) => path.length === 0),
+    ...whole,
   ]
-  const verified = (leaf: Leaf): string => inferredColumns.get(keyOf(leaf))?.type ?? leaf.type
+  const types = new Map([...inferredColumns.values(), ...whole].map(leaf => [keyOf(leaf), leaf.type]))
+  const verified = (leaf: Leaf): string => types.get(keyOf(leaf)) ?? leaf.type
+  // In DuckDB's own spelling.
+  const columns = await database.describe(noRows(mapped(verified)))
   return {
-    // In DuckDB's own spelling.
-    columns: await database.describe(noRows(mapped(verified))),
+    // In UTC, instants are typed like Dates, and like the columns that earlier releases inferred.
+    columns: columns.map(({ name, type }) =>
+      type === TIMESTAMPTZ && !isZoned ? marked({ name, type: 'TIMESTAMP' }, true) : { name, type },
+    ),
     readFor: wanted => {
       const asText = new Set(wanted.filter(({ kind }) => kind === 'parsed').map(keyOf))
       return mapped(leaf => (asText.has(keyOf(leaf)) ? 'VARCHAR' : verified(leaf)))
@@ -77,8 +87,8 @@ export async function jsonColumns(
   }
 }
 
-/** With %Y in a user's format, 25/03/24 would be read as the year 24. */
-async function yearChecks(
+/** With %Y in a user's format, DuckDB's reader takes 25/03/24 for the year 24. With %z, it returns the time in UTC. */
+async function formatChecks(
   leaves: readonly Leaf[],
   passed: ReadonlyMap<string, string>,
   database: Database,
@@ -88,18 +98,31 @@ async function yearChecks(
     const sql = names.map(name => passed.get(name)).find(Boolean)
     if (sql === undefined) continue
     const [[format] = ['']] = await database.rows<[string]>(`SELECT coalesce((${sql})::VARCHAR, '')`)
-    // With an offset, the check's conversion would depend on the time zone, and the reader's does not.
-    if (!format.includes('%Y') || /%z/i.test(format)) continue
-    for (const leaf of leaves) if (leaf.type === type) checks.push({ ...leaf, kind: 'parsed', format })
+    const hasZone = /%z/i.test(format)
+    if (hasZone ? type === 'DATE' : !format.includes('%Y')) continue
+    for (const leaf of leaves)
+      if (leaf.type === type)
+        checks.push({ ...leaf, kind: 'parsed', type: hasZone ? TIMESTAMPTZ : type, format })
   }
   return checks
 }
 
-async function shortYearWarnings(dates: readonly InferredColumn[], database: Database): Promise<string[]> {
+async function nestedFormatWarnings(
+  dates: readonly InferredColumn[],
+  isZoned: boolean,
+  database: Database,
+): Promise<string[]> {
   const classify = (inferred: InferredColumn, text: string): string =>
     `coalesce((${leafVerdict({ ...inferred, kind: 'parsed' }, text, parsed(inferred, text), true)})::VARCHAR, '')`
   const warnings = new InferenceWarnings()
-  for (const [inferred, classes] of await classesOf(dates, classify, database))
+  for (const [inferred, classes] of await classesOf(dates, classify, database)) {
+    const [time] = classes.get('')?.examples ?? []
+    if (isZoned && inferred.type === TIMESTAMPTZ && time !== undefined)
+      warnings.add(
+        inferred,
+        time,
+        `under %z, nested times are read as TIMESTAMP in UTC; AT TIME ZONE 'UTC' makes them instants`,
+      )
     for (const example of classes.get(`${CHANGED}`)?.examples ?? [])
       warnings.add(
         inferred,
@@ -107,6 +130,7 @@ async function shortYearWarnings(dates: readonly InferredColumn[], database: Dat
         `the %Y of ${inferred.format} reads a short year as one before 1000; name %y in ` +
           `${inferred.type === 'DATE' ? 'dateformat' : 'timestampformat'}, or keep the text with read_json(path, columns = {…})`,
       )
+  }
   return warnings.messages()
 }
 

@@ -366,7 +366,7 @@ describe('a value after the sample for type inference', () => {
     ['{"price":5}', '{"price":19.99}', 'v.price'],
     ['[{"n":[1]}]', '[{"n":[1,2.5]}]', 'v[].n[]'],
     ['"2024-01-02"', '"2024-01-02 10:00:00"', 'v'],
-    ['{"at":"2024-01-02T10:00:00Z"}', '{"at":"2024-01-02T17:30:00+09:00"}', 'v.at'],
+    ['{"at":"2024-01-02T10:00:00"}', '{"at":"2024-01-02T17:30:00+09:00"}', 'v.at'],
   ])('is rejected in JSON if it does not fit the inferred type: %s, then %s', async (usual, late, name) => {
     const { message } = await ask(json(usual, late), last('read_json')).catch(error => error)
     for (const part of ['/t/0', `column "${name}"`, 'read_json(path, columns = '])

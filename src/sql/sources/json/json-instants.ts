@@ -1,0 +1,24 @@
+import type { Database } from '../../duckdb/database.ts'
+import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
+import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
+import { matches } from '../inference/value-checks.ts'
+
+const TIME = String.raw`[1-9]\d{3}-\d\d-\d\d[ T]\d\d:\d\d(?::\d\d(?:\.\d+)?)?`
+const ZONE = String.raw`(?:Z|[+-]\d\d(?::?\d\d)?)`
+
+/**
+ * Gives the type TIMESTAMPTZ to times of which any has `Z` or an offset, as the CSV sniffer does. DuckDB's JSON reader drops
+ * the zone.
+ */
+export async function inferInstants(
+  inferredColumns: readonly InferredColumn[],
+  database: Database,
+): Promise<void> {
+  const classify = (_: InferredColumn, text: string): string =>
+    `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR TRY_CAST(${text} AS TIMESTAMP) IS NULL THEN 'text' ` +
+    `WHEN ${matches(text, TIME)} THEN 'local' ELSE 'instant' END`
+  const candidates = inferredColumns.filter(({ type }) => type === 'TIMESTAMP' || type === 'VARCHAR')
+  for (const [inferred, classes] of await classesOf(candidates, classify, database))
+    if (classes.has('instant') && (inferred.type === 'TIMESTAMP' || !classes.has('text')))
+      inferred.type = TIMESTAMPTZ
+}
