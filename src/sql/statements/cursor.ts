@@ -3,6 +3,9 @@ import { folded } from '../duckdb/sql-text.ts'
 import { isSign, isWord, type Token } from '../parser/tokens.ts'
 import { itemsOf, type Script, type Tokens } from './script.ts'
 
+/** As for DuckDB's expressions. Parsers recurse over parentheses. */
+const DEPTH_MAX = 1_000
+
 /**
  * A token cursor for the non-query parts of statements, for which DuckDB has no tree. Its methods throw SQL_INVALID.
  */
@@ -81,7 +84,11 @@ export class Cursor {
   parenthesized(): Tokens | undefined {
     if (!isSign(this.next, '(')) return undefined
     for (let index = this.#at, depth = 0; index < this.tokens.length; index++) {
-      if (isSign(this.tokens[index], '(')) depth++
+      if (isSign(this.tokens[index], '(') && ++depth > DEPTH_MAX)
+        throw this.script.invalid(
+          this.position,
+          `parentheses are nested deeper than the limit of ${DEPTH_MAX}`,
+        )
       if (isSign(this.tokens[index], ')') && --depth === 0)
         return this.skip(index + 1 - this.#at).slice(1, -1)
     }
