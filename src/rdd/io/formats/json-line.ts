@@ -121,9 +121,14 @@ function formatAdvice(line: string): string {
 export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
   const hasEscapedKey = line.includes('\\') && ESCAPED_KEY.test(line)
   if (hasEscapedKey) mayCollide ||= COLLISION_RISK.test(line)
-  return hasEscapedKey && mayCollide
-    ? withPlainNames(parsed(withLongerNames(line), line, revive))
-    : parsed(line, line, revive)
+  try {
+    return hasEscapedKey && mayCollide
+      ? withPlainNames(parsed(withLongerNames(line), line, revive))
+      : parsed(line, line, revive)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new JsonLineError(line, new SyntaxError('JSON is nested deeper than the stack allows'))
+  }
 }
 
 /** @param line For errors. */

@@ -189,6 +189,7 @@ function readingOf(
     headLines: kind.headLines,
     checks,
     isLenient,
+    ...(columns.length === 1 && columns[0]!.type !== 'VARCHAR' && { spacesAreNull: true }),
     ...(skipsEmptyRows !== undefined && { skipsEmptyRows }),
     ...(footerLines !== undefined && { footerLines }),
   }

@@ -1,9 +1,12 @@
+import { createReadStream } from 'node:fs'
+import { text } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading } from '../../../rdd/plan/fragment.ts'
 import { withCheckedHeader } from './csv-header.ts'
 import { withSampleErrors, type InspectionContext } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
+import { checkColumnCount } from '../files/record-limits.ts'
 import type { Sample } from '../files/text-sample.ts'
 
 /** The dialect of a CSV file, fully specified so that all its blocks are parsed alike. */
@@ -35,6 +38,8 @@ export const TYPE_OPTIONS = ['columns', 'types', 'dtypes', 'column_types']
 export const DATE_OPTIONS = ['dateformat', 'date_format']
 export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
 const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
+/** How much of a sample is searched for too many columns: two lines of the default maximum size. */
+const COUNTED_BYTES = 4_000_000
 /** Options that the sniffer's result already reflects. */
 const SETTLED = [
   ...TYPE_OPTIONS,
@@ -76,6 +81,7 @@ export async function sniffDialect(
   const named = /^sep=(.)\n/.exec(head)?.[1]
   if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
     return await sniffWith({ delim: literal(named), skip: '1' })
+  checkColumnCount(path, await leastColumns(sample, passed), 'read it with csv() as an RDD')
   const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
   const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
@@ -158,6 +164,17 @@ export async function sniffDialect(
   if (['columns', 'names', 'column_names'].some(name => passed.has(name))) return dialect
   const given = { delimiter: hasDelimiter, skip: passed.has('skip'), header: passed.has('header') }
   return await withCheckedHeader(dialect, { lines: lines.slice(0, -1), skip, given }, sniffWith)
+}
+
+/** The values in the longest of the first lines, by whichever of its delimiters gives the fewest. */
+async function leastColumns(sample: string, passed: ReadonlyMap<string, string>): Promise<number> {
+  const given = DELIMITER_OPTIONS.flatMap(name => passed.get(name)?.slice(1, -1).replace('\\t', '\t') || [])
+  const lines = (await text(createReadStream(sample, { end: COUNTED_BYTES }))).split('\n', 30)
+  const longest = lines.reduce((most, line) => (line.length > most.length ? line : most))
+  // The last quote may be closed on a later line.
+  const unquoted = longest.replaceAll(/"[^"]*"?/g, '')
+  const counts = (given.length > 0 ? given : [',', ';', '\t', '|']).map(each => unquoted.split(each).length)
+  return counts.some(count => count > 1) ? Math.min(...counts.filter(count => count > 1)) : 1
 }
 
 /**

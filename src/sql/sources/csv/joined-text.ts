@@ -5,6 +5,7 @@ import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { cleanText, isClean } from '../files/clean-text.ts'
 import { JOINED, type Joiner, type Part } from '../files/joined-files.ts'
 import { OddRows } from '../files/odd-rows.ts'
+import { RecordLimits } from '../files/record-limits.ts'
 
 /**
  * Concatenates small text files, but only if DuckDB is certain to parse the same records as from the separate files.
@@ -49,6 +50,7 @@ export function textJoiner(scan: Scan, reading: Reading): Joiner<Part> {
       const text = await textOf(each.file.path, stored, scan, reading)
       if (text === undefined) return undefined
       const content = Buffer.from(text.buffer, text.byteOffset, text.length)
+      new RecordLimits(each.file.path, scan.format, reading.options).check(content)
       const odd = new OddRows(each, reading)
       if (odd.hasEmptyRow(content, true)) odd.warnOfEmptyRows()
       odd.warnOfTotals(content)

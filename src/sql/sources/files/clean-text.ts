@@ -7,20 +7,24 @@ import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 const NEWLINE = 0x0a
 const RETURN = 0x0d
 const SPACE = 0x20
+/** A longer run of spaces is passed on, which bounds the memory. */
+const HELD_SPACES_MAX = 2 ** 20
 
 /** Normalizes stored text for DuckDB: decompressed, in UTF-8, and with uniform line endings. */
 export function cleanText(
   path: string,
   stored: AsyncIterable<Uint8Array>,
   { format, encoding }: Scan,
-  { quoting, names }: Reading,
+  { quoting, names, spacesAreNull }: Reading,
   footerLines: number,
 ): AsyncIterable<Uint8Array> {
-  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
+  const text = textBytes(path, stored, { encoding, strict: true })
+  if (format !== 'csv') return text
+  const keepsSpaces = (names.length === 1 && spacesAreNull !== true) || quoting?.delimiter === ' '
   return pipe(
-    textBytes(path, stored, { encoding, strict: true }),
-    text => (format === 'csv' ? withPlainLineEnds(text, quoting) : text),
-    lines => (maySpacesCount && footerLines === 0 ? lines : withoutBlankEnd(lines, footerLines)),
+    withPlainLineEnds(text, quoting),
+    lines => (keepsSpaces ? lines : withEmptiedSpaceLines(lines, quoting)),
+    lines => withoutFooter(lines, footerLines),
   )
 }
 
@@ -31,7 +35,7 @@ export function isClean(stored: Uint8Array, encoding: string): boolean {
     !isUnsplittable(stored) &&
     utf8BomBytes(stored) === 0 &&
     spreadsheetOf(stored) === undefined &&
-    blankEndBytes(stored) === 0 &&
+    !mayHaveSpaceLine(stored) &&
     !Buffer.from(stored.buffer, stored.byteOffset, stored.length).includes(RETURN)
   )
 }
@@ -46,7 +50,7 @@ export async function* withPlainLineEnds(
   for await (const bytes of text) {
     if (bytes.length === 0) continue
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    const returns = unquotedReturns(chunk, quotes)
+    const returns = unquotedOffsets(chunk, quotes, RETURN)
     let from = endedWithReturn && chunk[0] === NEWLINE ? 1 : 0
     endedWithReturn = returns.at(-1) === chunk.length - 1
     if (returns.length === 0) {
@@ -74,45 +78,81 @@ export function quotesOf(quoting: Reading['quoting']): CsvQuotes {
   )
 }
 
-function unquotedReturns(chunk: Buffer, quotes: CsvQuotes): number[] {
+function unquotedOffsets(chunk: Buffer, quotes: CsvQuotes, mark: number | string): number[] {
   const found: number[] = []
-  let next = chunk.indexOf(RETURN)
+  let next = chunk.indexOf(mark)
   for (let at = 0; at < chunk.length;) {
     const { isQuoted } = quotes
     at = quotes.runEnd(chunk, at)
-    for (; next >= 0 && next < at; next = chunk.indexOf(RETURN, next + 1)) if (!isQuoted) found.push(next)
+    for (; next >= 0 && next < at; next = chunk.indexOf(mark, next + 1)) if (!isQuoted) found.push(next)
   }
   return found
 }
 
-/** The length of the tail that is searched for blank lines. */
-const END_BYTES = 1_024
-const FOOTER_BYTES_MAX = 2 ** 20
-
-/** How many bytes at the end are lines of nothing but spaces. */
-export function blankEndBytes(text: Uint8Array): number {
-  if (text[text.findLastIndex(byte => byte !== NEWLINE)] !== SPACE) return 0
-  return /(?<=\n) [ \n]*$/.exec(Buffer.from(text.subarray(-END_BYTES)).toString('latin1'))?.[0].length ?? 0
+/** Whether a chunk has a line of only spaces, or what may be a part of one. */
+export function mayHaveSpaceLine(text: Uint8Array): boolean {
+  const chunk = Buffer.from(text.buffer, text.byteOffset, text.length)
+  for (let start = 0; start >= 0; start = chunk.indexOf('\n ', start) + 1 || -1) {
+    const end = afterSpaces(chunk, start)
+    if (end > start && (chunk[end] ?? NEWLINE) === NEWLINE) return true
+  }
+  return false
 }
 
-/**
- * Drops trailing lines of spaces, which DuckDB would parse as short records.
- * @param footerLines The number of preceding lines to drop as well.
- */
-export async function* withoutBlankEnd(
+/** Empties the unquoted lines of only spaces, which DuckDB would parse as short records. Line numbers stay the same. */
+export async function* withEmptiedSpaceLines(
   text: AsyncIterable<Uint8Array>,
-  footerLines = 0,
+  quoting?: Reading['quoting'],
 ): AsyncGenerator<Uint8Array, void> {
-  const heldBytes = footerLines === 0 ? END_BYTES : FOOTER_BYTES_MAX
+  const quotes = quotesOf(quoting)
+  /** The spaces of a line that has nothing else so far. Undefined within any other line. */
+  let held: number | undefined = 0
+  for await (const bytes of text) {
+    const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    const starts = unquotedOffsets(chunk, quotes, '\n ').map(at => at + 1)
+    let from = 0
+    if (held !== undefined) {
+      from = afterSpaces(chunk, 0)
+      held += from
+      if (from === chunk.length && held < HELD_SPACES_MAX) continue
+      if (chunk[from] !== NEWLINE && held > 0) yield Buffer.alloc(held, SPACE)
+    }
+    const kept: Buffer[] = []
+    for (const start of starts) {
+      const end = afterSpaces(chunk, start)
+      if ((chunk[end] ?? NEWLINE) !== NEWLINE) continue
+      kept.push(chunk.subarray(from, start))
+      from = end
+    }
+    const lastLine = chunk.lastIndexOf(NEWLINE) + 1
+    const isOpen = lastLine > 0 && !quotes.isQuoted && afterSpaces(chunk, lastLine) === chunk.length
+    held = isOpen ? chunk.length - lastLine : undefined
+    yield kept.length === 0 ? chunk.subarray(from) : Buffer.concat([...kept, chunk.subarray(from)])
+  }
+}
+
+function afterSpaces(chunk: Uint8Array, start: number): number {
+  let at = start
+  while (chunk[at] === SPACE) at++
+  return at
+}
+
+const FOOTER_BYTES_MAX = 2 ** 20
+
+/** Drops the last lines, and the blank ones after them. */
+export async function* withoutFooter(
+  text: AsyncIterable<Uint8Array>,
+  footerLines: number,
+): AsyncGenerator<Uint8Array, void> {
+  if (footerLines === 0) return yield* text
   let held: Uint8Array = new Uint8Array()
   for await (const chunk of text) {
-    const bytes = chunk.length < heldBytes ? Buffer.concat([held, chunk]) : chunk
+    const bytes = chunk.length < FOOTER_BYTES_MAX ? Buffer.concat([held, chunk]) : chunk
     if (bytes === chunk) yield held
-    yield bytes.subarray(0, -heldBytes)
-    held = bytes.subarray(-heldBytes)
+    yield bytes.subarray(0, -FOOTER_BYTES_MAX)
+    held = bytes.subarray(-FOOTER_BYTES_MAX)
   }
-  let end = held.length - blankEndBytes(held)
-  if (footerLines > 0) while (held[end - 1] === NEWLINE) end--
+  let end = held.findLastIndex(byte => byte !== NEWLINE && byte !== SPACE) + 1
   for (let line = 0; line < footerLines; line++)
     end = held.subarray(0, Math.max(0, end - 1)).lastIndexOf(NEWLINE) + 1
   yield held.subarray(0, end)

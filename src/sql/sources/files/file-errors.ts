@@ -19,10 +19,6 @@ const ADVICE: Record<Scan['format'], readonly [RegExp, string][]> = {
       /converting column|whole numbers/,
       `name the type, as in read_csv(path, types = {'name': 'DOUBLE'}), or infer it from all records with sample_size = -1`,
     ],
-    [
-      /Original Line: +\n/,
-      `that line has nothing but spaces: remove it, or leave it out with read_csv(path, ignore_errors = true)`,
-    ],
     [/Maximum line size/, `allow longer ones with read_csv(path, max_line_size = 16_000_000)`],
     [/unterminated quote/, `if its values have line ends in them, store it with --format csv`],
     [

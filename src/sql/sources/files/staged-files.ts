@@ -7,10 +7,11 @@ import { blocksWithin, sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
 import type { StoredBlock } from '../../../rdd/plan/stored-file.ts'
-import { blankEndBytes, cleanText } from './clean-text.ts'
+import { cleanText, mayHaveSpaceLine } from './clean-text.ts'
 import { checkFreeSpace, spareBytesIn } from '../../duckdb/disk-space.ts'
 import { isOvercommitted, type FragmentHost } from '../../duckdb/fragment-host.ts'
 import { OddRows } from './odd-rows.ts'
+import { RecordLimits } from './record-limits.ts'
 import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
 import { firstPages } from '../../duckdb/parquet/first-pages.ts'
 import { bytesOf, columnCount, copyChunks } from '../../duckdb/parquet/parquet-chunks.ts'
@@ -107,16 +108,22 @@ export async function stageText(staging: Staging, scan: Scan): Promise<void> {
   const reading = scan.readings[file.reading]!
   const odd = new OddRows(staging, reading)
   const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
-  const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
-    !(isFirst && (isUnsplittable(chunk) || utf8BomBytes(chunk) > 0)) &&
-    blankEndBytes(chunk) === 0 &&
-    !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
-    !odd.hasEmptyRow(chunk, isFirst)
+  const newLimits = (): RecordLimits => new RecordLimits(file.path, scan.format, reading.options, range.start)
+  let limits = newLimits()
+  const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean => {
+    limits.check(chunk)
+    return (
+      !(isFirst && (isUnsplittable(chunk) || utf8BomBytes(chunk) > 0)) &&
+      !(scan.format === 'csv' && mayHaveSpaceLine(chunk)) &&
+      !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
+      !odd.hasEmptyRow(chunk, isFirst)
+    )
+  }
   const mayLink = scan.encoding === 'utf-8' && footerLines === 0
   if (
     mayLink &&
     (await linked(staging, blockAt(file, range), {
-      name: `text ${odd.headLines} ${odd.emptyRow}`,
+      name: `${limits.key} ${odd.headLines} ${odd.emptyRow}`,
       fits: isPlain,
     }))
   ) {
@@ -131,12 +138,14 @@ export async function stageText(staging: Staging, scan: Scan): Promise<void> {
     reading,
     footerLines,
   )
+  limits = newLimits()
   let uncheckedBytes = 0
   let isFirst = true
   // Create exclusively: an existing path could be a hard link to a block.
   writeFileSync(staging.path, '', { flag: 'wx' })
   for await (const chunk of chunks) {
     signal.throwIfAborted()
+    limits.check(chunk)
     if (odd.hasEmptyRow(chunk, isFirst)) odd.warnOfEmptyRows()
     isFirst = false
     appendFileSync(staging.path, chunk)
@@ -187,7 +196,8 @@ async function linked(
       if (isUsable) return true
     }
   } catch {
-    // The block is not here or is damaged, or the disk has no hard links. The copy finds a good holder.
+    // The block is not here or is damaged, the disk has no hard links, or `test` has thrown. The copy finds a
+    // good holder, or reports the fault.
   }
   rmSync(path, { force: true })
   return false

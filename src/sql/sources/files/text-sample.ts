@@ -2,11 +2,21 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { pipe } from 'it-pipe'
 import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
 import { textBytes } from '../../../base/content/text-bytes.ts'
-import { cleanText, countLines, isClean, quotesOf, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
+import {
+  cleanText,
+  countLines,
+  isClean,
+  quotesOf,
+  withEmptiedSpaceLines,
+  withoutFooter,
+  withPlainLineEnds,
+} from './clean-text.ts'
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { prefetched, type InspectionContext, type InspectedFile } from './file-inspection.ts'
+import { passedOn } from './reader-options.ts'
+import { RecordLimits } from './record-limits.ts'
 
 /** Fetches the first records of text files, from which DuckDB infers the dialect and types. */
 
@@ -37,6 +47,8 @@ interface SampleOptions {
   /** The length of the header, which each file has but the sample includes only once. */
   headBytes: number
   rows: number
+  /** JSON only: each line is a record. */
+  isLines?: boolean
 }
 
 async function* inRanges(file: ByteSource): AsyncGenerator<Uint8Array, void> {
@@ -55,7 +67,9 @@ function textOf(
   footerLines = 0,
 ): AsyncIterable<Uint8Array> {
   const text = textBytes(file.path, inRanges(file), { encoding, strict: true })
-  return format === 'csv' ? pipe(text, withPlainLineEnds, lines => withoutBlankEnd(lines, footerLines)) : text
+  return format === 'csv'
+    ? pipe(text, withPlainLineEnds, withEmptiedSpaceLines, lines => withoutFooter(lines, footerLines))
+    : text
 }
 
 /** At least the first line and a few kilobytes of a file, as a Latin-1 view of its UTF-8 bytes. */
@@ -77,7 +91,7 @@ export async function headOf(file: InspectedFile, format: 'csv' | 'json', encodi
 export async function sampleOf(
   files: readonly InspectedFile[],
   inspection: InspectionContext,
-  { format, headBytes, rows }: SampleOptions,
+  { format, headBytes, rows, isLines = false }: SampleOptions,
 ): Promise<Sample> {
   const { database, options } = inspection
   const sample = { path: database.newPath(), lines: 0, isComplete: true, marks: new Set<string>() }
@@ -91,6 +105,7 @@ export async function sampleOf(
   const stride = Math.ceil(files.length / EXTRA_HEADS.files)
   let bytes = 0
   const isEnough = (): boolean => sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
+  const given = [...passedOn(options), ...(isLines ? [`format = 'newline_delimited'`] : [])]
   let taken = 0
   const add = async (file: ByteSource): Promise<void> => {
     const isFirst = taken++ === 0
@@ -98,7 +113,9 @@ export async function sampleOf(
     const leastBytes = bytes + (isFirst ? 0 : EXTRA_HEADS.bytes)
     let toSkip = isFirst ? 0 : headBytes
     let last = NEWLINE
+    const limits = new RecordLimits(file.path, format, given)
     for await (const read of textOf(file, format, options.encoding, options.footerLines)) {
+      limits.check(read)
       const chunk = read.subarray(toSkip)
       toSkip -= read.length - chunk.length
       const end = recordEnd(chunk, quotes)

@@ -14,10 +14,13 @@ import {
   type InspectionResult,
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
+import { checkColumnCount } from '../files/record-limits.ts'
 import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
 
 /** As in DuckDB, the schema comes from this number of files, here plus the last one. `union_by_name` samples all. */
 const SAMPLED_FILES = 32
+/** Deeper values get the type JSON, because the checks of a deeper type take DuckDB minutes to bind. */
+const TYPED_DEPTH = 32
 
 type Form = 'empty' | 'lines' | 'document'
 
@@ -41,9 +44,10 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
     sampled.map(index => files[index]!),
     HEAD_BYTES,
   )) {
-    const rows =
-      forms[sampled[samples.length]!] === 'lines' || isNamed ? options.sampleRows / sampled.length : Infinity
-    samples.push(await sampleOf([file], context, { format: 'json', headBytes: 0, rows }))
+    const hasLines = forms[sampled[samples.length]!] === 'lines'
+    const rows = hasLines || isNamed ? options.sampleRows / sampled.length : Infinity
+    const isLines = hasLines && !options.passed.has('format')
+    samples.push(await sampleOf([file], context, { format: 'json', headBytes: 0, rows, isLines }))
   }
   const paths = samples.map(({ path }) => path)
   const detected = await detect(paths, context).catch(async (error: unknown) => {
@@ -103,18 +107,20 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
  */
 async function detect(
   paths: string[],
-  { database, options }: InspectionContext,
+  { database, options, files }: InspectionContext,
 ): Promise<{ columns: Column[]; common: string[] }> {
   const { passed } = options
   const detecting = [
     ...passedOn(options),
     ...(passed.has('columns') ? [] : ['sample_size = -1', 'maximum_sample_files = -1']),
+    ...(passed.has('maximum_depth') ? [] : [`maximum_depth = ${TYPED_DEPTH}`]),
   ]
   const unset = ['dateformat', 'timestampformat'].filter(name => !passed.has(name) && !passed.has('columns'))
   const digest = (given: string[]): string =>
     `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
   for (;;) {
     const columns = await database.describe(`FROM ${reader('json', paths, detecting)}`)
+    checkColumnCount(files[0]!.path, columns.length, 'name those to read with read_json(path, columns = {…})')
     const common = [
       ...passedOn(options, ['columns', 'auto_detect', 'records']),
       `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,

@@ -22,6 +22,9 @@ const COUNTED_BYTES_MAX = 2 ** 28
 /** The minimum sample for type inference, in multiples of the first line's length. */
 const TYPED_RECORDS_MIN = 16
 
+/** The most that is searched for the first record. A client searches too, outside any task's memory limit. */
+const HEAD_BYTES_MAX = 64 * 2 ** 20
+
 /** Whole records as text. `start` is their byte offset in the range, after any decompression. */
 export interface Piece {
   text: string
@@ -57,6 +60,11 @@ export class CsvInput {
         const first = Buffer.concat(gathered).subarray(0, limit)
         const end = this.#sampleEnd(first)
         if (end > 0) return await this.#headOf(first.subarray(0, end), false, common)
+        if (limit >= HEAD_BYTES_MAX)
+          throw badContent(
+            this.#input.path,
+            'its first record is longer than the limit of 64 MiB, or has a quote that is never closed',
+          )
         limit *= 2
       }
     }
@@ -75,7 +83,8 @@ export class CsvInput {
     // A quote that is never closed must not shorten the sample, or extend it to the whole file.
     const end =
       isDropping(this.#options) && 2 * recordsEnd < body.length ? body.lastIndexOf(NEWLINE) + 1 : recordsEnd
-    const least = isInferring(this.#options) ? TYPED_RECORDS_MIN * (body.indexOf(NEWLINE) + 1) : 0
+    const wantsMore = isInferring(this.#options) && first.length < HEAD_BYTES_MAX
+    const least = wantsMore ? TYPED_RECORDS_MIN * (body.indexOf(NEWLINE) + 1) : 0
     return end > 0 && end >= least ? start + end : 0
   }
 

@@ -1,0 +1,96 @@
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { Scan } from '../../../rdd/plan/fragment.ts'
+import { sqlRefused } from '../../duckdb/sql-errors.ts'
+
+/** Limits of the text that SQL reads. */
+export const TEXT_LIMITS = {
+  /** Levels of arrays and objects in JSON. DuckDB recurses over them, and crashes when its stack overflows. */
+  depth: 1_000,
+  /** Columns of a file, as in Spark. Inferring their types takes about 25 KB of memory for each. */
+  columns: 20_480,
+} as const
+
+/** DuckDB's options for the size of a record, their defaults, and the multiples of them that its buffers may hold. */
+const SIZES = {
+  csv: { option: 'max_line_size', bytes: 2_000_000, shown: '2 MB', slack: 16 },
+  json: { option: 'maximum_object_size', bytes: 2 ** 24, shown: '16 MiB', slack: 2 },
+} as const
+const SIZE_OPTION = /^"?(?:max_line_size|maximum_line_size|maximum_object_size)"? = (.*)/s
+
+const NEWLINE = 0x0a
+const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}')
+
+/** @throws SQL_REFUSED */
+export function checkColumnCount(path: string, count: number, remedy: string): void {
+  if (count > TEXT_LIMITS.columns)
+    throw sqlRefused(`${path} has ${count} columns, but SQL reads at most ${TEXT_LIMITS.columns}: ${remedy}`)
+}
+
+/** Refuses a record that is endless or nested too deeply while its text streams by, before it fills a disk or reaches DuckDB. */
+export class RecordLimits {
+  /** Equal for limits that accept the same texts. */
+  readonly key: string
+  readonly #path: string
+  readonly #format: keyof typeof SIZES
+  readonly #isLines: boolean
+  readonly #bytesMax: number
+  /** Offsets in the text: of the next chunk, and of the current record. */
+  #position: number
+  #recordStart: number
+  #depth = 0
+  #isInArray = false
+  #isInString = false
+  #isEscaped = false
+
+  /** @param options The arguments of DuckDB's reader, as SQL. @param start The offset of the first chunk. */
+  constructor(path: string, format: Scan['format'], options: readonly string[], start = 0) {
+    this.#path = path
+    this.#format = format === 'json' ? 'json' : 'csv'
+    this.#isLines = format !== 'json' || options.some(each => /^"?format"? = 'newline_delimited'$/.test(each))
+    const { bytes, slack } = SIZES[this.#format]
+    const [given = bytes] = options.flatMap(each => SIZE_OPTION.exec(each)?.[1] ?? [])
+    // A size that is an expression is left to DuckDB.
+    this.#bytesMax = slack * Math.max(bytes, Number(given) || Infinity)
+    this.#position = this.#recordStart = start
+    this.key = `${format} ${this.#isLines} ${this.#bytesMax}`
+  }
+
+  /** Takes the next chunk of the text. @throws BAD_CONTENT */
+  check(chunk: Uint8Array): void {
+    if (this.#format === 'json') this.#scanJson(chunk)
+    else if (chunk.includes(NEWLINE)) this.#recordStart = this.#position + chunk.lastIndexOf(NEWLINE) + 1
+    this.#position += chunk.length
+    if (this.#position - this.#recordStart <= this.#bytesMax) return
+    const { option, bytes, shown, slack } = SIZES[this.#format]
+    const limit = this.#bytesMax === slack * bytes ? shown : `${this.#bytesMax / slack} bytes`
+    this.#refuse(`is longer than the limit of ${limit}; read_${this.#format}(path, ${option} = …) raises it`)
+  }
+
+  #scanJson(chunk: Uint8Array): void {
+    for (let at = 0; at < chunk.length; at++) {
+      const byte = chunk[at]
+      if (byte === NEWLINE && (this.#isLines || this.#depth === 0)) {
+        // Lines with fewer bytes than the limit has levels need no scan.
+        if (this.#isLines) at = chunk.lastIndexOf(NEWLINE, at + TEXT_LIMITS.depth)
+        this.#recordStart = this.#position + at + 1
+        this.#depth = 0
+        this.#isInString = this.#isEscaped = false
+      } else if (this.#isEscaped) this.#isEscaped = false
+      else if (byte === QUOTE) this.#isInString = !this.#isInString
+      else if (this.#isInString) this.#isEscaped = byte === BACKSLASH
+      else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
+        if (this.#depth === 0) this.#isInArray = byte === OPEN_ARRAY && !this.#isLines
+        if (++this.#depth > TEXT_LIMITS.depth)
+          this.#refuse(`is nested deeper than the limit of ${TEXT_LIMITS.depth} levels; textFile() reads it`)
+      } else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) {
+        this.#depth = Math.max(0, this.#depth - 1)
+        if (this.#depth === 0 && !this.#isLines) this.#recordStart = this.#position + at + 1
+      } else if (byte === COMMA && this.#isInArray && this.#depth === 1)
+        this.#recordStart = this.#position + at + 1
+    }
+  }
+
+  #refuse(fault: string): never {
+    throw badContent(this.#path, `the record at byte ${this.#recordStart} ${fault}`)
+  }
+}

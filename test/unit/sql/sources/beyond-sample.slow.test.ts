@@ -1,0 +1,108 @@
+import { gzipSync } from 'node:zlib'
+import { describe, expect, test } from 'vitest'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+const berlin = { timeZone: 'Europe/Berlin' }
+const SAMPLED = `read_json('/t', sample_size = 100)`
+
+const linesOf = rows => rows.map(row => `${JSON.stringify(row)}\n`).join('')
+const late = (usual, last) => linesOf([...Array(6_000).fill(usual), last])
+
+async function ask(content, sql, options = {}) {
+  const warnings = []
+  const mesh = createLocal({ files: { '/t': content }, onWarning: warning => warnings.push(warning) })
+  const rows = await mesh.sql(sql, { asText: true, ...options }).collect()
+  return { values: rows.flatMap(Object.values), warnings }
+}
+
+describe('a JSON time with a zone', () => {
+  const [text, shown] = ['2026-06-01T23:30:00Z', '2026-06-02 01:30:00+02']
+
+  test('is an instant in columns, fields and lists', async () => {
+    const row = {
+      a: text,
+      b: { at: '2026-06-01 18:30:00-0500' },
+      c: [{ at: text }],
+      d: '2026-06-01 23:30:00',
+    }
+    expect(await ask(linesOf([row]), `select a, b.at, c[1].at, d from '/t'`, berlin)).toEqual({
+      values: [shown, shown, shown, '2026-06-01 23:30:00'],
+      warnings: [],
+    })
+  })
+
+  test('makes local times of the others in its column, as in CSV', async () => {
+    const times = [text, '2026-06-02T08:30:00.000+09:00', '2026-06-02T01:30:00']
+    const rows = times.map(t => ({ t, p: { t } }))
+    expect((await ask(linesOf(rows), `select t, p.t from '/t'`, berlin)).values).toEqual(Array(6).fill(shown))
+    expect((await ask(`t\n${times.join('\n')}`, `from '/t'`, berlin)).values).toEqual(Array(3).fill(shown))
+  })
+
+  test('stays text beside other text', async () => {
+    expect((await ask(linesOf([{ t: text }, { t: 'never' }]), `from '/t'`, berlin)).values).toEqual([
+      text,
+      'never',
+    ])
+  })
+
+  test('is a TIMESTAMP in UTC, which a table stores as an instant', async () => {
+    const mesh = createLocal({ files: { '/t': linesOf([{ t: text, p: { t: text } }]) } })
+    await mesh.execute(`create table copy as from '/t'`)
+    expect(await mesh.sql(`select t::text as t from '/t'`).first()).toEqual({ t: '2026-06-01 23:30:00' })
+    const stored = await mesh.sql('select t, p.t as nested from copy', { ...berlin, asText: true }).first()
+    expect(stored).toEqual({ t: shown, nested: shown })
+  })
+
+  test('fits the TIMESTAMP columns and fields of an existing table', async () => {
+    const mesh = createLocal({ files: { '/t': linesOf([{ t: text, p: { t: text } }]) } })
+    await mesh.execute(`create table old (t timestamp, p struct(t timestamp)); insert into old from '/t'`)
+    const stored = await mesh.sql('select t, p.t as nested from old', { asText: true }).first()
+    expect(stored).toEqual({ t: '2026-06-01 23:30:00', nested: '2026-06-01 23:30:00' })
+  })
+
+  test('may have another offset beyond the sample', async () => {
+    const [usual, last] = ['2020-01-01T00:00:00Z', '2026-06-02T08:30:00+09:00'].map(t => ({ t, p: [t] }))
+    const sql = `select epoch(max(t)) = epoch(max(p[1])), max(t) = timestamptz '${text}' from ${SAMPLED}`
+    for (const options of [berlin, {}])
+      expect((await ask(late(usual, last), sql, options)).values).toEqual(['true', 'true'])
+  })
+
+  test('fails a query outside UTC if the sample had only times without a zone', async () => {
+    const content = late({ t: '2026-01-01T00:00:00' }, { t: text })
+    await expect(ask(content, `select max(t) from ${SAMPLED}`, berlin)).rejects.toThrow(`'t': 'TIMESTAMPTZ'`)
+    expect((await ask(content, `select max(t) from ${SAMPLED}`)).values).toEqual(['2026-06-01 23:30:00'])
+  })
+
+  test('is an instant under %z, and gets a warning if it is nested', async () => {
+    const t = '01/06/2026 18:30 -0500'
+    const sql = `select t from read_json('/t', timestampformat = '%d/%m/%Y %H:%M %z')`
+    expect(await ask(linesOf([{ t, p: { t } }]), sql, berlin)).toEqual({
+      values: [shown],
+      warnings: [expect.stringMatching(/"p.t".*AT TIME ZONE/)],
+    })
+  })
+})
+
+describe('a record that exceeds a limit', () => {
+  const endless = head => Buffer.concat([gzipSync(head), ...Array(2_048).fill(gzipSync('a'.repeat(2 ** 20)))])
+  const objects = '{"a":1}\n'.repeat(100_000)
+
+  test.each([
+    ['an endless first JSON line', endless(''), SAMPLED, 'byte 0 is longer than the limit of 16 MiB'],
+    [
+      'an endless later JSON line',
+      endless(objects),
+      SAMPLED,
+      'byte 800000 is longer than the limit of 16 MiB',
+    ],
+    ['an endless CSV line', endless('1,2\n'.repeat(100_000)), `read_csv('/t')`, 'limit of 2 MB'],
+    ['a deep later line', `${objects}${'['.repeat(1e5)}${']'.repeat(1e5)}\n`, SAMPLED, '1000 levels'],
+  ])('fails a query for %s', async (_what, content, from, limit) => {
+    await expect(ask(content, `select count(*) from ${from}`)).rejects.toThrow(limit)
+  })
+
+  test('fails csv() if it is the first one', async () => {
+    const rows = createLocal({ files: { '/t': endless('') } }).csv('/t', { header: true, types: true })
+    await expect(rows.count()).rejects.toThrow('limit of 64 MiB')
+  })
+})
