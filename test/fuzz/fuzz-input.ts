@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { below, type Random } from '../../src/base/random.ts'
+import { below, pick, type Random } from '../../src/base/random.ts'
 
 /** Input generators for the fuzz targets. The seed determines all output. */
 
@@ -53,4 +53,21 @@ export function damaged(random: Random, given: Uint8Array): Uint8Array {
     }
   }
   return new Uint8Array(bytes)
+}
+
+/** Mutates one nested value: replaces it, deletes it, or overwrites it with a sibling. */
+export function strange(random: Random, value: unknown, replacements: readonly unknown[]): unknown {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || below(random, 12) === 0)
+    return pick(random, replacements)
+  const entries = Object.entries(value)
+  const at = below(random, entries.length)
+  const [name, chosen] = entries[at] ?? []
+  if (name === undefined) return pick(random, replacements)
+  const changed =
+    below(random, 10) === 0
+      ? entries[below(random, entries.length)]![1]
+      : strange(random, chosen, replacements)
+  if (Array.isArray(value)) return value.with(at, changed)
+  const { [name]: _left, ...rest } = value as Record<string, unknown>
+  return below(random, 10) === 0 ? rest : { ...value, [name]: changed }
 }

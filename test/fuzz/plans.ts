@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { hasCode } from '../../src/base/errors.ts'
-import { below, pick, type Random } from '../../src/base/random.ts'
+import { below, pick } from '../../src/base/random.ts'
 import { pack, unpack } from '../../src/base/wire.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../src/rdd/local/local-runner.ts'
 import { decodePlan, encodePlan } from '../../src/rdd/messages/plan-codec.ts'
 import { explain } from '../../src/rdd/plan/explain.ts'
 import type { Plan } from '../../src/rdd/plan/plan.ts'
-import { damaged } from './fuzz-input.ts'
+import { damaged, strange } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 import { SqlContext } from '../../src/sql/index.ts'
 
@@ -49,28 +49,14 @@ async function encodedPlans(): Promise<Uint8Array[]> {
 /** Unexpected values that another version or a faulty peer might send in any field. */
 const STRANGE: readonly unknown[] = [-1, 0, 1, 2, 5, 1.5, 2 ** 31, 2 ** 53, '', 'range', null, true, [], {}]
 
-/** Mutates one nested value: replaces it, deletes it, or overwrites it with a sibling. */
-function strange(random: Random, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || below(random, 12) === 0)
-    return pick(random, STRANGE)
-  const entries = Object.entries(value)
-  const at = below(random, entries.length)
-  const [name, chosen] = entries[at] ?? []
-  if (name === undefined) return pick(random, STRANGE)
-  const changed =
-    below(random, 10) === 0 ? entries[below(random, entries.length)]![1] : strange(random, chosen)
-  if (Array.isArray(value)) return value.with(at, changed)
-  const { [name]: _left, ...rest } = value as Record<string, unknown>
-  return below(random, 10) === 0 ? rest : { ...value, [name]: changed }
-}
-
 /** A mutated plan is either rejected with BAD_MESSAGE, or can be split into stages and encoded again. */
 export const planCodec: FuzzTarget = {
   name: 'plans',
   async play(random) {
     known ??= encodedPlans()
     const encoded = pick(random, await known)!
-    const given = below(random, 4) === 0 ? damaged(random, encoded) : pack(strange(random, unpack(encoded)))
+    const given =
+      below(random, 4) === 0 ? damaged(random, encoded) : pack(strange(random, unpack(encoded), STRANGE))
     let plan: Plan
     try {
       plan = decodePlan(given)

@@ -1,11 +1,14 @@
 import { seededRandom } from '../../src/base/random.ts'
 import { csvCutting, csvRows } from './csv.ts'
+import { deltaLogs } from './delta-logs.ts'
 import { frames } from './frames.ts'
 import { globs } from './globs.ts'
 import { planCodec } from './plans.ts'
 import { jsonLines, rowCodec } from './rows.ts'
+import { statements } from './statements.ts'
 import type { FuzzTarget } from './target.ts'
 import { textCutting, textLines } from './text.ts'
+import { workbooks } from './workbooks.ts'
 
 /** Our own parsers of untrusted input. */
 export const FUZZ_TARGETS: readonly FuzzTarget[] = [
@@ -18,6 +21,9 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   planCodec,
   frames,
   globs,
+  statements,
+  deltaLogs,
+  workbooks,
 ]
 
 /** Longer than any parser needs for inputs of this size, also on a busy machine. */
