@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import type { Column } from '../../rdd/plan/fragment.ts'
 
 export interface SourceColumn extends Column {
@@ -6,13 +7,18 @@ export interface SourceColumn extends Column {
    * because it would take a TIMESTAMP for its local time.
    */
   isInstant?: boolean
+  /** Such a column as the TIMESTAMPTZ that a query outside UTC sees. */
+  isZonedInstant?: boolean
+  /** Statistics show that such a column has other times than midnight UTC. */
+  hasTimes?: boolean
 }
 
 export const TIMESTAMPTZ = 'TIMESTAMP WITH TIME ZONE'
 export const DAY_MS = 86_400_000
 
-/** Marks a TIMESTAMP column as one of instants, if `isInstant`. */
+/** Marks a timestamp column as one of instants, if `isInstant`. */
 export function marked(column: Column, isInstant: boolean): SourceColumn {
+  if (isInstant && column.type === TIMESTAMPTZ) return { ...column, isZonedInstant: true }
   return isInstant && column.type === 'TIMESTAMP' ? { ...column, isInstant } : column
 }
 
@@ -24,6 +30,11 @@ export function withZones(columns: readonly SourceColumn[]): Column[] {
 /** Converts between an instant and its time in UTC, in either direction and in every time zone. */
 export function atUtc(value: string): string {
   return `timezone('UTC', ${value})`
+}
+
+/** Whether a value is a `Date` at midnight UTC, as which JavaScript gets a DATE. */
+export function isDay(value: unknown): boolean {
+  return types.isDate(value) && value.getTime() % DAY_MS === 0
 }
 
 export function isUtcMidnight(instant: string): string {

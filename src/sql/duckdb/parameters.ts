@@ -9,10 +9,11 @@ export type SqlValue = null | boolean | number | bigint | string | Date | Uint8A
 
 /** A value is bound to a variable of the connection once, so any piece of the query can name it. */
 export function parameterText(name: string, value: unknown): string {
-  // NULL and the empty list take their type from the context, which a variable cannot do.
-  if (value === null) return 'NULL'
-  if (Array.isArray(value) && value.length === 0) return 'list_value()'
-  return `getvariable(${literal(name)})`
+  // NULL and lists without other values take their type from the context, which a variable cannot do.
+  if (![value].flat(Infinity).every(each => each === null)) return `getvariable(${literal(name)})`
+  return Array.isArray(value)
+    ? `list_value(${value.map(item => parameterText(name, item)).join(', ')})`
+    : 'NULL'
 }
 
 /** @throws SQL_INVALID if the value is not an SqlValue @internal */

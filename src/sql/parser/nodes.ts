@@ -115,6 +115,11 @@ export function bareName({ column_names: names }: Expression): string | undefine
   return names?.length === 1 ? names[0] : undefined
 }
 
+/** The name of the parameter that an expression is, or else the empty string. */
+export function parameterOf({ function_name: name, children }: Expression): string {
+  return name === 'getvariable' ? String(children?.[0]?.value?.value) : ''
+}
+
 /** The index of the item that `ORDER BY 2` or `GROUP BY 2` means. */
 export function positionOf({ value }: Expression): number | undefined {
   return value?.type.id === 'INTEGER' && typeof value.value === 'number' ? value.value - 1 : undefined

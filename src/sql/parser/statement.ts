@@ -49,6 +49,8 @@ const READERS = new Map<string, ReaderCall['format']>([
 const PURE = new Set(['range', 'generate_series', 'unnest', 'repeat', 'repeat_row', 'json_each', 'json_tree'])
 const QUERY_STARTS = new Set(['select', 'from', 'with', 'pivot', 'pivot_wider', 'unpivot', '('])
 const QUERY_CHARS_MAX = 1_000_000
+/** Each value is a node of the syntax tree, which the planner copies and prints many times. */
+const IN_VALUES_MAX = 20_000
 
 const TO_RUN = 'mesh.execute() runs other statements, and saveAsTable() or saveAsParquet() stores a result'
 
@@ -68,6 +70,7 @@ export async function readStatement(
   while (isSign(tokens.at(-1), ';')) tokens.pop()
   const [first] = tokens
   if (first === undefined) throw sqlInvalid('the query is empty')
+  checkLists(tokens)
   const hasTree = (await binder.parse(text)) !== undefined
   if (tokens.some(token => isSign(token, ';')))
     throw sqlRefused('sql() takes one query, and this text has several statements: use mesh.execute()')
@@ -84,6 +87,19 @@ export async function readStatement(
   })
   await checkCalls(text, sql, tree, binder)
   return { text, sql, origin, tree, readers, versions }
+}
+
+/** @throws SQL_REFUSED for an IN with too many values */
+export function checkLists(tokens: readonly Token[]): void {
+  if (tokens.length < IN_VALUES_MAX) return
+  for (const [index, token] of tokens.entries()) {
+    if (!isWord(token, 'in') || !isSign(tokens[index + 1], '(', '[')) continue
+    const { items } = argumentsAt(tokens, index + 1)
+    if (items.length > IN_VALUES_MAX && !hasQuery([tokens[index + 1]!, ...items[0]!]))
+      throw sqlRefused(
+        `IN lists ${IN_VALUES_MAX} values at most, not ${items.length}: pass them as one array, as in id IN $ids with { values: { ids } }`,
+      )
+  }
 }
 
 /** The name of each parameter; `?` takes the next number. @throws SQL_INVALID for a missing or an unused value */

@@ -1,6 +1,7 @@
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
 import { duckTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
+import { isDay } from '../duckdb/instants.ts'
 import { folded, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
@@ -147,6 +148,7 @@ function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (str
     next === undefined && (isWord(token, 'null', 'default') || script.boundTo(token!) === null)
   const isBoundNumber = ([token, next]: Tokens): boolean =>
     next === undefined && typeof script.boundTo(token!) === 'number'
+  const isBoundDay = ([token, next]: Tokens): boolean => next === undefined && isDay(script.boundTo(token!))
   const isNested = (item: Tokens): boolean =>
     (isSign(item[0], '[', '{') && isSign(item.at(-1), ']', '}')) ||
     (item.length === 1 && Array.isArray(script.boundTo(item[0]!)))
@@ -165,6 +167,9 @@ function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (str
           ? wrapping(item, 'CAST(to_json(', ') AS VARCHAR)')
           : wrapping(item, 'CAST(', ' AS VARCHAR)'),
       )
+    // As text, a Date would have the time of day of the query's zone.
+    if (type === 'DATE' && others.length < values.length && others.every(isBoundDay))
+      return others.flatMap(item => wrapping(item, 'CAST(CAST(', ' AS DATE) AS VARCHAR)'))
     const mayChange = /^(?:STRUCT|MAP)|\]$/.test(type ?? '')
       ? /\b(?:VARCHAR|BIGINT)\b/.test(type!) && others.some(hasFraction)
       : /^(?:BIGINT|DECIMAL)/.test(type ?? '') && !others.every(isNumeral) && !others.every(isBoundNumber)

@@ -3,7 +3,7 @@ import type { SqlValue } from '../duckdb/parameters.ts'
 import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { edited, located, type Edit, type EditedText } from '../parser/source-text.ts'
-import { parameterNames } from '../parser/statement.ts'
+import { checkLists, parameterNames } from '../parser/statement.ts'
 import { isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
 
 export type Tokens = readonly Token[]
@@ -21,6 +21,7 @@ export class Script {
     if (text.includes('\0'))
       throw sqlInvalid('the query has a NUL character in it: pass such a text as a value')
     const tokens = tokensOf(text)
+    checkLists(tokens)
     const statements: Token[][] = [[]]
     for (const token of tokens) {
       if (isSign(token, ';')) statements.push([])

@@ -18,7 +18,8 @@ import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
 import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from '../files/reader-options.ts'
-import { marked } from '../../duckdb/instants.ts'
+import { statisticsOf } from '../../delta/read/statistics.ts'
+import { DAY_MS, marked } from '../../duckdb/instants.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
 import type { TableSource } from '../table-source.ts'
 
@@ -62,7 +63,9 @@ export async function deltaSource(
   const described = await database.describe(
     noRows(fields.map(({ name, type }) => ({ name, type: duckTypeOf(type) }))),
   )
-  const columns = described.map((each, at) => marked(each, isInstant(fields[at]!)))
+  const columns = described.map((each, at) => marked(each, isInstant(given.snapshot.fields[at]!)))
+  for (const [at, each] of columns.entries())
+    if (each.isZonedInstant) each.hasTimes = hasTimes(snapshot, fields[at]!)
   if (filename !== undefined) columns.push({ name: filename, type: 'VARCHAR' })
   const table = { ...given, snapshot, columns, filename }
   return {
@@ -74,6 +77,15 @@ export async function deltaSource(
     skipping: async (conditions, binder, { options: { signal } }) =>
       await relationOf(table, await filesMatching(snapshot, conditions, binder), { signal }),
   }
+}
+
+function hasTimes(snapshot: Snapshot, field: Field): boolean {
+  const statistics = statisticsOf(field)
+  return snapshot.files.values().some(add => {
+    const { min = 0 } = statistics(add)
+    // The bound may be up to a minute too low.
+    return typeof min === 'number' && Math.abs(min - Math.round(min / DAY_MS) * DAY_MS) > 120_000
+  })
 }
 
 /** Times without a zone in the files and partition values of a `timestamp` column are read as UTC. */

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/maps.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { SharedLookup } from '../../sources/catalog/named-tables.ts'
@@ -20,10 +21,16 @@ export class Pins {
   readonly tables: SharedLookup['tables'] = new Map()
   /** The value and type of `now()` and the like, by their text. */
   readonly clocks = new Map<string, [string, string]>()
+  /** For each bound name, which of its columns of `Date` values hold only days. All files of a table share the answers. */
+  readonly days = new Map<string, Map<string, boolean>>()
 
   /** Binds a name to the files of a snapshot. @param filename Adds a column of this name with each row's file. */
   bind(name: string, snapshot: Snapshot, filename?: string): void {
     const options = new Map(filename === undefined ? [] : [['filename', literal(filename)]])
+    this.days.set(
+      name,
+      getOrInsert(this.days, snapshot.path, () => new Map()),
+    )
     this.tables.set(name, lookup =>
       deltaSource({ snapshot, isLatest: true, isPinned: true, resolver: lookup.resolver }, options, lookup),
     )

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/maps.ts'
 import { Database } from '../../duckdb/database.ts'
 import { loadLibrary } from '../../duckdb/library.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -10,7 +11,7 @@ import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
-import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
+import { atUtc, isUtcMidnight, withZones, type SourceColumn } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { withInstants } from './with-instants.ts'
@@ -26,6 +27,9 @@ import type { SqlTuning } from '../../planner/steps/tuning.ts'
 import { bindError } from '../../parser/bind-error.ts'
 import { Binder } from '../../parser/binder.ts'
 import { isDeterministic } from '../../parser/determinism.ts'
+import { DayConversion, type DateColumn } from '../../parser/day-conversion.ts'
+import { rewriteListParameters } from '../../parser/list-parameters.ts'
+import { warnOfRunZone } from '../../parser/run-zone.ts'
 import { Functions } from '../../parser/functions.ts'
 import { limit } from '../../parser/nodes.ts'
 import { withPivotValues } from '../../parser/pivot-values.ts'
@@ -35,6 +39,9 @@ import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { tablesIn, type Query } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
+
+/** Which columns of a table hold only days. A query is bound several times. */
+const knownDays = new WeakMap<TableSource, Map<string, boolean>>()
 
 /** A query as it was given, and the context that can run it. */
 export interface QuerySpec {
@@ -47,9 +54,15 @@ export interface QuerySpec {
   tables: NamedTables
   /** Without them, each binding reads the clock. */
   clocks: Pins['clocks'] | undefined
+  days: Pins['days'] | undefined
+  /** The time zone of the submitted program, unless it is UTC or the query names its own. */
+  runZone: string | undefined
   environment: FreezeEnvironment & { onWarning: (text: string) => void }
   workers(action: ActionContext): Promise<Workers>
 }
+
+/** A query that serves another one, with its tables if they are resolved already. */
+type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
 
 /** A query whose columns are known. */
 export interface BoundQuery {
@@ -68,19 +81,21 @@ export async function withBound<T>(
   spec: QuerySpec,
   given: ActionContext,
   use: (query: BoundQuery) => Promise<T>,
-  part?: Statement,
+  part?: Part,
 ): Promise<T> {
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
   const action = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
   await using database = await Database.open(loadLibrary(), { signal })
   try {
-    await database.applySettings(spec.settings)
     const binder = new Binder(database)
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
+    await database.applySettings(spec.settings)
     const before: SqlStep[] = []
-    const statement = await withPivotValues(written, binder, values => textsOf(values, spec, action, before))
-    return await use(await new QueryRun(spec, statement, binder, action).bind(before))
+    const statement = await withPivotValues(written, binder, values =>
+      textsOf('the values of a PIVOT', values, spec, action, before),
+    )
+    return await use(await new QueryRun(spec, statement, binder, action).bind(before, part?.sources))
   } catch (error) {
     throw withoutUrlSecrets(error instanceof DuckError ? sqlInvalid(error.reason) : error, spec.text)
   } finally {
@@ -88,9 +103,10 @@ export async function withBound<T>(
   }
 }
 
-/** Runs the query for a PIVOT's values, even in a dry run. @param reports Receives its steps. */
+/** Runs a query on whose result the binding of another depends, even in a dry run. @param reports Receives its steps. */
 async function textsOf(
-  values: Statement,
+  purpose: string,
+  values: Part,
   spec: QuerySpec,
   { options }: ActionContext,
   reports: SqlStep[],
@@ -101,7 +117,7 @@ async function textsOf(
     const runner = new StepRunner(spec.environment, spec.settings, action)
     const rows = await runner.rowsOf<{ value: string }>({
       ...last,
-      what: `the values of a PIVOT: ${last.what}`,
+      what: `${purpose}: ${last.what}`,
     })
     reports.push(...before, ...runner.reports)
     return rows!.map(({ value }) => value)
@@ -129,10 +145,10 @@ class QueryRun {
   }
 
   /** @param before Steps that have run for it already. */
-  async bind(before: readonly SqlStep[]): Promise<BoundQuery> {
+  async bind(before: readonly SqlStep[], known: Part['sources']): Promise<BoundQuery> {
     this.#runner.reports.push(...before)
     const { tree } = this.#statement
-    const sources = await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action)
+    const sources = known ?? (await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action))
     if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
     return await withFallback(
       () => this.#bindTree(tree, sources),
@@ -158,21 +174,37 @@ class QueryRun {
     const declared = new Map<string, TableSource>()
     const schemas = new Map<string, SourceColumn[]>()
     const known = new Set<string>()
+    const dates: DateColumn[] = []
     wrapSummarize(tree)
     await pinColumnNames(tree, binder)
     const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, action: this.#action })
     for (const table of outerTables(tree)) {
-      const source = sources.get(nameOf(table))!
+      const written = nameOf(table)
+      const source = sources.get(written)!
       const columns = await this.#columnsOf(source)
       for (const { name } of columns) known.add(folded(name))
-      table.alias ||= tables.aliasOf(nameOf(table), this.#statement)
+      table.alias ||= tables.aliasOf(written, this.#statement)
       Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
       declared.set(table.table_name, source)
       schemas.set(table.table_name, columns)
+      for (const each of await source.columns(this.#action))
+        if (each.isInstant || each.isZonedInstant)
+          dates.push({
+            table: table.table_name,
+            name: each.name,
+            holdsDays: () => this.#holdsDays(written, source, each),
+          })
     }
-    await pinCurrentTime(tree, known, binder, this.#spec.clocks ?? new Map())
-    const described = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
-    const zoned = await withInstants(await binder.print(tree), described, schemas, binder)
+    const { clocks = new Map<string, [string, string]>(), parameters, isZoned } = this.#spec
+    await pinCurrentTime(tree, known, binder, clocks)
+    await rewriteListParameters(tree, parameters, binder)
+    const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    const days = isZoned ? new DayConversion(tree, dates, this.#spec, binder) : undefined
+    await days?.convert()
+    await warnOfRunZone({ tree, schemas, dates, clocks: [...clocks.keys()] }, this.#spec, binder)
+    const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
+    const zoned = await (days?.marked(described) ??
+      withInstants(await binder.print(tree), described, schemas, binder))
     const columns = await withObjectFields(zoned, tree, declared, this.#action)
     return this.#bound(columns, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
@@ -180,7 +212,7 @@ class QueryRun {
       const needed = new NeededColumns(tree)
       const skipped = await withoutSkippedFiles(tree, declared, binder, this.#action)
       for (const [name, source] of declared)
-        catalog.relations.set(name, skipped.get(name) ?? checkingOnly(needed, await this.#relationOf(source)))
+        catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
       const small = await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small
       const [functions, mesh] = await Promise.all([
@@ -196,6 +228,28 @@ class QueryRun {
       const runner = this.#runner
       return await planQuery(tree, { binder, catalog, tuning, functions, workers, budgetBytes, runner })
     })
+  }
+
+  async #holdsDays(table: string, source: TableSource, { name, hasTimes }: SourceColumn): Promise<boolean> {
+    const days =
+      this.#spec.days?.get(table) ?? getOrInsert(knownDays, source, () => new Map<string, boolean>())
+    if (!days.has(name) && hasTimes) days.set(name, false)
+    if (!days.has(name)) {
+      const sql = `SELECT '' AS value FROM t WHERE NOT ${isUtcMidnight(identifier(name))} LIMIT 1`
+      const part = {
+        ...(await readStatement(sql, new Map(), this.#binder)),
+        sources: new Map([['t', source]]),
+      }
+      const times = await textsOf(
+        `the times in "${name}"`,
+        part,
+        this.#spec,
+        this.#action,
+        this.#runner.reports,
+      )
+      days.set(name, times.length === 0)
+    }
+    return days.get(name)!
   }
 
   /** A tree has lost how lambdas, intervals and IS TRUE were written, which shows in implicit column names. */
@@ -310,13 +364,5 @@ class QueryRun {
     const step = bucketByBucket(relation, 'Dates as TIMESTAMPTZ')
     const sql = `SELECT * REPLACE (${names.map(name => `${atUtc(name)} AS ${name}`).join(', ')}) ${step.sql}`
     return await resultOf({ ...step, sql, columns: withZones(columns) }, { runner: this.#runner, tuning })
-  }
-}
-
-function checkingOnly(needed: NeededColumns, relation: Relation): Relation {
-  if (relation.kind !== 'stored' || relation.readingsFor === undefined) return relation
-  return {
-    ...relation,
-    scan: { ...relation.scan, readings: relation.readingsFor(check => needed.mayUse(check)) },
   }
 }

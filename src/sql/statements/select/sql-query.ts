@@ -10,6 +10,7 @@ import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
 import type { Binding } from './pins.ts'
 import { tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
@@ -78,6 +79,7 @@ export class SqlQuery implements ComputedSource {
     refuseSparkSyntax(tokensOf(text))
     const parameters = parametersOf(options)
     const { timeZone = 'UTC', meshOnly = false } = options
+    const hasZone = options.timeZone !== undefined
     const tuning = { ...TUNING, ...options.tuning, ...(parts !== undefined && { parts }) }
     const settings = {
       ...plainSettings(),
@@ -89,14 +91,26 @@ export class SqlQuery implements ComputedSource {
       meshOnly,
       files: pins?.files ?? new Map(),
       tables: pins?.tables ?? new Map(),
-      queryOf: viewQueries({ timeZone, tuning }, { ...context, store }),
+      queryOf: viewQueries({ ...(hasZone && { timeZone }), tuning }, { ...context, store }),
     }
     const tables =
       names instanceof NamedTables
         ? names
         : new NamedTables(names, shared, view === undefined ? [] : [folded(view)])
     const isZoned = !UTC.test(timeZone)
-    this.#spec = { ...context, text, parameters, settings, tuning, tables, isZoned, clocks: pins?.clocks }
+    const runZone = hasZone ? undefined : zoneOfRun()
+    this.#spec = {
+      ...context,
+      text,
+      parameters,
+      settings,
+      tuning,
+      tables,
+      isZoned,
+      runZone,
+      clocks: pins?.clocks,
+      days: pins?.days,
+    }
     this.#options = options
     this.#store = store
   }
@@ -272,6 +286,12 @@ export class SqlQuery implements ComputedSource {
   }
 }
 
+/** The time zone of this program, if `shoal submit` started it outside UTC. */
+function zoneOfRun(): string | undefined {
+  const zone = process.env['SHOAL_RUN_ID'] === undefined ? 'UTC' : processTimeZone()
+  return UTC.test(zone) ? undefined : zone
+}
+
 /** Made outside of the constructor, whose scope would keep the names and their stored results alive. */
 function viewQueries(options: QueryOptions, context: QueryContext): SharedLookup['queryOf'] {
   return (sql, tables) => new SqlQuery(sql, options, tables, context)
@@ -294,7 +314,7 @@ export function datasetSource(
   context: DatasetSpec,
 ): DatasetSource {
   const columns = Object.entries(types).map(([name, type]) =>
-    marked({ name, type: sqlTypeOf(name, type) }, !/NTZ/i.test(type)),
+    marked({ name, type: sqlTypeOf(name, type) }, !/TZ|ZONE/i.test(type)),
   )
   const filled = Array.from({ length: partitions }, (_, partition) => partition)
   const files: Exchange = {

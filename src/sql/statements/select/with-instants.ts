@@ -17,7 +17,9 @@ export async function withInstants(
   if (zoned.length === 0 || !columns.some(({ type }) => type === 'TIMESTAMP')) return columns
   try {
     const described = await binder.describeText(`WITH ${zoned.join(', ')} FROM (${sql})`)
-    return columns.map((each, at) => marked(each, described[at]?.type === TIMESTAMPTZ))
+    return columns.map((each, at) =>
+      marked(each, each.type === 'TIMESTAMP' && described[at]?.type === TIMESTAMPTZ),
+    )
   } catch (error) {
     // Some functions take only a TIMESTAMP.
     if (error instanceof DuckError) return columns

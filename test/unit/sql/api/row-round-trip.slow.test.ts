@@ -1,6 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
+import type { SqlValue } from '../../../../src/sql/duckdb/parameters.ts'
 import { LONG, TEXT } from '../../../support/rdd/saved-values.ts'
 import { hasDeltalake, python } from '../../../support/sql/deltalake.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
@@ -87,20 +88,21 @@ function plain(value: unknown, column = ''): unknown {
   return typeof value === 'number' || typeof value === 'bigint' ? String(value) : value
 }
 
-test.each(['UTC', 'Europe/Berlin', 'America/Los_Angeles'])(
+const ZONES = ['UTC', 'Europe/Berlin', 'America/Los_Angeles']
+const entries = Object.entries(COLUMNS)
+const types = { id: 'INTEGER', ...Object.fromEntries(entries.map(([name, [type]]) => [name, type])) } as const
+
+function sampleRows(seed: number, count: number): ({ id: number } & Record<string, unknown>)[] {
+  const row = record(
+    Object.fromEntries(entries.map(([name, [, , values]]) => [name, nullable<unknown>(values)])),
+  )
+  return fc.sample(row, { seed, numRuns: count }).map((values, id) => ({ id, ...values }))
+}
+
+test.each(ZONES)(
   'every type survives a round trip through RDD, table, SQL, RDD and Parquet in %s',
   async timeZone => {
-    const entries = Object.entries(COLUMNS)
-    const row = record(
-      Object.fromEntries(entries.map(([name, [, , values]]) => [name, nullable<unknown>(values)])),
-    )
-    const rows = fc
-      .sample(row, { seed: timeZone.length, numRuns: runs(100, 3_000) })
-      .map((values, id) => ({ id, ...values }))
-    const types = {
-      id: 'INTEGER',
-      ...Object.fromEntries(entries.map(([name, [type]]) => [name, type])),
-    } as const
+    const rows = sampleRows(timeZone.length, runs(100, 3_000))
     const warnings: string[] = []
     await using mesh = createLocal({ onWarning: warning => warnings.push(warning) })
     await mesh
@@ -119,6 +121,67 @@ test.each(['UTC', 'Europe/Berlin', 'America/Los_Angeles'])(
       types: ['int32', ...entries.map(([, [, arrow]]) => arrow)],
       rows: plain(rows),
     })
+  },
+)
+
+test.each(ZONES.slice(1))(
+  'every type survives INSERT and MERGE from objects with shuffled keys in %s',
+  async timeZone => {
+    const rows = sampleRows(timeZone.length, runs(60, 2_000))
+    const shuffled = (part: typeof rows) =>
+      mesh.parallelize(
+        part.map(row => {
+          const keys = Object.keys(row)
+          const [order] = fc.sample(fc.shuffledSubarray(keys, { minLength: keys.length }), {
+            seed: row.id,
+            numRuns: 1,
+          })
+          // A Date is an instant, so the wall-clock time is given as text.
+          const clock = row['clock'] instanceof Date ? row['clock'].toISOString().slice(0, -1) : null
+          return Object.fromEntries(order!.map(key => [key, key === 'clock' ? clock : row[key]]))
+        }),
+        2,
+      )
+    const warnings: string[] = []
+    await using mesh = createLocal({ onWarning: warning => warnings.push(warning) })
+    await mesh.parallelize(sampleRows(1, 20)).saveAsTable('t', { types })
+    await mesh.execute(
+      `insert into t from last;
+     merge into t using first using (id) when matched then update set * when not matched then insert *`,
+      { timeZone, tables: { first: shuffled(rows.slice(0, 40)), last: shuffled(rows.slice(40)) } },
+    )
+    expect(await mesh.sql('from t order by id', { timeZone, decimals: 'string' }).collect()).toEqual(rows)
+    expect(warnings).toEqual([])
+  },
+)
+
+test.each(ZONES.slice(1))(
+  'every type that a parameter can have is stored and found again in %s',
+  async timeZone => {
+    // A Date is an instant, and so no wall-clock time. Objects cannot be parameters.
+    const names = ['id', ...Object.keys(COLUMNS).filter(name => !['clock', 'point', 'counts'].includes(name))]
+    const rows = sampleRows(timeZone.length, runs(6, 60))
+    await using mesh = createLocal()
+    await mesh
+      .parallelize(rows)
+      .filter(() => false)
+      .saveAsTable('t', { columns: types })
+    const values = rows.flatMap(row => names.map(name => row[name] as SqlValue))
+    const tuples = rows.map(() => `(${names.map(() => '?').join()})`)
+    await mesh.execute(`insert into t (${names.join()}) values ${tuples.join()}`, { timeZone, values })
+    const stored = await mesh
+      .sql(`select ${names.join()} from t order by id`, { timeZone, decimals: 'string' })
+      .collect()
+    expect(stored.flatMap(Object.values)).toEqual(values)
+    const scalars = names.filter(name => name !== 'matrix')
+    const wanted = scalars.map(name => rows.find(row => row[name] !== null)![name] as SqlValue)
+    const counts = scalars.map(
+      (name, at) => `bool_or(${name} = $${2 * at + 1} and ${name} in $${2 * at + 2}) as ${name}`,
+    )
+    const found = await mesh
+      .sql(`select ${counts.join()} from t`, { timeZone, values: wanted.flatMap(value => [value, [value]]) })
+      .first()
+    expect(found).toEqual(Object.fromEntries(scalars.map(name => [name, true])))
   },
 )
 

@@ -1,0 +1,207 @@
+import { types } from 'node:util'
+import { getOrInsert } from '../../base/maps.ts'
+import { atUtc, isDay, isUtcMidnight, marked, TIMESTAMPTZ, type SourceColumn } from '../duckdb/instants.ts'
+import { folded, identifier, literal } from '../duckdb/sql-text.ts'
+import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
+import type { Column } from '../../rdd/plan/fragment.ts'
+import type { Binder } from './binder.ts'
+import { derivedTable, parameterOf, select, signature, star, typed, withArguments } from './nodes.ts'
+import {
+  isExpression,
+  isFrom,
+  isQuery,
+  nodesIn,
+  replaceNode,
+  walk,
+  type Expression,
+  type From,
+  type Query,
+} from './tree.ts'
+import { inBindOrder, typeIn, type QueryPart } from './type-probe.ts'
+import { operandGroups, type Operand } from './operand-groups.ts'
+
+/** A column that holds `Date` values. */
+export interface DateColumn {
+  /** The name of its table in the tree. */
+  table: string
+  name: string
+  /** Whether all its values are at midnight UTC. This may run a job. */
+  holdsDays(): Promise<boolean>
+}
+
+export interface DaySettings {
+  parameters: ReadonlyMap<string, unknown>
+  settings: { timeZone: string }
+}
+
+interface Field {
+  name: string
+  type: SqlType
+}
+
+const EQUALITY = /^COMPARE_(?:EQUAL|NOTEQUAL|(?:NOT_)?(?:IN|DISTINCT_FROM))$/
+const DAY = typed('epoch', 'DATE')
+
+/**
+ * JavaScript gets a DATE as a `Date` at midnight UTC, but outside UTC DuckDB takes a DATE for local midnight. This turns
+ * such a `Date` back into its day wherever it meets a DATE. Hourly events are at midnight UTC once a day, so except in a
+ * test for equality, a column counts as days only if all its values do.
+ */
+export class DayConversion {
+  readonly #query: Query
+  readonly #dates: readonly DateColumn[]
+  readonly #spec: DaySettings
+  readonly #binder: Binder
+  readonly #hasDates: boolean
+  /** Long conditions repeat their columns, and each probe binds the whole query. */
+  readonly #known = new Map<Query, Map<string, Promise<SqlType | undefined>>>()
+
+  constructor(query: Query, dates: readonly DateColumn[], spec: DaySettings, binder: Binder) {
+    this.#query = query
+    this.#dates = dates
+    this.#spec = spec
+    this.#binder = binder
+    this.#hasDates = dates.length > 0 || [...spec.parameters.values()].flat().some(types.isDate)
+  }
+
+  /** Changes the tree. */
+  async convert(): Promise<void> {
+    if (!this.#hasDates && !signature(this.#query).includes(TIMESTAMPTZ)) return
+    const names = new Set([...this.#dates.map(({ name }) => name), ...aliasesIn(this.#query)].map(folded))
+    const mayBeInstant = (each: Expression): boolean =>
+      each.class === 'SUBQUERY' ||
+      each.cast_type?.id === TIMESTAMPTZ ||
+      this.#valuesOf(each).some(types.isDate) ||
+      (each.column_names ?? []).some(name => names.has(folded(name)))
+    for (const [site, scope] of inBindOrder(this.#query, this.#query)) {
+      const namesOf = async (part: QueryPart): Promise<string[]> =>
+        fieldsOf(await this.#typeOf(part, scope)).map(({ name }) => name)
+      for (const group of await operandGroups(site, namesOf))
+        if (group.some(({ part }) => !isExpression(part) || nodesIn(part, isExpression).some(mayBeInstant)))
+          await this.#convertGroup(group, site, scope)
+    }
+  }
+
+  /** Marks the result columns that pass `Date` values on, for the queries that read this one. */
+  async marked(columns: Column[]): Promise<SourceColumn[]> {
+    if (!this.#hasDates || !columns.some(({ type }) => type === TIMESTAMPTZ)) return columns
+    const fields = fieldsOf(await typeIn(this.#query, this.#query, this.#binder, this.#asDays(this.#dates)))
+    return columns.map((each, at) =>
+      marked(each, each.type === TIMESTAMPTZ && fields[at]?.type.text === 'DATE'),
+    )
+  }
+
+  async #convertGroup(group: readonly Operand[], site: QueryPart, scope: Query): Promise<void> {
+    const fields = []
+    for (const operand of group) fields.push(fieldOf(await this.#typeOf(operand.part, scope), operand))
+    if (!fields.some(field => /^DATE(?:\[\])?$/.test(field?.type.text ?? ''))) return
+    for (const [at, operand] of group.entries()) {
+      const [{ part }, field] = [operand, fields[at]]
+      if (field?.type.text !== TIMESTAMPTZ) continue
+      const x = isExpression(part) ? `(${await this.#binder.printExpression(part)})` : identifier(field.name)
+      const sql = (await this.#converted(x, operand, site)) ?? localConstant(x, part, site)
+      if (sql === undefined) continue
+      const value = await this.#binder.expression(sql)
+      replaceNode(
+        part,
+        isExpression(part)
+          ? { ...value, alias: part.alias }
+          : withReplaced({ ...part }, [{ key: field.name, value }]),
+      )
+    }
+  }
+
+  /** @param x The operand as SQL. @returns undefined if it stays an instant */
+  async #converted(x: string, operand: Operand, site: QueryPart): Promise<string | undefined> {
+    const local = (instant: string): string =>
+      `timezone(CASE WHEN ${isUtcMidnight(instant)} THEN 'UTC' ELSE ${literal(this.#spec.settings.timeZone)} END, ${instant})`
+    // The difference of two DATEs would be a number instead of an interval.
+    const day = isExpression(site) && site.function_name === '-' ? atUtc(x) : `${atUtc(x)}::DATE`
+    const value = this.#valueOf(operand.part)
+    if (Array.isArray(value)) {
+      // Data skipping needs the list as a constant.
+      const [row] = await this.#binder.database.rows<[string]>(
+        `SELECT list_transform(${x}, lambda v: ${local('v')})::VARCHAR`,
+      )
+      return `${literal(row![0])}::TIMESTAMP[]`
+    }
+    if (value !== undefined) return isDay(value) ? day : undefined
+    const comesFrom = async (dates: readonly DateColumn[]): Promise<boolean> =>
+      fieldOf(await typeIn(this.#query, operand.part, this.#binder, this.#asDays(dates)), operand)?.type
+        .text === 'DATE'
+    if (!(await comesFrom(this.#dates))) return undefined
+    if (EQUALITY.test(site.type) && Object.values(site).flat().includes(operand.part)) return local(x)
+    for (const date of this.#dates) {
+      const isNeeded = !(await comesFrom(this.#dates.filter(each => each !== date)))
+      if (isNeeded && !(await date.holdsDays())) return undefined
+    }
+    return day
+  }
+
+  /** Binds these columns, and the days among the parameters, as DATE. What passes them on is then a DATE too. */
+  #asDays(dates: readonly DateColumn[]): (node: object) => object | undefined {
+    return node => {
+      if (isFrom(node) && node.type === 'BASE_TABLE')
+        return withReplaced(
+          node,
+          dates.flatMap(({ table, name }) => (table === node.table_name ? { key: name, value: DAY } : [])),
+        )
+      if (!isExpression(node) || !this.#valuesOf(node).every(isDay)) return undefined
+      const days = { ...withArguments(node, [DAY]), function_name: 'list_value' }
+      return Array.isArray(this.#valueOf(node)) ? days : { ...DAY, alias: node.alias }
+    }
+  }
+
+  async #typeOf(part: QueryPart, scope: Query): Promise<SqlType | undefined> {
+    if (this.#valueOf(part) !== undefined)
+      return this.#valuesOf(part).some(types.isDate) ? parseSqlType(TIMESTAMPTZ) : undefined
+    if (isExpression(part) && part.value) return undefined
+    if (isExpression(part) && part.cast_type?.id === 'DATE') return parseSqlType('DATE')
+    return await getOrInsert(
+      getOrInsert(this.#known, scope, () => new Map()),
+      signature(part),
+      () => typeIn(this.#query, part, this.#binder),
+    )
+  }
+
+  /** Undefined unless the part is a parameter. */
+  #valueOf(part: QueryPart): unknown {
+    return isExpression(part) ? this.#spec.parameters.get(parameterOf(part)) : undefined
+  }
+
+  #valuesOf(part: QueryPart): unknown[] {
+    return [this.#valueOf(part)].flat().filter(value => value !== null)
+  }
+}
+
+/** The names that a query gives to columns and tables. */
+function aliasesIn(query: Query): string[] {
+  const names: unknown[] = []
+  walk(
+    query,
+    node => void names.push(['alias', 'aliases', 'column_name_alias'].map(key => Reflect.get(node, key))),
+  )
+  return names.flat(2).filter(name => typeof name === 'string')
+}
+
+/** DuckDB's optimizer compares a DATE with a constant instant by its time of day in UTC, which misses local midnight. */
+function localConstant(x: string, part: QueryPart, site: QueryPart): string | undefined {
+  const isConstant = isExpression(part) && nodesIn(part, isExpression).every(each => !each.column_names)
+  return isConstant && site.type.startsWith('COMPARE_') ? `${x}::TIMESTAMP` : undefined
+}
+
+function fieldsOf(type: SqlType | undefined): Field[] {
+  return type?.kind === 'struct' ? type.fields : []
+}
+
+function fieldOf(type: SqlType | undefined, { column }: Operand): Field | undefined {
+  if (column === undefined) return type && { name: '', type }
+  return typeof column === 'number'
+    ? fieldsOf(type)[column]
+    : fieldsOf(type).find(({ name }) => folded(name) === folded(column))
+}
+
+function withReplaced(part: From | Query, list: { key: string; value: Expression }[]): From | Query {
+  const rows = select([{ ...star(), replace_list: list }], isQuery(part) ? derivedTable(part) : part)
+  return isQuery(part) ? rows : derivedTable(rows, part.alias)
+}

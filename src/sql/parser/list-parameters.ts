@@ -1,0 +1,49 @@
+import type { Binder } from './binder.ts'
+import { argumentsOf, parameterOf } from './nodes.ts'
+import { isExpression, ownExpressions, replaceNode, type Expression, type Query } from './tree.ts'
+import { inBindOrder, typeIn } from './type-probe.ts'
+
+/** DuckDB searches a list anew for each row. In WHERE, a longer one becomes a subquery, which it hashes. */
+const SEARCHED_MAX = 10_000
+
+/** Makes `x IN $list` and `x = ANY($list)` convert text as `x = $value` does, and hashes long lists. */
+export async function rewriteListParameters(
+  query: Query,
+  values: ReadonlyMap<string, unknown>,
+  binder: Binder,
+): Promise<void> {
+  if (!values.values().some(Array.isArray)) return
+  const sqlOf = async (part: Expression): Promise<string> => `(${await binder.printExpression(part)})`
+  for (const [test, scope] of inBindOrder(query, query)) {
+    if (!isExpression(test)) continue
+    const [list, x] = operandsOf(test)
+    const items = list && values.get(parameterOf(list))
+    if (!list || !x || !Array.isArray(items)) continue
+    const hasText = items.some(item => typeof item === 'string')
+    const own = (await typeIn(query, x, binder))?.text
+    if (own !== undefined && hasText !== /^(?:VARCHAR|STRING_LITERAL)$/.test(own)) {
+      const type = hasText ? `${own}[]` : (await typeIn(query, list, binder))?.text.slice(0, -'[]'.length)
+      const text = hasText ? list : x
+      if (type !== undefined && !/^"?NULL|^ENUM/.test(type))
+        replaceNode(text, await binder.expression(`${await sqlOf(text)}::${type.replace('_LITERAL', '')}`))
+    }
+    // Like the search, list_distinct ignores the NULLs of the list.
+    if (items.length > SEARCHED_MAX && test.class === 'FUNCTION' && takesSubquery(scope, test))
+      replaceNode(
+        test,
+        await binder.expression(`${await sqlOf(x)} IN (SELECT unnest(list_distinct(${await sqlOf(list)})))`),
+      )
+  }
+}
+
+/** The list and the value of `x IN list` or `x = ANY(list)`. */
+function operandsOf({ function_name: name, children = [], subquery, child }: Expression): Expression[] {
+  if (name === 'contains') return children
+  const item = subquery?.node.type === 'SELECT_NODE' ? subquery.node.select_list[0] : undefined
+  return child && item?.function_name === 'unnest' ? [argumentsOf(item)[0]!, child] : []
+}
+
+function takesSubquery(scope: Query, test: Expression): boolean {
+  const parts = scope.type === 'SELECT_NODE' ? ownExpressions(scope.where_clause) : []
+  return parts.includes(test) && !parts.some(each => each.class === 'LAMBDA')
+}

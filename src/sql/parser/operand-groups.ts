@@ -1,0 +1,60 @@
+import { argumentsOf, fieldsOf, signature, typed } from './nodes.ts'
+import { isExpression, type Expression, type From } from './tree.ts'
+import type { QueryPart } from './type-probe.ts'
+
+/** An expression, or a column of a table or inner query by its name or position. */
+export interface Operand {
+  part: QueryPart
+  column?: string | number
+}
+
+const COMBINING =
+  /^(?:COMPARE_(?:NOT_)?IN|OPERATOR_COALESCE|greatest|least|nullif|if|list_value|(?:list_)?contains|date_?(?:diff|sub)|age|-|range|generate_series)$/
+
+/**
+ * The groups of values that a part compares or combines, and that DuckDB therefore converts to one type.
+ * @param namesOf The columns of a table or inner query.
+ */
+export async function operandGroups(
+  part: QueryPart,
+  namesOf: (part: QueryPart) => Promise<string[]>,
+): Promise<Operand[][]> {
+  if (isExpression(part)) {
+    const { child, subquery } = part
+    if (!child || !subquery) return groupsIn(part).map(group => group.flatMap(operandsIn))
+    return fieldsOf(child).map((field, column) => [...operandsIn(field), { part: subquery.node, column }])
+  }
+  if (part.type === 'SET_OPERATION_NODE') {
+    const names = await namesOf(part.left)
+    const columns = part.setop_type === 'UNION_BY_NAME' ? names : [...names.keys()]
+    return columns.map(column => [part.left, part.right].map(side => ({ part: side, column })))
+  }
+  if (part.type !== 'JOIN') return []
+  const names = part.ref_type === 'NATURAL' ? await namesOf(part.right) : part.using_columns
+  return names.map(column => leavesOf(part).map(leaf => ({ part: leaf, column })))
+}
+
+function leavesOf(from: From): From[] {
+  return from.type === 'JOIN' ? [from.left, from.right].flatMap(leavesOf) : [from]
+}
+
+function groupsIn(expression: Expression): Expression[][] {
+  const { left, right, input, lower, upper, child, case_checks: checks, else_expr: otherwise } = expression
+  if (left && right) return fieldsOf(left).map((field, at) => [field, fieldsOf(right)[at] ?? right])
+  if (input && lower && upper) return [lower, upper].map(bound => [input, bound])
+  if (checks && otherwise) return [[...checks.map(check => check.then_expr), otherwise]]
+  const isDateCast =
+    expression.function_name === 'date' || signature(expression.cast_type ?? null).includes('id:"DATE"')
+  if (isDateCast) return [[...(child ? [child] : argumentsOf(expression)), typed('epoch', 'DATE')]]
+  return COMBINING.test(expression.function_name ?? expression.type) ? [argumentsOf(expression)] : []
+}
+
+/** Looks through lists, truncation and the addition of intervals, so that these apply to the converted value. */
+function operandsIn(part: Expression): Operand[] {
+  const { function_name: name = '', children = [] } = part
+  const isInterval = (each: Expression): boolean =>
+    each.cast_type?.id === 'INTERVAL' || /^to_\w+s$/.test(each.function_name ?? '')
+  const isTransparent =
+    /^(?:list_value|date_?trunc)$/.test(name) || (/^[+-]$/.test(name) && children.some(isInterval))
+  return isTransparent ? children.filter(each => !isInterval(each)).flatMap(operandsIn) : [{ part }]
+}

@@ -1,0 +1,103 @@
+import { isDeepStrictEqual } from 'node:util'
+import { z } from 'zod'
+import type { Database } from '../duckdb/database.ts'
+import { TIMESTAMPTZ, withZones, type SourceColumn } from '../duckdb/instants.ts'
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { identifier, literal } from '../duckdb/sql-text.ts'
+import type { Binder } from './binder.ts'
+import { copied, tablesIn, walk, type Query } from './tree.ts'
+import { DayConversion, type DateColumn, type DaySettings } from './day-conversion.ts'
+
+/** Times at which the year or the month differs between UTC and a zone on either side of it, in winter and in summer. */
+const SAMPLES = `(VALUES ('2025-12-31 23:59:30Z'), ('2026-01-01 00:00:30Z'), ('2026-06-30 23:59:30Z')) AS samples(sample)`
+
+const type = z.object({ id: z.string() })
+const operand = z.object({
+  return_type: type.optional(),
+  value: z.object({ type, value: z.unknown().optional() }).optional(),
+})
+const cast = z.object({ expression_class: z.literal('BOUND_CAST'), child: operand, return_type: type })
+const call = z.object({
+  expression_class: z.literal('BOUND_FUNCTION'),
+  name: z.string(),
+  children: z.array(operand),
+})
+
+interface UtcQuery {
+  tree: Query
+  /** By the tables' names in the tree. */
+  schemas: ReadonlyMap<string, readonly SourceColumn[]>
+  dates: readonly DateColumn[]
+  /** The expressions such as `current_date` that it has read. */
+  clocks: readonly string[]
+}
+
+/** The receivers of warnings that have had this one. */
+const warned = new WeakSet<object>()
+
+/** Warns a submitted program once if a query that names no time zone would give another result in the program's. */
+export async function warnOfRunZone(
+  { tree, schemas, dates, clocks }: UtcQuery,
+  spec: DaySettings & { runZone: string | undefined; environment: { onWarning: (text: string) => void } },
+  binder: Binder,
+): Promise<void> {
+  const { runZone, environment } = spec
+  if (runZone === undefined || warned.has(environment.onWarning)) return
+  const twinOf = (table: string): string => (schemas.has(table) ? `${table}_zoned` : table)
+  const zoned = copied(tree)
+  for (const [name, columns] of schemas) await binder.declare(twinOf(name), withZones(columns))
+  for (const table of tablesIn(zoned)) table.table_name = twinOf(table.table_name)
+  const twins = dates.map(each => ({ ...each, table: twinOf(each.table) }))
+  await new DayConversion(zoned, twins, spec, binder).convert()
+  if (!(await dependsOnZone(await binder.print(zoned), clocks, runZone, binder.database))) return
+  warned.add(environment.onWarning)
+  environment.onWarning(
+    `this run's time zone is ${runZone}, but its SQL computes days and hours in UTC: ` +
+      `pass { timeZone: '${runZone}' } to the query, or { timeZone: 'UTC' } to keep UTC`,
+  )
+}
+
+/**
+ * Whether a query in UTC would compute something else in another zone. Each cast and call of its bound plan that
+ * involves a TIMESTAMPTZ is tried on sample times in both zones.
+ */
+async function dependsOnZone(
+  sql: string,
+  clocks: readonly string[],
+  zone: string,
+  database: Database,
+): Promise<boolean> {
+  const [plan] = await database.rows<[string]>(
+    `SELECT json_serialize_plan(${literal(sql)}, optimize := false)`,
+  )
+  const trials = new Set(clocks.filter(clock => /date|today|local/.test(clock)))
+  walk(JSON.parse(plan![0].replaceAll(/(?<="value":)-?(?:Infinity|NaN)/g, 'null')), node => {
+    const trial = trialOf(node)
+    if (trial?.includes(TIMESTAMPTZ)) trials.add(trial)
+  })
+  const resultIn = async (timeZone: string, trial: string): Promise<unknown> => {
+    await database.set('TimeZone', timeZone)
+    return await database.rows(`SELECT ${trial} FROM ${SAMPLES}`)
+  }
+  for (const trial of trials) {
+    try {
+      if (!isDeepStrictEqual(await resultIn(zone, trial), await resultIn('UTC', trial))) return true
+    } catch (error) {
+      // The samples do not suit every operand.
+      if (!(error instanceof DuckError)) throw error
+    }
+  }
+  await database.set('TimeZone', 'UTC')
+  return false
+}
+
+function trialOf(node: object): string | undefined {
+  const [{ data: converted }, { data: called }] = [cast.safeParse(node), call.safeParse(node)]
+  if (converted) return `CAST(${sampleOf(converted.child)} AS ${converted.return_type.id})`
+  return called && `${identifier(called.name)}(${called.children.map(sampleOf).join(', ')})`
+}
+
+/** A text constant stays, because it names a unit, a format or an offset. */
+function sampleOf({ value, return_type: type = value?.type }: z.infer<typeof operand>): string {
+  return typeof value?.value === 'string' ? literal(value.value) : `sample::${type?.id}`
+}

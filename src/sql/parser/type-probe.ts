@@ -1,0 +1,71 @@
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
+import type { Binder } from './binder.ts'
+import { column, derivedTable, select, star, withArguments } from './nodes.ts'
+import { NotDistributable } from './not-distributable.ts'
+import { copied, isExpression, isFrom, isQuery, type Expression, type From, type Query } from './tree.ts'
+
+export type QueryPart = Expression | From | Query
+
+const REPORTED_TYPE = /argument types 'pi\((.*)\)'\. You might/s
+const BOUND_FIRST = [
+  'cte_map',
+  'from_table',
+  'left',
+  'right',
+  'where_clause',
+  'group_expressions',
+  'having',
+  'qualify',
+  'select_list',
+]
+
+/**
+ * The type of an expression in its place in a query, or the row type of a table or inner query. DESCRIBE cannot bind a part
+ * that refers to outer tables, CTEs or aliases. So the part is passed to `pi()`, whose error names the argument's type.
+ * @param substitute Replaces nodes for this binding only.
+ * @returns undefined if the query fails to bind before it reaches the part
+ */
+export async function typeIn(
+  query: Query,
+  part: QueryPart,
+  binder: Binder,
+  substitute?: (node: object) => object | undefined,
+): Promise<SqlType | undefined> {
+  for (const probe of await probesOf(part, binder)) {
+    try {
+      await binder.describe(
+        copied(
+          copied(query, node => (node === part ? probe : undefined)),
+          substitute,
+        ),
+      )
+    } catch (error) {
+      if (!(error instanceof NotDistributable)) throw error
+      const type = error.cause instanceof DuckError ? REPORTED_TYPE.exec(error.cause.reason)?.[1] : undefined
+      if (type !== undefined) return parseSqlType(type)
+    }
+  }
+  return undefined
+}
+
+async function probesOf(part: QueryPart, binder: Binder): Promise<QueryPart[]> {
+  const call = async (name: string, argument: Expression): Promise<Expression> =>
+    withArguments(await binder.expression(`${name}()`), [{ ...argument, alias: '' }])
+  // A part of a GROUP BY key binds only inside an aggregate.
+  if (isExpression(part)) return [await call('pi', part), await call('pi', await call('any_value', part))]
+  const rows = derivedTable(isQuery(part) ? part : select([star()], part), '__row')
+  const probe = select([await call('pi', column('__row'))], rows)
+  return [isQuery(part) ? probe : derivedTable(probe, part.alias)]
+}
+
+/**
+ * Each part with its innermost query, in the order in which DuckDB binds them, operands first. A pass that corrects
+ * parts in this order can probe each one, because all that is bound before it is correct already.
+ */
+export function* inBindOrder(node: unknown, outer: Query): Generator<[QueryPart, Query]> {
+  if (typeof node !== 'object' || node === null) return
+  const keys = new Set([...(isQuery(node) ? BOUND_FIRST : []), ...Object.keys(node)])
+  for (const key of keys) yield* inBindOrder(Reflect.get(node, key), isQuery(node) ? node : outer)
+  if (isExpression(node) || isFrom(node) || isQuery(node)) yield [node, outer]
+}
