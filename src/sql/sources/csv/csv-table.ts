@@ -33,8 +33,17 @@ export async function csvTable(context: InspectionContext): Promise<InspectionRe
     left = left.filter(index => readingOf[index]! < 0)
   }
   if (groups.length === 0) return undefined
+  const typed = await csvColumns(groups, context).catch(async (error: unknown) => {
+    if (!hasCode(error, 'BAD_CONTENT')) throw error
+    // The fault may be in any file of a sample. The task that reads that file names it.
+    for (const group of groups) {
+      const wanted = { format: 'csv', headBytes: 0, rows: options.sampleRows } as const
+      group.sample = { ...(await sampleOf([files[group.files[0]!]!], context, wanted)), isComplete: false }
+    }
+    return await csvColumns(groups, context)
+  })
   return {
-    ...(await csvColumns(groups, context)),
+    ...typed,
     readingOf,
     pieces: files.flatMap((file, index) => {
       const quoting = groups[readingOf[index]!]?.quoting

@@ -83,6 +83,29 @@ describe('a JSON time with a zone', () => {
   })
 })
 
+describe('a nested JSON key beyond the sample', () => {
+  const content = late(
+    { id: 1, p: { x: 1, q: { x: 1 } }, items: [{ x: 1 }] },
+    { id: 2, p: { x: 1, q: { x: 1 }, z: 3, y: 2 }, items: [{ x: 1, y: 2 }] },
+  )
+  const warningsOf = async item => (await ask(content, `select ${item} from ${SAMPLED} t`)).warnings
+
+  test.each([
+    [`count(*) filter (p->>'y' = '2')`, 'p.y'],
+    [`max(json_extract_string(t.p, '$.y'))`, 'p.y'],
+    [`max(items[1]->'y')`, 'items.y'],
+    [`count(distinct p)`, 'p.z'],
+    [`max(p.to_json())`, 'p.z'],
+  ])('gets a warning in %s', async (item, key) => {
+    expect(await warningsOf(item)).toEqual([expect.stringMatching(`key "${key}".*sample_size = -1`)])
+  })
+
+  test('gets no warning where it cannot change the result', async () => {
+    const items = `max(p.x), max(p['x']), max(p->>'x'), max(p->>'w'), max(p.q), max(items[1].x), count(p), sum(len(items))`
+    expect(await warningsOf(items)).toEqual([])
+  })
+})
+
 describe('a record that exceeds a limit', () => {
   const endless = head => Buffer.concat([gzipSync(head), ...Array(2_048).fill(gzipSync('a'.repeat(2 ** 20)))])
   const objects = '{"a":1}\n'.repeat(100_000)
