@@ -22,6 +22,10 @@ export function marked(column: Column, isInstant: boolean): SourceColumn {
   return isInstant && column.type === 'TIMESTAMP' ? { ...column, isInstant } : column
 }
 
+export function holdsDates({ isInstant = false, isZonedInstant = false }: SourceColumn): boolean {
+  return isInstant || isZonedInstant
+}
+
 /** The columns as a query outside UTC sees them. */
 export function withZones(columns: readonly SourceColumn[]): Column[] {
   return columns.map(each => (each.isInstant ? { name: each.name, type: TIMESTAMPTZ } : each))

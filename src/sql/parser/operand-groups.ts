@@ -9,7 +9,7 @@ export interface Operand {
 }
 
 const COMBINING =
-  /^(?:COMPARE_(?:NOT_)?IN|OPERATOR_COALESCE|greatest|least|nullif|if|list_value|(?:list_)?contains|date_?(?:diff|sub)|age|-|range|generate_series)$/
+  /^(?:OPERATOR_COALESCE|greatest|least|nullif|if|list_value|(?:list_)?contains|date_?(?:diff|sub)|age|-|range|generate_series)$/
 
 /**
  * The groups of values that a part compares or combines, and that DuckDB therefore converts to one type.
@@ -40,7 +40,13 @@ function leavesOf(from: From): From[] {
 
 function groupsIn(expression: Expression): Expression[][] {
   const { left, right, input, lower, upper, child, case_checks: checks, else_expr: otherwise } = expression
-  if (left && right) return fieldsOf(left).map((field, at) => [field, fieldsOf(right)[at] ?? right])
+  const rows =
+    left && right
+      ? [left, right]
+      : /^COMPARE_(?:NOT_)?IN$/.test(expression.type)
+        ? argumentsOf(expression)
+        : []
+  if (rows[0]) return fieldsOf(rows[0]).map((_, at) => rows.flatMap(row => fieldsOf(row)[at] ?? []))
   if (input && lower && upper) return [lower, upper].map(bound => [input, bound])
   if (checks && otherwise) return [[...checks.map(check => check.then_expr), otherwise]]
   const isDateCast =

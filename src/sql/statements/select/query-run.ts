@@ -11,7 +11,14 @@ import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
-import { atUtc, isUtcMidnight, withZones, type SourceColumn } from '../../duckdb/instants.ts'
+import {
+  atUtc,
+  holdsDates,
+  isDay,
+  isUtcMidnight,
+  withZones,
+  type SourceColumn,
+} from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { withInstants } from './with-instants.ts'
@@ -188,7 +195,7 @@ class QueryRun {
       declared.set(table.table_name, source)
       schemas.set(table.table_name, columns)
       for (const each of await source.columns(this.#action))
-        if (each.isInstant || each.isZonedInstant)
+        if (holdsDates(each))
           dates.push({
             table: table.table_name,
             name: each.name,
@@ -302,11 +309,24 @@ class QueryRun {
         : await this.#binder.describeText(sql).catch(async (error: unknown) => {
             throw await bindError(error, this.#statement, this.#binder)
           })
+    await this.#warnOfDays([...sources.values()], reason)
     return this.#bound(
       await withInstants(sql, withUniqueNames(columns), schemas, this.#binder),
       undefined,
       step,
     )
+  }
+
+  /** Without a tree, no `Date` is converted to its day. */
+  async #warnOfDays(sources: readonly TableSource[], reason: string): Promise<void> {
+    const { isZoned, parameters, environment } = this.#spec
+    const columns = (await Promise.all(sources.map(source => source.columns(this.#action)))).flat()
+    const hasDays = [...parameters.values()].flat().some(isDay) || columns.some(holdsDates)
+    if (isZoned && hasDays && columns.some(({ type }) => type === 'DATE'))
+      environment.onWarning(
+        `this query compares a Date at midnight UTC with a DATE as an instant in its timeZone, because ${reason}: ` +
+          `write (x AT TIME ZONE 'UTC')::DATE to compare days`,
+      )
   }
 
   #bound(columns: Column[], tree: Query | undefined, last: (rowsMax?: number) => Promise<Step>): BoundQuery {

@@ -32,7 +32,7 @@ describe.each(['Europe/Berlin', 'America/Los_Angeles'])('in %s', timeZone => {
       ['day + interval 2 day = $1', [1]],
       ['day = $1::date', [2]],
       [`day - $1 = interval 0 day`, [2]],
-      ['(day, n) = ($1, 2)', [2]],
+      ['(day, n) = ($1, 2) and (day, n) in (($1, 2), ($1, 3))', [2]],
       ['day = (with p as (select $1 as d) select max(d) from p)', [2]],
       ['exists (select 1 where t.day >= $1)', [2]],
     ] as const)
@@ -136,6 +136,12 @@ describe.each(['Europe/Berlin', 'America/Los_Angeles'])('in %s', timeZone => {
     ] as const)
       expect(await db.column(`select n from t where ${condition}`, { values: [value] })).toEqual([2])
   })
+})
+
+test('a query that runs as written warns that its Dates stay instants', async () => {
+  await using db = await open('Europe/Berlin')
+  await db.column('select 1. * n from t where day < $1', { values: [SECOND] })
+  expect(db.warnings).toContainEqual(expect.stringContaining(`(x AT TIME ZONE 'UTC')::DATE`))
 })
 
 test('IN with a list parameter converts text as = does', async () => {
