@@ -17,6 +17,7 @@ const SIZES = {
 } as const
 const SIZE_OPTION = /^"?(?:max_line_size|maximum_line_size|maximum_object_size)"? = (.*)/s
 
+const SKIPPED_BYTES_MAX = 2 ** 16
 const NEWLINE = 0x0a
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}')
 
@@ -70,8 +71,7 @@ export class RecordLimits {
     for (let at = 0; at < chunk.length; at++) {
       const byte = chunk[at]
       if (byte === NEWLINE && (this.#isLines || this.#depth === 0)) {
-        // Lines with fewer bytes than the limit has levels need no scan.
-        if (this.#isLines) at = chunk.lastIndexOf(NEWLINE, at + TEXT_LIMITS.depth)
+        if (this.#isLines) at += shallowLinesEnd(chunk.subarray(at, at + SKIPPED_BYTES_MAX))
         this.#recordStart = this.#position + at + 1
         this.#depth = 0
         this.#isInString = this.#isEscaped = false
@@ -93,4 +93,19 @@ export class RecordLimits {
   #refuse(fault: string): never {
     throw badContent(this.#path, `the record at byte ${this.#recordStart} ${fault}`)
   }
+}
+
+/**
+ * The offset of the last newline before enough brackets to exceed the depth. Counting them is much faster than a scan.
+ * @param lines Begins with a newline.
+ */
+function shallowLinesEnd(lines: Uint8Array): number {
+  let shallow = Buffer.from(lines.buffer, lines.byteOffset, lines.length)
+  for (const bracket of [OPEN_OBJECT!, OPEN_ARRAY!]) {
+    let at = 0
+    for (let count = 0; count < TEXT_LIMITS.depth / 2 && at >= 0; count++)
+      at = shallow.indexOf(bracket, at + 1)
+    if (at >= 0) shallow = shallow.subarray(0, at)
+  }
+  return shallow.lastIndexOf(NEWLINE)
 }

@@ -118,7 +118,9 @@ export async function sampleOf(
       limits.check(read)
       const chunk = read.subarray(toSkip)
       toSkip -= read.length - chunk.length
-      const end = recordEnd(chunk, quotes)
+      // A quote that is never closed must not extend the sample to the whole file.
+      const isOverdue = bytes > 2 * SAMPLE_BYTES.enough && !options.passed.has('max_line_size')
+      const end = recordEnd(chunk, isOverdue ? undefined : quotes)
       if (isEnough() && bytes >= leastBytes && end !== undefined) {
         append(chunk.subarray(0, end))
         sample.isComplete = false

@@ -1,6 +1,7 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import { unknownKey } from './json-keys.ts'
+import { DuckError } from '../../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { hasPlainDates, jsonColumns } from './json-columns.ts'
@@ -51,6 +52,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   }
   const paths = samples.map(({ path }) => path)
   const detected = await detect(paths, context).catch(async (error: unknown) => {
+    if (!(error instanceof DuckError)) throw error
     for (const [at, path] of paths.entries())
       await withSampleErrors('json', files[sampled[at]!]!.path, path, detect([path], context))
     throw error

@@ -124,6 +124,14 @@ describe('a record that exceeds a limit', () => {
     await expect(ask(content, `select count(*) from ${from}`)).rejects.toThrow(limit)
   })
 
+  test('fails a query for a quote that is never closed, without reading all lines after it', async () => {
+    const content = Buffer.concat([
+      gzipSync('a,b\n1,"'),
+      ...Array(2_048).fill(gzipSync(`${'a'.repeat(2 ** 20)}\n`)),
+    ])
+    await expect(ask(content, `from read_csv('/t')`)).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+  })
+
   test('fails csv() if it is the first one', async () => {
     const rows = createLocal({ files: { '/t': endless('') } }).csv('/t', { header: true, types: true })
     await expect(rows.count()).rejects.toThrow('limit of 64 MiB')
