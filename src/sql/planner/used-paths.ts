@@ -1,4 +1,5 @@
 import { folded } from '../duckdb/sql-text.ts'
+import { argumentsOf } from '../parser/nodes.ts'
 import { isExpression, walk, type Expression, type Query } from '../parser/tree.ts'
 
 /** Operators and functions that take a part of their first argument. `->` is parsed as a lambda. */
@@ -15,7 +16,7 @@ export function usedPaths(query: Query): string[][] {
   const paths: string[][] = []
   walk(query, node => {
     if (!isExpression(node)) return true
-    const [operand] = node.children ?? []
+    const [operand] = argumentsOf(node)
     if (SHAPELESS.test(nameOf(node)) && !node.distinct && !node.filter && operand && pathOf(operand))
       return node.class === 'WINDOW'
     // `p.to_json()` is parsed as a function in the schema `p`.
@@ -30,7 +31,7 @@ export function usedPaths(query: Query): string[][] {
 /** Undefined unless the expression is a column, or a part of one that constants select. */
 function pathOf(node: Expression): string[] | undefined {
   if (node.column_names !== undefined) return node.column_names
-  const [whole = node.lhs, selector = node.expr] = node.children ?? []
+  const [whole = node.lhs, selector = node.expr] = argumentsOf(node)
   if (!EXTRACTION.test(nameOf(node)) || whole === undefined || selector?.class !== 'CONSTANT')
     return undefined
   const above = pathOf(whole)
