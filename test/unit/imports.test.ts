@@ -194,7 +194,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { duckdb: '*' },
   ],
   'src/sql/delta': [
-    { write: 'conflicts delta-types table-layout table-write transaction vacuum writer-features' },
+    { write: 'delta-types table-layout table-write transaction vacuum writer-features' },
+    { commit: 'commit conflicts log-markers staged-write' },
     { read: 'data-files delta-path parquet-source partition-values small-files statistics vacuumed-files' },
     { log: 'actions deletion-vectors history log-files schema snapshot table-files table-log' },
   ],

@@ -1,5 +1,5 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { withReruns } from '../delta/write/conflicts.ts'
+import { withReruns } from '../delta/commit/conflicts.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
 import { Database } from '../duckdb/database.ts'
 import { loadLibrary } from '../duckdb/library.ts'

@@ -1,7 +1,7 @@
 import { historyOf } from '../delta/log/history.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { dataFilesOf } from '../delta/read/data-files.ts'
-import { filesOnlyIn } from '../delta/write/conflicts.ts'
+import { filesOnlyIn } from '../delta/commit/conflicts.ts'
 import { noTable } from '../delta/write/table-write.ts'
 import { Transaction } from '../delta/write/transaction.ts'
 import { checkRestorable } from '../delta/write/vacuum.ts'

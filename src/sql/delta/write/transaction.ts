@@ -9,9 +9,9 @@ import { LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { checkpointIfDue } from './checkpoint.ts'
 import { actionLines, addsOf, commitActions, commitWarnings, type Change } from './commit-actions.ts'
-import { commit } from './commit.ts'
-import { checkConflicts, conflict } from './conflicts.ts'
-import { StagedWrite } from './staged-write.ts'
+import { commit } from '../commit/commit.ts'
+import { checkConflicts, conflict } from '../commit/conflicts.ts'
+import { StagedWrite } from '../commit/staged-write.ts'
 import {
   tableFiles,
   type ColumnMatch,

@@ -6,7 +6,7 @@ import {
   type CommitEffect,
   type CommitEvent,
   type CommitRequest,
-} from '../../../../src/sql/delta/write/commit.machine.ts'
+} from '../../../../src/sql/delta/commit/commit.machine.ts'
 import { runs } from '../../../support/seeds.ts'
 
 /** Writers against a model of the namespace, with lost and delayed messages, crashes, VACUUM and DROP. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { below, seededRandom } from '../../../../src/base/random.ts'
-import { nextTicket, TURN, TurnMachine } from '../../../../src/sql/delta/write/turn.machine.ts'
+import { nextTicket, TURN, TurnMachine } from '../../../../src/sql/delta/commit/turn.machine.ts'
 import { runs } from '../../../support/seeds.ts'
 
 const TICK_MS = 20

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
-import { nextTicket } from '../../../../src/sql/delta/write/turn.machine.ts'
+import { nextTicket } from '../../../../src/sql/delta/commit/turn.machine.ts'
 import { runs } from '../../../support/seeds.ts'
 import { T, useLocalTable } from '../../../support/sql/local-table.ts'
 import { waitFor } from '../../../support/wait-for.ts'
