@@ -106,8 +106,7 @@ describe('beside a writer that never pauses', () => {
       await put(path, content, options)
     })
     const append = async (): Promise<void> => {
-      for (; !done.signal.aborted; appends++)
-        await mesh.sql('select 7 id, 0 n').saveAsTable('t', { mode: 'append' })
+      for (; !done.signal.aborted; appends++) await mesh.execute('insert into t values (7, 0)')
     }
     await Promise.all([append(), write().finally(() => done.abort())])
     expect(markers()).toEqual([])
@@ -135,6 +134,30 @@ describe('beside a writer that never pauses', () => {
     const appends = await besideAppends(write)
     expect((await latest()).version).toBe(appends + 1)
   })
+
+  test.each(['alter table t rename n to m', 'insert into t values (0, 0); optimize t'])(
+    '"%s" finishes, and no append is lost',
+    async statement => {
+      const appends = await besideAppends(() => mesh.execute(statement))
+      expect(await rows('select count(*) from t where id = 7')).toEqual([[appends + 1]])
+    },
+  )
+})
+
+test('an append is stored exactly once, wherever a swap of two tables interrupts it', async () => {
+  for (let nth = 0, isInterrupted = true; isInterrupted; nth++) {
+    await mesh.execute('create table t (id int); create table next (id int)')
+    let requests = 0
+    intercept(async () => {
+      if (requests++ === nth) await mesh.execute('alter table t rename to old; alter table next rename to t')
+    })
+    await mesh.execute('insert into t values (1)')
+    vi.restoreAllMocks()
+    isInterrupted = requests > nth
+    const found = await rows(`from t union all from ${isInterrupted ? 'old' : 'next'}`)
+    expect(found, `request ${nth}`).toEqual([[1]])
+    files.clear()
+  }
 })
 
 describe('reservations', () => {
