@@ -9,27 +9,31 @@ import { duckTypeOf, fieldNamed, type DeltaType, type Field } from '../log/schem
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { statisticsOf } from '../read/statistics.ts'
-import { DECLARED_TYPE } from './delta-types.ts'
-import type { GivenColumn, TableSchema } from './table-layout.ts'
+import { DECLARED_TYPE, typesIn } from './delta-types.ts'
+import type { GivenColumn } from './table-layout.ts'
 
 /** Warnings for saves that follow their options, with an effect that is rarely wanted. */
 
 /** A skipped save reads at most this many commits. If its batch is older, it gives no warning. */
 const SEARCHED_COMMITS_MAX = 1_000
 const SHOWN_COLUMNS_MAX = 10
+/** The types that ordinary JavaScript values get without a declaration. */
+const INFERRED_TYPES = new Set(['string', 'double', 'boolean', 'binary', 'timestamp_ntz'])
 
 const operationParameters = z.record(z.string(), z.unknown()).catch({})
 
 /** Names the types and NOT NULL constraints that an overwrite has dropped from columns that it keeps. */
 export function overwriteWarning(
   base: Snapshot,
-  { fields }: TableSchema,
+  written: Snapshot,
   columns: readonly GivenColumn[],
 ): string | undefined {
-  const losses = fields.flatMap((field, at) => {
+  const losses = written.fields.flatMap((field, at) => {
     const before = fieldNamed(base.fields, field.name)
     if (before === undefined) return []
-    const losesType = !columns[at]!.isDeclared && !isUntyped(before, base) && !keepsType(before, field)
+    const lacksValues = isUntyped(before, base) || isUntyped(field, written)
+    const keepsType = !(DECLARED_TYPE in before.metadata) && isAlike(before.type, field.type, lacksValues)
+    const losesType = !columns[at]!.isDeclared && !keepsType
     if (before.nullable && !losesType) return []
     const declared = before.metadata[DECLARED_TYPE]
     const type = typeof declared === 'string' ? declared : duckTypeOf(before.type)
@@ -52,12 +56,14 @@ function isUntyped(field: Field, { files }: Snapshot): boolean {
   )
 }
 
-function keepsType(before: Field, after: Field): boolean {
-  return !(DECLARED_TYPE in before.metadata) && isAlike(before.type, after.type)
-}
-
-/** Structs may gain, lose and reorder fields, as a table does its columns. */
-function isAlike(before: DeltaType, after: DeltaType): boolean {
+/**
+ * Structs may gain, lose and reorder fields, as a table does its columns.
+ * @param mayLackValues A VARCHAR may stand for any inferred type. Statistics cannot rule that out for nested values.
+ */
+function isAlike(before: DeltaType, after: DeltaType, mayLackValues = true): boolean {
+  if (mayLackValues && before === 'string') return true
+  if (mayLackValues && after === 'string')
+    return typesIn(before).every(type => typeof type !== 'string' || INFERRED_TYPES.has(type))
   if (typeof before === 'string' || typeof after === 'string') return before === after
   if (before.type === 'array') return after.type === 'array' && isAlike(before.elementType, after.elementType)
   if (before.type === 'map')
@@ -119,9 +125,14 @@ async function undoingVersion(
   return undefined
 }
 
-/** Spark has operations of its own for CREATE OR REPLACE. */
+/** Spark has operations of its own for CREATE OR REPLACE. An overwrite with the table's own rows is like an UPDATE. */
 function replacesAllRows(operation: string, parameters: Record<string, unknown>): boolean {
-  const { mode, predicate, isDynamicPartitionOverwrite } = parameters
+  const { mode, predicate, isDynamicPartitionOverwrite, readsTable } = parameters
   if (operation !== 'WRITE') return /^TRUNCATE$|REPLACE TABLE/.test(operation)
-  return mode === 'Overwrite' && predicate === undefined && isDynamicPartitionOverwrite !== 'true'
+  return (
+    mode === 'Overwrite' &&
+    predicate === undefined &&
+    isDynamicPartitionOverwrite !== 'true' &&
+    readsTable !== 'true'
+  )
 }

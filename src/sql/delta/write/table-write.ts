@@ -173,6 +173,7 @@ async function writeOnce(
       partitionBy: JSON.stringify(schema.partitionFields.map(({ name }) => name)),
       ...(replaced?.predicate !== undefined && { predicate: replaced.predicate }),
       ...(mode === 'overwritePartitions' && { isDynamicPartitionOverwrite: 'true' }),
+      ...(mode === 'overwrite' && transaction.reads.length > 0 && { readsTable: 'true' }),
     },
     metrics: { numOutputRows: rowCount },
     schema,
@@ -180,7 +181,8 @@ async function writeOnce(
     ...(replaced ?? replacedBy(mode, base, transaction, schema)),
   })
   if (version === undefined) return undefined
-  const warning = isDefining && write.notNull === undefined && base && overwriteWarning(base, schema, columns)
+  const isRedefined = base !== undefined && isDefining && write.notNull === undefined
+  const warning = isRedefined && overwriteWarning(base, transaction.written(schema), columns)
   if (warning) context.warn(warning)
   return { version, rowCount, skipped: false }
 }

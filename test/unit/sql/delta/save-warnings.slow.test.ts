@@ -29,6 +29,18 @@ describe('an overwrite', () => {
     await mesh.execute(`create or replace table t as select 'text' n`)
     expect(warnings).toEqual([])
   })
+
+  test('is silent if a batch has no value for an inferred type, but not for a declared one', async () => {
+    const full = { n: 1, at: new Date(0), list: [1], s: { a: true } }
+    for (const row of [full, { n: null, at: null, list: [], s: { a: null } }, full, { list: null }])
+      await overwrite(row)
+    await overwrite({ day: '2025-06-01', n: 1 }, { types: { day: 'DATE' } })
+    expect(warnings).toEqual([])
+    await overwrite({ day: null, n: 'one' })
+    expect(warnings).toEqual([
+      expect.stringContaining('"day" from DATE to VARCHAR, "n" from DOUBLE to VARCHAR'),
+    ])
+  })
 })
 
 describe('a save that txnVersion skips', () => {
@@ -62,7 +74,9 @@ describe('a save that txnVersion skips', () => {
     const other = mesh.sql(`select 7 n, 'b' p`)
     await other.saveAsTable('t', { mode: 'overwritePartitions' })
     await other.saveAsTable('t', { mode: 'overwrite', replaceWhere: `p = 'b'` })
-    await mesh.execute('alter table t rename n to m')
+    await mesh.execute(
+      'alter table t rename n to m; create or replace table t as select m::bigint m, p from t',
+    )
     expect(await load(1)).toMatchObject({ skipped: true })
     expect(warnings).toEqual([])
   })
