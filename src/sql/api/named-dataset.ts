@@ -67,7 +67,7 @@ async function encode(naming: Naming, content: TypedRows, options: Options): Pro
   const columns = ((await source?.columns()) ?? []).map(column => ({
     ...column,
     isField: true,
-    isNumber: isInferred && column.type === 'DOUBLE',
+    hasJsNumbers: isInferred && /\bDOUBLE\b/.test(column.type),
   }))
   return {
     shape: { columns, asJson, onlyNull, isUnknown },

@@ -73,7 +73,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
     return {
       columns: described.map(column => ({
         ...column,
-        isNumber: rows.isInferred && column.type === 'DOUBLE',
+        hasJsNumbers: rows.isInferred,
         isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
       })),
       isZoned: false,

@@ -65,7 +65,9 @@ export async function readStatement(
       `a query has ${QUERY_CHARS_MAX} characters at most, not ${text.length}: pass long lists as values or tables`,
     )
   if (text.includes('\0'))
-    throw sqlInvalid('the query has a NUL character in it: pass such a text as a value')
+    throw sqlInvalid(
+      'the query has a NUL character in it: remove it from names, and pass a text with one as a value',
+    )
   const tokens = tokensOf(text)
   while (isSign(tokens.at(-1), ';')) tokens.pop()
   const [first] = tokens

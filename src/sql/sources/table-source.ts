@@ -8,8 +8,8 @@ import type { Expression } from '../parser/tree.ts'
 export interface TableColumn extends SourceColumn {
   /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */
   isField?: boolean
-  /** The values are JavaScript numbers, so integers convert to text without `.0`. */
-  isNumber?: boolean
+  /** Its DOUBLE values, also nested ones, are JavaScript numbers, so integers become text without `.0`. */
+  hasJsNumbers?: boolean
 }
 
 /** A table that a query can read. Its schema is known before its rows are computed. */

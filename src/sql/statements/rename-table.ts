@@ -9,7 +9,7 @@ import type { Cursor } from './cursor.ts'
 import type { Outcome, ParsedStatement, Session } from './session.ts'
 import { Target } from './target.ts'
 
-/** `RENAME TO u`, after these words. One rename moves the directory with all versions; to writers, that is a DROP. */
+/** `RENAME TO u`, after these words. The directory moves with all versions. Running writes conflict, as with DROP. */
 export function parseRenameTable(cursor: Cursor, target: Target): ParsedStatement {
   const renamed = new Target(cursor)
   cursor.end()

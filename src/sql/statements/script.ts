@@ -19,7 +19,9 @@ export class Script {
   /** @throws SQL_INVALID */
   constructor(text: string, values: ReadonlyMap<string, SqlValue>) {
     if (text.includes('\0'))
-      throw sqlInvalid('the query has a NUL character in it: pass such a text as a value')
+      throw sqlInvalid(
+        'the query has a NUL character in it: remove it from names, and pass a text with one as a value',
+      )
     const tokens = tokensOf(text)
     checkLists(tokens)
     const statements: Token[][] = [[]]

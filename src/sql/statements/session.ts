@@ -56,7 +56,7 @@ export interface StatementReport {
 /** A query of a script, with the actions that statements run on it. */
 export interface ScriptQuery {
   columns(): Promise<readonly Column[]>
-  /** The columns as a write gets them, with what is known of their origin. */
+  /** Like `columns`, but marks the fields of objects and the JavaScript numbers. */
   givenColumns(): Promise<readonly TableColumn[]>
   rows(): Promise<object[]>
   /** Runs all steps but the last. Afterwards it always gives the same rows, also to queries that read `source`. */

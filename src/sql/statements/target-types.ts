@@ -4,7 +4,7 @@ import { storedValue } from '../delta/write/table-layout.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
 import { opensTable } from '../parser/table-names.ts'
-import { tokensOf } from '../parser/tokens.ts'
+import { isWord, tokensOf, type Token } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
 import type { DatasetShape, Session } from './session.ts'
 
@@ -12,35 +12,43 @@ import type { DatasetShape, Session } from './session.ts'
 
 interface TargetColumns {
   fields: readonly Field[]
-  /** The folded names in the conditions of a MERGE. */
-  compared?: ReadonlySet<string>
+  /** The conditions of a MERGE, as SQL. */
+  conditions?: readonly string[]
 }
 
 type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolean
 
 /**
- * A statement may compute with a field before it stores it, as in `round(s.n)` or `strptime(s.day, …)`, so the write
- * converts most values. This first converts the fields whose inferred types are accidental. If the statement does not
- * bind then, it converts none, and finally all fields that are or become text.
+ * The write converts the values that get stored, so fields can keep their types for expressions such as `round(s.n)`.
+ * This tries up to three versions of the query, until one binds:
+ * 1. with only the fields converted that are always null, are nested values in JSON, or are keys for a text column;
+ * 2. as it was written;
+ * 3. with all fields converted that are text or go to a text column, as `coalesce(s.zip, t.zip)` needs.
  * @param bind Must change nothing if it throws SQL_INVALID. It is told whether an RDD without rows was given the table's columns.
  */
 export async function withTargetTypes<T>(
   session: Session,
   query: EditedText,
-  { fields, compared }: TargetColumns,
+  { fields, conditions = [] }: TargetColumns,
   bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
 ): Promise<T> {
   const shapes = await datasetsIn(session, query.sql, fields)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
-  const isAccidental: Choice = ({ name, isNumber = false }, { type }, { onlyNull, asJson }) =>
+  const comparisons = comparisonsIn(conditions)
+  const lacksOwnType: Choice = ({ name, type, hasJsNumbers }, field, { onlyNull, asJson }) =>
     onlyNull.includes(name) ||
-    (asJson.includes(name) && typeof type !== 'string') ||
-    (isNumber && type === 'string' && compared?.has(folded(name)) === true)
-  const isText: Choice = (column, { type }) => type === 'string' || /^(?:VARCHAR|JSON)$/.test(column.type)
+    (asJson.includes(name) && typeof field.type !== 'string') ||
+    (hasJsNumbers === true &&
+      type === 'DOUBLE' &&
+      field.type === 'string' &&
+      comparisons.get(folded(name)) === 'equality')
+  // As text, 9 would be greater than 10.
+  const isText: Choice = ({ name, type }, field) =>
+    /^(?:VARCHAR|JSON)$/.test(type) || (field.type === 'string' && comparisons.get(folded(name)) !== 'order')
   const ctesFor = (choice: Choice): string =>
     [...shapes].flatMap(([name, shape]) => converted(name, shape, fields, choice)).join(', ')
   const errors: ShoalError[] = []
-  for (const ctes of new Set([ctesFor(isAccidental), '', ctesFor(isText)])) {
+  for (const ctes of new Set([ctesFor(lacksOwnType), '', ctesFor(isText)])) {
     try {
       return await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
     } catch (error) {
@@ -53,6 +61,23 @@ export async function withTargetTypes<T>(
   // The error without conversions says how to declare the columns of an empty RDD.
   const message = `${withoutLine(plain)}. The columns of the target do not suffice: ${first.message}`
   throw new ShoalError(first.code, first.details, message)
+}
+
+/** How conditions compare each folded name: by `order` if one of its terms has `<`, `>` or BETWEEN. */
+function comparisonsIn(conditions: readonly string[]): Map<string, 'equality' | 'order'> {
+  const terms: Token[][] = [[]]
+  for (const token of tokensOf(conditions.join(' AND '))) {
+    if (isWord(token, 'and', 'or')) terms.push([])
+    else if (token.kind !== 'text') terms.at(-1)!.push(token)
+  }
+  const comparisons = new Map<string, 'equality' | 'order'>()
+  for (const term of terms) {
+    const signs = term.map(({ kind, value }) => (kind === 'sign' ? value : ' ')).join('')
+    const isOrder = /<(?!>)|(?<![<>-])>/.test(signs) || term.some(token => isWord(token, 'between'))
+    for (const name of term.map(({ value }) => folded(value)))
+      if (isOrder || !comparisons.has(name)) comparisons.set(name, isOrder ? 'order' : 'equality')
+  }
+  return comparisons
 }
 
 async function datasetsIn(

@@ -22,7 +22,7 @@ export class Reservation implements AsyncDisposable {
   readonly #released = new AbortController()
   #ticket: string | undefined
   #renewals: Promise<void> | undefined
-  #beat = 0
+  #heartbeat = 0
   #untilMs = Infinity
 
   constructor(files: FileResolver, table: string) {
@@ -86,7 +86,7 @@ export class Reservation implements AsyncDisposable {
     const names = await namesInLog(this.#files, this.#table, RESERVATION_PREFIX, options)
     this.#ticket ??= nextTicket(names, randomUUID())
     const own = names.find(name => ticketOf(name) === this.#ticket)
-    const next = `${log}/${this.#ticket}.${this.#beat++}`
+    const next = `${log}/${this.#ticket}.${this.#heartbeat++}`
     if (own === undefined) await this.#files.store.put(next, new Uint8Array(), options)
     else await this.#files.store.rename(`${log}/${own}`, next, options)
   }

@@ -1,6 +1,6 @@
 /**
- * Decides how long a writer waits for the reservations of others. A reservation is named `_reservation-RANK-ID.BEAT`,
- * and they take turns in name order. Its owner shows that it is alive by raising BEAT, so no clocks are compared.
+ * Decides how long a writer waits for the reservations of others. A reservation is named `_reservation-RANK-ID.N`,
+ * and they take turns in name order. Its owner increments N as a heartbeat, so no clocks are compared.
  */
 
 export const RESERVATION_PREFIX = '_reservation-'

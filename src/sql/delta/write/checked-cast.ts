@@ -27,6 +27,8 @@ interface Target {
   depth: number
   /** How each string in `type` was declared, in the order of `typesIn`: `string`, `varchar(3)` or `char(3)`. */
   strings: readonly string[]
+  /** DOUBLE values are JavaScript numbers, so integers become text without `.0`. */
+  hasJsNumbers: boolean
 }
 
 type Nested = Exclude<DeltaType, string>
@@ -40,10 +42,10 @@ const DECLARED_STRINGS = /(?<=^|[<,:] ?)(?:string(?: collate \w+)?|(?:var)?char\
 const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
 
 /** @throws SQL_INVALID where no value could fit */
-export function checkedCast(value: string, type: string, field: Field): string {
+export function checkedCast(value: string, type: string, field: Field, hasJsNumbers = false): string {
   const declared = field.metadata[DECLARED_TYPE]
   const strings = typeof declared === 'string' ? (declared.match(DECLARED_STRINGS) ?? []) : []
-  return `(${castValue(withLists(value, type), { ...field, depth: 0, strings })})::${duckTypeOf(field.type)}`
+  return `(${castValue(withLists(value, type), { ...field, depth: 0, strings, hasJsNumbers })})::${duckTypeOf(field.type)}`
 }
 
 /** SQL that fails the task. @param value Appears in the message before the reason. */
@@ -101,6 +103,8 @@ function castScalar(source: Source, target: Target, type: string): string {
   if (from === to) return isTime ? checked(source, target, `isfinite(${value})`, value) : value
   if (to === 'VARCHAR' && source.type.kind !== 'scalar')
     return `${jsonValue(value, source.type, target.depth)}::VARCHAR`
+  if (to === 'VARCHAR' && from === 'DOUBLE' && target.hasJsNumbers)
+    return `regexp_replace(${value}::VARCHAR, '[.]0$', '')`
   if (to === 'VARCHAR') return `${value}::VARCHAR`
   if (source.type.kind !== 'scalar') return checked(source, target, 'false', 'NULL')
   if (from.startsWith('ENUM(')) return castScalar({ value: `${value}::VARCHAR`, type: TEXT }, target, type)
@@ -185,7 +189,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
   const remaining = [...target.strings]
   const inner = (part: Source, name: string, partType: DeltaType, nullable: boolean): string => {
     const strings = remaining.splice(0, typesIn(partType).filter(each => each === 'string').length)
-    return castValue(part, { name: target.name + name, type: partType, nullable, depth, strings })
+    return castValue(part, { ...target, name: target.name + name, type: partType, nullable, depth, strings })
   }
   if (type.kind === 'list' && to.type === 'array') {
     const each = inner({ value: item, type: type.item }, '[]', to.elementType, to.containsNull)

@@ -31,8 +31,8 @@ export interface TableFiles {
 }
 
 export interface GivenColumn extends SourceColumn {
-  /** The values are JavaScript numbers, so integers convert to text without `.0`. */
-  isNumber?: boolean
+  /** Its DOUBLE values, also nested ones, are JavaScript numbers. */
+  hasJsNumbers?: boolean
   /** An option of the save has given its type. */
   isDeclared?: boolean
 }
@@ -147,15 +147,13 @@ export function tableFiles(
 /** SQL that converts a value to a column's type, and fails if that would change it. */
 export function storedValue(
   value: string,
-  { type, isNumber }: GivenColumn,
+  { type, hasJsNumbers }: GivenColumn,
   field: Field,
   isZoned: boolean,
 ): string {
   if (isZoned && isInstant(field) && type !== 'DATE')
     return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }))
-  if (isNumber && field.type === 'string')
-    return checkedCast(`regexp_replace(${value}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
-  return checkedCast(value, type, field)
+  return checkedCast(value, type, field, hasJsNumbers)
 }
 
 /** The field of each column. */

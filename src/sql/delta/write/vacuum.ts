@@ -52,7 +52,7 @@ export async function vacuum(
   const expiredMs = Date.now() - retainMs
   const abandonedMs = Math.min(expiredMs, Date.now() - DAY_MS)
 
-  // These are read first, so a file that they name and that is not found is gone.
+  // Markers are read before the listing, so a marked file that the listing lacks has been removed.
   const markers = await vacuumMarkers(files, root, options)
   const { found, foreign } = await everythingBelow(store, root, options)
   const pending = found.filter(({ path }) => path === `${writeFolderOf(path)}/${PENDING_COMMIT}`)
@@ -161,7 +161,7 @@ async function neededNow(
     const content = await files.store.read(file, options)
     return content === undefined ? [] : actionsOf(file, content).flatMap(({ add }) => add ?? [])
   })
-  // This has the commits that were published before they could be read.
+  // A pending commit that was published before it could be read is in the log by now.
   const latest = await loadSnapshot(files, root, options)
   if (latest?.metadata.id !== metadata.id) throw noTable(root)
   const recent = latest.tombstones.values().filter(({ deletionTimestamp = 0 }) => deletionTimestamp > sinceMs)

@@ -95,7 +95,7 @@ export function protocolFor(fields: Field[], current: Protocol | undefined): Pro
   const written = isListing
     ? (protocol.writerFeatures ?? [])
     : Object.entries(IMPLIED).flatMap(([name, since]) => (since <= version ? [name] : []))
-  // NOT NULL is an invariant to Spark, which opens no version of a table that uses a feature without having it.
+  // Spark treats NOT NULL as the feature `invariants`, and refuses a table whose protocol lacks it.
   const hasNotNull = fieldsByPath({ type: 'struct', fields }).some(([, { nullable }]) => !nullable)
   const lacksInvariants = hasNotNull && !written.includes('invariants')
   const writerFeatures = lacksInvariants ? [...written, 'invariants'] : written

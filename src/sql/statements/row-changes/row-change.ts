@@ -123,8 +123,8 @@ export class RowChangeStatement implements ParsedStatement {
       transaction.addReads(reads)
       return await query.givenColumns()
     }
-    const compared = namesIn(expressionsOf(this.#parse(undefined)).conditions)
-    return withTargetTypes(session, text, { fields: snapshot.fields, compared }, async (typed, isGuessed) => {
+    const [{ fields }, { conditions }] = [snapshot, expressionsOf(this.#parse(undefined))]
+    return withTargetTypes(session, text, { fields, conditions }, async (typed, isGuessed) => {
       const source = await session.withQuery(typed, pin, { pins })
       return await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
     })

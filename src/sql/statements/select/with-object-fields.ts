@@ -17,14 +17,14 @@ export async function withObjectFields(
   const fields = new Set<string>()
   let readsNumbers = false
   for (const [table, source] of tables)
-    for (const { name, isField, isNumber = false } of await source.columns(action)) {
+    for (const { name, isField, hasJsNumbers = false } of await source.columns(action)) {
       if (isField && expanded.has(table)) fields.add(folded(name))
-      readsNumbers ||= isNumber
+      readsNumbers ||= hasJsNumbers
     }
   return columns.map(column => ({
     ...column,
     ...(fields.has(folded(column.name)) && { isField: true }),
-    ...(readsNumbers && column.type === 'DOUBLE' && { isNumber: true }),
+    ...(readsNumbers && /\bDOUBLE\b/.test(column.type) && { hasJsNumbers: true }),
   }))
 }
 

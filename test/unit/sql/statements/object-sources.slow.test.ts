@@ -116,6 +116,26 @@ describe('MERGE', () => {
     })
   })
 
+  test('numbers are not ordered as text', async () => {
+    await mesh.execute(`create table t as select 'k' id, '0' a, '0' b union all select '1', '0', '0'`)
+    const rows = [{ id: 1, a: 10, b: 9 }]
+    const update = (condition: string) =>
+      run(`merge into t using s on t.id = s.id and ${condition} when matched then update set *`, rows)
+    expect(await update('s.a > s.b')).toMatchObject({ rowCount: 1 })
+    await expect(update('s.a >= t.b')).rejects.toThrow('Cannot compare')
+    expect(await update('s.b <> t.a')).toMatchObject({ rowCount: 1 })
+  })
+
+  test('numbers in lists and structs become text as they do in an append', async () => {
+    const rows = mesh.parallelize([{ id: 1, codes: [44, 1.5], geo: { zip: 44 } }], 1)
+    await mesh.execute('create table t (id int, codes text[], geo struct(zip text))')
+    await mesh.execute(UPSERT, { tables: { s: { rows, nested: true } } })
+    await rows.saveAsTable('t', { mode: 'append', nested: true })
+    const stored = { id: 1, codes: ['44', '1.5'], geo: { zip: '44' } }
+    expect(await contents()).toEqual([stored, stored])
+    expect(warnings.splice(0)).toContainEqual(expect.stringContaining('stored as text'))
+  })
+
   test('an empty RDD has whatever fields the clauses name, and matches no row', async () => {
     await mesh.execute(PHONES)
     const statement = `merge into t using s on t.id = s.key when matched and s.op = 'D' then delete`
