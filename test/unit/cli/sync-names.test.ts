@@ -33,7 +33,7 @@ test('of colliding names, the one that the target has is synced, and nothing bel
   const source = listing('DE/', 'DE/a', 'DE/b', 'de/', 'de/a')
   expect(matchIgnoringCase(source, listing('de/'))).toMatchObject({
     sources: listing('de/', 'de/a'),
-    collisions: [{ name: 'DE', other: 'de' }],
+    refused: [{ name: 'DE', error: { message: expect.stringContaining('takes it for de') } }],
     renames: [],
   })
 })
@@ -41,7 +41,20 @@ test('of colliding names, the one that the target has is synced, and nothing bel
 test('an excluded entry of the target is not replaced under another spelling', () => {
   expect(matchIgnoringCase(listing('keep'), listing('Keep'), 'Keep')).toMatchObject({
     sources: listing(),
-    collisions: [{ name: 'keep', other: 'Keep' }],
+    refused: [{ name: 'keep', error: { message: expect.stringContaining('takes it for Keep') } }],
+  })
+})
+
+test('a file does not replace a directory that is excluded or has excluded files', () => {
+  const target = listing('cache/', 'D/', 'D/e/', 'D/e/a.tmp', 'D/b', 'plain/', 'plain/c')
+  const error = { message: expect.stringContaining('has excluded files') }
+  expect(matchIgnoringCase(listing('cache', 'd', 'plain'), target, '*.tmp', 'cache/')).toMatchObject({
+    sources: listing('plain'),
+    refused: [
+      { name: 'cache', error },
+      { name: 'd', error },
+    ],
+    renames: [],
   })
 })
 

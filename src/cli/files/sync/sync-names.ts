@@ -1,11 +1,10 @@
 import { posix } from 'node:path'
-import { invalidOption } from '../../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../../base/errors.ts'
 import { expandBraces, nameMatcher } from '../../../base/glob.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import { TRASH_NAME } from '../../../dht/client.ts'
 import { MESH_DIRECTORY } from '../../../node/control.ts'
 import { isInternalPath } from '../../../node/files/internal-paths.ts'
-import type { KeyOf } from '../../../node/files/local-names.ts'
+import { nameCollision, type KeyOf } from '../../../node/files/local-names.ts'
 import type { Listing } from './sync-plan.ts'
 
 /** Short-lived files by which the running statements of a table coordinate. */
@@ -50,6 +49,8 @@ function excludeMatcher(pattern: string): (parts: string[], isDirectory: boolean
   }
 }
 
+type Entry = [name: string, size: number | 'directory']
+
 /** The entries of both sides that take part in a sync. */
 export interface MatchedNames {
   sources: Listing
@@ -57,8 +58,8 @@ export interface MatchedNames {
   targets: Listing
   /** Entries of the target that the source spells differently, parents first. */
   renames: { from: string; to: string }[]
-  /** Entries that `sources` lacks, with their contents, because the target takes them for `other`. */
-  collisions: { name: string; other: string }[]
+  /** Entries whose place in the target is taken. `sources` lacks them and their contents. */
+  refused: { name: string; error: ShoalError }[]
 }
 
 /** Pairs the entries of both sides by the names that the target can tell apart. */
@@ -68,24 +69,28 @@ export function matchNames(
   isLeftOut: IsLeftOut,
   keyOf: KeyOf = name => name,
 ): MatchedNames {
-  const matched: MatchedNames = { sources: new Map(), targets: new Map(), renames: [], collisions: [] }
-  const isSynced = ([name, size]: [string, number | 'directory']): boolean =>
-    !isLeftOut(name, size === 'directory')
+  const matched: MatchedNames = { sources: new Map(), targets: new Map(), renames: [], refused: [] }
+  const isSynced = ([name, size]: Entry): boolean => !isLeftOut(name, size === 'directory')
   const { synced = [], kept = [] } = Object.groupBy(target, entry => (isSynced(entry) ? 'synced' : 'kept'))
   const spellings = new Map(kept.map(([name]) => [keyOf(name), name]))
-  // Parents come first. Of two colliding names, the one that the target has keeps its place.
-  const rankOf = (name: string): number => 2 * name.split('/').length + Number(!target.has(name))
-  const ranked = Array.from(source, entry => ({ entry, rank: rankOf(entry[0]) })).sort(
-    (a, b) => a.rank - b.rank,
+  const irreplaceable = new Set(kept.flatMap(([name]) => withAncestors(keyOf(name))))
+  // Of two colliding names, the one that the target has keeps its place.
+  const { known = [], added = [] } = Object.groupBy([...source].filter(isSynced).sort(byName), ([name]) =>
+    target.has(name) ? 'known' : 'added',
   )
-  for (const [name, size] of ranked.map(({ entry }) => entry).filter(isSynced)) {
+  for (const [name, size] of [...known, ...added]) {
     if (name.includes('/') && !matched.sources.has(posix.dirname(name))) continue
-    const other = getOrInsert(spellings, keyOf(name), () => name)
-    if (other === name) matched.sources.set(name, size)
-    else matched.collisions.push({ name, other })
+    const other = spellings.get(keyOf(name)) ?? name
+    if (other !== name) matched.refused.push({ name, error: nameCollision(name, other) })
+    else if (size !== 'directory' && irreplaceable.has(keyOf(name)))
+      matched.refused.push({ name, error: excludedInTheWay(name) })
+    else {
+      spellings.set(keyOf(name), name)
+      matched.sources.set(name, size)
+    }
   }
   const respelled = new Map<string, string>()
-  for (const [name, size] of synced.sort(([a], [b]) => (a < b ? -1 : 1))) {
+  for (const [name, size] of synced.sort(byName)) {
     const from = posix.join(respelled.get(posix.dirname(name)) ?? '', posix.basename(name))
     const to = spellings.get(keyOf(name)) ?? from
     if (to !== from) matched.renames.push({ from, to })
@@ -93,4 +98,18 @@ export function matchNames(
     matched.targets.set(to, size)
   }
   return matched
+}
+
+/** Puts parents first. */
+function byName([a]: Entry, [b]: Entry): number {
+  return a < b ? -1 : 1
+}
+
+function withAncestors(name: string): string[] {
+  return name === '.' ? [] : [name, ...withAncestors(posix.dirname(name))]
+}
+
+function excludedInTheWay(path: string): ShoalError {
+  const message = `${path} is not copied, because it would replace a directory that is excluded or has excluded files: remove that from the target`
+  return new ShoalError('ALREADY_EXISTS', { path }, message)
 }

@@ -3,7 +3,6 @@ import { inParallel } from '../../../base/index.ts'
 import { FileClient, normalisePath } from '../../../dht/client.ts'
 import { isPerFileError } from '../../../node/files/download.ts'
 import { leaseSnapshot } from '../../../node/files/leased-snapshot.ts'
-import { nameCollision } from '../../../node/files/local-names.ts'
 import { isLocalPath, onThisMachine } from '../../../node/files/local-paths.ts'
 import { uploadTrees } from '../../../node/files/upload-tree.ts'
 import { isS3Path, shownPath } from '../../../rdd/plan/remote-access.ts'
@@ -78,11 +77,11 @@ export async function syncFiles(
     if (from.listing === undefined) throw new ShoalError('NOT_FOUND', { path: shownPath(source) })
     const present: Listing = to.listing ?? new Map()
     const keyOf = await to.spelling?.keysOf([...from.listing.keys(), ...present.keys()])
-    const { sources, targets, renames, collisions } = matchNames(from.listing, present, isLeftOut, keyOf)
+    const { sources, targets, renames, refused } = matchNames(from.listing, present, isLeftOut, keyOf)
     const equal = await equalFiles(fs, mesh, outer, sameSized(sources, targets), signal)
     const summary = new TransferSummary(isUpload ? outer.skipped : [], { unchanged: equal.size, deleted: 0 })
     if (root === '/' && !isUpload) summary.leftOut = NOT_IN_A_COPY_OF_ROOT
-    const plan = permitted(planSync(sources, targets, equal), collisions, options, summary)
+    const plan = permitted(planSync(sources, targets, equal), refused, options, summary)
     const copies = [...plan.data, ...plan.logs.flatMap(log => log.copies)]
     if (dryRun) return printPlan(plan, copies, summary, settings)
     const sizeOf = (name: string): number => Number(sources.get(name))
@@ -151,11 +150,11 @@ async function equalFiles(
 /** The part of a plan that may be carried out. What has to be omitted counts as failed. */
 function permitted(
   plan: SyncPlan,
-  collisions: MatchedNames['collisions'],
+  refused: MatchedNames['refused'],
   { delete: deletes = false, maxDelete: limit = Infinity }: SyncOptions,
   summary: TransferSummary,
 ): SyncPlan {
-  for (const { name, other } of collisions) summary.fail(name, nameCollision(name, other))
+  for (const { name, error } of refused) summary.fail(name, error)
   const files = deletionsOf(plan).length
   if (files > limit) {
     const message = `nothing is deleted, because ${counted(files, 'file')} would be, and --max-delete allows ${limit}: check the source, or raise the limit`
@@ -173,7 +172,7 @@ function permitted(
     )
   return withoutDeletions(
     plan,
-    collisions.map(({ name }) => name),
+    refused.map(({ name }) => name),
   )
 }
 
