@@ -1,4 +1,7 @@
+import { invalidPath } from '../../base/errors.ts'
+import { isLocalPath, onThisMachine } from '../../node/files/local-paths.ts'
 import { connectToSubmit } from '../../node/submit.ts'
+import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { withConnection } from '../attached.ts'
 import { scheduleTable } from '../mesh/schedules.ts'
 import type { Settings } from '../settings.ts'
@@ -12,7 +15,8 @@ export interface ImportFlags {
 }
 
 /** `shoal schedule export`. */
-export async function exportSchedules(folder: string, settings: Settings): Promise<void> {
+export async function exportSchedules(path: string, settings: Settings): Promise<void> {
+  const folder = localFolder(path)
   const exported = await withConnection(connectToSubmit, 'shoal', settings, (mesh, signal) =>
     mesh.backup.export(folder, signal),
   )
@@ -24,15 +28,23 @@ export async function exportSchedules(folder: string, settings: Settings): Promi
 
 /** `shoal schedule import`. */
 export async function importSchedules(
-  folder: string,
+  path: string,
   names: readonly string[],
   { env = [], paused = false, overwrite = false }: ImportFlags,
   settings: Settings,
 ): Promise<void> {
+  const folder = localFolder(path)
   const options = { names, values: variablesOf(env), paused, overwrite }
   const imported = await withConnection(connectToSubmit, 'shoal', settings, (mesh, signal) =>
     mesh.backup.import(folder, options, signal),
   )
   if (settings.json) printJson(imported)
   else print(imported.length === 0 ? `${folder} has no schedules` : scheduleTable(imported, Date.now()))
+}
+
+/** Takes `file:` as `shoal fs sync` does. A URL would otherwise become a local folder named `s3:`. */
+function localFolder(path: string): string {
+  if (isRemotePath(path))
+    throw invalidPath(shownPath(path), 'an export of schedules is a local folder: copy it with another tool')
+  return isLocalPath(path) ? onThisMachine(path) : path
 }

@@ -63,6 +63,13 @@ test('submit prints the next three times in the zone of the schedule', () => {
   expect(submitted).toMatch(/next at(\n {2}\w+day,? 29 February \d{4} at 03:00:00 GMT\+9){3}$/)
 })
 
+test('an export to a URL is refused, and does not become a local folder', async () => {
+  expect(await project.shoal(['schedule', 'export', 's3://backup/schedules'])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('is a local folder'),
+  })
+})
+
 test('an export has the fields of version 1, and neither the values of variables nor their key', () => {
   const text = readFileSync(join(backup, 'schedules.json'), 'utf8')
   expect(text).not.toContain('s3cret')
