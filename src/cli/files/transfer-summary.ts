@@ -1,4 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
+import { printable } from '../../base/printable.ts'
 import type { PutReply } from '../../dht/client.ts'
 import { describeError, EXIT_FAILED } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
@@ -58,7 +59,7 @@ export class TransferSummary {
   reportProblems(): void {
     if (this.hasFailed) process.exitCode = EXIT_FAILED
     for (const what of this.leftOut) note(`left out ${what}`)
-    for (const { local, what } of this.#skipped) note(`left out ${local}: ${what}, not a file`)
+    for (const { local, what } of this.#skipped) note(`left out ${printable(local)}: ${what}, not a file`)
     for (const { error } of this.#failed) note(describeError(error))
   }
 

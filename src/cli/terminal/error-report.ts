@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import { hasCode, ShoalError, toWire } from '../../base/errors.ts'
+import { printable } from '../../base/printable.ts'
 import { EXIT_INTERRUPTED, Interrupted } from './interrupt.ts'
 import { errorColors, note } from './terminal.ts'
 
@@ -30,7 +31,7 @@ export function describeError(error: unknown, options: ReportOptions = {}): stri
   const { red, bold, dim } = errorColors
   const lines: string[] = []
   if (error instanceof ShoalError) {
-    lines.push(`${red(bold(`error ${error.code}`))}: ${error.message}`)
+    lines.push(`${red(bold(`error ${error.code}`))}: ${withPrintablePath(error)}`)
     const where = whereItFailed(error)
     lines.push(
       ...(where.length === 0 && options.isJob === true ? ownFrames(error) : where).map(line => dim(line)),
@@ -43,6 +44,11 @@ export function describeError(error: unknown, options: ReportOptions = {}): stri
   }
   if (options.debug === true && error instanceof Error) lines.push(dim(fullStack(error)))
   return lines.join('\n')
+}
+
+/** A message may have several lines, but a line break in a name must not pass for one. */
+function withPrintablePath({ message, details }: ShoalError): string {
+  return 'path' in details ? message.replaceAll(details.path, printable) : message
 }
 
 /** Peer, partition, attempt and the user's own lines of a task that failed. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ShoalError } from '../../../src/base/errors.ts'
 import { describeError } from '../../../src/cli/terminal/error-report.ts'
 import { asOneLine, forTerminal, withOwnColors } from '../../../src/cli/terminal/own-colors.ts'
 import { table } from '../../../src/cli/terminal/table.ts'
@@ -30,4 +31,9 @@ test('a table aligns its cells as they are shown', () => {
 test('a failed assertion is reported without its colours', () => {
   const error = Object.assign(new Error(`${RED}- expected`), { name: 'AssertionError' })
   expect(describeError(error)).toContain('AssertionError: - expected')
+})
+
+test('a line break in the path of an error is escaped', () => {
+  const error = new ShoalError('NOT_FOUND', { path: '/a\nb' }, '/a\nb does not exist\nadvice')
+  expect(describeError(error)).toContain('/a\\nb does not exist\nadvice')
 })
