@@ -71,7 +71,8 @@ function dialectProblem(cron: string): string | undefined {
   const [day = '', month = '', weekday = ''] = fields.slice(-3)
   if ([...fields.slice(0, -3), month].some(field => field.includes('?')))
     return 'has a ? outside the day fields: six fields begin with seconds, so remove a year as in EventBridge, or write *'
-  if (day === '?' && /(^|[,+-])\d/.test(weekday))
+  // Quartz has no day 0.
+  if (day === '?' && /(^|[,+-])\d/.test(weekday) && !/(^|[,+])0(?!\d)/.test(weekday))
     return 'looks like Quartz or EventBridge, where day 1 is Sunday and not Monday: write names, such as MON-FRI'
   const restricted = [day, weekday].filter(field => !/^[*?]$/.test(field))
   if (restricted.length === 2 && restricted.some(field => field.startsWith('*/')) && !weekday.startsWith('+'))
@@ -79,7 +80,7 @@ function dialectProblem(cron: string): string | undefined {
   return undefined
 }
 
-/** The program gets its zone as `TZ`, which takes offsets, most abbreviations and names in another case for UTC. */
+/** The program gets its zone as `TZ`, where an offset, most abbreviations and a name in the wrong case all mean UTC. */
 function zoneProblem(timeZone: string): string | undefined {
   const canonical = canonicalZone(timeZone)
   if (canonical === 'UTC' || SHORT_ZONES.has(timeZone)) return undefined

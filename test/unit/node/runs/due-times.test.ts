@@ -177,6 +177,7 @@ test.each([
 test.each([
   ['0 0 3 * * ?', 'utc'],
   ['0 0 3 ? * MON#2', 'CET'],
+  ['0 0 3 ? * 0-4', 'Etc/GMT+2'],
   ['0 3 * * 1-5', 'Asia/Kolkata'],
   ['0 3 */2 * *', 'EST5EDT'],
   ['0 3 */2 * +MON', 'America/Port-au-Prince'],
