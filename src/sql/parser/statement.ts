@@ -49,8 +49,8 @@ const READERS = new Map<string, ReaderCall['format']>([
 const PURE = new Set(['range', 'generate_series', 'unnest', 'repeat', 'repeat_row', 'json_each', 'json_tree'])
 const QUERY_STARTS = new Set(['select', 'from', 'with', 'pivot', 'pivot_wider', 'unpivot', '('])
 const QUERY_CHARS_MAX = 1_000_000
-/** Each value is a node of the syntax tree, which the planner copies and prints many times. */
-const IN_VALUES_MAX = 20_000
+/** The syntax tree of this many values takes about 1 GB. Parameters are slower, because each task binds them one by one. */
+const IN_MAX = { values: 80_000, parameters: 20_000 } as const
 
 const TO_RUN = 'mesh.execute() runs other statements, and saveAsTable() or saveAsParquet() stores a result'
 
@@ -93,13 +93,14 @@ export async function readStatement(
 
 /** @throws SQL_REFUSED for an IN with too many values */
 export function checkLists(tokens: readonly Token[]): void {
-  if (tokens.length < IN_VALUES_MAX) return
+  if (tokens.length < IN_MAX.parameters) return
   for (const [index, token] of tokens.entries()) {
     if (!isWord(token, 'in') || !isSign(tokens[index + 1], '(', '[')) continue
     const { items } = argumentsAt(tokens, index + 1)
-    if (items.length > IN_VALUES_MAX && !hasQuery([tokens[index + 1]!, ...items[0]!]))
+    const kind = items[0]?.[0]?.kind === 'parameter' ? 'parameters' : 'values'
+    if (items.length > IN_MAX[kind] && !hasQuery([tokens[index + 1]!, ...items[0]!]))
       throw sqlRefused(
-        `IN lists ${IN_VALUES_MAX} values at most, not ${items.length}: pass them as one array, as in id IN $ids with { values: { ids } }`,
+        `IN lists ${IN_MAX[kind]} ${kind} at most, not ${items.length}: pass them as one array, as in id IN $ids with { values: { ids } }`,
       )
   }
 }
