@@ -26,6 +26,8 @@ export interface TableFiles {
   partitionBy: string[]
   /** The columns that get values, with the type of these before any cast. */
   given: { field: Field; type: string }[]
+  /** The wall-clock columns that get instants as local times, whereas a save of the same rows would store their time in UTC. */
+  localized: Set<string>
   /** Wraps a query so that it returns `columns`. */
   select(sql: string): string
 }
@@ -113,12 +115,17 @@ export function tableFiles(
   const stored = fields.filter(field => !partitionFields.includes(field))
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
+  const localized = new Set<string>()
   const fitted = fields.map(field => {
     const at = targets.indexOf(field)
     if (at < 0 && !field.nullable)
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
-    const value = (index: number): string => storedValue(`__c${index}`, columns[index]!, field, isZoned)
+    const value = (index: number): string => {
+      const isWallClock = field.type === 'timestamp_ntz' && !isInstant(field)
+      if (isWallClock && columns[index]!.isZonedInstant) localized.add(field.name)
+      return storedValue(`__c${index}`, columns[index]!, field, isZoned)
+    }
     const cases = (updatesOf.get(field) ?? []).map(
       ([index, { clause }]) => `WHEN ${clause} THEN ${value(fields.length + 1 + index)}`,
     )
@@ -139,6 +146,7 @@ export function tableFiles(
     ],
     partitionBy: partitionFields.map(({ name }) => name),
     given: targets.map((field, at) => ({ field, type: columns[at]!.type })),
+    localized,
     select: sql =>
       `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
   }

@@ -66,6 +66,11 @@ export class Transaction implements Disposable {
     const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
     for (const add of adds) this.adds.push(add)
     for (const warning of textWarnings(this.#path, schema, layout, adds)) this.#warnings.add(warning)
+    for (const name of adds.length === 0 ? [] : layout.localized)
+      this.#warnings.add(
+        `column "${name}" of ${this.#path} is a wall-clock TIMESTAMP, so instants were stored in it as local times in the ` +
+          `query's timeZone: pass timeZone: 'UTC' to store them as a save does, or cast them to TIMESTAMP to keep local times`,
+      )
     return written.reduce((sum, { statistics }) => sum + statistics.rows, 0)
   }
 
