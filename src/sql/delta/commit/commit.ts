@@ -149,7 +149,10 @@ function versionOf(path: string, outcome: CommitOutcome): number | undefined {
     case 'taken':
       return undefined
     case 'lost':
-      throw conflict(path, 'it was dropped, or the files of this write were removed before their commit')
+      throw conflict(
+        path,
+        'it was dropped or renamed, or the files of this write were removed before their commit',
+      )
     case 'failed':
       throw outcome.error
     case 'unknown': {

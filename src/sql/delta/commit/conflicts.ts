@@ -39,7 +39,7 @@ export interface ReadSet {
 export async function checkConflicts(read: ReadSet, latest: Snapshot | undefined): Promise<number> {
   const { snapshot, removes, dependsOn, txn } = read
   const { path, metadata, protocol } = snapshot
-  if (latest?.metadata.id !== metadata.id) throw conflict(path, 'it was dropped')
+  if (latest?.metadata.id !== metadata.id) throw conflict(path, 'it was dropped or renamed')
   if (!isSame([metadata, protocol], [latest.metadata, latest.protocol]))
     throw conflict(path, 'another write has changed its columns or properties')
   if (txn && !isSame(snapshot.transactions.get(txn.appId), latest.transactions.get(txn.appId)))
