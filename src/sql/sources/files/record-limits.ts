@@ -6,8 +6,8 @@ import { sqlRefused } from '../../duckdb/sql-errors.ts'
 export const TEXT_LIMITS = {
   /** Levels of arrays and objects in JSON. DuckDB recurses over them, and crashes when its stack overflows. */
   depth: 1_000,
-  /** Columns of a file, as in Spark. Inferring their types takes about 25 KB of memory for each. */
-  columns: 20_480,
+  /** Columns of a file. Inferring the types of this many takes about 1 GB of memory. */
+  columns: 40_000,
 } as const
 
 /** DuckDB's options for the size of a record, their defaults, and the multiples of them that its buffers may hold. */

@@ -21,7 +21,7 @@ import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.
 /** As in DuckDB, the schema comes from this number of files, here plus the last one. `union_by_name` samples all. */
 const SAMPLED_FILES = 32
 /** Deeper values get the type JSON, because the checks of a deeper type take DuckDB minutes to bind. */
-const TYPED_DEPTH = 32
+const TYPED_DEPTH = 64
 
 type Form = 'empty' | 'lines' | 'document'
 

@@ -99,7 +99,7 @@ describe('a file of 50,000 columns', () => {
 
   test('is refused by SQL, also below a title', async () => {
     await expect(query({ '/t.csv': `Survey, 2024\n${names}\n${names}\n` }, `from '/t.csv'`)).rejects.toThrow(
-      '/t.csv has 50000 columns, but SQL reads at most 20480',
+      '/t.csv has 50000 columns, but SQL reads at most 40000',
     )
   })
 
