@@ -131,6 +131,9 @@ export function isPlainStar(item: Expression): boolean {
   return item.class === 'STAR' && item.relation_name === '' && item.columns === false && !hasList
 }
 
+/** DuckDB keeps the modifiers of `*` in hash tables, so it prints them in any order. */
+const STAR_LISTS = new Set(['exclude_list', 'qualified_exclude_list', 'replace_list', 'rename_list'])
+
 /** A key for structural equality of trees. Absent and empty fields are equivalent. */
 export function signature(tree: unknown): string {
   if (typeof tree !== 'object' || tree === null) return JSON.stringify(tree)
@@ -138,7 +141,9 @@ export function signature(tree: unknown): string {
   const fields: string[] = []
   for (const [key, value] of Object.entries(tree)) {
     const isEmpty = value === null || value === '' || (Array.isArray(value) && value.length === 0)
-    if (!isEmpty) fields.push(`${key}:${signature(value)}`)
+    if (isEmpty) continue
+    const isSet = Array.isArray(value) && STAR_LISTS.has(key)
+    fields.push(`${key}:${isSet ? `[${value.map(signature).sort().join(',')}]` : signature(value)}`)
   }
   return `{${fields.sort().join(',')}}`
 }
