@@ -9,8 +9,10 @@ export interface SourceColumn extends Column {
   isInstant?: boolean
   /** Such a column as the TIMESTAMPTZ that a query outside UTC sees. */
   isZonedInstant?: boolean
-  /** Statistics show that such a column has other times than midnight UTC. */
+  /** Statistics or a sample show that such a column has other times than midnight UTC. */
   hasTimes?: boolean
+  /** JSON only: its type with TIMESTAMP for the inferred instants, as releases up to 0.4.0 read it. */
+  formerType?: string
 }
 
 export const TIMESTAMPTZ = 'TIMESTAMP WITH TIME ZONE'

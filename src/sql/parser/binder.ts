@@ -103,6 +103,17 @@ export class Binder {
     }
   }
 
+  /** Why a tree does not bind, or undefined if it does. It is faster than `describe`, as it does not verify the printed tree. */
+  async failureOf(query: Query): Promise<string | undefined> {
+    try {
+      await this.describeText(await this.#unchecked(query))
+      return undefined
+    } catch (error) {
+      if (error instanceof DuckError) return error.reason
+      throw error
+    }
+  }
+
   /** @throws DuckError */
   async describeText(sql: string): Promise<Column[]> {
     const columns = this.#described.get(sql) ?? (await this.database.describe(sql))

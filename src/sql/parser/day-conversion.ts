@@ -5,19 +5,9 @@ import { folded, identifier, literal } from '../duckdb/sql-text.ts'
 import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
 import type { Binder } from './binder.ts'
-import { derivedTable, parameterOf, select, signature, star, typed, withArguments } from './nodes.ts'
-import {
-  isExpression,
-  isFrom,
-  isQuery,
-  nodesIn,
-  replaceNode,
-  walk,
-  type Expression,
-  type From,
-  type Query,
-} from './tree.ts'
-import { inBindOrder, typeIn, type QueryPart } from './type-probe.ts'
+import { parameterOf, signature, typed, withArguments } from './nodes.ts'
+import { isExpression, isFrom, isQuery, nodesIn, replaceNode, walk, type Query } from './tree.ts'
+import { inBindOrder, typeIn, withReplaced, type QueryPart } from './type-probe.ts'
 import { operandGroups, type Operand } from './operand-groups.ts'
 
 /** A column that holds `Date` values. */
@@ -67,18 +57,15 @@ export class DayConversion {
   /** Changes the tree. */
   async convert(): Promise<void> {
     if (!this.#hasDates && !signature(this.#query).includes(TIMESTAMPTZ)) return
-    const names = new Set([...this.#dates.map(({ name }) => name), ...aliasesIn(this.#query)].map(folded))
-    const mayBeInstant = (each: Expression): boolean =>
-      each.class === 'SUBQUERY' ||
-      each.cast_type?.id === TIMESTAMPTZ ||
-      this.#valuesOf(each).some(types.isDate) ||
-      (each.column_names ?? []).some(name => names.has(folded(name)))
+    const names = this.#instantNames()
+    const mayBeInstant = ({ part, column = '' }: Operand): boolean =>
+      isFrom(part) ? names.has(folded(String(column))) : this.#mayHaveInstant(part, names)
     for (const [site, scope] of inBindOrder(this.#query, this.#query)) {
+      if (isQuery(site) && !this.#mayHaveInstant(site, names)) continue
       const namesOf = async (part: QueryPart): Promise<string[]> =>
         fieldsOf(await this.#typeOf(part, scope)).map(({ name }) => name)
       for (const group of await operandGroups(site, namesOf))
-        if (group.some(({ part }) => !isExpression(part) || nodesIn(part, isExpression).some(mayBeInstant)))
-          await this.#convertGroup(group, site, scope)
+        if (group.some(mayBeInstant)) await this.#convertGroup(group, site, scope)
     }
   }
 
@@ -88,6 +75,32 @@ export class DayConversion {
     const fields = fieldsOf(await typeIn(this.#query, this.#query, this.#binder, this.#asDays(this.#dates)))
     return columns.map((each, at) =>
       marked(each, each.type === TIMESTAMPTZ && fields[at]?.type.text === 'DATE'),
+    )
+  }
+
+  /** The folded names under which a `Date` may appear. Only operands with such a name are worth a probe. */
+  #instantNames(): Set<string> {
+    const names = new Set([...this.#dates.map(({ name }) => name), ...listedNames(this.#query)].map(folded))
+    const naming = [
+      ...nodesIn(this.#query, isExpression).filter(({ alias }) => alias),
+      // One side of a UNION names the values of the other.
+      ...nodesIn(this.#query, isQuery).filter(({ type }) => type !== 'SELECT_NODE'),
+    ]
+    for (let known = -1; known < names.size;) {
+      known = names.size
+      for (const part of naming.filter(each => this.#mayHaveInstant(each, names)))
+        for (const { alias } of nodesIn(part, isExpression)) if (alias) names.add(folded(alias))
+    }
+    return names
+  }
+
+  #mayHaveInstant(part: QueryPart, names: ReadonlySet<string>): boolean {
+    return nodesIn(part, isExpression).some(
+      each =>
+        each.class === 'STAR' ||
+        each.cast_type?.id === TIMESTAMPTZ ||
+        this.#valuesOf(each).some(types.isDate) ||
+        (each.column_names ?? []).some(name => names.has(folded(name))),
     )
   }
 
@@ -129,10 +142,14 @@ export class DayConversion {
     const comesFrom = async (dates: readonly DateColumn[]): Promise<boolean> =>
       fieldOf(await typeIn(this.#query, operand.part, this.#binder, this.#asDays(dates)), operand)?.type
         .text === 'DATE'
-    if (!(await comesFrom(this.#dates))) return undefined
+    // Trying the columns that the operand names first saves a probe for each of the others.
+    const written = nodesIn(operand.part, isExpression).flatMap(each => each.column_names ?? [])
+    const named = this.#dates.filter(({ name }) => written.map(folded).includes(folded(name)))
+    const origins = (await comesFrom(named)) ? named : this.#dates
+    if (origins !== named && !(await comesFrom(origins))) return undefined
     if (EQUALITY.test(site.type) && Object.values(site).flat().includes(operand.part)) return local(x)
-    for (const date of this.#dates) {
-      const isNeeded = !(await comesFrom(this.#dates.filter(each => each !== date)))
+    for (const date of origins) {
+      const isNeeded = !(await comesFrom(origins.filter(each => each !== date)))
       if (isNeeded && !(await date.holdsDays())) return undefined
     }
     return day
@@ -174,14 +191,11 @@ export class DayConversion {
   }
 }
 
-/** The names that a query gives to columns and tables. */
-function aliasesIn(query: Query): string[] {
+/** The names in lists such as `t(a, b)`, which rename columns by position. */
+function listedNames(query: Query): string[] {
   const names: unknown[] = []
-  walk(
-    query,
-    node => void names.push(['alias', 'aliases', 'column_name_alias'].map(key => Reflect.get(node, key))),
-  )
-  return names.flat(2).filter(name => typeof name === 'string')
+  walk(query, node => void names.push(Reflect.get(node, 'aliases'), Reflect.get(node, 'column_name_alias')))
+  return names.flat().filter(name => typeof name === 'string')
 }
 
 /** DuckDB's optimizer compares a DATE with a constant instant by its time of day in UTC, which misses local midnight. */
@@ -199,9 +213,4 @@ function fieldOf(type: SqlType | undefined, { column }: Operand): Field | undefi
   return typeof column === 'number'
     ? fieldsOf(type)[column]
     : fieldsOf(type).find(({ name }) => folded(name) === folded(column))
-}
-
-function withReplaced(part: From | Query, list: { key: string; value: Expression }[]): From | Query {
-  const rows = select([{ ...star(), replace_list: list }], isQuery(part) ? derivedTable(part) : part)
-  return isQuery(part) ? rows : derivedTable(rows, part.alias)
 }

@@ -13,6 +13,8 @@ export async function rewriteListParameters(
   binder: Binder,
 ): Promise<void> {
   if (!values.values().some(Array.isArray)) return
+  // A query that binds needs no conversion, and is spared the probes.
+  const isMistyped = (await binder.failureOf(query)) !== undefined
   const sqlOf = async (part: Expression): Promise<string> => `(${await binder.printExpression(part)})`
   for (const [test, scope] of inBindOrder(query, query)) {
     if (!isExpression(test)) continue
@@ -20,7 +22,7 @@ export async function rewriteListParameters(
     const items = list && values.get(parameterOf(list))
     if (!list || !x || !Array.isArray(items)) continue
     const hasText = items.some(item => typeof item === 'string')
-    const own = (await typeIn(query, x, binder))?.text
+    const own = isMistyped ? (await typeIn(query, x, binder))?.text : undefined
     if (own !== undefined && hasText !== /^(?:VARCHAR|STRING_LITERAL)$/.test(own)) {
       const type = hasText ? `${own}[]` : (await typeIn(query, list, binder))?.text.slice(0, -'[]'.length)
       const text = hasText ? list : x

@@ -9,7 +9,7 @@ export interface Operand {
 }
 
 const COMBINING =
-  /^(?:OPERATOR_COALESCE|greatest|least|nullif|if|list_value|(?:list_)?contains|date_?(?:diff|sub)|age|-|range|generate_series)$/
+  /^(?:OPERATOR_COALESCE|greatest|least|nullif|if|list_value|(?:list_|array_)?contains|(?:list|array)_has|date_?(?:diff|sub)|age|-|range|generate_series)$/
 
 /**
  * The groups of values that a part compares or combines, and that DuckDB therefore converts to one type.
@@ -61,6 +61,7 @@ function operandsIn(part: Expression): Operand[] {
   const isInterval = (each: Expression): boolean =>
     each.cast_type?.id === 'INTERVAL' || /^to_\w+s$/.test(each.function_name ?? '')
   const isTransparent =
-    /^(?:list_value|date_?trunc)$/.test(name) || (/^[+-]$/.test(name) && children.some(isInterval))
+    /^(?:list_value|date_?trunc)$/.test(name) ||
+    (/^(?:[+-]|date_add)$/.test(name) && children.some(isInterval))
   return isTransparent ? children.filter(each => !isInterval(each)).flatMap(operandsIn) : [{ part }]
 }

@@ -1,8 +1,6 @@
-import { DuckError } from '../duckdb/sql-errors.ts'
 import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
 import type { Binder } from './binder.ts'
 import { column, derivedTable, select, star, withArguments } from './nodes.ts'
-import { NotDistributable } from './not-distributable.ts'
 import { copied, isExpression, isFrom, isQuery, type Expression, type From, type Query } from './tree.ts'
 
 export type QueryPart = Expression | From | Query
@@ -33,18 +31,10 @@ export async function typeIn(
   substitute?: (node: object) => object | undefined,
 ): Promise<SqlType | undefined> {
   for (const probe of await probesOf(part, binder)) {
-    try {
-      await binder.describe(
-        copied(
-          copied(query, node => (node === part ? probe : undefined)),
-          substitute,
-        ),
-      )
-    } catch (error) {
-      if (!(error instanceof NotDistributable)) throw error
-      const type = error.cause instanceof DuckError ? REPORTED_TYPE.exec(error.cause.reason)?.[1] : undefined
-      if (type !== undefined) return parseSqlType(type)
-    }
+    const probed = copied(query, node => (node === part ? probe : undefined))
+    const failure = await binder.failureOf(substitute ? copied(probed, substitute) : probed)
+    const type = REPORTED_TYPE.exec(failure ?? '')?.[1]
+    if (type !== undefined) return parseSqlType(type)
   }
   return undefined
 }
@@ -68,4 +58,10 @@ export function* inBindOrder(node: unknown, outer: Query): Generator<[QueryPart,
   const keys = new Set([...(isQuery(node) ? BOUND_FIRST : []), ...Object.keys(node)])
   for (const key of keys) yield* inBindOrder(Reflect.get(node, key), isQuery(node) ? node : outer)
   if (isExpression(node) || isFrom(node) || isQuery(node)) yield [node, outer]
+}
+
+/** The table or inner query with other values in some of its columns. */
+export function withReplaced(part: From | Query, list: { key: string; value: Expression }[]): From | Query {
+  const rows = select([{ ...star(), replace_list: list }], isQuery(part) ? derivedTable(part) : part)
+  return isQuery(part) ? rows : derivedTable(rows, part.alias)
 }

@@ -50,7 +50,7 @@ export async function jsonColumns(
   const inferredColumns = new Map<string, InferredColumn>(
     leaves.filter(isOpen).map(leaf => [keyOf(leaf), { ...leaf, sample }]),
   )
-  if (!hasTimeFormat) await inferInstants([...inferredColumns.values()], database)
+  const days = hasTimeFormat ? [] : await inferInstants([...inferredColumns.values()], database)
   // JSON has one spelling for each of these, so the sample cannot contradict them.
   const isProved = ({ type }: InferredColumn): boolean =>
     type === 'BOOLEAN' || (type === 'BIGINT' && !passed.has('convert_strings_to_integers'))
@@ -74,10 +74,7 @@ export async function jsonColumns(
   // In DuckDB's own spelling.
   const columns = await database.describe(noRows(mapped(verified)))
   return {
-    // In UTC, instants are typed like Dates, and like the columns that earlier releases inferred.
-    columns: columns.map(({ name, type }) =>
-      type === TIMESTAMPTZ && !isZoned ? marked({ name, type: 'TIMESTAMP' }, true) : { name, type },
-    ),
+    columns: columns.map(column => typedLikeDates(column, days, isZoned)),
     readFor: wanted => {
       const asText = new Set(wanted.filter(({ kind }) => kind === 'parsed').map(keyOf))
       return mapped(leaf => (asText.has(keyOf(leaf)) ? 'VARCHAR' : verified(leaf)))
@@ -85,6 +82,18 @@ export async function jsonColumns(
     checks,
     warnings,
   }
+}
+
+/** A column of instants is a TIMESTAMP in UTC and a TIMESTAMPTZ elsewhere. Nested instants are always TIMESTAMPTZ. */
+function typedLikeDates(
+  { name, type }: Column,
+  days: readonly InferredColumn[],
+  isZoned: boolean,
+): SourceColumn {
+  if (type === TIMESTAMPTZ && !isZoned) return marked({ name, type: 'TIMESTAMP' }, true)
+  if (!type.includes(TIMESTAMPTZ)) return { name, type }
+  const hasTimes = !days.some(({ column }) => column === name)
+  return { ...marked({ name, type }, true), hasTimes, formerType: type.replaceAll(TIMESTAMPTZ, 'TIMESTAMP') }
 }
 
 /** With %Y in a user's format, DuckDB's reader takes 25/03/24 for the year 24. With %z, it returns the time in UTC. */

@@ -5,20 +5,26 @@ import { matches } from '../inference/value-checks.ts'
 
 const TIME = String.raw`[1-9]\d{3}-\d\d-\d\d[ T]\d\d:\d\d(?::\d\d(?:\.\d+)?)?`
 const ZONE = String.raw`(?:Z|[+-]\d\d(?::?\d\d)?)`
+const MIDNIGHT = String.raw`.{11}[0:.]+(?:Z|[+-][0:]+)`
 
 /**
  * Gives the type TIMESTAMPTZ to times of which any has `Z` or an offset, as the CSV sniffer does. DuckDB's JSON reader drops
  * the zone.
+ * @returns those whose sample has only midnights in UTC, as which JSON holds the `Date` of a DATE
  */
 export async function inferInstants(
   inferredColumns: readonly InferredColumn[],
   database: Database,
-): Promise<void> {
+): Promise<InferredColumn[]> {
   const classify = (_: InferredColumn, text: string): string =>
     `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR TRY_CAST(${text} AS TIMESTAMP) IS NULL THEN 'text' ` +
-    `WHEN ${matches(text, TIME)} THEN 'local' ELSE 'instant' END`
+    `WHEN ${matches(text, TIME)} THEN 'local' WHEN ${matches(text, MIDNIGHT)} THEN 'day' ELSE 'instant' END`
   const candidates = inferredColumns.filter(({ type }) => type === 'TIMESTAMP' || type === 'VARCHAR')
-  for (const [inferred, classes] of await classesOf(candidates, classify, database))
-    if (classes.has('instant') && (inferred.type === 'TIMESTAMP' || !classes.has('text')))
-      inferred.type = TIMESTAMPTZ
+  const days: InferredColumn[] = []
+  for (const [inferred, classes] of await classesOf(candidates, classify, database)) {
+    const hasZone = classes.has('instant') || classes.has('day')
+    if (hasZone && (inferred.type === 'TIMESTAMP' || !classes.has('text'))) inferred.type = TIMESTAMPTZ
+    if (classes.has('day') && classes.size === 1) days.push(inferred)
+  }
+  return days
 }

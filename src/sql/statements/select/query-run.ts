@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { Database } from '../../duckdb/database.ts'
 import { loadLibrary } from '../../duckdb/library.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -11,16 +10,10 @@ import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
-import {
-  atUtc,
-  holdsDates,
-  isDay,
-  isUtcMidnight,
-  withZones,
-  type SourceColumn,
-} from '../../duckdb/instants.ts'
+import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
+import { dateColumnsOf, warnOfUnconvertedDays } from './date-columns.ts'
 import { withInstants } from './with-instants.ts'
 import { withObjectFields } from './with-object-fields.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
@@ -35,6 +28,7 @@ import { bindError } from '../../parser/bind-error.ts'
 import { Binder } from '../../parser/binder.ts'
 import { isDeterministic } from '../../parser/determinism.ts'
 import { DayConversion, type DateColumn } from '../../parser/day-conversion.ts'
+import { keepFormerInstants } from '../../parser/former-instants.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
 import { warnOfRunZone } from '../../parser/run-zone.ts'
 import { Functions } from '../../parser/functions.ts'
@@ -46,9 +40,6 @@ import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { tablesIn, type Query } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
-
-/** Which columns of a table hold only days. A query is bound several times. */
-const knownDays = new WeakMap<TableSource, Map<string, boolean>>()
 
 /** A query as it was given, and the context that can run it. */
 export interface QuerySpec {
@@ -194,18 +185,15 @@ class QueryRun {
       Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
       declared.set(table.table_name, source)
       schemas.set(table.table_name, columns)
-      for (const each of await source.columns(this.#action))
-        if (holdsDates(each))
-          dates.push({
-            table: table.table_name,
-            name: each.name,
-            holdsDays: () => this.#holdsDays(written, source, each),
-          })
+      const [answers, textsIn] = [this.#spec.days?.get(written), this.#textsIn.bind(this, source)]
+      dates.push(...(await dateColumnsOf(table.table_name, source, { answers, textsIn }, this.#action)))
     }
     const { clocks = new Map<string, [string, string]>(), parameters, isZoned } = this.#spec
     await pinCurrentTime(tree, known, binder, clocks)
     await rewriteListParameters(tree, parameters, binder)
     const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    for (const warning of await keepFormerInstants(tree, schemas, binder))
+      this.#spec.environment.onWarning(warning)
     const days = isZoned ? new DayConversion(tree, dates, this.#spec, binder) : undefined
     await days?.convert()
     await warnOfRunZone({ tree, schemas, dates, clocks: [...clocks.keys()] }, this.#spec, binder)
@@ -237,26 +225,10 @@ class QueryRun {
     })
   }
 
-  async #holdsDays(table: string, source: TableSource, { name, hasTimes }: SourceColumn): Promise<boolean> {
-    const days =
-      this.#spec.days?.get(table) ?? getOrInsert(knownDays, source, () => new Map<string, boolean>())
-    if (!days.has(name) && hasTimes) days.set(name, false)
-    if (!days.has(name)) {
-      const sql = `SELECT '' AS value FROM t WHERE NOT ${isUtcMidnight(identifier(name))} LIMIT 1`
-      const part = {
-        ...(await readStatement(sql, new Map(), this.#binder)),
-        sources: new Map([['t', source]]),
-      }
-      const times = await textsOf(
-        `the times in "${name}"`,
-        part,
-        this.#spec,
-        this.#action,
-        this.#runner.reports,
-      )
-      days.set(name, times.length === 0)
-    }
-    return days.get(name)!
+  /** Runs a query on one table, which it names `t`. */
+  async #textsIn(source: TableSource, purpose: string, sql: string): Promise<string[]> {
+    const part = { ...(await readStatement(sql, new Map(), this.#binder)), sources: new Map([['t', source]]) }
+    return await textsOf(purpose, part, this.#spec, this.#action, this.#runner.reports)
   }
 
   /** A tree has lost how lambdas, intervals and IS TRUE were written, which shows in implicit column names. */
@@ -309,24 +281,12 @@ class QueryRun {
         : await this.#binder.describeText(sql).catch(async (error: unknown) => {
             throw await bindError(error, this.#statement, this.#binder)
           })
-    await this.#warnOfDays([...sources.values()], reason)
+    await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
     return this.#bound(
       await withInstants(sql, withUniqueNames(columns), schemas, this.#binder),
       undefined,
       step,
     )
-  }
-
-  /** Without a tree, no `Date` is converted to its day. */
-  async #warnOfDays(sources: readonly TableSource[], reason: string): Promise<void> {
-    const { isZoned, parameters, environment } = this.#spec
-    const columns = (await Promise.all(sources.map(source => source.columns(this.#action)))).flat()
-    const hasDays = [...parameters.values()].flat().some(isDay) || columns.some(holdsDates)
-    if (isZoned && hasDays && columns.some(({ type }) => type === 'DATE'))
-      environment.onWarning(
-        `this query compares a Date at midnight UTC with a DATE as an instant in its timeZone, because ${reason}: ` +
-          `write (x AT TIME ZONE 'UTC')::DATE to compare days`,
-      )
   }
 
   #bound(columns: Column[], tree: Query | undefined, last: (rowsMax?: number) => Promise<Step>): BoundQuery {

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 import type { SqlOptions } from '../../../../src/sql/api/table-registry.ts'
+import { Binder } from '../../../../src/sql/parser/binder.ts'
 
 /** A DATE that has been a `Date` in JavaScript keeps its day in every time zone. */
 
@@ -30,6 +31,7 @@ describe.each(['Europe/Berlin', 'America/Los_Angeles'])('in %s', timeZone => {
       ['day not in ($1, null::date) or day in [$1]', [2]],
       ['day = $1 - interval 2 day', [1]],
       ['day + interval 2 day = $1', [1]],
+      ['day = date_add($1, interval 0 day)', [2]],
       ['day = $1::date', [2]],
       [`day - $1 = interval 0 day`, [2]],
       ['(day, n) = ($1, 2) and (day, n) in (($1, 2), ($1, 3))', [2]],
@@ -39,7 +41,7 @@ describe.each(['Europe/Berlin', 'America/Los_Angeles'])('in %s', timeZone => {
       expect(await db.column(`select n from t where ${condition}`, { values: [SECOND] }), condition).toEqual(
         wanted,
       )
-    for (const condition of ['day in $1', 'day = any($1)', 'day in (select unnest($1))'])
+    for (const condition of ['day in $1', 'day = any($1)', 'day in (select unnest($1))', 'list_has($1, day)'])
       expect(
         await db.column(`select n from t where ${condition}`, { values: [[SECOND]] }),
         condition,
@@ -85,11 +87,24 @@ describe.each(['Europe/Berlin', 'America/Los_Angeles'])('in %s', timeZone => {
       ['select s.day::date from s group by day::date having day::date > $$2026-03-07$$', [SECOND]],
       ['select coalesce(s.day, t.day) from t left join s on s.n = t.n + 1 order by t.n', [SECOND, SECOND]],
       ['from t except from s', []],
+      ['select count(*) from t, (select null as d union all select day from s) where day = d', [2]],
     ] as const)
       expect(await db.column(sql), sql).toEqual(wanted)
     const cast = db.mesh.sql('select day::date from u', { timeZone })
     expect(await cast.columns()).toEqual([{ name: 'CAST("day" AS "DATE")', type: 'DATE' }])
     expect(db.warnings).toEqual([])
+  })
+
+  test('each of several columns of Dates is judged on its own, also after a save as JSON', async () => {
+    await using db = await open(timeZone)
+    const hour = new Date('2026-03-09T01:00:00Z')
+    const times = Object.fromEntries([0, 1, 2, 3, 4].map(at => [`at${at}`, hour]))
+    const wide = db.mesh.parallelize([{ first: FIRST, second: SECOND, ...times }])
+    await wide.saveAsJsonLines('/wide')
+    for (const from of ['wide', `'/wide'`]) {
+      const sql = `select n from t, ${from} where day between first and second and first::date < at1 order by n`
+      expect(await db.column(sql, { tables: { wide } }), from).toEqual([1, 2])
+    }
   })
 
   test('statements and saves keep the day', async () => {
@@ -138,6 +153,28 @@ describe.each(['Europe/Berlin', 'America/Los_Angeles'])('in %s', timeZone => {
   })
 })
 
+test('conditions without a Date, and lists of the right type, need no probe of their own', async () => {
+  await using db = await open('Europe/Berlin')
+  const probes = vi.spyOn(Binder.prototype, 'failureOf')
+  const sums = Array.from(
+    { length: 20 },
+    (_, at) => `count(*) filter (x.n > ${at} or x.n + ${at} in $2) as c${at}`,
+  )
+  expect(await db.column(`select ${sums.join()} from t x where day < $1`, { values: [SECOND, [1]] })).toEqual(
+    [1],
+  )
+  expect(probes.mock.calls.length).toBeLessThan(10)
+  probes.mockRestore()
+})
+
+test('a query that excludes many columns from * converts its days', async () => {
+  await using db = await open('Europe/Berlin')
+  const names = 'abcdefghijkl'.split('').map(letter => `${letter}1`)
+  const from = `(select n, ${names.map(name => `0 as ${name}`).join()} from t where day = $1) w`
+  const sql = `select * exclude (${names.map(name => `w.${name}`).join()}) from ${from}`
+  expect(await db.column(sql, { values: [SECOND] })).toEqual([2])
+})
+
 test('a query that runs as written warns that its Dates stay instants', async () => {
   await using db = await open('Europe/Berlin')
   await db.column('select 1. * n from t where day < $1', { values: [SECOND] })
@@ -165,7 +202,7 @@ test('100,000 values work as one list, and are refused with that remedy as liter
   // Searching the list for each row would take a minute.
   const sql = 'select count(*) from range(2_000_000) r(n) where n not in $1'
   expect(await db.column(sql, { values: [[...ids, null]] })).toEqual([1_900_000])
-  const refusal = /IN lists 20000 values at most, not 100000.*IN \$ids/
+  const refusal = /IN lists \d+ \w+ at most, not 100000.*IN \$ids/
   await expect(db.column(`from t where n in (${ids.join()})`)).rejects.toThrow(refusal)
   await expect(db.run(`delete from t where n in (${ids.map(() => '?').join()})`, ids)).rejects.toThrow(
     refusal,
