@@ -24,7 +24,7 @@ type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolea
  * 1. with only the fields converted that are always null, are nested values in JSON, or are keys for a text column;
  * 2. as it was written;
  * 3. with all fields converted that are text or go to a text column, as `coalesce(s.zip, t.zip)` needs.
- * @param bind Must change nothing if it throws SQL_INVALID. It is told whether an RDD without rows was given the table's columns.
+ * @param bind Must change nothing if it throws SQL_INVALID. `isGuessed`: an empty RDD was given the table's columns.
  */
 export async function withTargetTypes<T>(
   session: Session,

@@ -71,9 +71,11 @@ export function matchNames(
 ): MatchedNames {
   const matched: MatchedNames = { sources: new Map(), targets: new Map(), renames: [], refused: [] }
   const isSynced = ([name, size]: Entry): boolean => !isLeftOut(name, size === 'directory')
-  const { synced = [], kept = [] } = Object.groupBy(target, entry => (isSynced(entry) ? 'synced' : 'kept'))
-  const spellings = new Map(kept.map(([name]) => [keyOf(name), name]))
-  const irreplaceable = new Set(kept.flatMap(([name]) => withAncestors(keyOf(name))))
+  const { synced = [], excluded = [] } = Object.groupBy(target, entry =>
+    isSynced(entry) ? 'synced' : 'excluded',
+  )
+  const spellings = new Map(excluded.map(([name]) => [keyOf(name), name]))
+  const irreplaceable = new Set(excluded.flatMap(([name]) => withAncestors(keyOf(name))))
   // Of two colliding names, the one that the target has keeps its place.
   const { known = [], added = [] } = Object.groupBy([...source].filter(isSynced).sort(byName), ([name]) =>
     target.has(name) ? 'known' : 'added',

@@ -95,12 +95,12 @@ function mergedType(stored: DeltaType, given: SqlType, column: string): DeltaTyp
   if (stored.type === 'map' && given.kind === 'map')
     return { ...stored, valueType: mergedType(stored.valueType, given.value, column) }
   if (stored.type !== 'struct' || given.kind !== 'struct') return stored
-  const kept = stored.fields.map(field => {
+  const merged = stored.fields.map(field => {
     const member = given.fields.find(({ name }) => name.toLowerCase() === field.name.toLowerCase())
     return member === undefined ? field : mergedField(field, member.type, column)
   })
-  const added = given.fields.filter(({ name }) => name !== '' && fieldNamed(kept, name) === undefined)
-  return { ...stored, fields: [...kept, ...structFields(added, column)] }
+  const added = given.fields.filter(({ name }) => name !== '' && fieldNamed(merged, name) === undefined)
+  return { ...stored, fields: [...merged, ...structFields(added, column)] }
 }
 
 /** Rejects declared types that a table would store as text and could not enforce. @throws SQL_INVALID */

@@ -91,14 +91,14 @@ export function partitionedSchema(fields: Field[], partitionBy: readonly string[
  */
 export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[]): TableSchema {
   const given = new Map(columns.map(({ name, type }) => [name.toLowerCase(), type]))
-  const kept = schema.fields.map(field => {
+  const merged = schema.fields.map(field => {
     const type = given.get(field.name.toLowerCase())
     return type === undefined || typeof field.type === 'string'
       ? field
       : mergedField(field, parseSqlType(type))
   })
   const added = columns.filter(({ name }) => fieldNamed(schema.fields, name) === undefined)
-  return { ...schema, fields: [...kept, ...newSchema(added, [], []).fields] }
+  return { ...schema, fields: [...merged, ...newSchema(added, [], []).fields] }
 }
 
 /** @throws SQL_INVALID where the columns do not match */

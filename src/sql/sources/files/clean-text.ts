@@ -117,17 +117,17 @@ export async function* withEmptiedSpaceLines(
       if (from === chunk.length && held < HELD_SPACES_MAX) continue
       if (chunk[from] !== NEWLINE && held > 0) yield Buffer.alloc(held, SPACE)
     }
-    const kept: Buffer[] = []
+    const parts: Buffer[] = []
     for (const start of starts) {
       const end = afterSpaces(chunk, start)
       if ((chunk[end] ?? NEWLINE) !== NEWLINE) continue
-      kept.push(chunk.subarray(from, start))
+      parts.push(chunk.subarray(from, start))
       from = end
     }
     const lastLine = chunk.lastIndexOf(NEWLINE) + 1
     const isOpen = lastLine > 0 && !quotes.isQuoted && afterSpaces(chunk, lastLine) === chunk.length
     held = isOpen ? chunk.length - lastLine : undefined
-    yield kept.length === 0 ? chunk.subarray(from) : Buffer.concat([...kept, chunk.subarray(from)])
+    yield parts.length === 0 ? chunk.subarray(from) : Buffer.concat([...parts, chunk.subarray(from)])
   }
 }
 
