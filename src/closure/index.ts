@@ -21,6 +21,7 @@ export { distinctDependencies, packageMissing, Packages, usePackagesOf } from '.
 export type { PackageDependency } from './package-dependency.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
+export type { Comparison, RowCondition } from './analysis/row-condition.ts'
 export { linkClosures } from './capture/link-closures.ts'
 export { childrenOf } from './syntax/simple-syntax.ts'
 export { findPackage } from './packages/package-files.ts'

@@ -131,6 +131,14 @@ export const cacheLevel = z.object({
   pinned: z.literal(true).exactOptional(),
 })
 
+/** What the optimizer has left out of a source's rows, or of the values that a shuffle carries. */
+const pruning = z.object({
+  /** Rows that are plain objects have only these fields, if they have them at all. @default all */
+  fields: z.array(text).exactOptional(),
+  /** For display: what needs whole rows, as in "describe (job.ts:12)". */
+  wholeFor: text.exactOptional(),
+})
+
 const base = {
   /** For a source: the paths that `path` joins with commas, if one of them contains a comma. */
   paths: z.array(text).exactOptional(),
@@ -150,6 +158,7 @@ const base = {
   at: text.exactOptional(),
   /** From `setName`, for explain and progress. */
   name: text.exactOptional(),
+  pruning: pruning.exactOptional(),
 }
 
 const tolerance = z
