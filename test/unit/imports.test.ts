@@ -24,7 +24,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       net: 'client config index invitations security/identity security/invitation security/secret-file',
       rdd: 'client events/job-entries events/job-view index io/remote/transfers plan/remote-access watch worker',
     },
-    { closure: 'index' },
+    { closure: 'analysis/* index' },
     { rows: '*' },
     { base: '*' },
   ],
@@ -50,6 +50,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { display: 'bundle markup plot rows-table showable', protocol: '*', children: '*' },
   ],
   'src/closure': [
+    { analysis: '*' },
     { modules: 'everywhere job-modules', worker: 'module-runner' },
     {
       capture: 'capture capture-origins environment-reads function-location link-closures plain-data refusal',
@@ -134,6 +135,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       dataset:
         'actions/element-actions context dataset environment inferred-columns lazy option-names rdd row-types run saved-columns saving table-sink',
     },
+    { optimizer: '*' },
     {
       lineage: '*',
       messages: '*',

@@ -24,6 +24,7 @@ const CONNECT_OPTIONS = {
   waitMs: true,
   defaultPartitions: true,
   speculation: true,
+  optimize: true,
   globals: true,
   runtimeEnv: RUNTIME_ENV_OPTIONS,
   log: true,

@@ -44,6 +44,8 @@ export interface MeshOptions extends ControlOptions {
   defaultPartitions?: number
   /** The default of the action option `speculation`. False disables speculative execution. @default true */
   speculation?: boolean
+  /** The default of the action option `optimize`. False disables column pruning and file skipping for RDDs. @default true */
+  optimize?: boolean
   /** Environment variables, additional packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
   /** Called with the upload progress of local files (`file:` paths). */
@@ -86,7 +88,8 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     const { onStale, onTaskOutput, onProfile } = options
     const control = new MeshControl(access, onStale === undefined ? {} : { onStale })
     const { fs } = control
-    const { onLocalFile, defaultPartitions, speculation, globals, onClose, onWarning = emitWarning } = options
+    const { defaultPartitions, speculation, optimize, globals } = options
+    const { onLocalFile, onClose, onWarning = emitWarning } = options
     const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
     const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile })
     const environment = new ProgramEnvironment(bundles, runtimeEnv.envVars)
@@ -113,6 +116,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       runtimeEnv,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
       ...(speculation === undefined ? {} : { speculation }),
+      ...(optimize === undefined ? {} : { optimize }),
       ...(globals === undefined ? {} : { globals }),
     })
     checkOptionsOf<MeshOperations>(this, CONTROL_OPTIONS, () => onWarning)

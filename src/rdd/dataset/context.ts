@@ -66,6 +66,8 @@ export interface DatasetOptions {
   defaultPartitions?: number
   /** The default of {@link ActionOptions.speculation}. @default true */
   speculation?: boolean
+  /** The default of {@link ActionOptions.optimize}. @default true */
+  optimize?: boolean
   /**
    * The size limit of a serialized closure. A larger one fails with CLOSURE_REFUSED; broadcast large values instead.
    * @default 1 MiB
@@ -111,6 +113,7 @@ export class DatasetContext {
       detacher,
       defaultPartitions = 8,
       speculation = true,
+      optimize = true,
       maxClosureBytes,
       globals,
       onWarning = emitWarning,
@@ -125,7 +128,7 @@ export class DatasetContext {
     const remoteFiles = new RemoteFiles(files)
     this.#environment = {
       ...extension,
-      runner: new JobGroups(runner, this.#variables, speculation, remoteFiles),
+      runner: new JobGroups(runner, this.#variables, { speculation, optimize }, remoteFiles),
       files: remoteFiles,
       detacher,
       persisted: new Map(),

@@ -41,12 +41,12 @@ interface Action {
  * Ledgers outlive jobs, because cached partitions and map outputs do.
  */
 export class DropTracker {
-  readonly #runner: JobRunner
+  readonly #runner: Pick<JobRunner, 'run'>
   readonly #variables: SharedVariables
   readonly #ledgers = new Map<string, DropLedger>()
   readonly #actions = new WeakMap<JobLabels, Action>()
 
-  constructor(runner: JobRunner, variables: SharedVariables) {
+  constructor(runner: Pick<JobRunner, 'run'>, variables: SharedVariables) {
     this.#runner = runner
     this.#variables = variables
   }

@@ -5,12 +5,15 @@ import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } fro
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
 import { resultPartitions } from '../lineage/requester.ts'
+import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropTracker } from './drop-tracker.ts'
 
 /** A plan with its job's labels, which never leave the requester. */
 export type LabelledPlan = Plan & { labels: JobLabels }
+
+type JobDefaults = Required<Pick<JobLabels, 'speculation' | 'optimize'>>
 
 export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
   return speculation ? plan : { ...plan, speculation: false }
@@ -26,17 +29,18 @@ export class JobGroups implements JobRunner {
   readonly #variables: SharedVariables
   readonly #running = new Map<AbortController, JobLabels>()
   readonly #tags = new Set<string>()
-  readonly #speculation: boolean
+  readonly #defaults: JobDefaults
   readonly #files: RemoteFiles
+  #optimizer: Promise<Optimizer> | undefined
   #group: { id: string; description?: string } | undefined
 
-  /** @param speculation For actions that do not have the option. */
-  constructor(runner: JobRunner, variables: SharedVariables, speculation: boolean, files: RemoteFiles) {
+  /** @param defaults For actions that do not have these options. */
+  constructor(runner: JobRunner, variables: SharedVariables, defaults: JobDefaults, files: RemoteFiles) {
     this.#files = files
-    this.#speculation = speculation
+    this.#defaults = defaults
     this.#runner = runner
     this.#variables = variables
-    this.drops = new DropTracker(runner, variables)
+    this.drops = new DropTracker({ run: (plan, options) => this.#runOptimized(plan, options) }, variables)
   }
 
   set(id: string | undefined, description: string | undefined): void {
@@ -49,20 +53,40 @@ export class JobGroups implements JobRunner {
   }
 
   /** Combines the options of one action with what is set. */
-  labels({ tags = [], speculation = this.#speculation }: Partial<JobLabels> = {}): JobLabels {
+  labels({
+    tags = [],
+    speculation = this.#defaults.speculation,
+    optimize = this.#defaults.optimize,
+  }: Partial<JobLabels> = {}): JobLabels {
     const { id, description } = this.#group ?? {}
     const callSite = actionSite()
     return {
       ...(callSite !== undefined && { callSite }),
       tags: [...this.#tags, ...tags],
       speculation,
+      optimize,
       ...(id !== undefined && { group: id }),
       ...(description !== undefined && { description }),
     }
   }
 
+  /** The context's optimizer, unless the options turn it off. It is loaded on demand, because peers never need it. */
+  async optimizer({
+    optimize = this.#defaults.optimize,
+  }: Partial<JobDefaults>): Promise<Optimizer | undefined> {
+    if (!optimize) return undefined
+    this.#optimizer ??= import('../optimizer/optimizer.ts').then(({ Optimizer }) => new Optimizer())
+    return await this.#optimizer
+  }
+
+  /** The drop tracker's own scans have no labels, and run as they are. */
+  async *#runOptimized(plan: Plan, { labels, ...options }: RunOptions): AsyncGenerator<PartialResult> {
+    const optimizer = labels && (await this.optimizer(labels))
+    yield* this.#runner.run(optimizer?.optimize(plan) ?? plan, { ...options, unoptimized: plan })
+  }
+
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {
-    const { labels = this.labels(), ...rest } = options
+    const { labels = this.labels() } = options
     const stop = new AbortController()
     const signal = options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal])
     const { description, query, callSite } = labels
@@ -75,7 +99,8 @@ export class JobGroups implements JobRunner {
       for await (const partial of this.drops.run(
         withSpeculation(granted, labels),
         {
-          ...rest,
+          ...options,
+          labels,
           signal,
           ...(name !== undefined && { name }),
           ...(query !== undefined && { query }),

@@ -16,7 +16,7 @@ import type { OutputOptions } from './saving.ts'
 /** The options of the methods of datasets, for `checkOptionsOf`, which has the compiler compare them with the methods. */
 
 export const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
-const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as const
+const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true, optimize: true } as const
 export const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
 const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>

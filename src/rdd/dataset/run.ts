@@ -24,6 +24,12 @@ export interface ActionOptions extends AbortOptions {
    * @default the option of connect(), which is true by default
    */
   speculation?: boolean
+  /**
+   * Whether the job reads and shuffles only the fields that its functions use, and skips files that its filters reject.
+   * Results are the same either way, but errors and warnings about unread values need `false`.
+   * @default the option of connect(), which is true by default
+   */
+  optimize?: boolean
   /** Tags by which `cancelJobsWithTag` finds the job, in addition to those from `addJobTag`. */
   tags?: readonly string[]
 }

@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { humanTime } from '../../base/units.ts'
+import type { RunOptions } from './job-runner.ts'
 import type { Plan, PlanNode } from './plan.ts'
 import type { detachedTerms } from './schema/detached-schema.ts'
 
@@ -163,6 +164,11 @@ export interface DetachOptions extends AbortOptions {
    */
   speculation?: boolean
   /**
+   * Whether the job reads only what its functions use, as in {@link ActionOptions.optimize}.
+   * @default the option of connect(), which is true by default
+   */
+  optimize?: boolean
+  /**
    * How long the mesh retains a result that nobody has fetched, or the finished parts of a failed save: at most 30
    * days. Only time during which the mesh is running counts.
    * @default 86_400_000 (one day)
@@ -173,9 +179,7 @@ export interface DetachOptions extends AbortOptions {
 /** The port through which datasets submit detached jobs. */
 export interface Detacher {
   /** Resolves when the plan is stored with three owners and the job is committed to the log. */
-  detach<R>(
-    plan: Plan,
-    terms: DetachedTerms,
-    options: AbortOptions & { name: string; callSite?: string },
-  ): Promise<DetachedJob<R>>
+  detach<R>(plan: Plan, terms: DetachedTerms, options: SubmitOptions): Promise<DetachedJob<R>>
 }
+
+export type SubmitOptions = Pick<RunOptions, 'signal' | 'callSite' | 'unoptimized'> & { name: string }

@@ -19,6 +19,8 @@ export interface JobLabels {
   tags: readonly string[]
   /** False: no task gets a speculative attempt. */
   speculation: boolean
+  /** False: plans run as they were frozen. @default the option of the context */
+  optimize?: boolean
   /** Where the program called the action, as "job.ts:12". */
   callSite?: string
   /** Set as soon as the action turns out to run a query. */
@@ -32,6 +34,8 @@ export interface RunOptions extends AbortOptions {
   callSite?: string
   /** Groups and tags to cancel it by (job-groups.ts). @default those set when it runs */
   labels?: JobLabels
+  /** The plan before optimization, which runs instead while some peers cannot run the optimized one. */
+  unoptimized?: Plan
   /** Yields partitions in ascending order, for streaming. Otherwise they are yielded as they finish. */
   ordered: boolean
   /**

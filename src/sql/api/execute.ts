@@ -62,12 +62,13 @@ export async function execute<Row extends object>(
     )
   const { onStart, onResult, mergeSchema = false, ...options } = given
   if (typeof mergeSchema !== 'boolean') throw sqlInvalid('mergeSchema is true or false')
-  const { signal, name, taskTimeoutMs, speculation, tags, ...sqlOptions } = options
+  const { signal, name, taskTimeoutMs, speculation, optimize, tags, ...sqlOptions } = options
   const action: ActionOptions = {
     signal,
     ...(name !== undefined && { name }),
     ...(taskTimeoutMs !== undefined && { taskTimeoutMs }),
     ...(speculation !== undefined && { speculation }),
+    ...(optimize !== undefined && { optimize }),
     ...(tags !== undefined && { tags }),
   }
   const scope = registry.scope(text, sqlOptions)

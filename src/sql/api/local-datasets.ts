@@ -60,6 +60,7 @@ const LOCAL_OPTIONS = {
   memoryLimitBytes: true,
   maxClosureBytes: true,
   speculation: true,
+  optimize: true,
   globals: true,
   runtimeEnv: RUNTIME_ENV_OPTIONS,
   onWarning: true,

@@ -130,8 +130,11 @@ async function submit<R>(
   await countBeforeDetaching(environment, plan, { signal, labels })
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
   const granted = await environment.files.withAccess(plan, true, { signal })
-  const job = await detacher.detach<R>(withSpeculation(granted, labels), terms, {
+  const unoptimized = withSpeculation(granted, labels)
+  const optimizer = await runner.optimizer(labels)
+  const job = await detacher.detach<R>(optimizer?.optimize(unoptimized) ?? unoptimized, terms, {
     signal,
+    unoptimized,
     name: name ?? sink.name,
     ...(labels.callSite !== undefined && { callSite: labels.callSite }),
   })
