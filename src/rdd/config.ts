@@ -179,6 +179,9 @@ export const JOBS = {
   waitingResultBytes: 64 * 1024 * 1024,
 } as const
 
+/** Bounds the condition by which a plan skips row groups. */
+export const CONDITION = { depthMax: 8, partsMax: 1_000, valueBytesMax: 4_096 } as const
+
 /** What the mesh stores about a query for display. Longer values are truncated. */
 export const QUERIES = {
   /** Characters of its text in the events of each of its jobs. */

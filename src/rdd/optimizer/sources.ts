@@ -24,6 +24,7 @@ export interface RecordSource {
 
 type SourceRule = (node: PlanNode, plan: Plan) => RecordSource | undefined
 
+/** Each rule has its own file. At most one applies to a node. */
 const RULES: SourceRule[] = []
 
 export function recordSource(node: PlanNode, plan: Plan): RecordSource | undefined {

@@ -19,6 +19,7 @@ export type NodeId = number
 export type FunctionRef = schema.FunctionRef
 export type ClosureRef = z.infer<typeof schema.closureRef>
 export type PartitionerSpec = z.infer<typeof schema.partitioner>
+export type Pruning = NonNullable<PlanNode['pruning']>
 export type TextSplit = z.infer<typeof schema.split>
 export type LineRange = NonNullable<TextSplit['places']>[number]
 export type TolerantText = Pick<Extract<PlanNode, { op: 'textFile' }>, 'tolerance' | 'json'>

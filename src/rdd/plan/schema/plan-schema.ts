@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import { resourcesSchema } from '../../../base/resources-schema.ts'
 import type { ClosureLinks } from '../../../closure/index.ts'
-import { JOBS } from '../../config.ts'
+import { CONDITION, JOBS } from '../../config.ts'
 import type { BroadcastRef } from '../../shared/broadcast.ts'
 import { BROADCAST } from '../../shared/shared-config.ts'
+import type { PlannedCondition } from '../inputs/planned-condition.ts'
 import { bytes, count, text } from './fields.ts'
 import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fragment-schema.ts'
 
@@ -131,10 +132,28 @@ export const cacheLevel = z.object({
   pinned: z.literal(true).exactOptional(),
 })
 
+function nestedCondition(depth: number): z.ZodType<PlannedCondition> {
+  const parts = z.array(depth === 0 ? z.never() : nestedCondition(depth - 1)).max(CONDITION.partsMax)
+  return z.discriminatedUnion('op', [
+    z.object({ op: z.enum(['and', 'or']), parts }),
+    z.object({ op: z.enum(['truthy', 'falsy']), field: text }),
+    z.object({
+      op: z.enum(['<', '<=', '>', '>=', '===', '!==', '==', '!=']),
+      field: text,
+      value: bytes.refine(({ length }) => length <= CONDITION.valueBytesMax),
+      getsTime: z.literal(true).exactOptional(),
+    }),
+  ])
+}
+
 /** What the optimizer has left out of a source's rows, or of the values that a shuffle carries. */
 const pruning = z.object({
   /** Rows that are plain objects have only these fields, if they have them at all. @default all */
   fields: z.array(text).exactOptional(),
+  /** Tasks may skip row groups in which no row meets this. */
+  condition: nestedCondition(CONDITION.depthMax).exactOptional(),
+  /** For display: how many of the source's files no partition reads. */
+  skippedFiles: count.exactOptional(),
   /** For display: what needs whole rows, as in "describe (job.ts:12)". */
   wholeFor: text.exactOptional(),
 })

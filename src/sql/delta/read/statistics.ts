@@ -1,5 +1,6 @@
 import { getOrInsert } from '../../../base/maps.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
+import { textKey } from '../../../rdd/plan/inputs/may-match.ts'
 import type { Add } from '../log/actions.ts'
 import { decimalOf, INSTANT, typeChangesOf, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
@@ -42,11 +43,6 @@ export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
 export function rowCountOf({ stats = '' }: Add): number | undefined {
   const digits = /^\{\s*"numRecords"\s*:\s*(\d+)/.exec(stats)?.[1]
   return digits === undefined ? undefined : Number(digits)
-}
-
-/** DuckDB orders strings by their UTF-8 bytes, and JavaScript by UTF-16. */
-export function textKey(text: string): string {
-  return Buffer.from(text).toString('latin1')
 }
 
 function columnStatistics(field: Field, { stats }: Add): ColumnStatistics {

@@ -1,0 +1,32 @@
+import type { Comparison, RowCondition } from '../../../closure/index.ts'
+import { decodeRows, encodeRows } from '../../../rows/index.ts'
+import { CONDITION } from '../../config.ts'
+
+/** A `RowCondition` in a plan. Constants are in the row codec, because msgpack loses -0 and lone surrogates. */
+export type PlannedCondition =
+  | { op: 'and' | 'or'; parts: PlannedCondition[] }
+  | { op: Comparison; field: string; value: Uint8Array; getsTime?: true }
+  | { op: 'truthy' | 'falsy'; field: string }
+
+const ALWAYS: PlannedCondition = { op: 'and', parts: [] }
+
+/** A part beyond the limits becomes true, which only skips less. */
+export function encodeCondition(condition: RowCondition, depth = 0): PlannedCondition {
+  if ('parts' in condition) {
+    const { op, parts } = condition
+    if (depth === CONDITION.depthMax || parts.length > CONDITION.partsMax) return ALWAYS
+    return { op, parts: parts.map(part => encodeCondition(part, depth + 1)) }
+  }
+  if (!condition.field.isWellFormed()) return ALWAYS
+  if (!('value' in condition)) return condition
+  const value = encodeRows([condition.value])
+  return value.length > CONDITION.valueBytesMax ? ALWAYS : { ...condition, value }
+}
+
+/** @throws BAD_MESSAGE for a malformed constant */
+export function decodeCondition(condition: PlannedCondition): RowCondition {
+  if ('parts' in condition) return { op: condition.op, parts: condition.parts.map(decodeCondition) }
+  if (!('value' in condition)) return condition
+  const [value] = decodeRows<Extract<RowCondition, { op: Comparison }>['value']>(condition.value)
+  return { ...condition, value }
+}
