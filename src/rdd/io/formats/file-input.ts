@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
-import type { FileRange, StoredFile } from '../../plan/plan.ts'
+import type { FileRange, Pruning, StoredFile } from '../../plan/plan.ts'
 import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
 import type { MemoryReservation } from '../../task/task-memory.ts'
@@ -27,6 +27,8 @@ export interface FileInput {
   warn(topic: string, text: string): void
   /** Counts dropped records and files, if the source tolerates errors. */
   drops?: PieceDrops | undefined
+  /** What the reader may leave out. */
+  pruning?: Pruning | undefined
   /** `bytes` yields the decompressible prefix of a truncated file, which may end mid-record. */
   isTruncated?: boolean
 }
