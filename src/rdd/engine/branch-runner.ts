@@ -63,7 +63,7 @@ export interface Destination<State> {
   /** The sink fills a table, whose content does not depend on where blocks end. */
   isTable?: boolean
   /** A step that runs after those of the branch. */
-  lastStep?: () => ResolvedStep
+  lastStep?: (() => ResolvedStep) | undefined
   /** Fast path that receives text elements as the bytes of whole lines. The bytes are valid only during the call. */
   lines?: (bytes: Uint8Array) => Promise<void>
 }
@@ -154,8 +154,7 @@ export class BranchRunner {
   ): Promise<void> {
     const hooks = this.encoderHooks(branch, result)
     const state: EncoderState = { encoder: result.encoder }
-    const destination = { name, sink: () => encoderSink, state, hooks }
-    await this.drive(branch, lastStep === undefined ? destination : { ...destination, lastStep })
+    await this.drive(branch, { name, sink: () => encoderSink, state, hooks, lastStep })
   }
 
   encoderHooks(branch: Branch, result: ResultRows): SinkHooks {

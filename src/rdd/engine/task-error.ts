@@ -9,6 +9,8 @@ import { JsonLineError } from '../io/formats/json-line.ts'
 import { failedElement, abbreviate } from '../task/failed-element.ts'
 import { errorHint } from './error-hints.ts'
 import type { LineLocation } from '../task/blocks/line-location.ts'
+import { parentIds } from '../plan/plan-graph.ts'
+import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
 /** Stack frames of the engine and of Node, which are hidden from the user. */
@@ -28,12 +30,18 @@ const VALUE_CHECKS = new URL('../../rows/values/', import.meta.url).href
 const CAUSES_MAX = 4
 /** The encoded error must stay below the length at which executors truncate the strings of a report. */
 const THROWN_CHARS_MAX = 8_000
+const PRUNED_NOTE = '; unread fields were left out, and { optimize: false } shows whole rows'
 
 /**
  * Classifies what an attempt threw: a fetch failure, an engine error with its code, or a user error.
  * @param place The input line that was being processed.
  */
-export function failedOutcome(thrown: unknown, input: TaskInput, place?: LineLocation): TaskOutcome {
+export function failedOutcome(
+  thrown: unknown,
+  input: TaskInput,
+  plan?: Plan,
+  place?: LineLocation,
+): TaskOutcome {
   if (hasCode(thrown, 'FETCH_FAILED')) {
     const { shuffle, map, peer } = thrown.details
     const locations = input.shuffles.find(each => each.shuffle === shuffle)
@@ -50,13 +58,13 @@ export function failedOutcome(thrown: unknown, input: TaskInput, place?: LineLoc
     }
   return {
     type: 'failed',
-    error: thrown instanceof ShoalError ? toWire(thrown) : userError(thrown, input, place),
+    error: thrown instanceof ShoalError ? toWire(thrown) : userError(thrown, input, plan, place),
   }
 }
 
 /** The executor fills in its own name. */
-function userError(thrown: unknown, { id }: TaskInput, line: LineLocation | undefined): WireError {
-  const { stage, partition, attempt } = id
+function userError(thrown: unknown, input: TaskInput, plan?: Plan, line?: LineLocation): WireError {
+  const { stage, partition, attempt } = input.id
   const failed = failedElement(thrown)
   const message = withoutHelperNames(headline(thrown)) + errorHint(thrown, failed?.element)
   const stack = withoutHelperNames(userStack(thrown))
@@ -69,7 +77,7 @@ function userError(thrown: unknown, { id }: TaskInput, line: LineLocation | unde
       ? `, ${line.line} of ${line.path}`
       : failed === undefined
         ? ''
-        : `, element ${abbreviate(failed.element)}`
+        : `, element ${abbreviate(failed.element)}${isPruned(plan, input) ? PRUNED_NOTE : ''}`
   const error = toWire(
     new ShoalError(
       'TASK_FAILED',
@@ -79,6 +87,13 @@ function userError(thrown: unknown, { id }: TaskInput, line: LineLocation | unde
   )
   error.details['thrown'] = encodeThrown(thrown, THROWN_CHARS_MAX, withoutOwnFrames)
   return error
+}
+
+/** Whether rows lose fields on their way to the task. */
+function isPruned(plan: Plan | undefined, { root }: TaskInput): boolean {
+  const upstream = new Set([plan?.nodes[root]])
+  for (const node of upstream) for (const id of node ? parentIds(node) : []) upstream.add(plan?.nodes[id])
+  return upstream.values().some(node => node?.pruning?.fields !== undefined)
 }
 
 function headline(thrown: unknown): string {

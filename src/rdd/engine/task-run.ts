@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { decodeRows } from '../../rows/index.ts'
+import { decodeRows, narrower } from '../../rows/index.ts'
 import { partName } from '../plan/detached-job.ts'
 import { encodePieces } from '../plan/inputs/file-pieces.ts'
 import type { FunctionRef, NodeId } from '../plan/plan.ts'
@@ -199,7 +199,9 @@ export class TaskRun {
     const openOutput = (): SpillFile => this.#task.ports.openSpill('kept')
     const output = new ShuffleWriter(partitions, partitionOf, this.#task.reservation(operator), openOutput)
     const combine = mapSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
-    const signature = ['shuffle', operator, node.by, node.combine]
+    const fields = node.pruning?.fields
+    const signature = ['shuffle', operator, node.by, node.combine, fields]
+    const lastStep = fields && ((): ResolvedStep => narrowingStep(fields, operator))
     if (combine === null) {
       const sink = (): SinkCode => bucketSink(partitions, partitionOf, operator)
       const block = this.#runner.blockHook(
@@ -208,9 +210,9 @@ export class TaskRun {
         () => output.measure(),
       )
       const state: BucketState = { output }
-      await this.#runner.drive(branch, { name, sink, signature, state, hooks: { block } })
+      await this.#runner.drive(branch, { name, sink, signature, lastStep, state, hooks: { block } })
     } else {
-      await this.#combined(branch, { name, sink: combine, signature }, output, operator)
+      await this.#combined(branch, { name, sink: combine, signature, lastStep }, output, operator)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
     // Another attempt may put the same bytes in other buckets. For plans of version 1, all releases checksum only the
@@ -228,7 +230,7 @@ export class TaskRun {
    */
   async #combined(
     branch: Branch,
-    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature'>,
+    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature' | 'lastStep'>,
     output: ShuffleWriter,
     operator: string,
   ): Promise<void> {
@@ -240,4 +242,11 @@ export class TaskRun {
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
     output.takeLast(table)
   }
+}
+
+/** Narrows the value of each pair. Other elements pass, so that the sink reports them. */
+function narrowingStep(fields: readonly string[], operator: string): ResolvedStep {
+  const narrow = narrower(fields, operator)
+  const fn = (pair: unknown): unknown => (Array.isArray(pair) ? [pair[0], narrow(pair[1])] : pair)
+  return { op: 'map', fn, operator }
 }

@@ -81,7 +81,7 @@ export class TaskRunner {
     try {
       return withUpdates(await new TaskRun(context, functions, this.#fragmentSource).run(), shared.updates())
     } catch (error) {
-      return failedOutcome(error, input, await context.failedLine())
+      return failedOutcome(error, input, plan, await context.failedLine())
     } finally {
       writeForOlderReaders(false)
       context.close()

@@ -9,6 +9,8 @@ import { generateFunction } from './generated-function.ts'
 export type RowBuilder = (columns: readonly ArrayLike<unknown>[], count: number) => unknown[]
 /** Builds one object from its values. */
 export type RecordBuilder = (values: readonly unknown[]) => Record<string, unknown>
+/** Copies some fields of a plain object. Other values pass unchanged. */
+type Narrower = (row: unknown) => unknown
 /** Returns the columns of the first `count` rows. */
 type ObjectSplitter = (rows: readonly unknown[], count: number) => unknown[][]
 
@@ -18,6 +20,7 @@ const SHAPES_MAX = 512
 const GENERATED_NAMES_MAX = 128
 const rowBuilders = new Map<string, RowBuilder>()
 const recordBuilders = new Map<string, RecordBuilder>()
+const narrowers = new Map<string, Narrower>()
 const splitters = new Map<string, ObjectSplitter>()
 
 /** @param kinds One letter per column. Each combination gets its own builder. */
@@ -51,6 +54,31 @@ function assigned(names: readonly string[], values: readonly unknown[]): Record<
   const row: Record<string, unknown> = {}
   for (let i = 0; i < names.length; i++) row[names[i]!] = values[i]
   return row
+}
+
+/**
+ * A field that a row lacks stays absent.
+ * @param user Each gets its own code, because it passes rows of other shapes.
+ */
+export function narrower(fields: readonly string[], user: string): Narrower {
+  // The `in` of the generated code would find inherited properties, and assigning `__proto__` would set the prototype.
+  if (fields.length > GENERATED_NAMES_MAX || fields.some(name => name in Object.prototype))
+    return row => (isPlain(row) ? picked(row, fields) : row)
+  return cached(narrowers, JSON.stringify([user, fields]), () => {
+    const copy = fields.map(literal).map(name => `if(${name} in row)this[${name}]=row[${name}];`)
+    const body =
+      `'use strict';function Row(row){${copy.join('')}}Row.prototype=Object.prototype;` +
+      'return row=>isPlain(row)?new Row(row):row'
+    return (generateFunction(['isPlain'], body, user) as (test: typeof isPlain) => Narrower)(isPlain)
+  })
+}
+
+function isPlain(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+}
+
+function picked(row: Record<string, unknown>, fields: readonly string[]): object {
+  return Object.fromEntries(fields.filter(name => Object.hasOwn(row, name)).map(name => [name, row[name]]))
 }
 
 export function objectSplitter(names: readonly string[]): ObjectSplitter {
