@@ -18,7 +18,7 @@ export async function* fileRows(
     const input = fileInput(task, node.files[file]!, range, operatorName(node))
     const drops = dropsOf?.(piece, input.path)
     yield* untilCorrupt(
-      { ...input, drops },
+      { ...input, drops, pruning: node.pruning },
       checked => read(checked, signal),
       () => signal.throwIfAborted(),
     )
