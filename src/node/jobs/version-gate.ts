@@ -1,11 +1,21 @@
-import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import { ignoring, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The mesh version that this build's plans need. Any may use features of 0.4.0, whose leader may still be at version 2. */
-export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
+const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
+const PRUNING_SINCE = 4
+
+/**
+ * The mesh version that peers need to run the plan. Pruning has no plan version of its own, because older clients must still
+ * decode a stored plan to resume its job. `wholeFor` is only displayed, so older peers may ignore it.
+ */
+export function meshVersionFor({ version, nodes }: Plan): number {
+  const isPruned = nodes.some(({ pruning = {} }) => Object.keys(pruning).some(key => key !== 'wholeFor'))
+  return isPruned ? PRUNING_SINCE : PLANS_SINCE[version]
+}
 
 /**
  * Holds a plan back until all peers can read it, or names the peers to upgrade. The mesh version only rises, so the gate stops
@@ -21,14 +31,17 @@ export class VersionGate {
     this.#access = access
   }
 
+  /** Whether the mesh has this version now. */
+  async allows(needed: number, options: AbortOptions): Promise<boolean> {
+    if (this.#version < needed) await this.#ask(options)
+    return this.#version >= needed
+  }
+
   /** @throws TOO_OLD */
-  async admit(planVersion: Plan['version'], { signal }: AbortOptions): Promise<void> {
-    const needed = PLANS_SINCE[planVersion]
+  async admit(needed: number, { signal }: AbortOptions): Promise<void> {
     const untilMs = performance.now() + VERSION_GATE.waitMs
     while (this.#version < needed) {
-      this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
-      const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
-      this.#version = Math.max(this.#version, status.version)
+      const status = await this.#ask({ signal })
       if (this.#version >= needed) return
       // A silent peer soon answers or is marked down, and either may let the version rise.
       const isUndecided = status.outdated.length === 0 && status.silent.length > 0
@@ -42,18 +55,25 @@ export class VersionGate {
    * spares a program's first job two round trips.
    * @throws TOO_OLD
    */
-  async send<T>(planVersion: Plan['version'], options: AbortOptions, request: () => Promise<T>): Promise<T> {
-    const needed = PLANS_SINCE[planVersion]
-    if (this.#version >= needed) return await request()
-    try {
-      const reply = await request()
-      this.#version = Math.max(this.#version, needed)
-      return reply
-    } catch (error) {
-      if (!hasCode(error, 'TOO_OLD')) throw error
-    }
-    await this.admit(planVersion, options)
+  async send<T extends object>(needed: number, options: AbortOptions, request: () => Promise<T>): Promise<T> {
+    const reply = await this.trySend(needed, request)
+    if (reply !== undefined) return reply
+    await this.admit(needed, options)
     return await request()
+  }
+
+  /** Like `send`, but resolves to undefined if the mesh is too old. */
+  async trySend<T extends object>(needed: number, request: () => Promise<T>): Promise<T | undefined> {
+    const reply = await request().catch(ignoring('TOO_OLD'))
+    if (reply !== undefined) this.#version = Math.max(this.#version, needed)
+    return reply
+  }
+
+  async #ask({ signal }: AbortOptions): Promise<VersionStatus> {
+    this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
+    const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
+    this.#version = Math.max(this.#version, status.version)
+    return status
   }
 }
 

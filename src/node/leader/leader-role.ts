@@ -80,7 +80,7 @@ export class LeaderRole {
       log: parts.log.child({ part: 'version' }),
     })
     // A peer that has just lost the lead may answer too: the log has the last word on the version.
-    parts.transport.handle(meshVersion, () => this.#versions.raise())
+    parts.transport.handle(meshVersion, () => this.#versions.status())
     membership.onChange(() => parts.jobs.leading?.wake())
     meshLog.onApplied(({ part }) => {
       parts.jobs.leading?.wake()

@@ -29,6 +29,7 @@ export class VersionMonitor {
   #timer: NodeJS.Timeout | undefined
   /** When this leader first saw each member down, by name. */
   #downSinceMs = new Map<string, number>()
+  #lagging: Omit<VersionStatus, 'version'> = { outdated: [], silent: [] }
 
   constructor(parts: VersionMonitorParts) {
     this.#parts = parts
@@ -50,8 +51,13 @@ export class VersionMonitor {
     this.#downSinceMs.clear()
   }
 
+  /** Names the peers of the last check instead of asking them, so that a silent peer delays no job. */
+  status(): VersionStatus {
+    return { version: Math.max(this.#parts.current(), MESH_VERSION_MIN), ...this.#lagging }
+  }
+
   /** Raises the version as far as all peers know it. */
-  async raise(): Promise<VersionStatus> {
+  async raise(): Promise<void> {
     const { newest, current, known, propose, log } = this.#parts
     const peers = newest > Math.max(current(), MESH_VERSION_MIN) ? this.#withoutLongDown(await known()) : []
     const version = Math.min(newest, ...peers.map(peer => peer.version ?? MESH_VERSION_MIN))
@@ -59,8 +65,7 @@ export class VersionMonitor {
       await propose({ type: 'raise-version', version, program: VERSION })
       log.info({ version }, 'all peers know a newer version of messages and log entries, and use it')
     }
-    return {
-      version: current(),
+    this.#lagging = {
       outdated: peers.flatMap(peer =>
         peer.version !== undefined && peer.version < newest ? [peer.name] : [],
       ),

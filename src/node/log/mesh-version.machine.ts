@@ -4,9 +4,9 @@ import { invariant, ShoalError } from '../../base/index.ts'
  * The newest version of messages and log entries that this build supports. A release that adds something which its predecessor
  * cannot read raises it by one. Like etcd's cluster version, it takes effect once all peers support it.
  *
- * 1: releases up to 0.2.0. 2: 0.3.0. 3: since 0.4.0.
+ * 1: releases up to 0.2.0. 2: 0.3.0. 3: 0.4.0. 4: since 0.5.0.
  */
-export const MESH_VERSION = 3
+export const MESH_VERSION = 4
 
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
 export const MESH_VERSION_MIN = 3

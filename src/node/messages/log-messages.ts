@@ -169,7 +169,7 @@ export const peerStatus = message({
 /** The result of `mesh.status`: what one peer knows of itself and the mesh. */
 export type PeerStatus = z.infer<typeof meshStatus>
 
-/** Asks for the version of the mesh. The leader first raises it, if all peers know a newer one. */
+/** Asks for the version of the mesh. The leader answers at once, without asking its peers. */
 export const meshVersion = message({
   name: 'node.version',
   from: 'everyone',

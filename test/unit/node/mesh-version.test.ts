@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
-import { VersionMonitor } from '../../../src/node/leader/version-monitor.ts'
+import { VersionMonitor, type KnownVersion } from '../../../src/node/leader/version-monitor.ts'
 import { MESH_VERSION, MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
 import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.ts'
 
@@ -40,7 +40,28 @@ test('a mesh stored by an old release uses version 3 at once, and logs it withou
     propose: command => Promise.resolve(version.apply(command)),
     log: silentLogger,
   })
-  expect(await keeper.raise()).toEqual({ version: 3, outdated: [], silent: [] })
+  await keeper.raise()
+  expect(version.logged).toBe(3)
+})
+
+test('the leader reports the version while it still waits for a silent peer', async () => {
+  const version = new MeshVersion()
+  const peers = Promise.withResolvers<KnownVersion[]>()
+  const monitor = new VersionMonitor({
+    newest: 4,
+    current: () => version.logged,
+    known: () => peers.promise,
+    propose: async command => version.apply(command),
+    log: silentLogger,
+  })
+  const raised = monitor.raise()
+  expect(monitor.status()).toEqual({ version: 3, outdated: [], silent: [] })
+  peers.resolve([
+    { name: 'p1', version: 3 },
+    { name: 'p2', version: undefined },
+  ])
+  await raised
+  expect(monitor.status()).toEqual({ version: 3, outdated: ['p1'], silent: ['p2'] })
 })
 
 test('a peer that is down delays a version upgrade only as long as a restart may take', async () => {
@@ -56,9 +77,11 @@ test('a peer that is down delays a version upgrade only as long as a restart may
     propose: async command => version.apply(command),
     log: silentLogger,
   })
-  expect(await monitor.raise()).toMatchObject({ version: 3, silent: ['p2'] })
+  await monitor.raise()
+  expect(monitor.status()).toMatchObject({ version: 3, silent: ['p2'] })
   now.mockReturnValue(120_000)
-  expect(await monitor.raise()).toMatchObject({ version: 4, silent: [] })
+  await monitor.raise()
+  expect(monitor.status()).toMatchObject({ version: 4, silent: [] })
 })
 
 /** A client's gate, and a leader whose peers p1, p2, … support these versions at each request. */
@@ -77,34 +100,34 @@ test('a client asks for the version once for all its jobs, and not at all for pl
   const { gate, requests } = gateTo([3, 3])
   await gate.admit(1, {})
   expect(requests()).toBe(0)
-  await Promise.all([gate.admit(2, {}), gate.admit(2, {})])
-  await gate.admit(2, {})
+  await Promise.all([gate.admit(3, {}), gate.admit(3, {})])
+  await gate.admit(3, {})
   expect(requests()).toBe(1)
 })
 
 test('a job is refused at once while a peer is outdated, and waits for a peer whose version is unknown', async () => {
   const { gate } = gateTo([3, 2, undefined], [3, 3, undefined], [3, 3])
-  await expect(gate.admit(2, {})).rejects.toMatchObject({
+  await expect(gate.admit(3, {})).rejects.toMatchObject({
     code: 'TOO_OLD',
     details: { version: 2, needed: 3 },
     message: expect.stringContaining('upgrade p2.'),
   })
-  await gate.admit(2, {})
+  await gate.admit(3, {})
 })
 
 test('VersionGate sends a request optimistically, and asks for the version only after a rejection', async () => {
   const taken = gateTo([3, 3])
-  expect(await taken.gate.send(2, {}, () => Promise.resolve('taken'))).toBe('taken')
-  await taken.gate.admit(2, {})
+  expect(await taken.gate.send(3, {}, () => Promise.resolve({ term: 1 }))).toEqual({ term: 1 })
+  await taken.gate.admit(3, {})
   expect(taken.requests()).toBe(0)
 
   const refusal = new ShoalError('TOO_OLD', { what: 'the mesh', version: 2, needed: 3 })
   const { gate } = gateTo([3, 2], [3, 3])
-  await expect(gate.send(2, {}, () => Promise.reject(refusal))).rejects.toMatchObject({ code: 'TOO_OLD' })
+  await expect(gate.send(3, {}, () => Promise.reject(refusal))).rejects.toMatchObject({ code: 'TOO_OLD' })
   let tries = 0
-  const refusedOnce = (): Promise<number> =>
-    ++tries === 1 ? Promise.reject(refusal) : Promise.resolve(tries)
-  expect(await gate.send(2, {}, refusedOnce)).toBe(2)
+  const refusedOnce = (): Promise<object> =>
+    ++tries === 1 ? Promise.reject(refusal) : Promise.resolve({ tries })
+  expect(await gate.send(3, {}, refusedOnce)).toEqual({ tries: 2 })
 })
 
 test('the mesh version never decreases, and an outdated peer rejects it, even after a snapshot restore', () => {

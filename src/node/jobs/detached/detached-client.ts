@@ -30,6 +30,7 @@ import {
   type Plan,
   type PlanNode,
   type ResultOptions,
+  type SubmitOptions,
 } from '../../../rdd/client.ts'
 import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
@@ -39,7 +40,7 @@ import { newSessionId } from '../../run-identity.ts'
 import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
-import { VersionGate } from '../version-gate.ts'
+import { meshVersionFor, VersionGate } from '../version-gate.ts'
 import { changedInput } from './changed-inputs.ts'
 import { withStoredRows } from './stored-rows.ts'
 
@@ -67,13 +68,14 @@ export class DetachedClient implements Detacher {
   }
 
   /** Stores the plan before submitting the job, so that any leader that finds the job in the log can read its plan. */
-  async detach<R>(
-    plan: Plan,
-    terms: DetachedTerms,
-    options: AbortOptions & { name: string; callSite?: string },
-  ): Promise<DetachedJob<R>> {
-    const { signal, name, callSite } = options
-    await withFailover(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
+  async detach<R>(optimized: Plan, terms: DetachedTerms, options: SubmitOptions): Promise<DetachedJob<R>> {
+    const { signal, name, callSite, unoptimized = optimized } = options
+    const admitted = async (): Promise<Plan> => {
+      if (await this.#gate.allows(meshVersionFor(optimized), { signal })) return optimized
+      await this.#gate.admit(meshVersionFor(unoptimized), { signal })
+      return unoptimized
+    }
+    const plan = await withFailover(admitted, { signal, triesMax })
     const session = newSessionId(this.#access.writer)
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))

@@ -34,6 +34,7 @@ import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newSessionId } from '../../run-identity.ts'
+import { meshVersionFor } from '../version-gate.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
@@ -43,7 +44,7 @@ import { SharedClient } from './shared-client.ts'
 import { JobSubmitter } from './job-submitter.ts'
 import { ResultFetcher } from './result-fetcher.ts'
 import { SessionLease } from './session-lease.ts'
-import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
+import { takeResults, unlessFailed, type EncodedPlan, type OpenJob } from './open-job.ts'
 
 /**
  * The requester of jobs, in a client or an embedded peer. It retains each plan and the list of accepted results, and
@@ -147,9 +148,15 @@ export class JobClient implements JobRunner {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
-    using offered = this.#shared.rows.offer(plan, isOneMachine)
+    using offers = new DisposableStack()
     const profiling = this.#isProfiled && { profiledSession: this.session }
-    const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
+    const encode = (given: Plan): EncodedPlan => {
+      const offered = offers.use(this.#shared.rows.offer(given, isOneMachine))
+      const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
+      const hash = createHash('sha256').update(bytes).digest('hex')
+      return { bytes, hash, meshVersion: meshVersionFor(given) }
+    }
+    const { unoptimized = plan } = options
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)
     const job: OpenJob = {
@@ -157,9 +164,8 @@ export class JobClient implements JobRunner {
       name: options.name ?? last.label,
       callSite: options.callSite,
       report: options.query?.report(this.#idOf(options.query), plan, options.step),
-      plan: bytes,
-      planHash: createHash('sha256').update(bytes).digest('hex'),
-      planVersion: plan.version,
+      plan: encode(plan),
+      fallback: meshVersionFor(unoptimized) < meshVersionFor(plan) ? () => encode(unoptimized) : undefined,
       packages: plan.packages,
       bundle: runtimeEnv?.bundle,
       partitions: partitions.length,
