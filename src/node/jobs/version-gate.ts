@@ -1,4 +1,4 @@
-import { ignoring, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -8,14 +8,15 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
 const PRUNING_SINCE = 4
 
-/**
- * The mesh version that peers need to run the plan. Pruning has no plan version of its own, because older clients must still
- * decode a stored plan to resume its job. `wholeFor` is only displayed, so older peers may ignore it.
- */
+/** Pruning has no plan version, because older clients must decode a stored plan to resume its job. */
 export function meshVersionFor({ version, nodes }: Plan): number {
+  // `wholeFor` is only displayed, so older peers may ignore it.
   const isPruned = nodes.some(({ pruning = {} }) => Object.keys(pruning).some(key => key !== 'wholeFor'))
   return isPruned ? PRUNING_SINCE : PLANS_SINCE[version]
 }
+
+/** `hasFallback`: the caller has a plan for older peers, so it gets TOO_OLD at once instead of waiting. */
+type GateOptions = AbortOptions & { hasFallback?: boolean }
 
 /**
  * Holds a plan back until all peers can read it, or names the peers to upgrade. The mesh version only rises, so the gate stops
@@ -31,21 +32,17 @@ export class VersionGate {
     this.#access = access
   }
 
-  /** Whether the mesh has this version now. */
-  async allows(needed: number, options: AbortOptions): Promise<boolean> {
-    if (this.#version < needed) await this.#ask(options)
-    return this.#version >= needed
-  }
-
   /** @throws TOO_OLD */
-  async admit(needed: number, { signal }: AbortOptions): Promise<void> {
+  async admit(needed: number, { signal, hasFallback = false }: GateOptions): Promise<void> {
     const untilMs = performance.now() + VERSION_GATE.waitMs
     while (this.#version < needed) {
-      const status = await this.#ask({ signal })
+      this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
+      const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
+      this.#version = Math.max(this.#version, status.version)
       if (this.#version >= needed) return
       // A silent peer soon answers or is marked down, and either may let the version rise.
       const isUndecided = status.outdated.length === 0 && status.silent.length > 0
-      if (!isUndecided || performance.now() >= untilMs) throw tooOld(status, needed)
+      if (hasFallback || !isUndecided || performance.now() >= untilMs) throw tooOld(status, needed)
       await sleep(VERSION_GATE.pauseMs, { signal })
     }
   }
@@ -55,25 +52,17 @@ export class VersionGate {
    * spares a program's first job two round trips.
    * @throws TOO_OLD
    */
-  async send<T extends object>(needed: number, options: AbortOptions, request: () => Promise<T>): Promise<T> {
-    const reply = await this.trySend(needed, request)
-    if (reply !== undefined) return reply
+  async send<T>(needed: number, options: GateOptions, request: () => Promise<T>): Promise<T> {
+    if (this.#version >= needed) return await request()
+    try {
+      const reply = await request()
+      this.#version = Math.max(this.#version, needed)
+      return reply
+    } catch (error) {
+      if (!hasCode(error, 'TOO_OLD') || options.hasFallback === true) throw error
+    }
     await this.admit(needed, options)
     return await request()
-  }
-
-  /** Like `send`, but resolves to undefined if the mesh is too old. */
-  async trySend<T extends object>(needed: number, request: () => Promise<T>): Promise<T | undefined> {
-    const reply = await request().catch(ignoring('TOO_OLD'))
-    if (reply !== undefined) this.#version = Math.max(this.#version, needed)
-    return reply
-  }
-
-  async #ask({ signal }: AbortOptions): Promise<VersionStatus> {
-    this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
-    const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
-    this.#version = Math.max(this.#version, status.version)
-    return status
   }
 }
 

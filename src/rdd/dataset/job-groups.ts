@@ -56,7 +56,7 @@ export class JobGroups implements JobRunner {
   labels({
     tags = [],
     speculation = this.#defaults.speculation,
-    optimize = this.#defaults.optimize,
+    optimize,
   }: Partial<JobLabels> = {}): JobLabels {
     const { id, description } = this.#group ?? {}
     const callSite = actionSite()
@@ -64,17 +64,15 @@ export class JobGroups implements JobRunner {
       ...(callSite !== undefined && { callSite }),
       tags: [...this.#tags, ...tags],
       speculation,
-      optimize,
+      ...(optimize !== undefined && { optimize }),
       ...(id !== undefined && { group: id }),
       ...(description !== undefined && { description }),
     }
   }
 
   /** The context's optimizer, unless the options turn it off. It is loaded on demand, because peers never need it. */
-  async optimizer({
-    optimize = this.#defaults.optimize,
-  }: Partial<JobDefaults>): Promise<Optimizer | undefined> {
-    if (!optimize) return undefined
+  async optimizer({ optimize }: Partial<JobDefaults>): Promise<Optimizer | undefined> {
+    if (!(optimize ?? this.#defaults.optimize)) return undefined
     this.#optimizer ??= import('../optimizer/optimizer.ts').then(({ Optimizer }) => new Optimizer())
     return await this.#optimizer
   }

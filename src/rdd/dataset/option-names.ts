@@ -158,7 +158,7 @@ export const RDD_OPTIONS = {
   badRecords: [0, ACTION],
   getNumPartitions: [0, ABORT],
   partitioner: [0, ABORT],
-  explain: [0, ABORT],
+  explain: [0, { ...ABORT, optimize: true }],
   toDebugString: [0, ABORT],
 } as const
 

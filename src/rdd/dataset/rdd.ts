@@ -1822,12 +1822,13 @@ export class RDD<T> implements AsyncIterable<T> {
 
   /**
    * Describes the plan: its stages, the operators with their source lines, and why each shuffle is or is not needed.
+   * Unless `optimize` is false, it also shows the fields that `collect` would read and the files that it would skip.
    * Not in Spark. Runs no job.
    * @example
    * const plan = await mesh.range(10).keyBy(n => n % 2).groupByKey().explain()
    * plan.split('\n')[0] // → 'collect of 8 partitions in 2 stages'
    */
-  async explain(options?: AbortOptions): Promise<string> {
+  async explain(options?: Pick<ActionOptions, 'signal' | 'optimize'>): Promise<string> {
     return inspection.explain(this.#dataset, options)
   }
 

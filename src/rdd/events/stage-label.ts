@@ -1,11 +1,12 @@
 import { JOB_EVENTS } from '../config.ts'
+import { describePruning } from '../plan/inputs/describe-pruning.ts'
 import { piecesOf } from '../plan/inputs/text-splits.ts'
 import { stageNodes } from '../plan/explain.ts'
 import type { PlannedStage } from './job-event.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import type { JobSpec } from '../scheduler/scheduler-types.ts'
 
-/** Longer labels are elided in the middle. */
+/** Longer lists of a stage's operators are elided in the middle. */
 const OPERATORS_MAX = 6
 
 /** Describes the stages of a job for its `job-started` event. */
@@ -16,16 +17,18 @@ export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'cached
     const labels = nodes.map(({ label, name }) => (name === undefined ? label : `${label} "${name}"`))
     const reads = filesRead(nodes, readsLeft)
     readsLeft -= reads.length
+    const pruning = nodes.filter(node => node.pruning).map(node => `${node.label}: ${describePruning(node)}`)
     // `top`, `stats` and others all have the kind `partition`, which would read as an operator.
     if (stage.sink.kind === 'result' && plan.action.kind !== 'partition') labels.push(plan.action.kind)
     return {
       id: stage.id,
-      label: labels.length <= OPERATORS_MAX ? labels.join(' → ') : shortened(labels).join(' → '),
+      label: shortened(labels).join(' → '),
       tasks: stage.partitions.length,
       parents: stage.parents,
       sink: stage.sink.kind,
       kept: Object.keys(spec.cachedAt[stage.id] ?? {}).length,
       ...(reads.length > 0 && { reads }),
+      ...(pruning.length > 0 && { pruning: shortened(pruning) }),
     }
   })
 }
@@ -48,6 +51,7 @@ function* pathsRead(node: PlanNode): Generator<string, undefined> {
     for (const part of node.parts) yield* new Set(part.map(({ file }) => node.files[file]!.path))
 }
 
-function shortened(labels: readonly string[]): string[] {
+function shortened(labels: string[]): string[] {
+  if (labels.length <= OPERATORS_MAX) return labels
   return [...labels.slice(0, 2), '…', ...labels.slice(3 - OPERATORS_MAX)]
 }

@@ -163,10 +163,7 @@ export interface DetachOptions extends AbortOptions {
    * @default the option of connect(), which is true by default
    */
   speculation?: boolean
-  /**
-   * Whether the job reads only what its functions use, as in {@link ActionOptions.optimize}.
-   * @default the option of connect(), which is true by default
-   */
+  /** Whether only what the functions use is read, as in {@link ActionOptions.optimize}. @default the option of connect() */
   optimize?: boolean
   /**
    * How long the mesh retains a result that nobody has fetched, or the finished parts of a failed save: at most 30

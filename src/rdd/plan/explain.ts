@@ -2,6 +2,7 @@ import { counted } from '../../base/units.ts'
 import { resourcesText } from '../../base/resources.ts'
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { describePruning } from './inputs/describe-pruning.ts'
 import { decodeModules } from './modules-codec.ts'
 import { parentIds } from './plan-graph.ts'
 import { planStages } from './planner.ts'
@@ -86,8 +87,8 @@ function explainStage(
   const ids = members[stage.id]!
   const shared = ids.findLast(id => isShared(plan, members, id))
   const rows = ids.map((id): Row => {
-    const notes = [describe(plan, id), annotations.get(id) ?? '']
     const node = plan.nodes[id]!
+    const notes = [describe(plan, id), annotations.get(id) ?? '', describePruning(node)]
     if (node.op === 'shuffle')
       notes.push(`read from stage ${stages.find(({ sink }) => writes(sink, id))!.id}`)
     if (node.cached) notes.push(describeCache(node, reports.get(node.fingerprint)))

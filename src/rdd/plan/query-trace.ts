@@ -164,6 +164,6 @@ function withoutSecrets(url: string): string {
   return shown === url ? url : `${shown}…`
 }
 
-function cut(text: string, max: number = QUERIES.nameChars): string {
+export function cut(text: string, max: number = QUERIES.nameChars): string {
   return (text.length <= max ? text : `${text.slice(0, max - 1)}…`).toWellFormed()
 }

@@ -97,17 +97,18 @@ export function queryHost<Row extends object>(
   scope: QueryScope,
   action: JobOptions,
 ): QueryHost<HostedQuery<Row>> {
-  const { signal } = action
+  const { signal, optimize } = action
+  const planning = { signal, ...(optimize !== undefined && { optimize }) }
   const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
     const table = scope.query<Row>(sql, options, origin)
     return {
       table,
-      columns: () => table.columns({ signal }),
+      columns: () => table.columns(planning),
       givenColumns: async () => {
         using rows = await tableRows(environment, rowsOf(table), action)
         return rows.columns
       },
-      explain: analyze => table.explain({ analyze, signal }),
+      explain: analyze => table.explain({ ...planning, analyze }),
       write: (path, how) => writeTable(table, path, { ...action, ...how }),
       stage: async (transaction, schema, match) => {
         using rows = await tableRows(environment, rowsOf(table), action)

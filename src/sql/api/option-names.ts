@@ -62,8 +62,8 @@ export const SQL_CONTEXT_OPTIONS: typeof CONTEXT_OPTIONS & typeof OWN_OPTIONS = 
 
 export const TABLE_OPTIONS = {
   ...RDD_OPTIONS,
-  columns: [0, ABORT],
-  steps: [0, { ...ABORT, analyze: true }],
-  explain: [0, { ...ABORT, analyze: true }],
+  columns: [0, { ...ABORT, optimize: true }],
+  steps: [0, { ...ABORT, optimize: true, analyze: true }],
+  explain: [0, { ...ABORT, optimize: true, analyze: true }],
   bytes: [1, { ...ACTION, ...CSV_TEXT }],
 } as const

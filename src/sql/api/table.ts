@@ -31,7 +31,7 @@ import { freeUnreachableResults } from './stored-results.ts'
 import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
 
 /** The options of `Table.explain` and `Table.steps`. */
-export interface ExplainOptions extends AbortOptions {
+export interface ExplainOptions extends Pick<ActionOptions, 'signal' | 'optimize'> {
   /**
    * Runs all steps but the last, to report their actual sizes and the fullest task of each. Otherwise, unless an action
    * has run, sizes are estimates and the actual plan may differ.
@@ -107,7 +107,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    * @example
    * await mesh.sql('select 7 as n').columns() // → [ { name: 'n', type: 'INTEGER' } ]
    */
-  async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
+  async columns(options: Pick<ActionOptions, 'signal' | 'optimize'> = {}): Promise<readonly Column[]> {
     const action = this.#planningContext(false, options)
     return (await (await this.#query.get(options)).columns(action)).map(({ name, type }) => ({ name, type }))
   }
@@ -118,8 +118,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    * const steps = await mesh.sql('select 7 as n').steps()
    * steps.map(step => step.how) // → [ 'whole' ]
    */
-  async steps({ analyze = false, signal }: ExplainOptions = {}): Promise<SqlStep[]> {
-    const action = this.#planningContext(analyze, { signal })
+  async steps({ analyze = false, ...options }: ExplainOptions = {}): Promise<SqlStep[]> {
+    const action = this.#planningContext(analyze, options)
     return await (await this.#preparedQuery(action)).steps(action)
   }
 
@@ -130,8 +130,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    * const plan = await mesh.sql('select 7 as n').explain()
    * plan.includes('whole (1 task)') // → true
    */
-  override async explain({ analyze = false, signal }: ExplainOptions = {}): Promise<string> {
-    const action = this.#planningContext(analyze, { signal })
+  override async explain({ analyze = false, ...options }: ExplainOptions = {}): Promise<string> {
+    const action = this.#planningContext(analyze, options)
     return await (await this.#preparedQuery(action)).explain(action)
   }
 

@@ -117,7 +117,7 @@ test('a job is refused at once while a peer is outdated, and waits for a peer wh
 
 test('VersionGate sends a request optimistically, and asks for the version only after a rejection', async () => {
   const taken = gateTo([3, 3])
-  expect(await taken.gate.send(3, {}, () => Promise.resolve({ term: 1 }))).toEqual({ term: 1 })
+  expect(await taken.gate.send(3, {}, () => Promise.resolve('taken'))).toBe('taken')
   await taken.gate.admit(3, {})
   expect(taken.requests()).toBe(0)
 
@@ -125,9 +125,9 @@ test('VersionGate sends a request optimistically, and asks for the version only 
   const { gate } = gateTo([3, 2], [3, 3])
   await expect(gate.send(3, {}, () => Promise.reject(refusal))).rejects.toMatchObject({ code: 'TOO_OLD' })
   let tries = 0
-  const refusedOnce = (): Promise<object> =>
-    ++tries === 1 ? Promise.reject(refusal) : Promise.resolve({ tries })
-  expect(await gate.send(3, {}, refusedOnce)).toEqual({ tries: 2 })
+  const refusedOnce = (): Promise<number> =>
+    ++tries === 1 ? Promise.reject(refusal) : Promise.resolve(tries)
+  expect(await gate.send(3, {}, refusedOnce)).toBe(2)
 })
 
 test('the mesh version never decreases, and an outdated peer rejects it, even after a snapshot restore', () => {

@@ -70,12 +70,14 @@ export class DetachedClient implements Detacher {
   /** Stores the plan before submitting the job, so that any leader that finds the job in the log can read its plan. */
   async detach<R>(optimized: Plan, terms: DetachedTerms, options: SubmitOptions): Promise<DetachedJob<R>> {
     const { signal, name, callSite, unoptimized = optimized } = options
-    const admitted = async (): Promise<Plan> => {
-      if (await this.#gate.allows(meshVersionFor(optimized), { signal })) return optimized
-      await this.#gate.admit(meshVersionFor(unoptimized), { signal })
-      return unoptimized
+    const admitted = async (plan: Plan, hasFallback: boolean): Promise<Plan> => {
+      const admit = () => this.#gate.admit(meshVersionFor(plan), { signal, hasFallback })
+      return await withFailover(admit, { signal, triesMax }).then(() => plan)
     }
-    const plan = await withFailover(admitted, { signal, triesMax })
+    const plan = await admitted(optimized, true).catch((error: unknown) => {
+      if (!hasCode(error, 'TOO_OLD')) throw error
+      return admitted(unoptimized, false)
+    })
     const session = newSessionId(this.#access.writer)
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))

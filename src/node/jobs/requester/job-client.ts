@@ -44,7 +44,7 @@ import { SharedClient } from './shared-client.ts'
 import { JobSubmitter } from './job-submitter.ts'
 import { ResultFetcher } from './result-fetcher.ts'
 import { SessionLease } from './session-lease.ts'
-import { takeResults, unlessFailed, type EncodedPlan, type OpenJob } from './open-job.ts'
+import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
 
 /**
  * The requester of jobs, in a client or an embedded peer. It retains each plan and the list of accepted results, and
@@ -150,11 +150,11 @@ export class JobClient implements JobRunner {
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
     using offers = new DisposableStack()
     const profiling = this.#isProfiled && { profiledSession: this.session }
-    const encode = (given: Plan): EncodedPlan => {
+    const encoded = (given: Plan) => {
       const offered = offers.use(this.#shared.rows.offer(given, isOneMachine))
       const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
-      const hash = createHash('sha256').update(bytes).digest('hex')
-      return { bytes, hash, meshVersion: meshVersionFor(given) }
+      const planHash = createHash('sha256').update(bytes).digest('hex')
+      return { plan: bytes, planHash, meshVersion: meshVersionFor(given) }
     }
     const { unoptimized = plan } = options
     const last = plan.nodes.at(-1)!
@@ -164,8 +164,8 @@ export class JobClient implements JobRunner {
       name: options.name ?? last.label,
       callSite: options.callSite,
       report: options.query?.report(this.#idOf(options.query), plan, options.step),
-      plan: encode(plan),
-      fallback: meshVersionFor(unoptimized) < meshVersionFor(plan) ? () => encode(unoptimized) : undefined,
+      ...encoded(plan),
+      fallback: meshVersionFor(unoptimized) < meshVersionFor(plan) ? () => encoded(unoptimized) : undefined,
       packages: plan.packages,
       bundle: runtimeEnv?.bundle,
       partitions: partitions.length,
@@ -218,7 +218,12 @@ export class JobClient implements JobRunner {
   }
 
   async #submit(job: OpenJob): Promise<void> {
-    await this.#submitter.submit(job)
+    await this.#submitter.submit(job).catch((error: unknown) => {
+      if (!hasCode(error, 'TOO_OLD') || job.fallback === undefined || job.ended.signal.aborted) throw error
+      Object.assign(job, job.fallback(), { fallback: undefined, wasSent: false })
+      return this.#submitter.submit(job)
+    })
+    job.fallback = undefined
     this.#lease.markRenewed()
   }
 

@@ -7,9 +7,6 @@ import { earlierProgress } from '../repeated-work.ts'
 import { VersionGate } from '../version-gate.ts'
 import { takeResults, type OpenJob } from './open-job.ts'
 
-type Head = Omit<z.infer<typeof submitJob.request>, 'planHash' | 'meshVersion'>
-type Reply = z.infer<typeof submitJob.reply>
-
 /** Submits jobs to the leader, with the results accepted so far, and applies its reply to the job. */
 export class JobSubmitter {
   readonly #access: MeshAccess
@@ -28,10 +25,12 @@ export class JobSubmitter {
 
   async submit(job: OpenJob): Promise<void> {
     const over = this.#closer.takeDeferred()
-    const { term, warnings, ready } = await this.#sendNewestPlan(job, {
+    const { term, warnings, ready } = await this.#sendPlan(job, {
       jobId: job.jobId,
       name: job.name,
       session: this.#session,
+      planHash: job.planHash,
+      meshVersion: job.meshVersion,
       requester: this.#access.requester(),
       accepted: job.results.accepted(),
       ...job.report,
@@ -56,49 +55,28 @@ export class JobSubmitter {
     }
   }
 
-  /** Sends the optimized plan if the mesh supports it now, and otherwise the fallback. It never waits for an upgrade. */
-  async #sendNewestPlan(job: OpenJob, head: Head): Promise<Reply> {
-    const { plan, fallback } = job
-    if (fallback === undefined) return await this.#sendPlan(job, head)
-    job.fallback = undefined
-    const { signal } = job.ended
-    if (
-      plan.bytes.byteLength <= JOBS.inlinePlanBytes ||
-      (await this.#gate.allows(plan.meshVersion, { signal }))
-    ) {
-      const reply = await this.#gate.trySend(plan.meshVersion, () => this.#call(job, head, plan.bytes))
-      job.wasSent = reply !== undefined
-      if (reply !== undefined) return reply
-    }
-    // A job that has ended can no longer offer its rows.
-    signal.throwIfAborted()
-    job.plan = fallback()
-    return await this.#sendPlan(job, head)
-  }
-
   /**
    * Sends a small plan at once. A large one waits until the mesh version supports it, and is first offered by hash if
    * the leader may already have it.
    */
-  async #sendPlan(job: OpenJob, head: Head): Promise<Reply> {
+  async #sendPlan(
+    job: OpenJob,
+    head: z.infer<typeof submitJob.request>,
+  ): Promise<z.infer<typeof submitJob.reply>> {
     const { signal } = job.ended
-    const { bytes, meshVersion } = job.plan
-    const send = () => this.#call(job, head, bytes)
-    if (bytes.byteLength <= JOBS.inlinePlanBytes) return await this.#gate.send(meshVersion, { signal }, send)
-    await this.#gate.admit(meshVersion, { signal })
+    const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
+    const options = { signal, hasFallback: job.fallback !== undefined }
+    if (job.plan.byteLength <= JOBS.inlinePlanBytes)
+      return await this.#gate.send(job.meshVersion, options, send)
+    await this.#gate.admit(job.meshVersion, options)
     if (job.wasSent) {
       try {
-        return await this.#call(job, head)
+        return await this.#access.callLeader(submitJob, head, { signal })
       } catch (error) {
         if (!hasCode(error, 'PLAN_INVALID')) throw error
       }
     }
     job.wasSent = true
     return await send()
-  }
-
-  #call({ plan, ended: { signal } }: OpenJob, head: Head, body?: Uint8Array): Promise<Reply> {
-    const request = { ...head, planHash: plan.hash, meshVersion: plan.meshVersion }
-    return this.#access.callLeader(submitJob, request, { signal, ...(body && { body }) })
   }
 }

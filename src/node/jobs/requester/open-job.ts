@@ -11,22 +11,17 @@ import {
 import type { CoalescingRunner } from './coalescing-runner.ts'
 import type { ResultQueue } from './result-queue.ts'
 
-export interface EncodedPlan {
-  bytes: Uint8Array
-  hash: string
-  /** The mesh version that it needs. */
-  meshVersion: number
-}
-
 /** The requester's state of a running job. */
 export interface OpenJob {
   jobId: string
   name: string
   callSite: string | undefined
   report: QueryReport | undefined
-  plan: EncodedPlan
-  /** Replaces `plan` if the mesh is too old for it. Cleared by the first submission, so that later ones send the same plan. */
-  fallback: (() => EncodedPlan) | undefined
+  plan: Uint8Array
+  planHash: string
+  meshVersion: number
+  /** Replaces the plan if the mesh is too old for it. Cleared once a leader accepts the job, whose plan must not change. */
+  fallback: (() => Pick<OpenJob, 'plan' | 'planHash' | 'meshVersion'>) | undefined
   packages: Plan['packages']
   bundle: Bundle | undefined
   partitions: number

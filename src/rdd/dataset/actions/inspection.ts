@@ -3,7 +3,7 @@ import * as plans from '../../plan/explain.ts'
 import type { CacheReport } from '../../plan/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Dataset } from '../dataset.ts'
-import { sketch } from '../run.ts'
+import { sketch, type ActionOptions } from '../run.ts'
 import { inferredDelimiters } from './inferred-delimiters.ts'
 
 /** Inspects a dataset without running a job. Its files are resolved. */
@@ -28,10 +28,18 @@ export async function partitioner(
   return partitioner && { kind: partitioner.kind, numPartitions: partitioner.partitions }
 }
 
-export async function explain(dataset: Dataset, options: AbortOptions = {}): Promise<string> {
+export async function explain(
+  dataset: Dataset,
+  options: Pick<ActionOptions, 'signal' | 'optimize'> = {},
+): Promise<string> {
   const plan = await sketch(dataset, options)
   const annotations = await inferredDelimiters(plan, dataset.environment.files, options)
-  return plans.explain(plan, await cacheReportsOf(dataset, plan, options), annotations)
+  const optimizer = await dataset.environment.runner.optimizer(options)
+  return plans.explain(
+    optimizer?.preview(plan) ?? plan,
+    await cacheReportsOf(dataset, plan, options),
+    annotations,
+  )
 }
 
 export async function toDebugString(dataset: Dataset, options?: AbortOptions): Promise<string> {

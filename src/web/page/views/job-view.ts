@@ -57,6 +57,9 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
       progress: replay.status === 'running' && progress(replay),
       legend: legendOf(replay, stageButton),
       longest: longestTasks(replay),
+      pruning: stages.flatMap(({ id, pruning = [] }) =>
+        pruning.map(text => el('p.quiet', swatch(id), `stage ${id}, ${text}`)),
+      ),
       stages: stageTable(replay, stageButton),
       spent: panel({ title: 'Where the time went' }, timeSpent(replay)),
     }
@@ -82,6 +85,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
           { title: 'The plan', explain: EXPLAIN.plan },
           h(Plan, { replay, atMs, chosen: zoomed, onChoose }),
           fixed.stages,
+          fixed.pruning,
         ),
         fixed.spent,
       ),

@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest'
+import type { RowCondition } from '../../../../src/closure/index.ts'
+import { plannedStages } from '../../../../src/rdd/events/stage-label.ts'
+import { sketch } from '../../../../src/rdd/dataset/run.ts'
+import { insideOf } from '../../../../src/rdd/dataset/rdd.ts'
+import { explain } from '../../../../src/rdd/plan/explain.ts'
+import { describePruning } from '../../../../src/rdd/plan/inputs/describe-pruning.ts'
+import { encodeCondition } from '../../../../src/rdd/plan/inputs/planned-condition.ts'
+import type { Plan, Pruning } from '../../../../src/rdd/plan/plan.ts'
+import { planStages } from '../../../../src/rdd/plan/planner.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import { SMALLEST_PLAN } from '../../node/jobs/smallest-plan.ts'
+
+const described = (pruning: Pruning): string => describePruning({ ...SMALLEST_PLAN.nodes[0]!, pruning })
+
+test.each<[Pruning, string]>([
+  [{ fields: [] }, 'reads no fields'],
+  [{ fields: ['day', 'größe'], skippedFiles: 29 }, 'reads only day, größe; skips 29 files'],
+  [{ fields: ['', 'a, b', 'two\nlines'] }, String.raw`reads only '', 'a, b', 'two\nlines'`],
+  [{ fields: [...'abcdefghijk'] }, 'reads only a, b, c, d, e, f, g, h and 3 more'],
+  [{ fields: ['x'.repeat(500)] }, `reads only ${'x'.repeat(188)}…`],
+  [
+    { wholeFor: 'describe (job.ts:12)', skippedFiles: 1 },
+    'reads all fields for describe (job.ts:12); skips 1 file',
+  ],
+])('a pruned source is described (%#)', (pruning, text) => {
+  expect(described(pruning)).toBe(text)
+})
+
+test.each<[string, RowCondition]>([
+  ["day === 'a\\nb'", { op: '===', field: 'day', value: 'a\nb' }],
+  ['at >= 1970-01-01T00:00:00.000Z', { op: '>=', field: 'at', value: new Date(0) }],
+  ['at.getTime() < 5', { op: '<', field: 'at', value: 5, getsTime: true }],
+  ['false', { op: 'or', parts: [] }],
+  [
+    'id > 5n && (paid || !note)',
+    {
+      op: 'and',
+      parts: [
+        { op: '>', field: 'id', value: 5n },
+        {
+          op: 'or',
+          parts: [
+            { op: 'truthy', field: 'paid' },
+            { op: 'falsy', field: 'note' },
+          ],
+        },
+      ],
+    },
+  ],
+])('a condition is shown as %s', (text, condition) => {
+  expect(described({ condition: encodeCondition(condition) })).toBe(
+    `skips row groups that cannot match ${text}`,
+  )
+})
+
+test('a malformed condition is left out', () => {
+  const condition = { op: '<', field: 'id', value: Uint8Array.of(1, 2, 3) } as const
+  expect(described({ fields: ['id'], condition })).toBe('reads only id')
+})
+
+test('explain and the stages of a job show what sources read and shuffles carry', async () => {
+  await using local = createLocal({ files: { '/a.jsonl': '{"id":1}\n' } })
+  const frozen = await sketch(insideOf(local.jsonLines('/a.jsonl').keyBy(String).groupByKey()))
+  const nodes = frozen.nodes.map((node, id) =>
+    id === 0 || node.op === 'shuffle' ? { ...node, pruning: { fields: ['id'] } } : node,
+  )
+  const plan: Plan = { ...frozen, nodes }
+  expect(explain(plan)).toMatch(/#0 jsonLines .+; reads only id\n[^]+ groupByKey .+; carries only id;/)
+  const pruningOf = (each: Plan) =>
+    plannedStages(each, { stages: planStages(each), cachedAt: [] }).map(({ pruning }) => pruning)
+  expect(pruningOf(plan)).toEqual([['jsonLines: reads only id'], ['groupByKey: carries only id']])
+  expect(pruningOf(frozen)).toEqual([undefined, undefined])
+})
