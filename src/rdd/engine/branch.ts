@@ -54,7 +54,7 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
       return { leaf: id, partition: index, cached: true, steps, indexes, path: `${path}*` }
     if (node.op === 'steps') {
       const operator = operatorName(node)
-      steps = [...node.steps.map(step => ({ step, operator })), ...steps]
+      steps = [...node.steps.map(step => ({ step: pruned(step, node), operator })), ...steps]
       for (const { op } of node.steps)
         if (plan.version > 1 && (op === 'mapPartitions' || op === 'stream')) indexes.unshift(index)
       id = below(node.parent, id)
@@ -69,6 +69,12 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
     }
     path += `>${id}`
   }
+}
+
+/** Only the parser of `jsonLines` is a pruned step. Its fields become an argument, and so part of a pipeline's signature. */
+function pruned(step: Step, { pruning }: PlanNode): Step {
+  if (!pruning?.fields || step.op !== 'flatMap' || step.fn.kind !== 'builtin') return step
+  return { ...step, fn: { ...step.fn, args: [step.fn.args?.[0] ?? {}, pruning.fields] } }
 }
 
 /**

@@ -1,4 +1,5 @@
 import { textBytes, type TextDecodingOptions } from '../../../base/content/text-bytes.ts'
+import { narrower } from '../../../rows/index.ts'
 import type { LineRange, PlanNode, TextSplit } from '../../plan/plan.ts'
 import { piecesOf } from '../../plan/inputs/text-splits.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
@@ -36,8 +37,10 @@ function linesOf(
   split: TextSplit,
   drops: PieceDrops | undefined,
 ): BlockSource {
-  if (split.packed !== undefined) return unsplittableLines(task, node, split, drops)
-  if (split.places === undefined) return linesIn(task, node, split, split, drops)
+  if (split.places === undefined)
+    return split.packed
+      ? unsplittableLines(task, node, split, drops)
+      : linesIn(task, node, split, split, drops)
   // A sample counts nothing: the job that follows it reads all lines.
   const parts = split.places.map(place => async () => linesIn(task, node, split, place))
   return { kind: 'parts', parts }
@@ -66,14 +69,18 @@ function withJsonWarnings(task: TaskContext, path: string, decoder: ChunkDecoder
 function tolerant(
   task: TaskContext,
   path: string,
-  { json }: TextNode,
+  { json, pruning }: TextNode,
   drops: PieceDrops | undefined,
   decoder: ChunkDecoder,
 ): ChunkDecoder {
   if (json === undefined && drops === undefined) return decoder
   const parse = json && jsonOfBlocks(task, path, json, drops)
+  const narrow = pruning?.fields && narrower(pruning.fields, 'jsonLines')
   function* parsed(blocks: Iterable<Block>): Generator<Block, void, undefined> {
-    for (const block of blocks) yield parse === undefined ? block : rowsBlock(parse(block))
+    for (const block of blocks) {
+      if (parse === undefined) yield block
+      else yield rowsBlock(narrow === undefined ? parse(block) : parse(block).map(narrow))
+    }
   }
   return {
     push: chunk => parsed(decoder.push(chunk)),

@@ -1,3 +1,4 @@
+import { narrower } from '../../../rows/index.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
 import { isRounded } from './exact-number.ts'
 
@@ -50,10 +51,18 @@ let rounded: { key: string; source: string } | undefined
 /** Set by the first line with a risk of colliding keys. Until then, keys with escaped letters take the fast path. */
 let mayCollide = false
 
-/** Returns the line parser of `jsonLines`, which skips empty lines. */
-export function jsonOfLine({ decimals }: JsonOptions = {}): (line: string) => unknown[] {
+/** Returns the line parser of `jsonLines`, which skips empty lines. @param fields Objects are narrowed to these. */
+export function jsonOfLine(
+  { decimals }: JsonOptions = {},
+  fields?: readonly string[],
+): (line: string) => unknown[] {
   const revive = decimals === undefined ? recordRounding : decimals === 'string' ? decimalsAsText : exact
-  return line => (line.trim() === '' ? [] : [parseJsonLine(line, revive)])
+  if (fields === undefined) return line => (line.trim() === '' ? [] : [parseJsonLine(line, revive)])
+  const narrow = narrower(fields, 'jsonLines')
+  // Matches unless the line is an object in which each of the fields is a string, a literal or a short number.
+  const names = fields.map(name => name.replaceAll(/\W/g, '[^]')).join('|')
+  const readsLong = new RegExp(String.raw`^\s*[^\s{]|"(?:${names})"\s*:(?!\s*(?:["tfn]|-?[\d.]{1,15}[\s,}]))`)
+  return line => (line.trim() === '' ? [] : [narrow(parseJsonLine(line, revive, readsLong))])
 }
 
 /** Makes the function that parses texts of whole lines for `dropMalformed`. @param drops Undefined for a sample. */
@@ -117,14 +126,15 @@ function formatAdvice(line: string): string {
 /**
  * Parses a line of JSON. Unsafe integers become bigints, and Python's NaN and Infinity are accepted. @throws
  * JsonLineError
+ * @param readsLong In a line that does not match it, long numbers are unread, and need no slow reviver.
  */
-export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
+export function parseJsonLine(line: string, revive: Reviver = exact, readsLong?: RegExp): unknown {
   const hasEscapedKey = line.includes('\\') && ESCAPED_KEY.test(line)
   if (hasEscapedKey) mayCollide ||= COLLISION_RISK.test(line)
   try {
     return hasEscapedKey && mayCollide
       ? withPlainNames(parsed(withLongerNames(line), line, revive))
-      : parsed(line, line, revive)
+      : parsed(line, line, revive, hasEscapedKey ? undefined : readsLong)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new JsonLineError(line, new SyntaxError('JSON is nested deeper than the stack allows'))
@@ -132,11 +142,11 @@ export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
 }
 
 /** @param line For errors. */
-function parsed(text: string, line: string, revive: Reviver): unknown {
+function parsed(text: string, line: string, revive: Reviver, readsLong?: RegExp): unknown {
   try {
     const isRevived =
       revive === decimalsAsText ||
-      (SIXTEEN_DIGITS.test(text) && LONG_DIGITS.test(text)) ||
+      (SIXTEEN_DIGITS.test(text) && LONG_DIGITS.test(text) && readsLong?.test(text) !== false) ||
       (text.length > 15 && isDigit(text.charCodeAt(0)))
     return isRevived ? JSON.parse(text, revive) : JSON.parse(text)
   } catch (error) {

@@ -9,6 +9,9 @@ export interface CsvSyntax {
   escape: string
 }
 
+/** Given the first value of a record, marks the positions of later ones that may be left empty. */
+export type UnreadValues = (first: string) => readonly boolean[] | undefined
+
 /** A syntax error, with its offset in the text. */
 export class CsvError extends Error {
   readonly position: number
@@ -67,7 +70,7 @@ export class CsvParser {
   }
 
   /** Returns the next record, skipping empty lines; undefined at the end. @throws CsvError */
-  next(): string[] | undefined {
+  next(unreadAfter?: UnreadValues): string[] | undefined {
     const text = this.#text
     while (this.#at < text.length) {
       const end = this.#lineEnd(this.#at)
@@ -78,27 +81,29 @@ export class CsvParser {
       this.#recordStart = this.#at
       this.#firstLineEnd = end
       if (this.#nextQuote() >= end) {
-        const values = plainRecord(text.slice(this.#at, end), this.#syntax.delimiter)
+        const values = plainRecord(text.slice(this.#at, end), this.#syntax.delimiter, unreadAfter)
         this.#at = this.#afterLineBreak(end)
         return values
       }
       this.#firstReturnAt = this.#returnAt
-      return this.#quotedRecord()
+      return this.#quotedRecord(unreadAfter)
     }
     return undefined
   }
 
-  #quotedRecord(): string[] {
+  #quotedRecord(unreadAfter?: UnreadValues): string[] {
     const text = this.#text
     const { delimiter, quote } = this.#syntax
     const values: string[] = []
+    let unread: readonly boolean[] | undefined
     for (;;) {
+      if (values.length === 1) unread = unreadAfter?.(values[0]!)
       if (text.startsWith(quote, this.#at)) values.push(this.#quotedValue())
       else {
         const lineEnd = this.#lineEnd(this.#at)
         const delimiterAt = text.indexOf(delimiter, this.#at)
         const end = delimiterAt < 0 ? lineEnd : Math.min(delimiterAt, lineEnd)
-        values.push(retainedString(text.slice(this.#at, end)))
+        values.push(unread?.[values.length] === true ? '' : retainedString(text.slice(this.#at, end)))
         this.#at = end
       }
       if (text.startsWith(delimiter, this.#at)) {
@@ -165,11 +170,13 @@ export class CsvParser {
 }
 
 /** Splits a line without quotes. `split` would call into the runtime, which is slower. */
-function plainRecord(line: string, delimiter: string): string[] {
+function plainRecord(line: string, delimiter: string, unreadAfter?: UnreadValues): string[] {
   const values: string[] = []
+  let unread: readonly boolean[] | undefined
   for (let start = 0; start <= line.length;) {
     const end = positionOf(line, delimiter, start)
-    values.push(retainedString(line.slice(start, end)))
+    values.push(unread?.[values.length] === true ? '' : retainedString(line.slice(start, end)))
+    if (start === 0) unread = unreadAfter?.(values[0]!)
     start = end + delimiter.length
   }
   return values

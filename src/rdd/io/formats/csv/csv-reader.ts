@@ -44,6 +44,7 @@ export function csvReader(options: CsvOptions, common: CommonTypes = []): FileRe
       options,
       options.folderColumns === true ? folderColumns(input.path) : undefined,
       warn,
+      input.pruning?.fields,
     )
     const isLast = input.end === input.sizeBytes && input.isTruncated !== true
     const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0 }
@@ -76,7 +77,7 @@ async function* allRows({
       if (row !== undefined) rows.push(row)
     }
     try {
-      for (let values = parser.next(); values !== undefined; values = parser.next()) {
+      for (let values; (values = parser.next(maker.unreadAfter)) !== undefined;) {
         if (footer === undefined) add(values)
         else for (held of footer.push({ values, piece, position: parser.recordStart })) add(held.values)
       }

@@ -1,5 +1,6 @@
-import { recordBuilder, type RecordBuilder } from '../../../../rows/index.ts'
-import { totalLabel } from '../../untidy/classifier.ts'
+import { narrower, recordBuilder, type RecordBuilder } from '../../../../rows/index.ts'
+import { TOTAL_LABEL, totalLabel } from '../../untidy/classifier.ts'
+import { isDropping } from '../bad-record-options.ts'
 import { pointAdvice, pointWarning, type CsvColumn } from './csv-columns.ts'
 import {
   columnLabel,
@@ -14,7 +15,7 @@ import {
 } from './csv-warnings.ts'
 import type { CsvHead } from './csv-head.ts'
 import { isInferring, type CsvOptions } from './csv-options.ts'
-import { CsvError } from './csv-parser.ts'
+import { CsvError, type UnreadValues } from './csv-parser.ts'
 import { emptyWarning, isEmpty, totalWarning } from './csv-shape.ts'
 import { inferType, lenientReaders, strictReaders, type ValueReaders } from './csv-types.ts'
 import { isRounded } from '../exact-number.ts'
@@ -25,28 +26,35 @@ type Reader = (text: string) => unknown
 export class CsvRows {
   readonly #head: CsvHead
   readonly #options: CsvOptions
-  readonly #partitionValues: object | undefined
+  readonly #partitionValues: unknown
   readonly #warn: (warning: CsvWarning) => void
   readonly #strict: ValueReaders
   readonly #lenient: ValueReaders
   /** Undefined if no value is converted. */
   readonly #readers: (Reader | undefined)[] | undefined
+  /** The positions of the columns that rows have. Undefined for all. */
+  readonly #kept: readonly number[] | undefined
+  /** The positions of the columns that are checked whether or not rows have them, because they decide what is dropped. */
+  readonly #checked: readonly number[] = []
+  /** For the parser: the values that `rowOf` ignores, unless malformed records are dropped. */
+  readonly unreadAfter: UnreadValues | undefined
   #build: RecordBuilder | undefined
   #warnsOfEmpty: boolean
   #last: readonly string[] = []
   /** Whether errors suggest an option, which costs far more than converting a row. */
   givesAdvice = true
 
-  /** @param ofFolders Partition columns to add to each row. */
+  /** @param partitionValues Partition columns to add to each row. @param fields Objects get only these. */
   constructor(
     head: CsvHead,
     options: CsvOptions,
     partitionValues: object | undefined,
     warn: (warning: CsvWarning) => void,
+    fields?: readonly string[],
   ) {
     this.#head = head
     this.#options = options
-    this.#partitionValues = partitionValues
+    this.#partitionValues = fields ? narrower(fields, 'folders')(partitionValues) : partitionValues
     this.#warn = warn
     this.#strict = strictReaders(options)
     this.#lenient = lenientReaders(this.#strict, options)
@@ -54,6 +62,12 @@ export class CsvRows {
       isInferring(options) || typeof options.types === 'object' || options.nullValues !== undefined
     this.#readers = isTyped ? head.columns.all.map((column, index) => this.#reader(column, index)) : undefined
     this.#warnsOfEmpty = options.header === true && options.skipEmpty === undefined
+    if (fields === undefined || head.names === undefined) return
+    const unread = head.names.map(name => !fields.includes(name))
+    this.#kept = [...unread.keys()].filter(i => !unread[i])
+    if (isDropping(options)) this.#checked = [...unread.keys()].filter(i => this.#readers?.[i] !== undefined)
+    // Whether a record is empty or a total depends on all its values, unless the first one rules that out.
+    this.unreadAfter = first => (/[^\s"]/.test(first) && !TOTAL_LABEL.test(first) ? unread : undefined)
   }
 
   /** Undefined for a skipped record. @throws CsvError with position -1, which means the record's start */
@@ -65,9 +79,11 @@ export class CsvRows {
     if (names === undefined)
       return this.#readers === undefined ? values : values.map((_, i) => this.#value(values, i))
     if (values.length !== names.length) this.#checkLength(values, names.length)
-    this.#build ??= recordBuilder(names)
+    for (const i of this.#checked) this.#value(values, i)
+    this.#build ??= recordBuilder(this.#kept?.map(i => names[i]!) ?? names)
     const row = this.#build(
-      this.#readers === undefined ? values : names.map((_, i) => this.#value(values, i)),
+      this.#kept?.map(i => this.#value(values, i)) ??
+        (this.#readers === undefined ? values : names.map((_, i) => this.#value(values, i))),
     )
     return this.#partitionValues === undefined ? row : Object.assign(row, this.#partitionValues)
   }
