@@ -1,7 +1,7 @@
 import { constants, createGzip, createZstdCompress } from 'node:zlib'
 import { Readable } from 'node:stream'
 import { encodeRows } from '../../../rows/index.ts'
-import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
+import { csvFormatter, csvLayout, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../../task/config.ts'
 import { jsonText } from './json-text.ts'
 import {
@@ -59,7 +59,16 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
 }
 
 function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {
-  return saved(chunks => inText(chunks, csvText(layout)), codec)
+  return saved(async function* (chunks) {
+    const { add, output } = csvFormatter(layout)
+    for await (const rows of chunks) {
+      add(rows)
+      if (output.sizeBytes >= ENGINE.saveChunkChars) yield output.take()
+    }
+    // An empty partition may still need a header.
+    add([])
+    if (output.sizeBytes > 0) yield output.take()
+  }, codec)
 }
 
 function parquetWriter(options: PlannedParquet, operator?: string): StreamFunction {
@@ -99,8 +108,6 @@ async function* inText(
     yield Buffer.from(text)
     text = ''
   }
-  // An empty partition may still need a header.
-  text += textOf([])
   if (text !== '') yield Buffer.from(text)
 }
 

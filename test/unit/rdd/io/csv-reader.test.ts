@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { csvReader } from '../../../../src/rdd/io/formats/csv/csv-reader.ts'
 import type { FileInput } from '../../../../src/rdd/io/formats/file-input.ts'
-import { csvText } from '../../../../src/rdd/io/formats/csv/csv-text.ts'
+import { csvText } from '../../../support/rdd/csv-text.ts'
 import { partsOf } from '../../../../src/rdd/plan/inputs/file-layout.ts'
 
 function inputOf(bytes: Uint8Array, start: number, end: number, chunkBytes: number): FileInput {

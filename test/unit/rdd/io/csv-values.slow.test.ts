@@ -5,7 +5,7 @@ import { recordBuilder } from '../../../../src/rows/index.ts'
 import { readIsoDate } from '../../../../src/rdd/io/formats/csv/csv-dates.ts'
 import { readNumber } from '../../../../src/rdd/io/formats/csv/csv-numbers.ts'
 import { CsvParser } from '../../../../src/rdd/io/formats/csv/csv-parser.ts'
-import { csvText } from '../../../../src/rdd/io/formats/csv/csv-text.ts'
+import { csvText } from '../../../support/rdd/csv-text.ts'
 import { numberText } from '../../../../src/rdd/io/formats/json-text.ts'
 
 const SEEDED = { seed: 42, numRuns: 2_000 }
@@ -70,6 +70,8 @@ test('a date is read as Date reads it in UTC, unless its day does not exist', ()
   )
 })
 
+const EDGE_NUMBERS = [-0, -0.5, 0.001, 1e-6, 1e-7, 1e9, 1e9 + 1, 999_999_999.999_999, 2 ** 53 - 1, 2 ** 53]
+
 test('numbers and dates are written as in JSON, and quoted if they contain the delimiter', () => {
   const decimal = fc.tuple(fc.maxSafeInteger(), fc.nat(18)).map(([whole, places]) => whole / 10 ** places)
   const amount = fc.integer().map(whole => whole / 1_000)
@@ -77,7 +79,7 @@ test('numbers and dates are written as in JSON, and quoted if they contain the d
     fc.date({ noInvalidDate: true }),
     fc.date({ noInvalidDate: true, min: new Date('0900-01-01'), max: new Date('+010100-01-01') }),
   )
-  const number = fc.oneof(fc.double(), decimal, amount, fc.constantFrom(-0, -0.5, 0.001, 1e-7))
+  const number = fc.oneof(fc.double(), decimal, amount, fc.constantFrom(...EDGE_NUMBERS))
   fc.assert(
     fc.property(number, date, fc.constantFrom(',', '.', '-'), (value, time, delimiter) => {
       const texts = [numberText(value), time.toISOString()].map(text =>
@@ -102,4 +104,21 @@ test('a date with a custom toJSON is written as the result of toJSON', () => {
 
 test.each(['0001-01-00', '0001-00-01', '0001-13-01'])('%s is not a valid date', text => {
   expect(readIsoDate(text)).toBeUndefined()
+})
+
+test('text is written as UTF-8, and quoted only if it needs it', () => {
+  const unit = fc.constantFrom('a', ' ', ',', ';', '"', '\n', '\r', '\ufeff', 'é', '日', '😀', '\ud83d')
+  const text = fc.oneof(fc.string({ unit, maxLength: 4 }), fc.constant('long '.repeat(300)))
+  const rows = fc.array(fc.tuple(text, text), { maxLength: 2 })
+  fc.assert(
+    fc.property(rows, fc.constantFrom(',', ';', 'é'), (given, delimiter) => {
+      const cell = (value: string): string =>
+        /^\ufeff|["\r\n]/.test(value) || value.includes(delimiter)
+          ? `"${value.replaceAll('"', '""')}"`
+          : value
+      const expected = given.map(row => `${row.map(cell).join(delimiter)}\n`).join('')
+      expect(csvText({ delimiter })(given)).toBe(expected.toWellFormed())
+    }),
+    SEEDED,
+  )
 })

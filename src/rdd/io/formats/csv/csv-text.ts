@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
 import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../schema/row-schema.ts'
+import { CsvBuffer } from './csv-buffer.ts'
 
 /** Options for writing CSV. */
 export interface CsvSaveOptions {
@@ -50,26 +51,33 @@ const DETECTED_DELIMITERS = [',', ';', '\t']
  * Formats array or object rows as RFC 4180 CSV, ending each record with `\n`. null and undefined are empty, dates are
  * ISO 8601, and other objects are JSON.
  */
-export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
+export function csvFormatter(given: CsvLayout): {
+  add: (rows: Iterable<unknown>) => void
+  output: CsvBuffer
+} {
   const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
   const special = anyOf([delimiter, quote])
   const specialInHead = anyOf([delimiter, quote, ...DETECTED_DELIMITERS])
+  const output = new CsvBuffer(special)
   const quoted = (text: string): string => quote + text.replaceAll(quote, quote + quote) + quote
-  const record = (values: readonly unknown[], needsQuotes: RegExp): string => {
-    let text = ''
+  const record = (values: readonly unknown[], needsQuotes: RegExp): void => {
+    const start = output.sizeBytes
     for (let i = 0; i < values.length; i++) {
-      let each = textOf(values[i], layout.columns?.[i] ?? i)
-      if (escapeFormulas && typeof values[i] !== 'number') each = escapeFormula(each)
-      if (i > 0) text += delimiter
-      text += needsQuotes.test(each) ? quoted(each) : each
+      const value = values[i]
+      if (i > 0) output.addText(delimiter)
+      if (typeof value === 'number' && output.addNumber(value)) continue
+      let text = textOf(value, layout.columns?.[i] ?? i)
+      if (escapeFormulas && typeof value !== 'number') text = escapeFormula(text)
+      if (needsQuotes === special && output.addPlain(text)) continue
+      output.addText(needsQuotes.test(text) ? quoted(text) : text)
     }
     // Readers would skip an empty line.
-    return (text === '' ? quote + quote : text) + '\n'
+    output.addText(output.sizeBytes === start ? `${quote}${quote}\n` : '\n')
   }
   let layout = given
   let valuesOf = rowReader(layout)
   let isHeadDue = header
-  return chunk => {
+  const add = (chunk: Iterable<unknown>): void => {
     let rows = chunk
     if (layout.columns === undefined) {
       // Plans from older clients carry no inferred columns.
@@ -79,14 +87,13 @@ export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
       valuesOf = rowReader(layout)
     }
     const { columns } = layout
-    let text = ''
     if (isHeadDue && columns !== undefined) {
-      text += record(columns, specialInHead)
+      record(columns, specialInHead)
       isHeadDue = false
     }
-    for (const row of rows) text += record(valuesOf(row), special)
-    return text
+    for (const row of rows) record(valuesOf(row), special)
   }
+  return { add, output }
 }
 
 /** Also matches a leading byte-order mark, which readers would strip unless it is quoted. */
@@ -106,7 +113,7 @@ function textOf(value: unknown, column: string | number): string {
     case 'string':
       return value
     case 'number':
-      return thousandthsText(value) ?? numberText(value)
+      return numberText(value)
     case 'bigint':
     case 'boolean':
       return String(value)
@@ -120,17 +127,6 @@ function textOf(value: unknown, column: string | number): string {
     default:
       return ''
   }
-}
-
-/** From '' for 0 to '.999'. */
-const FRACTIONS = Array.from({ length: 1_000 }, (_, i) => String(i / 1_000).slice(1))
-
-/** Writes a positive number of up to three decimals, such as a price, without the search for its shortest digits. */
-function thousandthsText(value: number): string | undefined {
-  const thousandths = Math.round(value * 1_000)
-  if (value <= 0 || value >= 1e9 || thousandths / 1_000 !== value) return undefined
-  const whole = Math.floor(value)
-  return `${whole}${FRACTIONS[thousandths - 1_000 * whole]}`
 }
 
 function isUsualDate(value: object): value is Date {
