@@ -23,6 +23,8 @@ import { dependsOn } from './snapshots.ts'
 
 /** A plan and its copies hold their nodes, or a stored result could be collected as garbage while a job reads it. */
 const roots = new WeakMap<Plan['closures'], FrozenNode>()
+/** The statistics of each source, by the `files` of its plan node, which copies of the node share. */
+export const fileStatistics = new WeakMap<object, RddMarks['statistics']>()
 
 /**
  * Builds the plan that ends with `root`, numbering it and its ancestors.
@@ -90,6 +92,7 @@ function ancestors(root: FrozenNode): FrozenNode[] {
 function mark(node: PlanNode, frozen: FrozenNode, marks: RddMarks, untried: Map<Snapshot, RddMarks>): void {
   const { name, level, snapshot } = marks
   if (name !== undefined) node.name ??= name
+  if (node.op === 'files' && marks.statistics) fileStatistics.set(node.files, marks.statistics)
   // The RDD may have been persisted again, with other captured values, since a descendant took this node.
   if (level === undefined || (snapshot !== undefined && snapshot.node.fingerprint !== frozen.fingerprint))
     return

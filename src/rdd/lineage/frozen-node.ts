@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { getOrInsert } from '../../base/maps.ts'
 import { pack } from '../../base/wire.ts'
 import type { ClosureLinks, JobModules, PackageDependency, SharedHandle } from '../../closure/index.ts'
+import type { FieldStatistics } from '../plan/inputs/may-match.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
 import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
@@ -22,6 +23,8 @@ export interface RddMarks {
   cachedAs: Set<string>
   /** For a persisted RDD: the node that its first action froze. */
   snapshot?: Snapshot
+  /** For a source: what is known of its files, by their index. It stays at the requester. */
+  statistics?: (file: number, field: string) => FieldStatistics | undefined
 }
 
 export interface Snapshot {

@@ -93,7 +93,7 @@ export interface Marks extends RddMarks {
 }
 
 /** The resolved files of a source, with their metadata. `read` replaces the lineage's reader. */
-type FoundSource = Pick<Marks, 'read' | 'table'> & { files: FoundFile[] }
+type FoundSource = Pick<Marks, 'read' | 'table' | 'statistics'> & { files: FoundFile[] }
 
 /** Lets a deferred operator inspect its parents while an action freezes the lineage. */
 export interface Probe {

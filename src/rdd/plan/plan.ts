@@ -17,6 +17,7 @@ export type PlanNode = z.infer<typeof schema.node>
 export type NodeId = number
 
 export type FunctionRef = schema.FunctionRef
+export type PlannedCondition = schema.PlannedCondition
 export type ClosureRef = z.infer<typeof schema.closureRef>
 export type PartitionerSpec = z.infer<typeof schema.partitioner>
 export type Pruning = NonNullable<PlanNode['pruning']>

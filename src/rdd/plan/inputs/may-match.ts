@@ -1,16 +1,12 @@
+import { isDate } from 'node:util/types'
 import type { Comparison, RowCondition } from '../../../closure/index.ts'
 
 /** Decides from statistics whether JavaScript could accept a row of a file or row group. */
 
-/**
- * Inclusive bounds, which need not occur and are never NaN. An absent one is unknown. They have the type of the values, except that
- * dates are milliseconds and strings are `textKey`s.
- */
-export interface ValueRange {
-  type: 'number' | 'bigint' | 'date' | 'string'
-  min?: number | bigint | string | undefined
-  max?: number | bigint | string | undefined
-}
+/** Inclusive, never NaN, and unknown if absent. Dates are milliseconds, and strings are `textKey`s. */
+type Bound = number | bigint | string | undefined
+/** `number` includes bigints, and only they may have bigints as bounds. */
+type ValueRange = { type: 'number' | 'date' | 'string'; min?: Bound; max?: Bound }
 
 /** Each row's value of a field, as functions receive it, is one of `values` or lies in `range`. */
 export interface FieldStatistics {
@@ -18,8 +14,6 @@ export interface FieldStatistics {
   values: readonly unknown[]
   range?: ValueRange | undefined
 }
-
-type Compared = Extract<RowCondition, { op: Comparison }>
 
 /** Operands may be null or undefined too, and are coerced as in the filter. */
 const COMPARE: Record<Comparison, (left: unknown, right: unknown) => boolean> = {
@@ -50,36 +44,25 @@ export function mayMatch(
   const { values, range } = statistics
   if (!('value' in condition))
     return range !== undefined || values.some(value => Boolean(value) === (condition.op === 'truthy'))
-  return values.some(value => valueMayMatch(condition, value)) || (!!range && rangeMayMatch(condition, range))
+  const { op, value: constant, getsTime } = condition
+  // A row for which `getTime()` throws is read, so that the error stays.
+  if (getsTime && !(values.every(isDate) && (range === undefined || range.type === 'date'))) return true
+  // Loose equality compares the text of a Date, which depends on the time zone.
+  const hasDates = isDate(constant) || range?.type === 'date' || values.some(isDate)
+  if ((op === '==' || op === '!=') && hasDates && constant != null) return true
+  if (values.some(value => COMPARE[op](getsTime ? Number(value) : value, constant))) return true
+  return range !== undefined && rangeMayMatch(range, op, constant)
 }
 
-function valueMayMatch({ op, value: constant, getsTime }: Compared, value: unknown): boolean {
-  // A row for which the filter throws is read, so that the error stays.
-  if (getsTime && !(value instanceof Date)) return true
-  const left = getsTime ? Number(value) : value
-  // These compare the text of a Date, which depends on the time zone.
-  const isLoose = op === '==' || op === '!='
-  if (isLoose && [left, constant].some(each => each instanceof Date))
-    return op === '!=' || !isNullish(constant)
-  return COMPARE[op](left, constant)
-}
-
-/** Within one type, coercion keeps the order of numbers, so the bounds stand for all values between them. */
-function rangeMayMatch({ op, value, getsTime }: Compared, { type: stored, min, max }: ValueRange): boolean {
-  if (getsTime && stored !== 'date') return true
-  const type = getsTime ? 'number' : stored
-  const isEquality = op === '===' || op === '=='
+/** Coercion keeps the order of numbers, so the bounds stand for all values between them. */
+function rangeMayMatch({ type, min, max }: ValueRange, op: Comparison, constant: unknown): boolean {
   if (op === '!==' || op === '!=') return true
-  if (isEquality && (isNullish(value) || (op === '===' && typeof value !== type))) return false
-  if (op === '==' && (type === 'date' || value instanceof Date)) return true
+  const isEquality = op === '===' || op === '=='
+  if (isEquality && constant == null) return false
   // Invalid UTF-8 is read as U+FFFD, and only against ASCII do all strings sort as their bytes do.
   const unsafe = isEquality ? /\uFFFD/ : /\P{ASCII}/u
-  if (type === 'string' && (typeof value !== 'string' || unsafe.test(value))) return true
-  const key = type === 'string' ? textKey(String(value)) : value
-  const reaches = (bound: unknown, by: Comparison): boolean => bound === undefined || COMPARE[by](bound, key)
+  if (type === 'string' && (typeof constant !== 'string' || unsafe.test(constant))) return true
+  const key = type === 'string' ? textKey(String(constant)) : constant
+  const reaches = (bound: Bound, by: Comparison): boolean => bound === undefined || COMPARE[by](bound, key)
   return isEquality ? reaches(min, '<=') && reaches(max, '>=') : reaches(op[0] === '<' ? min : max, op)
-}
-
-function isNullish(value: unknown): boolean {
-  return value === null || value === undefined
 }

@@ -1,12 +1,7 @@
 import type { Comparison, RowCondition } from '../../../closure/index.ts'
 import { decodeRows, encodeRows } from '../../../rows/index.ts'
 import { CONDITION } from '../../config.ts'
-
-/** A `RowCondition` in a plan. Constants are in the row codec, because msgpack loses -0 and lone surrogates. */
-export type PlannedCondition =
-  | { op: 'and' | 'or'; parts: PlannedCondition[] }
-  | { op: Comparison; field: string; value: Uint8Array; getsTime?: true }
-  | { op: 'truthy' | 'falsy'; field: string }
+import type { PlannedCondition } from '../plan.ts'
 
 const ALWAYS: PlannedCondition = { op: 'and', parts: [] }
 

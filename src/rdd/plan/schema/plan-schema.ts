@@ -1,10 +1,9 @@
 import { z } from 'zod'
 import { resourcesSchema } from '../../../base/resources-schema.ts'
-import type { ClosureLinks } from '../../../closure/index.ts'
+import type { ClosureLinks, Comparison } from '../../../closure/index.ts'
 import { CONDITION, JOBS } from '../../config.ts'
 import type { BroadcastRef } from '../../shared/broadcast.ts'
 import { BROADCAST } from '../../shared/shared-config.ts'
-import type { PlannedCondition } from '../inputs/planned-condition.ts'
 import { bytes, count, text } from './fields.ts'
 import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fragment-schema.ts'
 
@@ -131,6 +130,12 @@ export const cacheLevel = z.object({
   /** Never evicted, because it cannot be recomputed (local checkpoint). */
   pinned: z.literal(true).exactOptional(),
 })
+
+/** A `RowCondition` in a plan. Constants are in the row codec, because msgpack loses -0 and lone surrogates. */
+export type PlannedCondition =
+  | { op: 'and' | 'or'; parts: PlannedCondition[] }
+  | { op: Comparison; field: string; value: Uint8Array; getsTime?: true }
+  | { op: 'truthy' | 'falsy'; field: string }
 
 function nestedCondition(depth: number): z.ZodType<PlannedCondition> {
   const parts = z.array(depth === 0 ? z.never() : nestedCondition(depth - 1)).max(CONDITION.partsMax)

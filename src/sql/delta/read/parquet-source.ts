@@ -1,20 +1,27 @@
 import { badContent } from '../../../base/content/bad-content.ts'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import type { TypeSource } from '../../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
 import { typesOfFiles } from '../../../rdd/dataset/row-types.ts'
 import { sketch } from '../../../rdd/dataset/run.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
-import type { TableColumn, TableRows, ValueShape } from '../../../rdd/io/formats/parquet/table-rows.ts'
+import {
+  partitionValue,
+  type TableColumn,
+  type TableRows,
+  type ValueShape,
+} from '../../../rdd/io/formats/parquet/table-rows.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'
 import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
 import { rowTypeOf } from '../../duckdb/sql-types.ts'
-import { duckTypeOf, isInstant, type DeltaType, type Field } from '../log/schema.ts'
+import { duckTypeOf, fieldNamed, isInstant, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, isWidened, locateFiles, partitionFields } from './data-files.ts'
 import { tableOrFiles } from './delta-path.ts'
+import { fieldStatistics } from './statistics.ts'
 
 /** `mesh.parquet()`: Parquet files, or the rows of a Delta table. */
 export function parquetSource(
@@ -34,7 +41,13 @@ export function parquetSource(
       const found = await tableOrFiles(resolver, source.paths, choice, resolve)
       if (Array.isArray(found)) {
         await warnOfTableFormats(found, resolver, warn, abort)
-        return { files: found }
+        return {
+          files: found,
+          statistics(file, field) {
+            const folders = folderColumns(options.folderColumns === true ? found[file]!.path : '')
+            return Object.hasOwn(folders, field) ? { values: [folders[field]] } : undefined
+          },
+        }
       }
       const columns = columnsOf(found, options.columns)
       fields = found.fields
@@ -51,6 +64,15 @@ export function parquetSource(
       if (found.mapping !== undefined) rows.mapping = found.mapping
       return {
         files,
+        statistics(file, field) {
+          const { add, values } = live[file]!
+          const column = columns.find(({ name }) => name === field)
+          if (column?.partition === undefined)
+            return column && fieldStatistics(fieldNamed(found.fields, field)!, add, options)
+          const text = values[column.partition]!
+          // The task reports a value that the options cannot represent.
+          return orUndefined(() => ({ values: [partitionValue(column, text, options)()] }))
+        },
         read: builtin('readParquet', [], [options, rows]),
         table: { path: found.path, id: found.metadata.id, version: found.version, isLatest },
       }

@@ -1,6 +1,7 @@
 import { getOrInsert } from '../../../base/maps.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
-import { textKey } from '../../../rdd/plan/inputs/may-match.ts'
+import type { RowOptions } from '../../../rdd/plan/fragment.ts'
+import { textKey, type FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
 import type { Add } from '../log/actions.ts'
 import { decimalOf, INSTANT, typeChangesOf, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
@@ -37,6 +38,18 @@ export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
   return add => {
     return getOrInsert(ofField, add, () => columnStatistics(field, add))
   }
+}
+
+/** What the log says about a data column in a file, in terms of the values that the Parquet reader creates. */
+export function fieldStatistics(field: Field, add: Add, options: RowOptions): FieldStatistics | undefined {
+  const { min, max, hasNoNulls, hasOnlyNulls } = statisticsOf(field)(add)
+  if (hasOnlyNulls) return { values: [null] }
+  const { type } = field
+  if (typeof type !== 'string' || (min ?? max) === undefined) return undefined
+  if (options.decimals === 'string' && decimalOf(type)) return undefined
+  const values = [...(hasNoNulls ? [] : [null]), ...(type === 'float' || type === 'double' ? [NaN] : [])]
+  const kind = type === 'string' ? 'string' : /^(?:date|timestamp)/.test(type) ? 'date' : 'number'
+  return { values, range: { type: kind, min, max } }
 }
 
 /** Writers put `numRecords` first, so the rest need not be parsed. Undefined if it is not first. */

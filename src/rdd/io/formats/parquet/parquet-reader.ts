@@ -3,6 +3,8 @@ import type { AsyncBuffer, Compressors, ParquetParsers, RowGroup } from 'hyparqu
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { corruptFile } from '../../../../base/content/corrupt-file.ts'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
+import { mayMatch, type FieldStatistics } from '../../../plan/inputs/may-match.ts'
+import { decodeCondition } from '../../../plan/inputs/planned-condition.ts'
 import type { CorruptFileOptions } from '../bad-record-options.ts'
 import { skipCorrupt } from '../corrupt-files.ts'
 import type { FileInput, FileReader } from '../file-input.ts'
@@ -10,6 +12,7 @@ import { folderColumns } from '../folder-columns.ts'
 import { parseJsonLine } from '../json-line.ts'
 import { millisecondsFor } from '../stored-values.ts'
 import { readDeletedRows, withoutDeleted } from './deleted-rows.ts'
+import { groupStatistics } from './group-statistics.ts'
 import { ParquetValueError, type ParquetValueOptions } from './parquet-values.ts'
 import { storedNames } from './stored-names.ts'
 import { fileRows, type TableRows } from './table-rows.ts'
@@ -91,8 +94,11 @@ const BATCH_ROWS = 2_048
 export function parquetReader(options: ParquetOptions, table?: TableRows): FileReader {
   const { binary = 'bytes' } = options
   return async function* (input) {
-    const { path } = input
-    const ofFolders = options.folderColumns === true && table === undefined ? folderColumns(path) : undefined
+    const { path, pruning } = input
+    const isUsed = (name: string): boolean => pruning?.fields?.includes(name) ?? true
+    const condition = pruning?.condition && decodeCondition(pruning.condition)
+    const ofFolders = options.folderColumns === true && table === undefined ? folderColumns(path) : {}
+    const constants = Object.entries(ofFolders).filter(([name]) => isUsed(name))
     const file = new ParquetFile(input)
     // Loaded lazily, because most jobs read no Parquet.
     const { parquetSchema } = await import('hyparquet')
@@ -106,11 +112,12 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
     }))
     const names = children.map(({ element }) => element.name)
     const storedName = storedNames(path, metadata.schema, table?.mapping)
+    const used = table && { ...table, columns: table.columns.filter(({ name }) => isUsed(name)) }
     const fitted =
-      table && (await file.decode(async () => fileRows(table, { path, names, storedName }, options)))
+      used && (await file.decode(async () => fileRows(used, { path, names, storedName }, options)))
     const vector = table?.vectors?.[path]
     const deletedRows = vector && (await readDeletedRows(path, vector, input))
-    const columns = fitted?.columns ?? options.columns?.filter(name => !Object.hasOwn(ofFolders ?? {}, name))
+    const columns = fitted?.columns ?? options.columns?.filter(name => !Object.hasOwn(ofFolders, name))
     const missing = columns?.find(name => !names.includes(name))
     if (missing !== undefined && metadata.num_rows > 0n)
       throw badContent(
@@ -118,10 +125,20 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
         `it has no column "${missing}"; without { columns }, each row has the columns of its file`,
       )
     const checksums = input.drops?.ignoresCorruptFiles === true
-    const wanted = columns && { columns: [...columns] }
+    const selected = pruning?.fields && !fitted ? (columns ?? names).filter(isUsed) : columns
+    const wanted = selected && { columns: selected }
     const reading = { ...wanted, file, compressors, checksums, utf8: binary === 'string' }
     const parsers = (column: string): Partial<ParquetParsers> => parsersOf(column, options, input)
+    const statisticsOf = (group: RowGroup, field: string): FieldStatistics | undefined => {
+      if (Object.hasOwn(ofFolders, field)) return { values: [ofFolders[field]] }
+      const name = fitted ? fitted.unconverted.get(field) : field
+      if (name === undefined) return undefined
+      const column = columns?.includes(name) === false ? undefined : children[names.indexOf(name)]
+      if (column !== undefined) return groupStatistics(group, column.element, options)
+      return field in Object.prototype ? undefined : { values: [undefined] }
+    }
     for (const group of groups) {
+      if (condition && !mayMatch(condition, field => statisticsOf(group, field))) continue
       input.hold(Number(group.total_byte_size))
       const only = { ...metadata, row_groups: [group], num_rows: group.num_rows }
       const before = deletedRows ? metadata.row_groups.slice(0, metadata.row_groups.indexOf(group)) : []
@@ -132,8 +149,7 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
         for (let at = 0; at < group.num_rows; at += BATCH_ROWS) {
           const count = Math.min(BATCH_ROWS, Number(group.num_rows) - at)
           const read = new Map(await file.decode(async () => next(count)))
-          for (const [name, value] of Object.entries(ofFolders ?? {}))
-            read.set(name, Array(count).fill(value))
+          for (const [name, value] of constants) read.set(name, Array(count).fill(value))
           const values = fitted === undefined ? read : await file.decode(async () => fitted.fit(read, count))
           const rows = objectBuilder([...values.keys()], 'parquet')([...values.values()], count)
           yield mask === undefined ? rows : withoutDeleted(rows, mask.subarray(at / 8))

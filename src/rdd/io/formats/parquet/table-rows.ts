@@ -35,6 +35,8 @@ type Columns = Map<string, DecodedArray>
 export interface FileRows {
   /** The columns to read from the file. */
   columns: string[]
+  /** Those of them whose values are not converted, by their names in the table. */
+  unconverted: ReadonlyMap<string, string>
   /** The table's columns for `count` rows. */
   fit: (stored: Columns, count: number) => Columns
 }
@@ -52,6 +54,7 @@ export function fileRows(
   options: ParquetValueOptions,
 ): FileRows {
   const read: string[] = []
+  const unconverted = new Map<string, string>()
   const makers = columns.map((column): ((stored: Columns, length: number) => DecodedArray) => {
     const { name, shape, partition } = column
     const own = partition === undefined ? storedName([name], names) : undefined
@@ -65,10 +68,12 @@ export function fileRows(
     }
     read.push(own)
     const fit = fitterOf(shape, [name], { storedName, isWidened, options })
+    if (fit === undefined) unconverted.set(name, own)
     return stored => (fit === undefined ? stored.get(own)! : Array.from(stored.get(own)!, fit))
   })
   return {
     columns: read,
+    unconverted,
     fit: (stored, count) => new Map(columns.map(({ name }, index) => [name, makers[index]!(stored, count)])),
   }
 }
@@ -117,8 +122,8 @@ function isRow(value: unknown): value is Row {
   return typeof value === 'object' && value !== null
 }
 
-/** Each row gets a Date or bytes of its own. */
-function partitionValue(
+/** Each row gets a Date or bytes of its own. @throws ParquetValueError */
+export function partitionValue(
   column: TableColumn,
   text: string | null,
   options: ParquetValueOptions,
