@@ -157,6 +157,8 @@ const pruning = z.object({
   fields: z.array(text).exactOptional(),
   /** Tasks may skip row groups in which no row meets this. */
   condition: nestedCondition(CONDITION.depthMax).exactOptional(),
+  /** For a shuffle: its map side may flush a small table of records whose keys hardly repeat (flush-policy.ts). */
+  flushesEarly: z.literal(true).exactOptional(),
   /** For display: how many of the source's files no partition reads. */
   skippedFiles: count.exactOptional(),
   /** For display: what needs whole rows, as in "describe (job.ts:12)". */
