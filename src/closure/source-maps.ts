@@ -88,12 +88,17 @@ export function registerFunctionMap(compiledFile: string, text: string): string 
   // For local tasks, Node may have the map already.
   if (findSourceMap(compiledFile) !== undefined) return compiledFile
   const name = `${compiledFile}?${crc32(text).toString(36)}`
-  registerPositions(name, (line, column) => {
+  registerPositions(name, positionsIn(text))
+  return name
+}
+
+/** Decodes a result of `functionMap`. */
+export function positionsIn(text: string): (line: number, column: number) => SourceLocation {
+  return (line, column) => {
     const [file = '', ...lines] = text.split('\n')
     const entries = lines.map(entry => entry.split(' ').map(Number))
     const found = entries.findLast(([at = 0, from = 0]) => at < line || (at === line && from <= column))
     const [, , originalLine = 1, originalColumn = 1] = found ?? entries[0] ?? []
     return { file, line: originalLine, column: originalColumn }
-  })
-  return name
+  }
 }

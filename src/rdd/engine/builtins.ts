@@ -4,10 +4,10 @@ import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from '../io/formats/file-readers.ts'
 import { FILE_WRITERS } from '../io/formats/file-writers.ts'
 import { S3_BUILTINS } from './builtins/s3-builtins.ts'
-import { SAMPLING_BUILTINS } from './builtins/sampling-builtins.ts'
-import { SHARED_BUILTINS } from './builtins/shared-builtins.ts'
+import { SAMPLING_BUILTINS, SAMPLING_MODELS } from './builtins/sampling-builtins.ts'
+import { SHARED_BUILTINS, SHARED_MODELS } from './builtins/shared-builtins.ts'
 import { SKETCH_BUILTINS } from './builtins/sketch-builtins.ts'
-import { STREAM_BUILTINS } from './builtins/stream-builtins.ts'
+import { STREAM_BUILTINS, STREAM_MODELS } from './builtins/stream-builtins.ts'
 import type { BuiltinFactory } from '../task/stream-step.ts'
 
 /**
@@ -114,6 +114,23 @@ const SHARED: Record<string, BuiltinFactory> = {
   ...FILE_READERS,
   ...FILE_WRITERS,
   ...S3_BUILTINS,
+}
+
+/** Other builtins are unknown code to the optimizer. */
+const MODELS: Record<string, BuiltinFactory> = {
+  ...RECORD_BUILTINS,
+  ...SHARED_BUILTINS,
+  ...SHARED_MODELS,
+  ...SAMPLING_MODELS,
+  ...STREAM_MODELS,
+}
+
+/**
+ * The function whose source tells the optimizer what a builtin reads. That is the builtin itself, unless it hands elements to
+ * other modules: then a model stands beside it, which never runs, and treats elements alike.
+ */
+export function builtinModel(name: string): BuiltinFactory | undefined {
+  return Object.hasOwn(MODELS, name) ? MODELS[name] : undefined
 }
 
 /**

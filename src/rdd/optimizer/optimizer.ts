@@ -1,14 +1,228 @@
-import type { Plan } from '../plan/plan.ts'
+import { hash } from 'node:crypto'
+import { allOf, anyOf } from '../../closure/analysis/conditions.ts'
+import {
+  attributed,
+  COMPARED,
+  fieldsOf,
+  isIndex,
+  needAt,
+  NOTHING,
+  readerOf,
+  TRACED,
+  union,
+  WHOLE,
+  within,
+  type Need,
+} from '../../closure/analysis/need.ts'
+import { higher, LEVELS, type Level } from '../../closure/analysis/values.ts'
+import type { RowCondition } from '../../closure/index.ts'
+import { operatorName } from '../engine/branch.ts'
+import { parentIds } from '../plan/plan-graph.ts'
+import type { Plan, PlanNode, Pruning } from '../plan/plan.ts'
+import { OperatorRules, type Operator } from './operator-rules.ts'
+import type { RecordSource } from './record-source.ts'
+import { recordSource } from './sources.ts'
+import { WrittenShuffles } from './written-shuffles.ts'
 
-/** Rewrites the plans of one context so that they read only what their functions use. */
+/**
+ * Rewrites the plans of one context so that they read only what their functions use. It goes over a plan three times: forwards
+ * to analyse the functions, backwards to derive what each node must provide, and forwards to prune sources and shuffles.
+ */
 export class Optimizer {
+  readonly #shuffles = new WrittenShuffles()
+
   /** The plan to run: `plan` itself if nothing is pruned. Node ids and partitions stay as they are. */
   optimize(plan: Plan): Plan {
-    return plan
+    return optimized(plan, this.#shuffles)
   }
 
   /** The same, for a plan that will not run. */
   preview(plan: Plan): Plan {
-    return plan
+    return optimized(plan, new WrittenShuffles(this.#shuffles))
   }
+}
+
+/** A plan node, with what the passes have found out. */
+interface Analysed {
+  node: PlanNode
+  parents: Analysed[]
+  source: RecordSource | undefined
+  operators: Operator[]
+  /** What its elements may contain. */
+  level: Level
+  /** The first ancestor that must not be computed again only to get more fields. */
+  unrepeatable: string | undefined
+  /** What its readers need of an element. */
+  need: Need
+  /** For each reader, a condition for the elements that matter to it. Finding one costs another analysis, so it is lazy. */
+  conditions: (() => RowCondition | undefined)[]
+  /** A cache downstream must not be computed again, which it would be if a shuffle in its stage changed. */
+  isPinned: boolean
+  /** What it needs of each parent. */
+  demands: Need[]
+  /** Identifies the fields that its elements lack; empty for none. */
+  content: string
+  pruned: PlanNode
+}
+
+function optimized(plan: Plan, shuffles: WrittenShuffles): Plan {
+  const sources = plan.nodes.map(node => recordSource(node, plan))
+  if (!plan.nodes.some(({ op }, id) => op === 'shuffle' || sources[id] !== undefined)) return plan
+  const { nodes, action } = analysed(plan, sources, true)
+  const last = nodes.at(-1)!
+  const { kind } = plan.action
+  last.need = attributed(action.demand(WHOLE).args[0]!, kind.startsWith('save') ? 'the save' : kind)
+  last.conditions.push(() => undefined)
+  for (const each of nodes.toReversed()) demand(each, shuffles)
+  for (const each of nodes) prune(each, shuffles)
+  return nodes.every(({ node, pruned }) => node === pruned)
+    ? plan
+    : { ...plan, nodes: nodes.map(({ pruned }) => pruned) }
+}
+
+function analysed(
+  plan: Plan,
+  sources: readonly (RecordSource | undefined)[],
+  areCapturesConstant: boolean,
+): { nodes: Analysed[]; action: Operator } {
+  const rules = new OperatorRules(plan, areCapturesConstant)
+  const nodes: Analysed[] = []
+  for (const [id, node] of plan.nodes.entries()) {
+    const source = sources[id]
+    const parents = parentIds(node).map(parent => nodes[parent]!)
+    const isDecoded = node.op === 'parallelize' || node.op === 'kept' || (node.op === 'files' && !source)
+    const before = parents
+      .map(({ level }) => level)
+      .reduce(higher, isDecoded ? rules.decodedLevel : LEVELS.own)
+    const operators = parents.length === 0 || source ? [] : rules.ofNode(node, parents.length, before)
+    const level = source ? LEVELS.own : (operators.at(-1)?.level ?? before)
+    const isRepeatable =
+      level !== LEVELS.unknown &&
+      operators.every(({ hasEffects }) => !hasEffects) &&
+      (source?.isRepeatable ?? node.op !== 'fragment') &&
+      !mayReadDifferently(node, plan)
+    const unrepeatable =
+      parents.find(parent => parent.unrepeatable !== undefined)?.unrepeatable ??
+      (isRepeatable ? undefined : operatorName(node))
+    const unknown = { need: NOTHING, conditions: [], isPinned: false, demands: [], content: '', pruned: node }
+    nodes.push({ node, parents, source, operators, level, unrepeatable, ...unknown })
+  }
+  const action = rules.ofAction(nodes.at(-1)!.level)
+  return areCapturesConstant && rules.hasUserEffects ? analysed(plan, sources, false) : { nodes, action }
+}
+
+/** A local checkpoint can be released, remote files can change, and dropped records are counted. */
+function mayReadDifferently(node: PlanNode, { remote }: Plan): boolean {
+  if (node.op === 'files' || node.op === 'textFile')
+    return node.tolerance !== undefined || remote !== undefined
+  return node.op === 'kept' || (node.op === 'fragment' && remote !== undefined)
+}
+
+/** Passes what the readers of a node need on to its parents. */
+function demand(each: Analysed, shuffles: WrittenShuffles): void {
+  const { node, parents, operators, unrepeatable } = each
+  const name = operatorName(node)
+  if (node.cached) {
+    each.need = `the cache of ${name}`
+    each.conditions = [() => undefined]
+    each.isPinned ||= unrepeatable !== undefined
+  }
+  if (node.op === 'shuffle' && isFixed(each))
+    each.need = `${name}, whose output is reused so that ${unrepeatable ?? 'a cached function'} runs only once`
+  else if (node.op === 'shuffle') each.need = attributed(shuffles.widened(node.fingerprint, each.need), name)
+  const needs = operators.reduceRight((after, operator) => operator.demand(after[0]!).args, [each.need])
+  each.demands = parents.map((_, i) => attributed(each.source ? WHOLE : needs[i]!, name))
+  let condition: { holds: RowCondition | undefined } | undefined
+  for (const [i, parent] of parents.entries()) {
+    parent.need = union(parent.need, each.demands[i]!)
+    parent.isPinned ||= each.isPinned && node.op !== 'shuffle'
+    parent.conditions.push(() => (condition ??= { holds: conditionBefore(each) }).holds)
+  }
+}
+
+/** Whether a shuffle must be the same for all actions. */
+function isFixed({ unrepeatable, isPinned }: Analysed): boolean {
+  return unrepeatable !== undefined || isPinned
+}
+
+/** Elements for which this is false can be left out before the node. */
+function conditionBefore(each: Analysed): RowCondition | undefined {
+  const { node, source, operators } = each
+  if (source || !['steps', 'union', 'coalesce', 'prune'].includes(node.op)) return undefined
+  const conditions: (RowCondition | undefined)[] = []
+  for (const operator of operators) {
+    const condition = operator.condition?.()
+    if (condition === undefined) return allOf(conditions)
+    conditions.push(condition.holds)
+  }
+  return allOf([...conditions, conditionAfter(each)])
+}
+
+function conditionAfter({ conditions }: Analysed): RowCondition | undefined {
+  return anyOf(conditions.map(condition => condition()))
+}
+
+function prune(each: Analysed, shuffles: WrittenShuffles): void {
+  const { node, parents, source, need } = each
+  const isFree = node.op === 'shuffle' && !isFixed(each) && !node.cached
+  if (source !== undefined) {
+    const fields = fieldsOf(need)
+    const pruned = source.prune({ fields, condition: conditionAfter(each) })
+    each.pruned = fields ? pruned : { ...pruned, pruning: { ...pruned.pruning, wholeFor: readerOf(need) } }
+  } else if (isFree) {
+    const pruning = shufflePruning(each)
+    if (pruning !== undefined) each.pruned = { ...node, pruning }
+  }
+  if (node.cached || (node.op === 'shuffle' && !isFree)) return
+  const parts = [each.pruned.pruning?.fields ?? '', ...parents.map(({ content }) => content)]
+  if (parts.some(part => part !== '')) each.content = hash('sha256', JSON.stringify(parts))
+  if (!isFree) return
+  const fingerprint = shuffles.record(node.fingerprint, need, each.content)
+  if (fingerprint !== node.fingerprint) each.pruned = { ...each.pruned, fingerprint }
+  each.content = fingerprint === node.fingerprint ? '' : fingerprint
+}
+
+/** What the map side of a shuffle may do to send fewer bytes, or to hold fewer objects. */
+function shufflePruning({ node, parents, operators, demands }: Analysed): Pruning | undefined {
+  const value = needAt(demands[0]!, '1') ?? NOTHING
+  const stage: Operator[] = []
+  let first = parents[0]!
+  for (; first.node.op === 'steps' && !first.source && !first.node.cached; first = first.parents[0]!)
+    stage.push(...first.operators.toReversed())
+  const isSimple = first.source !== undefined || first.node.cached || first.parents.length === 0
+  if (!isSimple || node.op !== 'shuffle' || node.combine.kind === 'aggregate') return undefined
+  // Both copy the values, which a function could notice by changing or comparing the originals.
+  const combining = needAt(operators[0]!.demand(NOTHING).args[0]!, '1') ?? NOTHING
+  if ([...operators, ...stage].some(({ mutates }) => mutates) || hasMarker(combining, COMPARED))
+    return undefined
+  const fields = hasUnreadFields(value, stage, first) ? fieldsOf(value) : undefined
+  const flushesEarly = node.combine.kind === 'reduce' && first.source !== undefined
+  return fields || flushesEarly
+    ? { ...(fields && { fields }), ...(flushesEarly && { flushesEarly }) }
+    : undefined
+}
+
+/**
+ * Whether a shuffle's values are likely to be rows with unread fields that no source has left out.
+ * @param stage The operators between the shuffle and `first`, backwards.
+ */
+function hasUnreadFields(value: Need, stage: readonly Operator[], first: Analysed): boolean {
+  const fields = fieldsOf(value) ?? []
+  // Arrays and strings are never narrowed.
+  if (fields.every(name => isIndex(name) || name === 'length')) return false
+  let traced = within('1', union(value, within(TRACED, NOTHING)))
+  for (const operator of stage) {
+    const { args, createsWideRow } = operator.demand(traced)
+    if (createsWideRow) return true
+    traced = args[0]!
+  }
+  return isTraced(traced) && (first.pruned.pruning?.fields?.some(name => !fields.includes(name)) ?? true)
+}
+
+function hasMarker(need: Need, marker: symbol): boolean {
+  return typeof need !== 'string' && need.has(marker)
+}
+
+function isTraced(need: Need): boolean {
+  return typeof need !== 'string' && (need.has(TRACED) || need.values().some(isTraced))
 }

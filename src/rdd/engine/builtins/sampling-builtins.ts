@@ -81,6 +81,20 @@ export const SAMPLING_BUILTINS: Record<string, BuiltinFactory> = {
   },
 }
 
+const anyElements = () => (elements: Elements) => elements
+const byKey = () =>
+  function* (pairs: Iterable<Pair>) {
+    for (const pair of pairs) if (JSON.stringify(pair[0])) yield pair
+  }
+
+/** For the optimizer (see `builtinModel`). The draws are seeded, so they are no side effect. */
+export const SAMPLING_MODELS: Record<string, BuiltinFactory> = {
+  bernoulli: anyElements,
+  poisson: anyElements,
+  sampleByKey: byKey,
+  sampleByQuota: byKey,
+}
+
 function noFraction(key: unknown): RangeError {
   return new RangeError(`sampleByKey() has no fraction for the key ${inspect(key)}`)
 }

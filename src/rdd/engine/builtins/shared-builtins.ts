@@ -204,6 +204,28 @@ export const SHARED_BUILTINS: Record<string, BuiltinFactory> = {
   },
 }
 
+const readsKeys = () => (pairs: Iterable<Pair>) => Array.from(pairs, ([key]) => JSON.stringify(key))
+const testsKey = () => (pair: Pair) => JSON.stringify(pair[0])
+
+/** For the optimizer (see `builtinModel`). Encoded arguments stand for their decoded values. */
+export const SHARED_MODELS: Record<string, BuiltinFactory> = {
+  zip: () =>
+    function* ([lefts, rights]: readonly [Elements, Elements]) {
+      for (const left of lefts) for (const right of rights) yield [left, right]
+    },
+  forPartition: (fn: Unary) => (elements: Elements) => void fn(elements),
+  doForPartition: (fn: Unary) => (elements: Elements) => void fn(elements),
+  doForEach: (fn: Unary) => (elements: Elements) => Array.from(elements, element => void fn(element)),
+  foldPartition: (fold: Binary, zero: unknown) => (elements: Elements) => [
+    [...elements].reduce((result, element) => fold(result, element), zero),
+  ],
+  fromZero: (fold: Binary, zero: unknown) => (value: unknown) => fold(zero, value),
+  countKeys: readsKeys,
+  sampleKeys: readsKeys,
+  pairKeyEquals: testsKey,
+  pairKeyWithin: testsKey,
+}
+
 /** Returns `result`, after waiting for `called` if that is a promise. */
 function after<T>(called: unknown, result: T): T | PromiseLike<T> {
   return isPromise(called) ? called.then(() => result) : result

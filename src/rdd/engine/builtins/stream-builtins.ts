@@ -52,6 +52,21 @@ export const STREAM_BUILTINS: Record<string, BuiltinFactory> = {
       pipe(options, chunks, signal),
 }
 
+/** For the optimizer (see `builtinModel`). They take single elements instead of chunks, and promises count as their values. */
+export const STREAM_MODELS: Record<string, BuiltinFactory> = {
+  mapAsync: (fn: AsyncFunction) => (elements: Iterable<unknown>) =>
+    Array.from(elements, element => fn(element)),
+  flatMapAsync: (fn: (element: unknown) => Iterable<unknown>) =>
+    function* (elements: Iterable<unknown>) {
+      for (const element of elements) yield* fn(element)
+    },
+  forEachAsync: (fn: AsyncFunction) => (elements: Iterable<unknown>) =>
+    Array.from(elements, element => void fn(element)),
+  // The result of a setup outlives the task, so it counts as unknown.
+  mapBatches: (fn: BatchFunction, setup: unknown) => (elements: Iterable<unknown>) =>
+    fn([...elements], Reflect.get(globalThis, String(setup))),
+}
+
 /** The results of a batch pass the next operators before the next call, which may reuse their buffers. */
 function mapBatches(
   fn: BatchFunction,

@@ -1,0 +1,159 @@
+import type { ClosureLinks } from '../closure-graph.ts'
+import { CapturedValues, ownFunction } from './captured.ts'
+import { Conditions } from './conditions.ts'
+import { Heap } from './heap.ts'
+import { Interpreter } from './interpreter.ts'
+import { bounded, elementNeed, needAt, NOTHING, TRACED, union, WHOLE, type Need } from './need.ts'
+import type { RowCondition } from './row-condition.ts'
+import {
+  LEVELS,
+  newSite,
+  Unsupported,
+  type Container,
+  type Input,
+  type Level,
+  type Value,
+  type Values,
+} from './values.ts'
+
+/**
+ * Finds out from its source what a function reads of its arguments, and whether it has side effects. The analysis is pure, and
+ * errs only on the safe side: whatever it does not understand needs whole values, and counts as a side effect.
+ */
+
+/** A function to analyse. */
+export type Callable =
+  | { kind: 'closure'; bytes: Uint8Array; links: ClosureLinks | undefined }
+  /** The function that `source` returns for these arguments. */
+  | { kind: 'factory'; source: string; args: readonly Callable[] }
+  /** Plain data, as an argument of a factory. */
+  | { kind: 'data' }
+
+export interface Assumptions {
+  /** The number of arguments. */
+  arity: number
+  /** What the arguments may contain. */
+  level: Level
+  /** No function of the job has side effects, so captured objects never change. */
+  areCapturesConstant: boolean
+}
+
+export interface Analysis {
+  /** Calling it again could give another result, or would repeat a side effect. */
+  hasEffects: boolean
+  /** It changes its arguments, or the fields of an object. */
+  mutates: boolean
+  /** What its result may contain. */
+  level: Level
+  /** For a filter: holds for each row that it accepts. Undefined unless its calls can be left out unnoticed. */
+  condition(): { holds: RowCondition | undefined } | undefined
+  /** What it needs of each argument, given what is needed of its result. */
+  demand(result: Need): Demand
+}
+
+export interface Demand {
+  args: Need[]
+  /** It creates the object that the need marks as TRACED, probably with several fields that nobody reads. */
+  createsWideRow: boolean
+}
+
+/** Leaving out fewer fields of a literal saves less than the copy costs. */
+const UNREAD_FIELDS_MIN = 3
+
+export function analyze(callable: Callable, { arity, level, areCapturesConstant }: Assumptions): Analysis {
+  const heap = new Heap(level)
+  const interpreter = new Interpreter(heap)
+  const inputs = Array.from({ length: arity }, (): Input => ({ kind: 'input', children: new Map() }))
+  const call = { site: newSite(), receiver: [heap.constant(undefined)], args: inputs.map(input => [input]) }
+  let result: Values
+  let resultLevel: Level
+  try {
+    const callee = loaded(callable, areCapturesConstant, interpreter)
+    do {
+      heap.hasChanged = false
+      result = interpreter.call(callee(), call)
+      resultLevel = heap.levelOf(result)
+      for (const value of heap.reachable(result)) handOver(value, areCapturesConstant, heap)
+    } while (heap.hasChanged)
+  } catch (error) {
+    // Deeply nested code may overflow the stack.
+    if (!(error instanceof Unsupported || error instanceof RangeError)) throw error
+    const demand = { args: inputs.map(() => heap.reader), createsWideRow: false }
+    return { hasEffects: true, mutates: true, level: LEVELS.unknown, condition() {}, demand: () => demand }
+  }
+  const { hasEffects, mutates } = heap
+  const [frame] = call.site.calls.values()
+  const isOptional = frame !== undefined && !hasEffects && !mutates && !interpreter.throws
+  heap.finish()
+  return {
+    hasEffects,
+    mutates,
+    level: resultLevel,
+    condition: () =>
+      isOptional ? { holds: new Conditions(interpreter, inputs[0]!).ofCall(frame, true) } : undefined,
+    demand: need => demandOf(result, need, inputs, heap),
+  }
+}
+
+/** Returns a function that evaluates the callable once more, for the next pass. */
+function loaded(callable: Callable, areCapturesConstant: boolean, interpreter: Interpreter): () => Values {
+  if (callable.kind === 'data') return () => [interpreter.heap.data]
+  if (callable.kind === 'closure') {
+    const captured = new CapturedValues(callable.bytes, callable.links, areCapturesConstant, interpreter)
+    return () => captured.root()
+  }
+  const factory = ownFunction(callable.source, interpreter)
+  const args = callable.args.map(arg => loaded(arg, areCapturesConstant, interpreter))
+  const site = newSite()
+  return () => interpreter.call([factory], { site, receiver: [], args: args.map(arg => arg()) })
+}
+
+/** Later operators may call or change a part of the result, even while a generator is still using it. */
+function handOver(value: Value, areCapturesConstant: boolean, heap: Heap): void {
+  if (value.kind === 'closure') heap.expose([value])
+  if (value.kind !== 'container') return
+  if (!value.isCaptured) heap.add(value.others, [heap.data])
+  else if (!areCapturesConstant) heap.expose([value])
+}
+
+function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: Heap): Demand {
+  const passed = new Map<Input, Need>()
+  let createsWideRow = false
+  const visited = new Map<Value, Set<Need>>()
+  const visit = (values: Iterable<Value>, part: Need | undefined): void => {
+    if (part === undefined || (typeof part !== 'string' && part.size === 0)) return
+    for (const value of values) {
+      const parts = visited.get(value) ?? new Set()
+      if (parts.has(part)) continue
+      visited.set(value, parts.add(part))
+      createsWideRow ||= typeof part !== 'string' && part.has(TRACED) && isWide(value, part, heap)
+      if (value.kind === 'input') passed.set(value, union(passed.get(value) ?? NOTHING, part))
+      if (value.kind === 'container') visitContent(value, part)
+    }
+  }
+  const visitContent = ({ type, fields, others, spreads, initial }: Container, part: Need): void => {
+    // The entries of maps and sets are not followed.
+    if (typeof part !== 'string' && (type === 'map' || type === 'set')) return visit(others, WHOLE)
+    for (const [key, cell] of fields) visit(cell, needAt(part, key))
+    visit(
+      others,
+      typeof part !== 'string' && type === 'object' ? part.values().reduce(union) : elementNeed(part),
+    )
+    const isSpread = ([key]: [string | symbol, Need]): boolean =>
+      typeof key !== 'string' || initial.get(key) !== true
+    if (spreads.size > 0)
+      visit(spreads, typeof part === 'string' ? part : new Map(part.entries().filter(isSpread)))
+  }
+  visit(result, need)
+  const needOf = (input: Input): Need => {
+    const read =
+      input.wholeFor ?? new Map(input.children.entries().map(([key, child]) => [key, needOf(child)]))
+    return union(read, passed.get(input) ?? NOTHING)
+  }
+  return { args: inputs.map(input => bounded(needOf(input))), createsWideRow }
+}
+
+function isWide(value: Value, need: ReadonlyMap<string | symbol, Need>, heap: Heap): boolean {
+  if (value.kind !== 'container' || value.type !== 'object') return value === heap.parsed
+  return [...value.fields.keys()].filter(key => !need.has(key)).length >= UNREAD_FIELDS_MIN
+}

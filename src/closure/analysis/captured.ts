@@ -1,0 +1,214 @@
+import { basename } from 'node:path'
+import { getOrInsert } from '../../base/maps.ts'
+import { decodeClosure } from '../closure-codec.ts'
+import type { ClosureLinks, FunctionNode, Node, Value as GraphValue } from '../closure-graph.ts'
+import { positionsIn } from '../source-maps.ts'
+import { functionNode } from '../syntax/function-source.ts'
+import { scopesOf, type Variable } from '../syntax/scopes.ts'
+import type { Interpreter } from './interpreter.ts'
+import {
+  LEVELS,
+  newContainer,
+  PRIMITIVE,
+  UNKNOWN,
+  Unsupported,
+  type Closure,
+  type Code,
+  type Container,
+  type Value,
+  type Values,
+} from './values.ts'
+
+/** The items of larger collections are not told apart. */
+const ITEMS_MAX = 256
+
+/** Converts a serialized closure, with the helpers and data that it has captured, to abstract values. */
+export class CapturedValues {
+  readonly #root: GraphValue
+  readonly #interpreter: Interpreter
+  readonly #nodes: readonly Node[]
+  readonly #isConstant: boolean
+  /** The nodes that other functions of the job can reach. */
+  readonly #sharedNodes: ReadonlySet<number>
+  /** The variables that some function assigns, as "node capture". */
+  readonly #assigned: ReadonlySet<string>
+  readonly #exposed: Value[] = []
+  readonly #values = new Map<number, Value>()
+
+  /** @param isConstant No function of the job changes a captured object. */
+  constructor(
+    bytes: Uint8Array,
+    links: ClosureLinks | undefined,
+    isConstant: boolean,
+    interpreter: Interpreter,
+  ) {
+    const { root, nodes, links: own } = decodeClosure(bytes)
+    this.#interpreter = interpreter
+    this.#nodes = nodes
+    this.#isConstant = isConstant
+    this.#sharedNodes = new Set(isConstant ? [] : links?.objects.map(([node]) => node))
+    const variables = [...(links?.variables ?? []), ...(own?.variables ?? [])]
+    this.#assigned = new Set(variables.map(([node, capture]) => `${node} ${capture}`))
+    this.#root = root
+  }
+
+  /** Call it in each pass, because an object in a cycle may have been exposed before it was complete. */
+  root(): Values {
+    if (this.#exposed.length > 0) this.#expose([])
+    return this.#convert(this.#root)
+  }
+
+  #expose(values: Values): void {
+    this.#exposed.push(...values)
+    this.#interpreter.heap.expose(this.#exposed.slice())
+  }
+
+  #convert(value: GraphValue): Values {
+    const { heap, library } = this.#interpreter
+    if (value.kind === 'primitive') return [heap.constant(value.value)]
+    if (value.kind === 'global') return library.global(value.path)
+    if (value.kind !== 'node') return [UNKNOWN]
+    const known = this.#values.get(value.id)
+    if (known !== undefined) return [known]
+    const node = this.#nodes[value.id]!
+    const converted = node.kind === 'function' ? this.#function(node, value.id) : emptyCopy(node)
+    this.#values.set(value.id, converted)
+    if (converted.kind === 'container') this.#fill(converted, node)
+    // Its methods may change whatever it refers to.
+    if (converted === UNKNOWN) this.#expose(referencesIn(node).flatMap(each => this.#convert(each)))
+    if (this.#sharedNodes.has(value.id)) this.#expose([converted])
+    return [converted]
+  }
+
+  #fill(container: Container, node: Node): void {
+    const { heap } = this.#interpreter
+    if (node.kind === 'native' && node.constructor === 'Date') container.time = Number(node.args[0])
+    const [keys, items] = contentOf(node)
+    if (items.length > ITEMS_MAX && this.#areFlat([...keys, ...items])) {
+      const hasObjects = [...keys, ...items].some(({ kind }) => kind === 'node')
+      heap.add(container.others, [hasObjects ? heap.data : PRIMITIVE])
+      if (hasObjects) heap.raise(LEVELS.shared)
+      return
+    }
+    for (const [i, item] of items.entries()) {
+      const key = keys[i]
+      const values = this.#convert(item)
+      if (container.type === 'array') heap.initialize(container, String(i), values)
+      else if (container.type === 'object' && key?.kind === 'primitive')
+        heap.initialize(container, String(key.value), values)
+      else heap.add(container.others, [...values, ...(key?.kind === 'node' ? this.#convert(key) : [])])
+    }
+  }
+
+  /** Whether the values are primitives, or constant records of primitives. */
+  #areFlat(values: readonly GraphValue[]): boolean {
+    return values.every(value => {
+      if (value.kind !== 'node') return value.kind === 'primitive'
+      const node = this.#nodes[value.id]!
+      return (
+        this.#isConstant &&
+        emptyCopy(node) !== UNKNOWN &&
+        contentOf(node)
+          .flat()
+          .every(({ kind }) => kind === 'primitive')
+      )
+    })
+  }
+
+  #function(node: FunctionNode, id: number): Value {
+    const { source, captures, properties, prototype } = node
+    if (source.startsWith('class') || properties.length > 0 || prototype !== undefined) return UNKNOWN
+    const { heap, library } = this.#interpreter
+    return {
+      kind: 'closure',
+      code: () => codeOf(source),
+      parent: undefined,
+      label: labelOf(node),
+      captures: () => captures.flatMap(({ value }) => this.#convert(value)),
+      free: name => {
+        const at = captures.findIndex(capture => capture.name === name)
+        const capture = captures[at]
+        if (capture === undefined) return library.global([name])
+        const values = this.#convert(capture.value)
+        return capture.assigned || this.#assigned.has(`${id} ${at}`) ? heap.expose(values) : values
+      },
+    }
+  }
+}
+
+/** A function of Shoal's own, which refers only to its parameters and to globals. */
+export function ownFunction(source: string, { library }: Interpreter): Closure {
+  const free = (name: string): Values => library.global([name])
+  return {
+    kind: 'closure',
+    code: () => codeOf(source),
+    parent: undefined,
+    label: '',
+    captures: () => [],
+    free,
+  }
+}
+
+const CODES_MAX = 512
+const codes = new Map<string, Code>()
+
+function codeOf(source: string): Code {
+  if (codes.size > CODES_MAX) codes.clear()
+  return getOrInsert(codes, source, () => {
+    const syntax = functionNode(source)
+    if (syntax === undefined) throw new Unsupported()
+    const { start, end } = syntax
+    const body = [{ type: 'ExpressionStatement' as const, expression: syntax, start, end }]
+    const variables = new Map<Variable['scope']['block'], Variable>()
+    for (const scope of scopesOf({ type: 'Program', sourceType: 'module', body, start, end }).scopes) {
+      for (const variable of scope.set.values())
+        for (const { name } of variable.defs) variables.set(name, variable)
+      for (const { identifier, resolved } of scope.references)
+        if (resolved !== null) variables.set(identifier, resolved)
+    }
+    return { syntax, variables }
+  })
+}
+
+/** An empty container for plain data, else UNKNOWN. */
+function emptyCopy(node: Node): Value {
+  if (!('properties' in node) || ('proto' in node && node.proto !== undefined)) return UNKNOWN
+  const { kind, properties } = node
+  const isData =
+    kind === 'object'
+      ? properties.every(
+          property => typeof property.key === 'string' && !('setter' in property) && !property.hidden,
+        )
+      : properties.length === 0
+  // A global or sticky pattern remembers where it has matched.
+  const isStateless =
+    kind !== 'native' ||
+    node.constructor === 'Date' ||
+    (node.constructor === 'RegExp' && !/[gy]/.test(String(node.args[1])))
+  if (!isData || !isStateless || kind === 'function' || kind === 'error' || kind === 'view') return UNKNOWN
+  return { ...newContainer(kind), isCaptured: true }
+}
+
+function contentOf(node: Node): [keys: GraphValue[], items: GraphValue[]] {
+  if (node.kind === 'array' || node.kind === 'set') return [[], node.items]
+  if (node.kind === 'map') return [node.entries.map(([key]) => key), node.entries.map(([, item]) => item)]
+  if (node.kind !== 'object') return [[], []]
+  const keys = node.properties.map(({ key }): GraphValue =>
+    typeof key === 'string' ? { kind: 'primitive', value: key } : key,
+  )
+  return [keys, node.properties.map(({ value }) => value)]
+}
+
+function referencesIn(part: unknown): GraphValue[] {
+  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return []
+  if ('kind' in part && part.kind === 'node' && 'id' in part) return [{ kind: 'node', id: Number(part.id) }]
+  return Object.values(part).flatMap(referencesIn)
+}
+
+function labelOf({ name, source, location, sourceMap }: FunctionNode): string {
+  const known = name ?? /^(?:async\s+)?function[\s*]*([\w$]+)/.exec(source)?.[1]
+  if (known === undefined || location === undefined) return known ?? ''
+  const { file, line } =
+    sourceMap === undefined ? location : positionsIn(sourceMap)(location.line, location.column)
+  return `${known} (${basename(file)}:${line})`
+}

@@ -1,0 +1,259 @@
+import { getOrInsert } from '../../base/maps.ts'
+import type { Primitive } from '../closure-graph.ts'
+import { ANY, isIndex, readerKey, REORDERED, type Key } from './need.ts'
+import {
+  higher,
+  isList,
+  LEVELS,
+  newContainer,
+  PRIMITIVE,
+  UNKNOWN,
+  Unsupported,
+  type Cell,
+  type Closure,
+  type Constant,
+  type Container,
+  type Input,
+  type Level,
+  type Site,
+  type Value,
+  type Values,
+} from './values.ts'
+
+/** Bounds the time of one analysis to some tens of milliseconds. */
+const STEPS_MAX = 200_000
+/** Reading or writing these changes what an object inherits, or makes it a promise. */
+const SPECIAL_KEYS = new Set<Key>(['__proto__', 'constructor', 'then'])
+
+/**
+ * The state of one analysis, and the operations on its values. It guarantees that an input is either followed through every
+ * object that holds it, or needed whole.
+ */
+export class Heap {
+  /** Plain data that holds no part of an input, unless that part is needed whole. */
+  readonly data = untracked()
+  /** The same, from `JSON.parse`. */
+  readonly parsed = untracked()
+  /** The level of all inputs and data. */
+  level: Level
+  /** A second run could give another result, or would repeat a side effect. */
+  hasEffects = false
+  /** It changes an input or an object's field, so that a copy in place of an object could be noticed. */
+  mutates = false
+  /** Whether the current pass has learned anything. */
+  hasChanged = false
+  /** The label of the running function. */
+  reader = ''
+  /** Runs a local function as unknown code might, and returns its results. */
+  callFromOutside: (closure: Closure) => Values = () => []
+  readonly #constants = new Map<Primitive, Constant>()
+  #steps = 0
+
+  constructor(level: Level) {
+    this.level = level
+  }
+
+  step(count = 1): void {
+    if ((this.#steps += count) > STEPS_MAX) throw new Unsupported()
+  }
+
+  /** Lifts the limit on steps, for questions to a finished analysis. */
+  finish(): void {
+    this.#steps = -Infinity
+  }
+
+  raise(level: Level): void {
+    if (level > this.level) this.hasChanged = true
+    this.level = higher(this.level, level)
+  }
+
+  constant(value: Primitive): Constant {
+    return getOrInsert(this.#constants, value, () => ({ kind: 'constant', value }))
+  }
+
+  add(cell: Cell, values: Iterable<Value>): void {
+    const { size } = cell
+    for (const value of values) cell.add(value)
+    if (cell.size > size) this.hasChanged = true
+  }
+
+  /** @param name Distinguishes several containers of one site. */
+  container(site: Site, type: Container['type'], elements: Values = [], name: string = type): Container {
+    const container = getOrInsert(site.containers, name, () => newContainer(type))
+    this.add(container.others, elements)
+    return container
+  }
+
+  /** Sets a field that the container has from its creation on. */
+  initialize(container: Container, key: string, values: Values, replacesSpreads = false): void {
+    if (!container.initial.has(key)) container.initial.set(key, replacesSpreads)
+    this.put(container, key, values)
+  }
+
+  /** The property keys that these values are converted to. */
+  keys(values: Values): Key[] {
+    this.consume(values)
+    return [...new Set(values.map(each => (each.kind === 'constant' ? String(each.value) : ANY)))]
+  }
+
+  read(value: Value, key: Key): Values {
+    this.step()
+    if (value.kind === 'constant' && (value.value === null || value.value === undefined)) return []
+    if (key === '__proto__' || key === 'constructor') return this.expose([value])
+    if (value.kind === 'constant' || value.kind === 'primitive') return [PRIMITIVE]
+    if (value.kind === 'input' && key === ANY) this.#child(value, readerKey(this.reader))
+    if (value.kind === 'input') return [this.#child(value, key)]
+    if (value.kind !== 'container') return this.expose([value])
+    const { type, fields, others, spreads, initial } = value
+    // Calling an inherited method that was read like this counts as unknown code.
+    if (type !== 'object' && !isIndex(key)) return [PRIMITIVE, ...(value.isExposed ? [UNKNOWN] : [])]
+    const name = typeof key === 'string' ? key : undefined
+    const found = name === undefined ? contentOf(value) : [...(fields.get(name) ?? []), ...others]
+    if (name === undefined || initial.get(name) !== true)
+      for (const spread of spreads) found.push(...this.read(spread, key))
+    if (name === undefined || !initial.has(name))
+      found.push(key in Object.prototype ? PRIMITIVE : this.constant(undefined))
+    return found
+  }
+
+  /** The values that iterating yields. */
+  elements(value: Value): Values {
+    if (value.kind === 'input') return [this.#child(value, ANY)]
+    if (value.kind === 'constant' || value.kind === 'primitive') return [PRIMITIVE]
+    const isCollection = isList(value) || (value.kind === 'container' && value.type === 'set')
+    return isCollection ? contentOf(value) : this.release([value])
+  }
+
+  write(target: Value, key: Key, values: Values): void {
+    this.mutate(target)
+    if (target.kind === 'container' && target.type === 'object') this.mutates = true
+    if (target.kind === 'container' && !target.isCaptured) return this.put(target, key, values)
+    if (target.kind === 'input' || target.kind === 'primitive' || target.kind === 'constant') {
+      // Another input may be the same object, so the values cannot be followed.
+      if (typeof key === 'string' && SPECIAL_KEYS.has(key)) this.expose([target])
+      this.release(values)
+    } else this.expose([target, ...values])
+  }
+
+  /** Stores into a container that the analysed code has created. */
+  put(container: Container, key: Key, values: Values): void {
+    const { type, fields, others } = container
+    const isPlain = type === 'object' || (type === 'array' && isIndex(key))
+    this.add(isPlain && typeof key === 'string' ? getOrInsert(fields, key, () => new Set()) : others, values)
+    // An unknown key may be `__proto__`, or a symbol that makes the container iterable.
+    if (key === ANY && type === 'object') this.release(values)
+    const mayBeMethod = key === ANY && !values.every(({ kind }) => kind !== 'closure' && kind !== 'unknown')
+    if (mayBeMethod || SPECIAL_KEYS.has(key) || (!isPlain && key !== 'length')) this.expose([container])
+    if (!isPlain) this.add(others, [this.constant(undefined)])
+  }
+
+  /** Copies all properties of a value, as a spread does. */
+  copy(target: Container, source: Value): void {
+    if (source.kind === 'input') this.add(target.spreads, [source])
+    else if (source.kind === 'container') {
+      for (const [key, cell] of source.fields) this.put(target, key, [...cell])
+      this.add(target.others, source.others)
+      this.add(target.spreads, source.spreads)
+    } else if (source.kind !== 'constant' || typeof source.value === 'string')
+      this.add(target.others, this.read(source, ANY))
+  }
+
+  /** Records a change of an object. */
+  mutate(target: Value): void {
+    if (target.kind === 'container' ? target.isCaptured : this.level !== LEVELS.own) this.hasEffects = true
+    if (target.kind === 'input' && !target.isUntracked) this.mutates = true
+  }
+
+  /** Records that the elements of an array change places. */
+  reorder(target: Value): void {
+    this.mutate(target)
+    if (target.kind === 'input') this.#child(target, REORDERED)
+    if (target.kind === 'container') this.add(target.others, [...contentOf(target), this.constant(undefined)])
+  }
+
+  /** For operations that read values whole, and retain nothing of them. */
+  consume(values: Values): void {
+    const all = this.reachable(values)
+    if (this.#levelOf(all) === LEVELS.unknown) this.expose(values)
+    for (const value of all) if (value.kind === 'input') value.wholeFor ??= this.reader
+  }
+
+  /** For operations without side effects whose result may contain the values. Returns that result. */
+  release(values: Values): Values {
+    const all = this.reachable(values)
+    this.raise(this.#levelOf(all))
+    if (this.level === LEVELS.unknown) return this.expose(values)
+    for (const value of all) {
+      if (value.kind === 'input') value.wholeFor ??= this.reader
+      if (value.kind === 'container') this.add(value.others, [this.data])
+    }
+    return [this.data]
+  }
+
+  /** Hands values to unknown code, which may read, retain, change or call them. Returns its result. */
+  expose(values: Values, seen = new Set<Value>()): Values {
+    this.hasEffects = true
+    for (const value of this.reachable(values)) {
+      if (seen.has(value)) continue
+      seen.add(value)
+      if (value.kind === 'closure')
+        this.expose(value.parent === undefined ? value.captures() : this.callFromOutside(value), seen)
+      if (value.kind === 'container') this.add(value.others, [UNKNOWN])
+      if (value.kind === 'input') value.wholeFor ??= this.reader
+      if (value.kind === 'container' || (value.kind === 'input' && !value.isUntracked)) {
+        if (!value.isExposed) this.hasChanged = true
+        value.isExposed = true
+      }
+    }
+    return [UNKNOWN]
+  }
+
+  /** The values, and all that their containers hold. */
+  reachable(values: Values): Set<Value> {
+    const all = new Set(values)
+    for (const value of all)
+      if (value.kind === 'container')
+        for (const part of [...contentOf(value), ...value.spreads]) all.add(part)
+    this.step(all.size)
+    return all
+  }
+
+  levelOf(values: Values): Level {
+    return this.#levelOf(this.reachable(values))
+  }
+
+  #levelOf(all: ReadonlySet<Value>): Level {
+    let level: Level = LEVELS.own
+    for (const value of all) {
+      if (value.kind === 'input') level = higher(level, this.level)
+      else if (value.kind === 'container')
+        level = higher(level, value.isCaptured ? LEVELS.shared : LEVELS.own)
+      else if (value.kind !== 'constant' && value.kind !== 'primitive') return LEVELS.unknown
+    }
+    return level
+  }
+
+  #child(parent: Input, key: Key): Input {
+    if (parent.isUntracked) return parent
+    // Ends walks such as `node = node.next`. Nested pairs and groups repeat an index several times.
+    let repeats = 0
+    for (let { from } = parent; from !== undefined; from = from.parent.from) if (from.key === key) repeats++
+    if (repeats >= (isIndex(key) ? 5 : 1)) {
+      parent.wholeFor ??= this.reader
+      return this.data
+    }
+    return getOrInsert(parent.children, key, () => ({
+      kind: 'input',
+      from: { parent, key },
+      children: new Map(),
+    }))
+  }
+}
+
+function untracked(): Input {
+  return { kind: 'input', children: new Map(), isUntracked: true }
+}
+
+function contentOf({ fields, others }: Container): Value[] {
+  return [...fields.values().flatMap(cell => cell), ...others]
+}

@@ -1,0 +1,424 @@
+import type {
+  AnyNode,
+  ArrayExpression,
+  BinaryExpression,
+  CallExpression,
+  MemberExpression,
+  ObjectExpression,
+  Property,
+  AssignmentProperty,
+} from 'acorn'
+import { getOrInsert } from '../../base/maps.ts'
+import { childrenOf } from '../syntax/simple-syntax.ts'
+import type { Heap } from './heap.ts'
+import { argumentsOf, Library } from './library.ts'
+import { COMPARED, type Key } from './need.ts'
+import {
+  isList,
+  newSite,
+  PRIMITIVE,
+  UNKNOWN,
+  Unsupported,
+  type Call,
+  type Cell,
+  type Closure,
+  type Code,
+  type Frame,
+  type Site,
+  type Value,
+  type Values,
+} from './values.ts'
+
+const CALL_DEPTH_MAX = 32
+/** Their parts may run in any order, any number of times. */
+const CONTROL_FLOW = /^(?:(?:Block|Expression|If|For|While|DoWhile|Try|Empty|Debugger)Statement|SwitchCase)$/
+
+/**
+ * Runs functions on abstract values. It ignores the order of statements and takes every branch, so a variable has all values
+ * that are ever assigned to it. The caller repeats a run until the heap stops changing.
+ */
+export class Interpreter {
+  readonly heap: Heap
+  readonly library: Library
+  /** The code contains a `throw`. */
+  throws = false
+  readonly #outside = newSite()
+  #running: Frame | undefined
+
+  constructor(heap: Heap) {
+    this.heap = heap
+    this.library = new Library(heap, (callee, call) => this.call(callee, call))
+    heap.callFromOutside = closure =>
+      this.call([closure], { site: this.#outside, receiver: [UNKNOWN], args: [], spread: [UNKNOWN] })
+  }
+
+  call(callees: Values, call: Call): Values {
+    return distinct(callees, callee => {
+      if (callee.kind === 'closure') return this.#enter(callee, call)
+      if (callee.kind === 'builtin') return this.library.call(callee.name, call)
+      if (callee.kind === 'constant') return []
+      return this.heap.expose([callee, ...call.receiver, ...argumentsOf(call)])
+    })
+  }
+
+  #enter(closure: Closure, { site, receiver, args, spread = [] }: Call): Values {
+    const { heap } = this
+    const caller = this.#running
+    const active: Frame[] = []
+    for (let frame = caller; frame !== undefined; frame = frame.caller) active.push(frame)
+    if (active.length > CALL_DEPTH_MAX) throw new Unsupported()
+    // A recursive call adds its arguments to the running frame, which the next pass sees.
+    const recursive = active.find(frame => frame.closure === closure)
+    const frame = recursive ?? getOrInsert(site.calls, closure, () => newFrame(closure))
+    const { syntax } = closure.code()
+    const [missing, { reader }] = [heap.constant(undefined), heap]
+    if (recursive === undefined) {
+      frame.caller = caller
+      this.#running = frame
+    }
+    heap.reader = closure.label
+    heap.add(frame.receiver, receiver)
+    if (syntax.id && syntax.type === 'FunctionExpression') this.#bind(syntax.id, [closure], frame)
+    for (const [i, parameter] of syntax.params.entries()) {
+      if (parameter.type === 'RestElement')
+        this.#bindRest(parameter, [...args.slice(i).flat(), ...spread], frame)
+      else this.#bind(parameter, args[i] ?? [...spread, missing], frame)
+    }
+    if (recursive === undefined) {
+      const { body } = syntax
+      if (body.type !== 'BlockStatement') heap.add(frame.returned, this.evaluate(body, frame))
+      else {
+        this.#execute(body, frame)
+        if (body.body.at(-1)?.type !== 'ReturnStatement') heap.add(frame.returned, [missing])
+      }
+    }
+    this.#running = caller
+    heap.reader = reader
+    // A promise is treated like its value. The order of its callbacks may vary.
+    if (syntax.async) heap.hasEffects = true
+    if (!syntax.generator) return [...frame.returned]
+    heap.release([...frame.returned])
+    return [heap.container(siteOf(syntax.body, frame), 'iterator', [...frame.yielded])]
+  }
+
+  #execute(node: AnyNode, frame: Frame): void {
+    const { heap } = this
+    switch (node.type) {
+      case 'VariableDeclaration':
+        if (node.kind.endsWith('using')) throw new Unsupported()
+        for (const { id, init } of node.declarations) {
+          if (init) this.#bind(id, this.evaluate(init, frame), frame)
+          if (!init || node.kind === 'var') this.#bind(id, [heap.constant(undefined)], frame)
+        }
+        return
+      case 'FunctionDeclaration':
+        return this.#bind(node.id!, [this.#closure(node, frame)], frame)
+      case 'ReturnStatement':
+        return heap.add(
+          frame.returned,
+          node.argument ? this.evaluate(node.argument, frame) : [heap.constant(undefined)],
+        )
+      case 'ThrowStatement':
+        this.throws = true
+        heap.release(this.evaluate(node.argument, frame))
+        return
+      case 'CatchClause':
+        if (node.param) this.#bind(node.param, [UNKNOWN], frame)
+        return this.#execute(node.body, frame)
+      case 'ForOfStatement':
+      case 'ForInStatement': {
+        const { left, right, body } = node
+        const source = this.evaluate(right, frame)
+        if (node.type === 'ForInStatement') heap.consume(source)
+        const each = node.type === 'ForInStatement' ? [PRIMITIVE] : this.#elements(source)
+        if (left.type === 'VariableDeclaration' && !/^(?:const|let)$/.test(left.kind))
+          this.#execute(left, frame)
+        this.#bind(left.type === 'VariableDeclaration' ? left.declarations[0]!.id : left, each, frame)
+        return this.#execute(body, frame)
+      }
+      case 'SwitchStatement': {
+        const tests = node.cases.flatMap(({ test }) => (test ? this.evaluate(test, frame) : []))
+        this.#compare(this.evaluate(node.discriminant, frame), tests)
+        return node.cases.forEach(each => this.#execute(each, frame))
+      }
+      case 'LabeledStatement':
+        return this.#execute(node.body, frame)
+      case 'BreakStatement':
+      case 'ContinueStatement':
+        return
+      default:
+        if (CONTROL_FLOW.test(node.type)) for (const child of childrenOf(node)) this.#execute(child, frame)
+        else this.evaluate(node, frame)
+    }
+  }
+
+  evaluate(node: AnyNode, frame: Frame): Values {
+    const { heap } = this
+    const valueOf = (child: AnyNode): Values => this.evaluate(child, frame)
+    heap.step()
+    switch (node.type) {
+      case 'Literal':
+        return [node.value instanceof RegExp || node.regex ? heap.data : heap.constant(node.value)]
+      case 'Identifier':
+        return [...(this.#variable(node, frame) ?? frame.closure.free(node.name))]
+      case 'ThisExpression': {
+        let owner: Frame | undefined = frame
+        while (owner?.closure.code().syntax.type === 'ArrowFunctionExpression') owner = owner.closure.parent
+        return [...(owner?.receiver ?? [UNKNOWN])]
+      }
+      case 'TemplateLiteral':
+        if (node.expressions.length === 0) return [heap.constant(node.quasis[0]!.value.cooked)]
+        return this.#computed(node.expressions.flatMap(valueOf))
+      case 'ArrayExpression':
+        return this.#array(node, frame)
+      case 'ObjectExpression':
+        return this.#object(node, frame)
+      case 'FunctionExpression':
+      case 'ArrowFunctionExpression':
+        return [this.#closure(node, frame)]
+      case 'MemberExpression':
+        return this.#read(valueOf(node.object), this.#keys(node, frame))
+      case 'ChainExpression':
+        return [...valueOf(node.expression), heap.constant(undefined)]
+      case 'CallExpression':
+        return this.#call(node, frame)
+      case 'NewExpression': {
+        const call = this.#arguments(node, frame)
+        return distinct(valueOf(node.callee), callee =>
+          callee.kind === 'builtin'
+            ? this.library.call(`new ${callee.name}`, call)
+            : heap.expose([callee, ...argumentsOf(call)]),
+        )
+      }
+      case 'UnaryExpression': {
+        const operand = valueOf(node.argument)
+        if (node.operator === 'delete') this.#bind(node.argument, [heap.constant(undefined)], frame)
+        if (node.operator === 'void') return [heap.constant(undefined)]
+        return this.#computed(/^[-+~]$/.test(node.operator) ? operand : [])
+      }
+      case 'UpdateExpression':
+        this.#bind(node.argument, this.#computed(valueOf(node.argument)), frame)
+        return [PRIMITIVE]
+      case 'BinaryExpression':
+        return this.#binary(node, frame)
+      case 'LogicalExpression':
+        return distinct([node.left, node.right], valueOf)
+      case 'ConditionalExpression':
+        valueOf(node.test)
+        return distinct([node.consequent, node.alternate], valueOf)
+      case 'SequenceExpression':
+        return node.expressions.map(valueOf).at(-1)!
+      case 'AssignmentExpression': {
+        const [old, given] = [node.operator === '=' ? [] : valueOf(node.left), valueOf(node.right)]
+        const isArithmetic = !/^(?:\|\||&&|\?\?)?=$/.test(node.operator)
+        const assigned = isArithmetic ? this.#computed([...old, ...given]) : given
+        this.#bind(node.left, assigned, frame)
+        return isArithmetic ? assigned : [...old, ...given]
+      }
+      case 'AwaitExpression':
+        return valueOf(node.argument)
+      case 'YieldExpression': {
+        const yielded = node.argument ? valueOf(node.argument) : [heap.constant(undefined)]
+        heap.add(frame.yielded, node.delegate ? this.#elements(yielded) : yielded)
+        return [UNKNOWN]
+      }
+      default:
+        throw new Unsupported()
+    }
+  }
+
+  /** Assigns to a variable, a property or a pattern. */
+  #bind(target: AnyNode, values: Values, frame: Frame): void {
+    const { heap } = this
+    switch (target.type) {
+      case 'Identifier': {
+        const variable = this.#variable(target, frame)
+        if (variable === undefined) heap.expose(values)
+        else heap.add(variable, values)
+        return
+      }
+      case 'MemberExpression': {
+        const keys = this.#keys(target, frame)
+        for (const object of this.evaluate(target.object, frame))
+          for (const key of keys) heap.write(object, key, values)
+        return
+      }
+      case 'AssignmentPattern':
+        return this.#bind(target.left, [...values, ...this.evaluate(target.right, frame)], frame)
+      case 'ObjectPattern':
+        for (const property of target.properties) {
+          if (property.type === 'Property') {
+            this.#bind(property.value, this.#read(values, this.#keys(property, frame)), frame)
+            continue
+          }
+          const rest = heap.container(siteOf(property, frame), 'object')
+          for (const value of values) heap.copy(rest, value)
+          this.#bind(property.argument, [rest], frame)
+        }
+        return
+      case 'ArrayPattern':
+        for (const [i, element] of target.elements.entries()) {
+          const at = (value: Value): Values =>
+            value.kind === 'input' || isList(value)
+              ? heap.read(value, String(i))
+              : [...heap.elements(value), heap.constant(undefined)]
+          if (element?.type === 'RestElement') this.#bindRest(element, this.#elements(values), frame)
+          else if (element !== null) this.#bind(element, distinct(values, at), frame)
+        }
+        return
+      default:
+        throw new Unsupported()
+    }
+  }
+
+  #bindRest(rest: AnyNode & { type: 'RestElement' }, elements: Values, frame: Frame): void {
+    this.#bind(rest.argument, [this.heap.container(siteOf(rest, frame), 'array', elements)], frame)
+  }
+
+  /** Undefined for a free variable. */
+  #variable(identifier: AnyNode, frame: Frame): Cell | undefined {
+    const variable = frame.closure.code().variables.get(identifier)
+    if (variable === undefined) return undefined
+    const { start, end } = variable.scope.block
+    for (let owner: Frame | undefined = frame; owner !== undefined; owner = owner.closure.parent) {
+      const { syntax } = owner.closure.code()
+      // Only `arguments` has no declaration.
+      if (syntax.start <= start && end <= syntax.end && variable.defs.length > 0)
+        return getOrInsert(owner.variables, variable, () => new Set())
+    }
+    throw new Unsupported()
+  }
+
+  #closure(syntax: Code['syntax'], frame: Frame): Closure {
+    const code = { syntax, variables: frame.closure.code().variables }
+    return (siteOf(syntax, frame).closure ??= { ...frame.closure, code: () => code, parent: frame })
+  }
+
+  #call(node: CallExpression, frame: Frame): Values {
+    const { callee } = node
+    const call = this.#arguments(node, frame)
+    // In `(row?.method)()`, the row is still the receiver.
+    const member = callee.type === 'ChainExpression' ? callee.expression : callee
+    if (member.type !== 'MemberExpression') return this.call(this.evaluate(callee, frame), call)
+    const keys = this.#keys(member, frame)
+    return distinct(this.evaluate(member.object, frame), receiver =>
+      keys.flatMap(key => {
+        if (receiver.kind === 'constant' && (receiver.value ?? undefined) === undefined) return []
+        const isOwn =
+          receiver.kind === 'container' &&
+          receiver.type === 'object' &&
+          (!(key in Object.prototype) || receiver.fields.has(String(key)))
+        if (isOwn || receiver.kind === 'builtin')
+          return this.call(this.#read([receiver], [key]), { ...call, receiver: [receiver] })
+        if (typeof key === 'string') return this.library.method(receiver, key, call)
+        return this.heap.expose([receiver, ...argumentsOf(call)])
+      }),
+    )
+  }
+
+  #arguments(node: AnyNode & { type: 'CallExpression' | 'NewExpression' }, frame: Frame): Call {
+    const { fixed, spread } = this.#list(node.arguments, frame)
+    const call = { site: siteOf(node, frame), receiver: [this.heap.constant(undefined)], args: fixed }
+    return spread === undefined ? call : { ...call, spread }
+  }
+
+  #array(node: ArrayExpression, frame: Frame): Values {
+    const { fixed, spread } = this.#list(node.elements, frame)
+    const array = this.heap.container(siteOf(node, frame), 'array', spread)
+    for (const [i, values] of fixed.entries()) this.heap.initialize(array, String(i), values)
+    return [array]
+  }
+
+  /** The positions of items are known up to the first spread. */
+  #list(items: readonly (AnyNode | null)[], frame: Frame): { fixed: Values[]; spread: Values | undefined } {
+    const values = items.map(item => {
+      if (item === null) return [this.heap.constant(undefined)]
+      return item.type === 'SpreadElement'
+        ? this.#elements(this.evaluate(item.argument, frame))
+        : this.evaluate(item, frame)
+    })
+    const at = items.findIndex(item => item?.type === 'SpreadElement')
+    return at < 0
+      ? { fixed: values, spread: undefined }
+      : { fixed: values.slice(0, at), spread: values.slice(at).flat() }
+  }
+
+  #object(node: ObjectExpression, frame: Frame): Values {
+    const { heap } = this
+    const object = heap.container(siteOf(node, frame), 'object')
+    const lastSpread = node.properties.findLastIndex(({ type }) => type === 'SpreadElement')
+    for (const [i, property] of node.properties.entries()) {
+      if (property.type === 'SpreadElement') {
+        for (const source of this.evaluate(property.argument, frame)) heap.copy(object, source)
+        continue
+      }
+      const values = this.evaluate(property.value, frame)
+      for (const key of this.#keys(property, frame)) {
+        if (typeof key === 'string' && !property.computed)
+          heap.initialize(object, key, values, i > lastSpread)
+        else heap.put(object, key, values)
+      }
+      if (property.kind !== 'init') heap.expose([object])
+    }
+    return [object]
+  }
+
+  #binary({ operator, left, right }: BinaryExpression, frame: Frame): Values {
+    const [lefts, rights] = [this.evaluate(left, frame), this.evaluate(right, frame)]
+    const isNullish = (values: Values): boolean =>
+      values.every(value => value.kind === 'constant' && (value.value ?? undefined) === undefined)
+    if (operator === 'in') this.#read(rights, this.heap.keys(lefts))
+    else if (operator === '===' || operator === '!==') this.#compare(lefts, rights)
+    else if (operator === 'instanceof') {
+      if (rights.some(({ kind }) => kind !== 'builtin')) this.heap.expose([...lefts, ...rights])
+    } else if (!/^[=!]=$/.test(operator) || !(isNullish(lefts) || isNullish(rights)))
+      this.heap.consume([...lefts, ...rights])
+    return [PRIMITIVE]
+  }
+
+  /** Strict equality reads no field, but tells a copy from its original. */
+  #compare(lefts: Values, rights: Values): void {
+    const objects = (values: Values): Values =>
+      values.filter(({ kind }) => kind === 'input' || kind === 'container')
+    if (objects(lefts).length === 0 || objects(rights).length === 0) return
+    for (const value of [...lefts, ...rights]) if (value.kind === 'input') this.heap.read(value, COMPARED)
+  }
+
+  #keys(node: MemberExpression | Property | AssignmentProperty, frame: Frame): Key[] {
+    const key = node.type === 'MemberExpression' ? node.property : node.key
+    if (!node.computed && key.type === 'Identifier') return [key.name]
+    return this.heap.keys(this.evaluate(key, frame))
+  }
+
+  #read(objects: Values, keys: readonly Key[]): Values {
+    return distinct(objects, object =>
+      keys.flatMap(key =>
+        object.kind === 'builtin' && typeof key === 'string'
+          ? this.library.global([...object.name.split('.'), key])
+          : this.heap.read(object, key),
+      ),
+    )
+  }
+
+  #elements(iterables: Values): Values {
+    return distinct(iterables, iterable => this.heap.elements(iterable))
+  }
+
+  #computed(operands: Values): Values {
+    this.heap.consume(operands)
+    return [PRIMITIVE]
+  }
+}
+
+export function siteOf(node: AnyNode, frame: Frame): Site {
+  return getOrInsert(frame.sites, node, newSite)
+}
+
+function newFrame(closure: Closure): Frame {
+  const cells = { receiver: new Set<Value>(), returned: new Set<Value>(), yielded: new Set<Value>() }
+  return { closure, caller: undefined, variables: new Map(), sites: new Map(), ...cells }
+}
+
+function distinct<T>(items: readonly T[], valuesOf: (item: T) => Values): Values {
+  return [...new Set(items.flatMap(item => valuesOf(item)))]
+}

@@ -1,0 +1,95 @@
+/**
+ * What a program reads of a value. A string means all of it, and names the function that needs it; it is empty for the operator
+ * itself. A map has the need of each property that is read. An empty map still needs the value's type and truth.
+ */
+export type Need = string | ReadonlyMap<Key, Need>
+
+/** Any property, or any element of an iteration. */
+export const ANY = Symbol('any')
+/** Marks an array whose elements change places, so that an index may stand for any of them. */
+export const REORDERED = Symbol('reordered')
+/** Marks an object that is compared by identity. */
+export const COMPARED = Symbol('compared')
+/** Marks an object that would be narrowed, to find out where it comes from. */
+export const TRACED = Symbol('traced')
+
+export type Key = string | symbol
+
+export const WHOLE: Need = ''
+export const NOTHING: Need = new Map()
+
+/** Deeper values are needed whole, which bounds the needs of iterative programs. */
+const DEPTH_MAX = 10
+
+export function union(left: Need, right: Need): Need {
+  if (typeof left === 'string') return left
+  if (typeof right === 'string' || left.size === 0) return right
+  const both = new Map(left)
+  for (const [key, need] of right) both.set(key, union(both.get(key) ?? NOTHING, need))
+  return both
+}
+
+/** Whether a value that satisfies `need` also satisfies `other`. */
+export function covers(need: Need, other: Need): boolean {
+  if (typeof need === 'string') return true
+  if (typeof other === 'string') return false
+  return other.entries().every(([key, part]) => {
+    const own = need.get(key)
+    return own !== undefined && covers(own, part)
+  })
+}
+
+/** The need of a value whose property has this need. */
+export function within(key: Key, need: Need): Need {
+  return new Map([[key, need]])
+}
+
+/** The need of one property; undefined if nothing reads it. */
+export function needAt(need: Need, key: string): Need | undefined {
+  if (typeof need === 'string' || (need.has(REORDERED) && isIndex(key))) return elementNeed(need)
+  const [own, any] = [need.get(key), need.get(ANY)]
+  return own !== undefined && any !== undefined ? union(own, any) : (own ?? any)
+}
+
+/** The need of an element whose position is unknown. */
+export function elementNeed(need: Need): Need {
+  return typeof need === 'string'
+    ? need
+    : [...need].flatMap(([key, part]) => (isIndex(key) ? [part] : [])).reduce(union, NOTHING)
+}
+
+/** Whether the key may stand for an element of an array. */
+export function isIndex(key: Key): boolean {
+  return typeof key !== 'string' || /^\d+$/.test(key)
+}
+
+/** The sorted names of the properties that are read; undefined if any may be. */
+export function fieldsOf(need: Need): string[] | undefined {
+  if (typeof need === 'string' || need.has(ANY)) return undefined
+  return [...need.keys()].filter(key => typeof key === 'string').sort()
+}
+
+/** A marker that names a function which reads properties by computed keys. */
+export function readerKey(reader: string): symbol {
+  return Symbol.for(reader)
+}
+
+/** Names the reader wherever the need does not. */
+export function attributed(need: Need, reader: string): Need {
+  if (typeof need === 'string') return need === WHOLE ? reader : need
+  const named = (key: Key): Key => (key === readerKey('') ? readerKey(reader) : key)
+  return new Map(need.entries().map(([key, part]) => [named(key), attributed(part, reader)]))
+}
+
+/** What needs all fields of a value. */
+export function readerOf(need: Need): string {
+  if (typeof need === 'string') return need
+  const readers = [...need.keys()].flatMap(key => (typeof key === 'symbol' && Symbol.keyFor(key)) || [])
+  return readers[0] ?? 'an iteration over it'
+}
+
+export function bounded(need: Need, depth = 0): Need {
+  if (typeof need === 'string' || need.size === 0) return need
+  if (depth === DEPTH_MAX) return WHOLE
+  return new Map(need.entries().map(([key, part]) => [key, bounded(part, depth + 1)]))
+}

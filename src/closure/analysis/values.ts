@@ -1,0 +1,135 @@
+import type { AnyNode, Function as FunctionSyntax } from 'acorn'
+import type { Primitive } from '../closure-graph.ts'
+import type { Variable } from '../syntax/scopes.ts'
+import type { Key } from './need.ts'
+
+/** The abstract values of the analysis. Each stands for many values of a real run, and an expression evaluates to a set of them. */
+
+export type Value = Constant | Input | Container | Closure | Builtin | typeof PRIMITIVE | typeof UNKNOWN
+export type Values = readonly Value[]
+/** The values that a variable or property may ever have. It only grows. */
+export type Cell = Set<Value>
+
+export const PRIMITIVE = { kind: 'primitive' } as const
+/** May be or do anything. It holds no input, unless that input is needed whole. */
+export const UNKNOWN = { kind: 'unknown' } as const
+
+export interface Constant {
+  kind: 'constant'
+  value: Primitive
+}
+
+/** An argument, or a property of one, with what has been read of it. */
+export interface Input {
+  kind: 'input'
+  from?: { parent: Input; key: Key }
+  children: Map<Key, Input>
+  /** What needs all of it. */
+  wholeFor?: string
+  /** Unknown code has seen it, and may have given it methods. */
+  isExposed?: boolean
+  /** It is no argument, but other data of unknown shape, so reads are not recorded. */
+  isUntracked?: boolean
+}
+
+/** The objects that one expression creates, or a captured object. */
+export interface Container {
+  kind: 'container'
+  type: 'object' | 'array' | 'iterator' | 'map' | 'set' | 'native'
+  fields: Map<string, Cell>
+  /** Values under unknown keys, which includes the elements of collections. */
+  others: Cell
+  /** Inputs whose properties were copied into it. */
+  spreads: Cell
+  /** The fields that it has from the start, and whether each replaces that of the spreads. */
+  initial: Map<string, boolean>
+  isCaptured?: boolean
+  isExposed?: boolean
+  /** The time of a captured Date. */
+  time?: number
+}
+
+/** A function whose source is known. */
+export interface Closure {
+  kind: 'closure'
+  code(): Code
+  /** The call that created it; undefined if it was captured. */
+  parent: Frame | undefined
+  /** Resolves a name that its source does not declare. */
+  free(name: string): Values
+  /** The captured values through which it could change state. */
+  captures(): Values
+  /** "describe (job.ts:12)"; empty for Shoal's own functions and anonymous ones. */
+  label: string
+}
+
+export interface Code {
+  syntax: AnyNode & FunctionSyntax
+  /** The declaration of each identifier that is not free. */
+  variables: ReadonlyMap<AnyNode, Variable>
+}
+
+/** A function or namespace of the standard library, such as `Math.max`. */
+export interface Builtin {
+  kind: 'builtin'
+  name: string
+}
+
+/** All calls of one function from one site. */
+export interface Frame {
+  closure: Closure
+  caller: Frame | undefined
+  variables: Map<Variable, Cell>
+  receiver: Cell
+  returned: Cell
+  yielded: Cell
+  sites: Map<AnyNode, Site>
+}
+
+/** What one expression of a frame creates. It is created once, which keeps the number of values finite. */
+export interface Site {
+  containers: Map<string, Container>
+  calls: Map<Closure, Frame>
+  closure?: Closure
+}
+
+export interface Call {
+  site: Site
+  receiver: Values
+  args: readonly Values[]
+  /** All arguments from the first spread on. */
+  spread?: Values
+}
+
+/**
+ * What a value may contain, in ascending order: plain data of the task's own; also captured objects, which outlive the
+ * task; or also functions, accessors and unknown objects.
+ */
+export const LEVELS = { own: 0, shared: 1, unknown: 2 } as const
+export type Level = (typeof LEVELS)[keyof typeof LEVELS]
+
+export function higher(left: Level, right: Level): Level {
+  return left > right ? left : right
+}
+
+/** Thrown for syntax that the analysis does not know, and when it takes too long. */
+export class Unsupported extends Error {}
+
+export function newContainer(type: Container['type']): Container {
+  return {
+    kind: 'container',
+    type,
+    fields: new Map(),
+    others: new Set(),
+    spreads: new Set(),
+    initial: new Map(),
+  }
+}
+
+export function newSite(): Site {
+  return { containers: new Map(), calls: new Map() }
+}
+
+export function isList(value: Value): value is Container & { type: 'array' | 'iterator' } {
+  return value.kind === 'container' && (value.type === 'array' || value.type === 'iterator')
+}

@@ -1,0 +1,255 @@
+import { hash } from 'node:crypto'
+import { getOrInsert } from '../../base/maps.ts'
+import { analyze, type Analysis, type Callable } from '../../closure/analysis/analyze.ts'
+import { ANY, elementNeed, needAt, NOTHING, WHOLE, within, type Need } from '../../closure/analysis/need.ts'
+import { LEVELS, type Level } from '../../closure/analysis/values.ts'
+import { builtinModel } from '../engine/builtins.ts'
+import { closureRefs } from '../plan/plan-graph.ts'
+import type { Action, FunctionRef, Plan, PlanNode, Step } from '../plan/plan.ts'
+
+/**
+ * What each kind of plan node needs of its parents. Most rules are a *model*: a function over whole partitions that treats
+ * elements as the engine does. Models never run. Their source is analysed together with the user's functions, so they may refer
+ * only to their parameters and to globals.
+ */
+
+type Elements = Iterable<unknown>
+type Pairs = Iterable<readonly [unknown, unknown]>
+type Fn<Result = unknown> = (...values: unknown[]) => Result
+type Model = (...parts: never[]) => unknown
+
+const STEPS: Record<Step['op'], Model> = {
+  map: (fn: Fn) =>
+    function* (elements: Elements) {
+      for (const element of elements) yield fn(element)
+    },
+  filter: (fn: Fn) =>
+    function* (elements: Elements) {
+      for (const element of elements) if (fn(element)) yield element
+    },
+  flatMap: (fn: Fn<Elements>) =>
+    function* (elements: Elements) {
+      for (const element of elements) yield* fn(element)
+    },
+  mapPartitions: (fn: Fn, index: number) => (elements: Elements) => fn(elements, index),
+  stream: (fn: Fn) => fn,
+  // Keys are compared by content, so they are needed whole.
+  sort: (keyOf: Fn) =>
+    function* (elements: Elements) {
+      for (const element of elements) if (JSON.stringify(keyOf(element))) yield element
+    },
+}
+
+/** Each takes the partition function first. A variable that is assigned twice stands for any number of merges. */
+const SHUFFLES: Record<Extract<PlanNode, { op: 'shuffle' }>['combine']['kind'], Model> = {
+  none: (partitionOf: Fn) =>
+    function* (pairs: Pairs) {
+      for (const [key, value] of pairs) if (JSON.stringify([key, partitionOf(key)])) yield [key, value]
+    },
+  group: (partitionOf: Fn) =>
+    function* (pairs: Pairs) {
+      for (const [key, value] of pairs)
+        if (JSON.stringify([key, partitionOf(key)])) yield [key, Array.of(value)]
+    },
+  reduce: (partitionOf: Fn, reduce: Fn) =>
+    function* (pairs: Pairs) {
+      for (const [key, value] of pairs) {
+        let result = value
+        result = reduce(result, result)
+        if (JSON.stringify([key, partitionOf(key)])) yield [key, result]
+      }
+    },
+  aggregate: (partitionOf: Fn, create: Fn, mergeValue: Fn, mergeCombiners: Fn) =>
+    function* (pairs: Pairs) {
+      for (const [key, value] of pairs) {
+        let result = create(value)
+        result = mergeValue(result, value)
+        result = mergeCombiners(result, result)
+        if (JSON.stringify([key, partitionOf(key)])) yield [key, result]
+      }
+    },
+}
+
+/** Each returns the rows that are sent to the requester. Other actions need whole elements. */
+const ACTIONS: Partial<Record<Action['kind'], Model>> = {
+  count: () => () => [],
+  fold: (fold: Fn, _index: number, zero: unknown) => (elements: Elements) => {
+    let result = zero
+    for (const element of elements) result = fold(result, element)
+    return [result]
+  },
+  reduce: (reduce: Fn) => (elements: Elements) => {
+    let result: unknown
+    for (const element of elements) result = reduce(result, (result = element))
+    return [result]
+  },
+  forEach: (fn: Fn) => (elements: Elements) => {
+    for (const element of elements) fn(element)
+  },
+  partition: (fn: Fn, index: number) => (elements: Elements) => [fn(elements, index)],
+}
+
+const ZIP: Model =
+  (fn: Fn, index: number) =>
+  (first: Elements, second: Elements, ...others: Elements[]) =>
+    fn([first, second, ...others], index)
+const SAME: Model = () => (elements: Elements) => elements
+const PREDICATE: Model = (fn: Fn) => (row: unknown) => fn(row)
+
+const DATA: Callable = { kind: 'data' }
+const IDENTITY: FunctionRef = { kind: 'builtin', name: 'identity' }
+/** The analysis knows nothing of the global object. */
+const OPAQUE: Callable = { kind: 'factory', source: '() => globalThis', args: [] }
+
+/** Bounds the memory of cached analyses, which hold their decoded closures. */
+const CACHE = { bytesMax: 8 << 20, entryBytes: 4 << 10 } as const
+const analyses = new Map<string, Analysis>()
+let cachedBytes = 0
+
+/** One node or step, analysed. */
+export interface Operator extends Pick<Analysis, 'level' | 'hasEffects' | 'mutates' | 'demand'> {
+  /** Present for a filter. */
+  condition?: Analysis['condition']
+}
+
+/** Analyses the operators of one plan. Their needs are those of single elements. */
+export class OperatorRules {
+  /** The level of rows that were stored or sent in the row codec. */
+  readonly decodedLevel: Level
+  /** A function of the user may have changed a captured object. */
+  hasUserEffects = false
+  readonly #plan: Plan
+  readonly #areCapturesConstant: boolean
+  /** The captured objects that several functions refer to. */
+  readonly #sharedKeys = new Set<number>()
+
+  constructor(plan: Plan, areCapturesConstant: boolean) {
+    this.#plan = plan
+    this.#areCapturesConstant = areCapturesConstant
+    this.decodedLevel = plan.classes === undefined ? LEVELS.own : LEVELS.unknown
+    if (areCapturesConstant) return
+    const keys = closureRefs([plan.nodes, plan.action]).flatMap(({ links }) => links?.objects ?? [])
+    for (const [key, uses] of Map.groupBy(keys, ([, each]) => each))
+      if (uses.length > 1) this.#sharedKeys.add(key)
+  }
+
+  /** The operators that a node with parents applies in turn. */
+  ofNode(node: PlanNode, parents: number, level: Level): Operator[] {
+    const direct = (needs: (need: Need) => Need[]): Operator[] => [
+      {
+        level,
+        hasEffects: false,
+        mutates: false,
+        demand: need => ({ args: needs(need), createsWideRow: false }),
+      },
+    ]
+    const each = (needOf: (parent: number) => Need): Need[] =>
+      Array.from({ length: parents }, (_, i) => needOf(i))
+    if (node.op === 'steps') {
+      let before = level
+      return node.steps.map(step => {
+        const operator = this.#ofStep(step, before)
+        before = operator.level
+        return operator
+      })
+    }
+    if (node.op === 'shuffle') {
+      const { by, combine } = node
+      const fns =
+        combine.kind === 'aggregate' ? [combine.create, combine.mergeValue, combine.mergeCombiners] : []
+      const all = [by.kind === 'custom' ? by.fn : IDENTITY, ...('fn' in combine ? [combine.fn] : fns)]
+      return [
+        this.#modelled(
+          SHUFFLES[combine.kind],
+          all.map(fn => this.#callable(fn)),
+          level,
+        ),
+      ]
+    }
+    if (node.op === 'zip') return [this.#modelled(ZIP, [this.#callable(node.fn), DATA], level, parents)]
+    if (node.op === 'cartesian') return direct(need => each(side => part(need, side)))
+    if (node.op === 'cogroup')
+      return direct(need =>
+        each(
+          side =>
+            new Map([
+              ['0', WHOLE],
+              ['1', elementNeed(part(part(need, 1), side))],
+            ]),
+        ),
+      )
+    return direct(need => each(() => (node.op === 'fragment' ? WHOLE : need)))
+  }
+
+  ofAction(level: Level): Operator {
+    const { action } = this.#plan
+    const args = 'fn' in action ? [this.#callable(action.fn), DATA, this.#decoded()] : []
+    return this.#modelled(ACTIONS[action.kind] ?? SAME, args, level)
+  }
+
+  #ofStep(step: Step, level: Level): Operator {
+    const fn = this.#callable(step.op === 'sort' ? step.by : step.fn)
+    const operator = this.#modelled(STEPS[step.op], [fn, DATA], level)
+    if (step.op !== 'filter') return operator
+    return { ...operator, condition: () => this.#analysis(PREDICATE, [fn], level, 1).condition() }
+  }
+
+  #modelled(model: Model, args: readonly Callable[], before: Level, arity = 1): Operator {
+    const analysis = this.#analysis(model, args, before, arity)
+    const { level, hasEffects, mutates } = analysis
+    if (hasEffects && closuresIn(args).length > 0) this.hasUserEffects = true
+    const demand: Operator['demand'] = need => {
+      const partitions = analysis.demand(within(ANY, need))
+      return { ...partitions, args: partitions.args.map(elementNeed) }
+    }
+    return { level, hasEffects, mutates, demand }
+  }
+
+  #analysis(model: Model, args: readonly Callable[], level: Level, arity: number): Analysis {
+    const callable = { kind: 'factory', source: String(model), args } as const
+    const assumptions = { arity, level, areCapturesConstant: this.#areCapturesConstant }
+    if (cachedBytes > CACHE.bytesMax) {
+      analyses.clear()
+      cachedBytes = 0
+    }
+    return getOrInsert(analyses, `${arity} ${level} ${this.#areCapturesConstant} ${keyOf(callable)}`, () => {
+      cachedBytes += closuresIn(args).reduce<number>((sum, { length }) => sum + length, CACHE.entryBytes)
+      return analyze(callable, assumptions)
+    })
+  }
+
+  #callable(ref: FunctionRef): Callable {
+    if (ref.kind === 'closure') {
+      const { objects = [], variables = [] } = ref.links ?? {}
+      const links = { objects: objects.filter(([, key]) => this.#sharedKeys.has(key)), variables }
+      return { kind: 'closure', bytes: this.#plan.closures[ref.id]!, links }
+    }
+    const fns = (ref.fns ?? []).map(fn => this.#callable(fn))
+    const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? this.#decoded() : DATA))
+    const model = builtinModel(ref.name)
+    return {
+      kind: 'factory',
+      source: model ? String(model) : '(...parts) => globalThis(parts)',
+      args: [...fns, ...args],
+    }
+  }
+
+  #decoded(): Callable {
+    return this.decodedLevel === LEVELS.own ? DATA : OPAQUE
+  }
+}
+
+function part(need: Need, index: number): Need {
+  return needAt(need, String(index)) ?? NOTHING
+}
+
+function closuresIn(callables: readonly Callable[]): Uint8Array[] {
+  return callables.flatMap(each =>
+    each.kind === 'closure' ? [each.bytes] : each.kind === 'data' ? [] : closuresIn(each.args),
+  )
+}
+
+function keyOf(callable: Callable): string {
+  if (callable.kind === 'closure') return hash('sha256', callable.bytes) + JSON.stringify(callable.links)
+  return callable.kind === 'data' ? 'data' : `${callable.source}(${callable.args.map(keyOf).join()})`
+}

@@ -1,0 +1,60 @@
+import { randomUUID } from 'node:crypto'
+import { covers, union, WHOLE, type Need } from '../../closure/analysis/need.ts'
+
+/** What the last version of a shuffle holds. */
+interface Version {
+  fingerprint: string
+  /** What its readers may rely on. */
+  need: Need
+  /** Identifies the pruning upstream of it. Undefined if lost outputs may have been recomputed with another. */
+  content: string | undefined
+  /** The number of versions so far. */
+  count: number
+}
+
+/** The next version carries whole rows, and serves every later action. */
+const PRUNED_VERSIONS_MAX = 2
+const SHUFFLES_MAX = 4096
+
+/**
+ * Remembers how earlier jobs have pruned each shuffle, so that later ones reuse its output if it has their fields. Peers find
+ * outputs by fingerprint, so each version gets its own. Forgetting a version only costs another shuffle.
+ */
+export class WrittenShuffles {
+  /** By the fingerprint of the unoptimized shuffle. */
+  readonly #versions: Map<string, Version>
+
+  constructor(from?: WrittenShuffles) {
+    this.#versions = new Map(from && from.#versions)
+  }
+
+  /** What the shuffle must carry for this reader, and for those before it. */
+  widened(shuffle: string, need: Need): Need {
+    const last = this.#versions.get(shuffle)
+    if (last === undefined) return need
+    if (covers(last.need, need)) return last.need
+    return last.count < PRUNED_VERSIONS_MAX ? union(last.need, need) : WHOLE
+  }
+
+  /**
+   * Returns the fingerprint to run the shuffle under.
+   * @param content Empty if nothing upstream is pruned.
+   */
+  record(shuffle: string, need: Need, content: string): string {
+    const last = this.#versions.get(shuffle)
+    const isWhole = typeof need === 'string' || content === ''
+    const isReused = last !== undefined && (last.content === content || covers(last.need, need))
+    const version: Version = isReused
+      ? { ...last, need: union(last.need, need), content: last.content === content ? content : undefined }
+      : {
+          fingerprint: isWhole ? shuffle : randomUUID().replaceAll('-', ''),
+          need: isWhole ? WHOLE : need,
+          content,
+          count: isWhole ? 0 : (last?.count ?? 0) + 1,
+        }
+    this.#versions.delete(shuffle)
+    this.#versions.set(shuffle, version)
+    if (this.#versions.size > SHUFFLES_MAX) this.#versions.delete(this.#versions.keys().next().value ?? '')
+    return version.fingerprint
+  }
+}
