@@ -84,12 +84,8 @@ export class CapturedValues {
     const { heap } = this.#interpreter
     if (node.kind === 'native' && node.constructor === 'Date') container.time = Number(node.args[0])
     const [keys, items] = contentOf(node)
-    if (items.length > ITEMS_MAX && this.#areFlat([...keys, ...items])) {
-      const hasObjects = [...keys, ...items].some(({ kind }) => kind === 'node')
-      heap.add(container.others, [hasObjects ? heap.data : PRIMITIVE])
-      if (hasObjects) heap.raise(LEVELS.shared)
-      return
-    }
+    if (items.length > ITEMS_MAX && [...keys, ...items].every(each => this.#isFlat(each)))
+      return heap.add(container.others, this.#summary([...keys, ...items]))
     for (const [i, item] of items.entries()) {
       const key = keys[i]
       const values = this.#convert(item)
@@ -100,19 +96,30 @@ export class CapturedValues {
     }
   }
 
-  /** Whether the values are primitives, or constant records of primitives. */
-  #areFlat(values: readonly GraphValue[]): boolean {
-    return values.every(value => {
-      if (value.kind !== 'node') return value.kind === 'primitive'
-      const node = this.#nodes[value.id]!
-      return (
-        this.#isConstant &&
-        emptyCopy(node) !== UNKNOWN &&
-        contentOf(node)
-          .flat()
-          .every(({ kind }) => kind === 'primitive')
-      )
-    })
+  /** Whether it is a primitive, or a record of primitives. */
+  #isFlat(value: GraphValue): boolean {
+    if (value.kind !== 'node') return value.kind === 'primitive'
+    const node = this.#nodes[value.id]!
+    return (
+      emptyCopy(node) !== UNKNOWN &&
+      contentOf(node)
+        .flat()
+        .every(({ kind }) => kind === 'primitive')
+    )
+  }
+
+  /** One value that stands for many flat ones. */
+  #summary(values: readonly GraphValue[]): Values {
+    const { heap } = this.#interpreter
+    const records = values.filter(value => value.kind === 'node')
+    if (records.length === 0) return [PRIMITIVE]
+    if (this.#isConstant) {
+      heap.raise(LEVELS.shared)
+      return [heap.data]
+    }
+    // A record may also be captured by itself, and be changed through the collection.
+    this.#expose([...new Set(records.map(({ id }) => getOrInsert(this.#values, id, () => UNKNOWN)))])
+    return [UNKNOWN]
   }
 
   #function(node: FunctionNode, id: number): Value {

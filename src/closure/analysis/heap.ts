@@ -21,7 +21,7 @@ import {
 } from './values.ts'
 
 /** Bounds the time of one analysis to some tens of milliseconds. */
-const STEPS_MAX = 200_000
+const STEPS_MAX = 60_000
 /** Reading or writing these changes what an object inherits, or makes it a promise. */
 const SPECIAL_KEYS = new Set<Key>(['__proto__', 'constructor', 'then'])
 
@@ -126,7 +126,6 @@ export class Heap {
 
   write(target: Value, key: Key, values: Values): void {
     this.mutate(target)
-    if (target.kind === 'container' && target.type === 'object') this.mutates = true
     if (target.kind === 'container' && !target.isCaptured) return this.put(target, key, values)
     if (target.kind === 'input' || target.kind === 'primitive' || target.kind === 'constant') {
       // Another input may be the same object, so the values cannot be followed.
@@ -161,7 +160,7 @@ export class Heap {
   /** Records a change of an object. */
   mutate(target: Value): void {
     if (target.kind === 'container' ? target.isCaptured : this.level !== LEVELS.own) this.hasEffects = true
-    if (target.kind === 'input' && !target.isUntracked) this.mutates = true
+    if (target.kind !== 'container' || target.type === 'object') this.mutates = true
   }
 
   /** Records that the elements of an array change places. */

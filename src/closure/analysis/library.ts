@@ -15,13 +15,13 @@ import {
 /** Describes JavaScript's standard library to the analysis. Whatever is not listed here counts as unknown code. */
 
 const GLOBALS =
-  /^(?:undefined|NaN|Infinity|Math|Number|String|Boolean|BigInt|Date|RegExp|JSON|Object|Array|Map|Set|Promise|\w*Error|parse(?:Int|Float)|is(?:NaN|Finite)|(?:en|de)codeURI(?:Component)?|structuredClone)$/
+  /^(?:undefined|NaN|Infinity|Math|Number|String|Boolean|BigInt|Date|RegExp|URL|JSON|Object|Array|Map|Set|Promise|\w*Error|parse(?:Int|Float)|is(?:NaN|Finite)|(?:en|de)codeURI(?:Component)?|structuredClone)$/
 /** Pure functions that return a primitive. */
 const CONVERSIONS =
   /^(?:Math\.(?!random)\w+|(?:Number|String|BigInt)(?:\.\w+)?|Date\.(?:parse|UTC)|JSON\.stringify|Object\.is|parse\w+|is\w+|\w+codeURI\w*)$/
 /** Pure functions whose result may contain their arguments. */
 const CONSTRUCTIONS =
-  /^(?:(?:new )?(?:RegExp|\w*Error)|new (?:Map|Set)|Object\.(?:keys|values|entries|fromEntries|freeze)|structuredClone)$/
+  /^(?:(?:new )?(?:RegExp|\w*Error)|new (?:Map|Set|URL)|Object\.(?:keys|values|entries|fromEntries|freeze)|structuredClone)$/
 /** Methods of plain data that change nothing, and return a primitive. */
 const INSPECTIONS =
   /^(?:has|includes|(?:lastI|i)ndexOf|join|test|get(?!OrInsert)[A-Z]\w*|to\w*String|toJSON)$/

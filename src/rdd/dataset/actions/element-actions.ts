@@ -2,7 +2,7 @@ import { hasCode, type ErrorCode } from '../../../base/errors.ts'
 import { seededRandom, shuffled } from '../../../base/random.ts'
 import { encodeRows } from '../../../rows/index.ts'
 import { invalid } from '../../lineage/arguments.ts'
-import { steps } from '../../lineage/builders.ts'
+import { AS_KEYS, steps, VALUES } from '../../lineage/builders.ts'
 import { mapPartitions } from '../../lineage/operators/elements.ts'
 import { builtin, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
@@ -116,7 +116,9 @@ export async function first<T>(dataset: Dataset, options: ActionOptions = {}): P
 }
 
 export async function isEmpty(dataset: Dataset, options: ActionOptions = {}): Promise<boolean> {
-  return (await take(dataset, 1, { name: 'isEmpty', ...options })).length === 0
+  // Elements become null, so that none of their fields is read.
+  const nulls = derived(dataset, steps(dataset.lineage, 'isEmpty', [AS_KEYS, VALUES]))
+  return (await take(nulls, 1, { name: 'isEmpty', ...options })).length === 0
 }
 
 export async function any<T>(dataset: Dataset, fn: Key<T>, options: ActionOptions = {}): Promise<boolean> {
