@@ -246,3 +246,18 @@ describe('skipping never loses a row that JavaScript accepts', () => {
     }
   })
 })
+
+test('a program reads neither the columns that it does not use nor the files that its filter rejects', async () => {
+  const mesh = await meshWith({
+    '/f/day=a/0.parquet': 'select 1 as id, 9007199254740993 as large',
+    '/f/day=b/0.parquet': 'select 2 as id, 0::bigint as large',
+  })
+  mesh.files.write('/f/day=c/0.parquet', 'no Parquet')
+  const day = 'b'
+  const ids = mesh
+    .parquet<{ id: number; day: string }>('/f', { folderColumns: true, integers: 'number' })
+    .filter(row => row.day <= day)
+    .map(row => row.id)
+  expect(await ids.collect()).toEqual([1, 2])
+  await expect(ids.collect({ optimize: false })).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+})
