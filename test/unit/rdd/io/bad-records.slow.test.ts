@@ -290,7 +290,7 @@ describe('corrupt files', () => {
       const rows = mesh.parquet('/f', IGNORE)
       const { length: corrupt } = (await rows.badRecords()).corruptFiles
       expect(await rows.count()).toBe(20 - 10 * corrupt)
-      expect(await mesh.parquet('/f').count().catch(String)).toEqual(
+      expect(await mesh.parquet('/f').count({ optimize: false }).catch(String)).toEqual(
         corrupt === 0 ? 20 : expect.stringContaining('{ ignoreCorruptFiles: true } skips such files'),
       )
     }
@@ -310,7 +310,7 @@ describe('corrupt files', () => {
         outcomes.add(
           await mesh
             .parquet('/f')
-            .count()
+            .count({ optimize: false })
             .catch((error: ShoalError) => error.code),
         )
       }

@@ -221,7 +221,7 @@ describe.runIf(hasS3)('S3', () => {
       let reads = 0
       s3.fault = request => (isRead(request) && ++reads > 1 ? 'deny' : undefined)
       const rows = mesh.parquet(`${bucket}/a.parquet`, { columns: ['n', 'text'] })
-      await expect(rows.count()).rejects.toMatchObject({ code: 'REMOTE_FILE' })
+      await expect(rows.collect()).rejects.toMatchObject({ code: 'REMOTE_FILE' })
     })
 
     test('throttled requests and interrupted responses are retried from the first missing byte', async () => {
