@@ -9,7 +9,8 @@ import { BranchRunner, type Destination, type FragmentSource } from './branch-ru
 import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
 import { mapSideSink } from './sinks/combine-sinks.ts'
 import type { SinkCode } from './loop-spec.ts'
-import { isFull, ShuffleWriter } from './tables/shuffle-writer.ts'
+import { FlushPolicy } from './tables/flush-policy.ts'
+import { ShuffleWriter } from './tables/shuffle-writer.ts'
 import type { ResolvedStep } from './pipeline.ts'
 import { ResultRows } from './result-rows.ts'
 import {
@@ -212,7 +213,8 @@ export class TaskRun {
       const state: BucketState = { output }
       await this.#runner.drive(branch, { name, sink, signature, lastStep, state, hooks: { block } })
     } else {
-      await this.#combined(branch, { name, sink: combine, signature, lastStep }, output, operator)
+      const flushes = new FlushPolicy(node.pruning?.flushesEarly === true)
+      await this.#combined(branch, { name, sink: combine, signature, lastStep }, output, operator, flushes)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
     // Another attempt may put the same bytes in other buckets. For plans of version 1, all releases checksum only the
@@ -233,11 +235,12 @@ export class TaskRun {
     destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature' | 'lastStep'>,
     output: ShuffleWriter,
     operator: string,
+    flushes: FlushPolicy,
   ): Promise<void> {
     const reservation = this.#task.reservation(operator)
     const table = new AggregationTable(reservation, { freezes: false })
     const slice = (): undefined => {
-      if (isFull(table, reservation)) output.take(table)
+      if (flushes.isDue(table, reservation)) output.take(table)
     }
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
     output.takeLast(table)

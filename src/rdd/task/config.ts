@@ -13,6 +13,8 @@ export const ENGINE = {
   combineBytes: 64 * 1024 * 1024,
   /** A map-side table is also flushed at this number of keys. */
   combineKeys: 2_000_000,
+  /** The size of a table that is flushed early (flush-policy.ts). */
+  earlyFlushKeys: 2_048,
   /** The limit for all open batches of a map task. Above it they are encoded before they are full. */
   openBatchesBytes: 64 * 1024 * 1024,
   /**

@@ -4,7 +4,6 @@ import type { AggregationTable } from './aggregation-table.ts'
 import { ENGINE } from '../../task/config.ts'
 import { bucketOf } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
-import { combinedBytes } from './spilling-table.ts'
 import type { SpillFile } from '../../plan/task.ts'
 import type { MemoryReservation } from '../../task/task-memory.ts'
 import { SpilledChunks } from '../../task/task-spill.ts'
@@ -254,15 +253,4 @@ export class ShuffleWriter {
       this.#memory.spill.close(file)
     }
   }
-}
-
-/**
- * Whether a map-side table must be flushed. This must depend on the data alone, or floating-point sums would differ
- * between attempts. A table therefore grows to this bound regardless of the task's memory limit.
- */
-export function isFull(table: AggregationTable, keys: MemoryReservation): boolean {
-  if (keys.bytes >= ENGINE.combineBytes || table.size >= ENGINE.combineKeys) return true
-  return (
-    typeof table.values.at(0) !== 'number' && keys.bytes + combinedBytes(table.values) >= ENGINE.combineBytes
-  )
 }
