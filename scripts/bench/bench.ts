@@ -22,6 +22,7 @@ import { network } from './network/network.ts'
 import { notebook } from './notebook.ts'
 import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
+import { VARIANTS } from './records/engines.ts'
 import { RECORD_JOB_NAMES } from './records/jobs.ts'
 import { records, type RecordsOptions } from './records/records.ts'
 import { SHAPE_NAMES } from './records/shapes.ts'
@@ -128,7 +129,12 @@ const program = new Command('npm run bench --')
   .option('--queries <list>', 'of TPC-DS (default: all)', listOf(wholeNumber('--queries', 1, 99)))
   .option('--tpcds <folder>', 'keeps the tables of TPC-DS for the next time')
   .addOption(names('--jobs', 'of peers, growth, cores and records', [...JOB_NAMES, ...RECORD_JOB_NAMES]))
-  .option('--part <factor>', 'of the data of these jobs', numberFrom('--part', 0.01, 100), 1)
+  .option(
+    '--part <factor>',
+    'of the data of these jobs; in records, of the wide-* jobs',
+    numberFrom('--part', 0.01, 100),
+    1,
+  )
   .addOption(names('--shapes', 'of the data of records', SHAPE_NAMES))
   .option('--rows <list>', 'sizes of records', listOf(wholeNumber('--rows', 1_000, 1e8)), [1e6])
   .option('--no-restart', 'keeps the engines of records running from job to job')
@@ -140,7 +146,11 @@ const program = new Command('npm run bench --')
     'leaves the earlier release out of scale, main-thread, saves, small-files and wide-shuffle',
   )
   .addOption(
-    names('--engines', 'that peers and records compare with; peers always runs node', ['node', ...RIVALS]),
+    names('--engines', 'that peers and records compare with; peers always runs node', [
+      'node',
+      ...RIVALS,
+      ...Object.keys(VARIANTS),
+    ]),
   )
 try {
   program.parse()

@@ -4,6 +4,7 @@ The process prints the engine's version. Then it reads an order from each line o
 the answer. Only the RDD API passes rows through Python. The other engines compute in their own operators.
 """
 
+import csv
 import json
 import math
 import os
@@ -201,11 +202,64 @@ def numbers(line):
     return list(map(float, line.split(",")))
 
 
-class SparkRdd(WordCounts):
+def latest_amounts(events):
+    latest = events.keyBy(lambda event: event["id"]).reduceByKey(lambda a, b: b if b["created"] > a["created"] else a)
+    return [latest.map(lambda row: math.floor(row[1]["amount"])).sum()]
+
+
+def purchases(events):
+    return [events.filter(lambda event: event["kind"] == "purchase").map(lambda event: math.floor(event["amount"])).sum()]
+
+
+def ranked_amounts(events):
+    history = sorted(events, key=lambda event: event["created"])
+    return sum(place * math.floor(event["amount"]) for place, event in enumerate(history, 1))
+
+
+class WidePrograms:
+    """The wide programs of the benchmark `records`, as written: no column or day is chosen by hand."""
+
+    def parquet(self, path):
+        return self.spark.read.parquet(path).rdd
+
+    def wide_sum(self, inputs, **_):
+        return purchases(self.parquet(inputs[0]))
+
+    def wide_distinct(self, inputs, **_):
+        events = self.parquet(inputs[0]).map(lambda event: {**event.asDict(), "gross": event["amount"] * 1.25})
+        return [events.filter(lambda event: event["gross"] > 1000).map(lambda event: event["customer"]).distinct().count()]
+
+    def wide_latest(self, inputs, **_):
+        return latest_amounts(self.parquet(inputs[0]))
+
+    def wide_join(self, inputs, **_):
+        sides = self.parquet(inputs[0]), self.sc.textFile(inputs[1]).map(json.loads)
+        events, customers = (side.keyBy(lambda row: row["customer"]) for side in sides)
+        return [events.join(customers).map(lambda row: math.floor(row[1][0]["amount"]) * row[1][1]["tier"]).sum()]
+
+    def wide_group(self, inputs, **_):
+        return [self.parquet(inputs[0]).groupBy(lambda event: event["customer"]).values().map(ranked_amounts).sum()]
+
+    def wide_day(self, inputs, day, **_):
+        return purchases(self.parquet(inputs[0]).filter(lambda event: str(event["day"]) == day))
+
+    def wide_csv(self, inputs, **_):
+        with open(inputs[0]) as file:
+            names = next(csv.reader(file))
+        rows = self.sc.textFile(inputs[0]).mapPartitions(lambda lines: csv.DictReader(lines, names))
+        rows = rows.filter(lambda row: row["id"] != "id")
+        return latest_amounts(rows.map(lambda row: {**row, "created": int(row["created"]), "amount": float(row["amount"])}))
+
+    def wide_json(self, inputs, **_):
+        return latest_amounts(self.sc.textFile(inputs[0]).map(json.loads))
+
+
+class SparkRdd(WordCounts, WidePrograms):
     """Spark's counterparts of Shoal's operators, with functions in plain Python."""
 
     def __init__(self, threads):
-        self.sc = start_spark(threads).sparkContext
+        self.spark = start_spark(threads)
+        self.sc = self.spark.sparkContext
         self.version = self.sc.version
 
     def count_words(self, path, pattern):

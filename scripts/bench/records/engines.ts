@@ -7,7 +7,16 @@ import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
 import { measured, type Contender, type Engine } from '../peers/engine.ts'
 import { installedEngines, PYTHON, startProcess } from '../peers/other-engine.ts'
 import { NODE } from '../peers/report.ts'
-import { RECORD_JOB_NAMES, RECORD_JOBS, type PlacedOrder, type RecordOrder } from './jobs.ts'
+import {
+  CHOSEN_DAY,
+  RECORD_JOBS,
+  SHAPE_JOB_NAMES,
+  TABLE_OF_DAYS,
+  WIDE_JOB_NAMES,
+  type Input,
+  type PlacedOrder,
+  type RecordOrder,
+} from './jobs.ts'
 import { savedAnswer } from './record-files.ts'
 import { DUCKDB, SPARK, statementsOf } from './record-sql.ts'
 import { SHOAL_JOBS, TABLE } from './shoal-jobs.ts'
@@ -16,13 +25,25 @@ import { SHOAL_JOBS, TABLE } from './shoal-jobs.ts'
 const PEERS = 3
 const OUTPUT = '/output'
 
+/** The jobs that other engines can run. */
+const PORTABLE_JOBS = [...SHAPE_JOB_NAMES, ...WIDE_JOB_NAMES].filter(job => job !== 'json-table')
+
+/** The wide programs also run without the optimizer: unchanged, and with columns or days chosen by hand. */
+export const VARIANTS = { unoptimized: 'Shoal, `optimize: false`', 'by-hand': 'Shoal, by hand' } as const
+type Variant = keyof typeof VARIANTS
+
 export function shoal(name: string, build: Build): Contender<RecordOrder> {
   return { name, start: () => startShoal(name, build) }
 }
 
+export function shoalVariant(variant: Variant): Contender<RecordOrder> {
+  const name = VARIANTS[variant]
+  return { name, jobs: WIDE_JOB_NAMES, start: () => startShoal(name, CHECKOUT, variant) }
+}
+
 export const plainNode: Contender<RecordOrder> = {
   name: NODE,
-  jobs: RECORD_JOB_NAMES.filter(job => !['sql-map-sql', 'sql-objects', 'json-table'].includes(job)),
+  jobs: PORTABLE_JOBS.filter(job => !job.startsWith('sql-')),
   start() {
     // Its sort and groups hold all records in memory.
     const heap = `--max-old-space-size=${Math.floor(totalmem() / 2 / 2 ** 20)}`
@@ -40,13 +61,24 @@ export function sqlEngines(ids: readonly string[]): Contender<RecordOrder>[] {
   const chosen = ids.filter(id => id === 'duckdb' || id === 'spark-sql')
   return installedEngines(chosen, PEERS).map(({ name, args, isSpark }) => ({
     name,
-    jobs: RECORD_JOB_NAMES.filter(job => job !== 'json-table'),
+    jobs: PORTABLE_JOBS,
     startsOnce: isSpark,
     start: () =>
       startOther(name, PYTHON, args, order => ({
         job: 'statements',
         texts: statementsOf(isSpark ? SPARK : DUCKDB, order),
       })),
+  }))
+}
+
+/** PySpark's RDDs, if they are chosen and installed. They run the wide programs as written. */
+export function sparkRdds(ids: readonly string[]): Contender<RecordOrder>[] {
+  const chosen = ids.filter(id => id === 'spark-rdd')
+  return installedEngines(chosen, PEERS).map(({ name, args }) => ({
+    name,
+    jobs: WIDE_JOB_NAMES,
+    startsOnce: true,
+    start: () => startOther(name, PYTHON, args, order => ({ ...order, day: CHOSEN_DAY })),
   }))
 }
 
@@ -72,26 +104,44 @@ async function startOther(
 }
 
 /** Storing the inputs in the mesh is not measured, nor is fetching the saved files. */
-async function startShoal(name: string, build: Build): Promise<Engine<RecordOrder>> {
+async function startShoal(name: string, build: Build, variant?: Variant): Promise<Engine<RecordOrder>> {
   const bench = await BenchMesh.start({ peers: PEERS, workers: 1, build })
   const pids = bench.peers.map(({ pid }) => pid)
   const access = { peers: bench.peers.flatMap(({ addresses }) => addresses), meshKey: await bench.meshKey() }
   const warnings = new Set<string>()
   const stored = new Set<string>()
-  async function store({ job, inputs }: RecordOrder, at: number): Promise<string> {
-    const path = `/${RECORD_JOBS[job].inputs[at]}`
-    if (!stored.has(path)) await bench.mesh.fs.put(path, createReadStream(inputs[at]!))
+  async function store(order: RecordOrder, input: Input): Promise<string> {
+    const path = `/${input}`
+    if (stored.has(path)) return path
+    if (input === TABLE_OF_DAYS) {
+      const events = await store(order, 'events.parquet')
+      await bench.mesh.execute(`create table ${input} partitioned by (day) as from '${events}'`)
+    } else {
+      const at = RECORD_JOBS[order.job].inputs.indexOf(input)
+      await bench.mesh.fs.put(path, createReadStream(order.inputs[at]!))
+    }
     stored.add(path)
     return path
   }
   return {
     name,
     async run(order) {
-      const inputs: RecordOrder['inputs'] = [await store(order, 0)]
-      for (let at = 1; at < order.inputs.length; at++) inputs.push(await store(order, at))
-      const placed = { ...order, inputs, output: OUTPUT, hasNestedTypes: build === CHECKOUT }
+      const [first, ...others] = RECORD_JOBS[order.job].inputs
+      const inputs: RecordOrder['inputs'] = [await store(order, first)]
+      for (const input of others) inputs.push(await store(order, input))
+      const placed = {
+        ...order,
+        inputs,
+        output: OUTPUT,
+        hasNestedTypes: build === CHECKOUT,
+        isByHand: variant === 'by-hand',
+      }
       // Each turn is a program of its own, or it would find the map outputs of the turn before.
-      await using mesh = await build.attach({ ...access, onWarning: text => warnings.add(text) })
+      await using mesh = await build.attach({
+        ...access,
+        ...(variant && { optimize: false }),
+        onWarning: text => warnings.add(text),
+      })
       const turn = await measured(pids, async () => {
         const answer = await SHOAL_JOBS[order.job](mesh, placed)
         return answer === undefined ? [] : [answer]

@@ -1,6 +1,7 @@
 import type { Event, ShapeName } from './shapes.ts'
 
-export const RECORD_JOB_NAMES = [
+/** These run on each of `--shapes`, and most of them read every field. */
+export const SHAPE_JOB_NAMES = [
   'sql-map-sql',
   'sql-objects',
   'json-parquet',
@@ -15,15 +16,40 @@ export const RECORD_JOB_NAMES = [
   'csv-out',
   'filter-sum',
 ] as const
+export const WIDE_TABLE_JOB_NAMES = [
+  'wide-sum',
+  'wide-distinct',
+  'wide-latest',
+  'wide-join',
+  'wide-group',
+  'wide-day',
+] as const
+export const WIDE_TEXT_JOB_NAMES = ['wide-csv', 'wide-json'] as const
+export const WIDE_JOB_NAMES = [...WIDE_TABLE_JOB_NAMES, ...WIDE_TEXT_JOB_NAMES] as const
+export const SMALL_JOB_NAMES = ['small-source', 'small-shuffle', 'small-range', 'small-lineage'] as const
+export const RECORD_JOB_NAMES = [...SHAPE_JOB_NAMES, ...WIDE_JOB_NAMES, ...SMALL_JOB_NAMES] as const
+export type WideJobName = (typeof WIDE_JOB_NAMES)[number]
+export type SmallJobName = (typeof SMALL_JOB_NAMES)[number]
 export type RecordJobName = (typeof RECORD_JOB_NAMES)[number]
 
-export type Input = 'events.jsonl' | 'events.parquet' | 'events.csv' | 'customers.jsonl'
+/** A Delta table in Shoal. The other engines read Parquet files in a folder for each day. */
+export const TABLE_OF_DAYS = 'days'
+export const CHOSEN_DAY = '2025-01-17'
+
+export type Input =
+  | 'events.jsonl'
+  | 'events.parquet'
+  | 'events.csv'
+  | 'customers.jsonl'
+  | typeof TABLE_OF_DAYS
 
 export interface RecordJob {
   title: string
   inputs: readonly [Input, ...Input[]]
   /** The format of the files that it saves. They are its answer. */
   saves?: 'parquet' | 'csv'
+  /** The highest allowed ratio to the previous release. @default no slower */
+  target?: number
 }
 
 export const RECORD_JOBS: Record<RecordJobName, RecordJob> = {
@@ -37,13 +63,25 @@ export const RECORD_JOBS: Record<RecordJobName, RecordJob> = {
   'json-table': { title: 'JSON → `map` → table', inputs: ['events.jsonl'], saves: 'parquet' },
   'parquet-objects': { title: 'Parquet → objects', inputs: ['events.parquet'] },
   group: { title: '`groupBy`', inputs: ['events.jsonl'] },
-  deduplicate: { title: 'deduplication', inputs: ['events.jsonl'] },
+  deduplicate: { title: 'deduplication', inputs: ['events.jsonl'], target: 0.75 },
   join: { title: 'join', inputs: ['events.jsonl', 'customers.jsonl'] },
   sort: { title: 'sort', inputs: ['events.jsonl'] },
   'array-keys': { title: 'sums by array keys', inputs: ['events.jsonl'] },
   'csv-in': { title: 'CSV → objects', inputs: ['events.csv'] },
-  'csv-out': { title: 'JSON → `map` → CSV', inputs: ['events.jsonl'], saves: 'csv' },
+  'csv-out': { title: 'JSON → `map` → CSV', inputs: ['events.jsonl'], saves: 'csv', target: 0.75 },
   'filter-sum': { title: 'JSON → filter → sum', inputs: ['events.jsonl'] },
+  'wide-sum': { title: 'Parquet: filter, sum', inputs: ['events.parquet'] },
+  'wide-distinct': { title: 'Parquet: spread, filter, `distinct`', inputs: ['events.parquet'] },
+  'wide-latest': { title: 'Parquet: latest row for each id', inputs: ['events.parquet'] },
+  'wide-join': { title: 'Parquet: join', inputs: ['events.parquet', 'customers.jsonl'] },
+  'wide-group': { title: 'Parquet: `groupBy`, sorted groups', inputs: ['events.parquet'] },
+  'wide-day': { title: 'table: one day of 30', inputs: [TABLE_OF_DAYS, 'events.parquet'] },
+  'wide-csv': { title: 'CSV: latest row for each id', inputs: ['events.csv'] },
+  'wide-json': { title: 'JSON: latest row for each id', inputs: ['events.jsonl'] },
+  'small-source': { title: '50 jobs: JSON, filter, sum', inputs: ['events.jsonl'] },
+  'small-shuffle': { title: '25 jobs: JSON, `reduceByKey`', inputs: ['events.jsonl'] },
+  'small-range': { title: '100 jobs: `range`, `map`, sum', inputs: ['events.jsonl'] },
+  'small-lineage': { title: '25 jobs: each adds a shuffle to the last', inputs: ['events.jsonl'] },
 }
 
 /** What an engine is asked to compute. */
@@ -82,6 +120,13 @@ export function historyWeight(events: Event[]): number {
   return events
     .sort((a, b) => a.created - b.created)
     .reduce((sum, event, at) => sum + (at + 1) * weight(event), 0)
+}
+
+/** Like `historyWeight`, but it reads only two fields. */
+export function rankedAmounts(events: Iterable<Event>): number {
+  return [...events]
+    .sort((a, b) => a.created - b.created)
+    .reduce((sum, event, at) => sum + (at + 1) * Math.floor(event.amount), 0)
 }
 
 /** Consecutive rows of a sort. `byRank` sums each row's value times its rank, and so depends on their order. */

@@ -2,14 +2,23 @@
  * The jobs as a programmer writes them for one thread, with hyparquet for Parquet. The process reads an order from each
  * line of its input, and prints a line with the answer.
  */
-import { mkdirSync, openSync, closeSync, writeFileSync } from 'node:fs'
+import { mkdirSync, openSync, closeSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { asyncBufferFromFile, parquetMetadataAsync, parquetReadObjects } from 'hyparquet'
 import { compressors } from 'hyparquet-compressors'
 import { parquetWriteFile, type ColumnSource } from 'hyparquet-writer'
 import { linesOf } from '../support/bench-rows.ts'
-import { historyWeight, sortedRun, weight, withGross, type PlacedOrder, type RecordJobName } from './jobs.ts'
+import {
+  CHOSEN_DAY,
+  historyWeight,
+  rankedAmounts,
+  sortedRun,
+  weight,
+  withGross,
+  type PlacedOrder,
+  type RecordJobName,
+} from './jobs.ts'
 import { mappedColumns, SHAPES, type Customer, type Event } from './shapes.ts'
 
 const ROWS_PER_PARQUET_FILE = 100_000
@@ -18,6 +27,49 @@ async function eachRecord<T = Event>(path: string, visit: (record: T) => unknown
   for await (const lines of linesOf(path)) for (const line of lines) visit(JSON.parse(line))
 }
 
+/** @param columns All, if absent. */
+async function eachParquetRow(
+  path: string,
+  columns: string[] | undefined,
+  visit: (event: Event) => unknown,
+): Promise<void> {
+  const file = await asyncBufferFromFile(path)
+  const metadata = await parquetMetadataAsync(file)
+  let rowStart = 0
+  for (const group of metadata.row_groups) {
+    const rowEnd = rowStart + Number(group.num_rows)
+    const rows = await parquetReadObjects({
+      file,
+      metadata,
+      compressors,
+      rowStart,
+      rowEnd,
+      ...(columns && { columns }),
+    })
+    for (const row of rows) visit(row as Event)
+    rowStart = rowEnd
+  }
+}
+
+async function purchases(path: string): Promise<number> {
+  let sum = 0
+  await eachParquetRow(path, ['kind', 'amount'], ({ kind, amount }) => {
+    if (kind === 'purchase') sum += Math.floor(amount)
+  })
+  return sum
+}
+
+type Version = Pick<Event, 'id' | 'created' | 'amount'>
+
+async function latestAmounts(read: (visit: (event: Version) => void) => Promise<void>): Promise<number> {
+  const latest = new Map<string, Omit<Version, 'id'>>()
+  await read(({ id, created, amount }) => {
+    if (created > (latest.get(id)?.created ?? -1)) latest.set(id, { created, amount })
+  })
+  return latest.values().reduce((sum, { amount }) => sum + Math.floor(amount), 0)
+}
+
+/** The wide programs choose their columns and days by hand. */
 const JOBS: Partial<Record<RecordJobName, (order: PlacedOrder) => Promise<number | void>>> = {
   async 'json-parquet'({ shape, inputs, output }) {
     mkdirSync(output)
@@ -40,16 +92,8 @@ const JOBS: Partial<Record<RecordJobName, (order: PlacedOrder) => Promise<number
   },
 
   async 'parquet-objects'({ inputs }) {
-    const file = await asyncBufferFromFile(inputs[0])
-    const metadata = await parquetMetadataAsync(file)
-    let rowStart = 0
     let sum = 0
-    for (const group of metadata.row_groups) {
-      const rowEnd = rowStart + Number(group.num_rows)
-      for (const row of await parquetReadObjects({ file, metadata, compressors, rowStart, rowEnd }))
-        sum += weight(row)
-      rowStart = rowEnd
-    }
+    await eachParquetRow(inputs[0], undefined, row => (sum += weight(row)))
     return sum
   },
 
@@ -142,6 +186,60 @@ const JOBS: Partial<Record<RecordJobName, (order: PlacedOrder) => Promise<number
     })
     return sum
   },
+
+  'wide-sum': ({ inputs }) => purchases(inputs[0]),
+
+  async 'wide-distinct'({ inputs }) {
+    const customers = new Set<string>()
+    await eachParquetRow(inputs[0], ['customer', 'amount'], event => {
+      if (withGross(event).gross > 1_000) customers.add(event.customer)
+    })
+    return customers.size
+  },
+
+  'wide-latest': ({ inputs }) =>
+    latestAmounts(visit => eachParquetRow(inputs[0], ['id', 'created', 'amount'], visit)),
+
+  async 'wide-join'({ inputs }) {
+    const tiers = new Map<string, number>()
+    await eachRecord<Customer>(inputs[1]!, ({ customer, tier }) => tiers.set(customer, tier))
+    let sum = 0
+    await eachParquetRow(inputs[0], ['customer', 'amount'], ({ customer, amount }) => {
+      sum += Math.floor(amount) * tiers.get(customer)!
+    })
+    return sum
+  },
+
+  async 'wide-group'({ inputs }) {
+    const events: Event[] = []
+    await eachParquetRow(inputs[0], ['customer', 'created', 'amount'], event =>
+      events.push({ ...event, created: Number(event.created) }),
+    )
+    const histories = Map.groupBy(events, ({ customer }) => customer)
+    return histories.values().reduce((sum, history) => sum + rankedAmounts(history), 0)
+  },
+
+  async 'wide-day'({ inputs }) {
+    const folder = join(inputs[0], `day=${CHOSEN_DAY}`)
+    let sum = 0
+    for (const name of readdirSync(folder)) sum += await purchases(join(folder, name))
+    return sum
+  },
+
+  'wide-csv': ({ shape, inputs }) =>
+    latestAmounts(async visit => {
+      const names = Object.keys(SHAPES[shape].columns)
+      const [id, created, amount] = [names.indexOf('id'), names.indexOf('created'), names.indexOf('amount')]
+      for await (const lines of linesOf(inputs[0])) {
+        for (const line of lines) {
+          const values = line.split(',', amount + 1)
+          if (values[id] !== 'id')
+            visit({ id: values[id]!, created: Number(values[created]), amount: Number(values[amount]) })
+        }
+      }
+    }),
+
+  'wide-json': ({ inputs }) => latestAmounts(visit => eachRecord(inputs[0], visit)),
 }
 
 console.log(JSON.stringify(process.versions.node))

@@ -3,7 +3,14 @@ import { join } from 'node:path'
 import { DuckDBInstance, quotedString } from '@duckdb/node-api'
 import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { BenchRows } from '../support/bench-rows.ts'
-import { RECORD_JOBS, type Input, type PlacedOrder, type RecordJobName, type RecordOrder } from './jobs.ts'
+import {
+  RECORD_JOBS,
+  TABLE_OF_DAYS,
+  type Input,
+  type PlacedOrder,
+  type RecordJobName,
+  type RecordOrder,
+} from './jobs.ts'
 import { castSql, DUCKDB } from './record-sql.ts'
 import { customerAt, eventAt, EVENTS_PER_CUSTOMER, mappedColumns, SHAPES, type ShapeName } from './shapes.ts'
 
@@ -42,7 +49,8 @@ export class RecordFiles implements AsyncDisposable {
     }
     const events = DUCKDB.view('events', 'events.jsonl', await this.#pathOf('events.jsonl'), shape.columns)
     const path = join(this.#files.use(await tempFolder('bench-records')).path, input)
-    await firstRow(`${events}; copy events to ${quotedString(path)}`)
+    const layout = input === TABLE_OF_DAYS ? '(format parquet, partition_by day)' : ''
+    await firstRow(`${events}; copy events to ${quotedString(path)} ${layout}`)
     return path
   }
 

@@ -1,5 +1,12 @@
 import { quotedString } from '@duckdb/node-api'
-import { RECORD_JOBS, type Input, type PlacedOrder, type RecordJobName } from './jobs.ts'
+import {
+  CHOSEN_DAY,
+  RECORD_JOBS,
+  TABLE_OF_DAYS,
+  type Input,
+  type PlacedOrder,
+  type RecordJobName,
+} from './jobs.ts'
 import { CUSTOMER, mappedColumns, SHAPES, type Columns, type ColumnType } from './shapes.ts'
 
 /** Where the SQL of DuckDB and of Spark differ. */
@@ -23,7 +30,7 @@ export const DUCKDB: Dialect = {
     const readers = {
       jsonl: `read_ndjson(${typed})`,
       csv: `read_csv(${typed}, header = true, auto_detect = false)`,
-      parquet: `read_parquet(${quotedString(path)})`,
+      parquet: `read_parquet(${quotedString(input === TABLE_OF_DAYS ? `${path}/*/*.parquet` : path)})`,
     }
     return `create or replace temporary view ${name} as from ${readers[FORMATS[input]]}`
   },
@@ -51,6 +58,7 @@ const FORMATS = {
   'events.parquet': 'parquet',
   'events.csv': 'csv',
   'customers.jsonl': 'jsonl',
+  [TABLE_OF_DAYS]: 'parquet',
 } as const satisfies Record<Input, string>
 
 function fieldList(dialect: Dialect, columns: Columns): string {
@@ -88,18 +96,19 @@ export function statementsOf(dialect: Dialect, { job, shape, inputs, output }: P
   const views = RECORD_JOBS[job].inputs.map((input, at) =>
     input === 'customers.jsonl'
       ? dialect.view('customers', input, inputs[at]!, CUSTOMER)
-      : dialect.view('events', input, inputs[at]!, columns),
+      : dialect.view(input === TABLE_OF_DAYS ? input : 'events', input, inputs[at]!, columns),
   )
   const weight = weightSql(dialect, columns)
   const mapped = 'select *, amount * 1.25e0 as gross from events'
   const scan = `select sum(${weight}) from events`
   const ranked = (window: string): string =>
     `(select ${weight} as weight, row_number() over (${window}) as place from events)`
-  const queries: Record<RecordJobName, string | undefined> = {
+  const amounts = 'select sum(floor(amount))'
+  const latest = `${amounts} from (select max_by(amount, created) as amount from events group by id)`
+  const queries: Partial<Record<RecordJobName, string>> = {
     'sql-map-sql': `select sum(${weightSql(dialect, mappedColumns(shape))}) from (${mapped})`,
     'sql-objects': scan,
     'json-parquet': dialect.save(mapped, 'parquet', output),
-    'json-table': undefined,
     'parquet-objects': scan,
     group: `select sum(place * weight) from ${ranked('partition by customer order by created')}`,
     deduplicate: `select sum(${weight}) from (select distinct * from events)`,
@@ -110,6 +119,15 @@ export function statementsOf(dialect: Dialect, { job, shape, inputs, output }: P
     'csv-in': scan,
     'csv-out': dialect.save(mapped, 'csv', output),
     'filter-sum': `select sum(amount) from events where kind = 'purchase'`,
+    'wide-sum': `${amounts} from events where kind = 'purchase'`,
+    'wide-distinct': `select count(distinct customer) from (${mapped}) where gross > 1000`,
+    'wide-latest': latest,
+    'wide-join': 'select sum(floor(amount) * tier) from events join customers using (customer)',
+    'wide-group': `select sum(place * floor(amount)) from
+      (select amount, row_number() over (partition by customer order by created) as place from events)`,
+    'wide-day': `${amounts} from ${TABLE_OF_DAYS} where day = '${CHOSEN_DAY}' and kind = 'purchase'`,
+    'wide-csv': latest,
+    'wide-json': latest,
   }
   const query = queries[job]
   if (query === undefined) throw new Error(`${job} has no counterpart in SQL`)

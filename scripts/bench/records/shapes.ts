@@ -1,7 +1,8 @@
 import { sequence } from '../support/bench-rows.ts'
 
 export const SHAPE_NAMES = ['flat', 'nested', 'sparse', 'non-ascii', 'wide'] as const
-export type ShapeName = (typeof SHAPE_NAMES)[number]
+/** `daily` is the shape of the wide and the small programs. */
+export type ShapeName = (typeof SHAPE_NAMES)[number] | 'daily'
 
 export type ColumnType = 'VARCHAR' | 'BIGINT' | 'DOUBLE' | { list: ColumnType } | { struct: Columns }
 export interface Columns {
@@ -19,6 +20,8 @@ export type Event = {
   page: string
   amount: number
 }
+
+export type DailyEvent = Event & { day: string }
 
 export interface Customer {
   customer: string
@@ -41,6 +44,8 @@ export const EVENTS_PER_CUSTOMER = 10
 const DUPLICATES = 0.1
 /** The share of sparse records that have a given optional field. */
 const PRESENT = 0.1
+const DAILY_COLUMNS = 40
+const DAYS = 30
 
 type Random = () => number
 
@@ -95,6 +100,18 @@ export const SHAPES: Record<ShapeName, Shape> = {
   sparse: withFields(24, PRESENT),
   'non-ascii': { ...FLAT, vocabulary: NON_ASCII },
   wide: { ...withFields(100 - Object.keys(EVENT).length, 1), rowFactor: 0.1 },
+  daily: withDay(withFields(DAILY_COLUMNS - Object.keys(EVENT).length - 1, 1)),
+}
+
+function withDay(shape: Shape): Shape {
+  return {
+    ...shape,
+    columns: { ...shape.columns, day: 'VARCHAR' },
+    extra: random => ({
+      ...shape.extra(random),
+      day: `2025-01-${String(1 + below(DAYS, random)).padStart(2, '0')}`,
+    }),
+  }
 }
 
 /** Events with more fields of the three types in turn. A record has each of them with this probability. */

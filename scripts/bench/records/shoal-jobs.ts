@@ -2,12 +2,15 @@ import type { Mesh, RDD } from '../../../src/index.ts'
 import { historyWeight, sortedRun, weight, withGross, type PlacedOrder, type RecordJobName } from './jobs.ts'
 import { castSql, DUCKDB, weightSql } from './record-sql.ts'
 import { isNested, mappedColumns, SHAPES, type Customer, type Event } from './shapes.ts'
+import { SMALL_PROGRAMS } from './small-programs.ts'
+import { WIDE_PROGRAMS } from './wide-programs.ts'
 
 export const TABLE = 'saved'
 
 interface ShoalOrder extends PlacedOrder {
   /** Whether this build has the option `nested`. Without it, lists and structs are stored as JSON text. */
   hasNestedTypes: boolean
+  isByHand: boolean
 }
 
 /** The jobs as a user writes them, with inferred schemas. Those that save have no answer. */
@@ -88,6 +91,9 @@ export const SHOAL_JOBS: Record<RecordJobName, (mesh: Mesh, order: ShoalOrder) =
       .filter(event => event.kind === 'purchase')
       .map(event => event.amount)
       .sum(),
+
+  ...WIDE_PROGRAMS,
+  ...SMALL_PROGRAMS,
 }
 
 function events(mesh: Mesh, { inputs }: ShoalOrder): RDD<Event> {
