@@ -248,9 +248,9 @@ describe('JSON lines', () => {
       '{"a":0.30000000000000004}\n',
       '{"item":{"price":1234567890123456.78}}\n',
     ])
-    await mesh.jsonLines('/t').count()
+    await mesh.jsonLines('/t').collect()
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/^\/t\/001: key "price".*decimals: 'string'/)])
-    await mesh.jsonLines('/t', { decimals: 'number' }).count()
+    await mesh.jsonLines('/t', { decimals: 'number' }).collect()
     expect(await mesh.jsonLines('/t/001', { decimals: 'string' }).first()).toEqual({
       item: { price: '1234567890123456.78' },
     })

@@ -47,7 +47,7 @@ describe('the depth of JSON', () => {
 
   test('makes a line malformed for jsonLines() where it overflows the stack', async () => {
     const mesh = createLocal({ files: { '/t': nested(100_000, '12345678901234567890') } })
-    await expect(mesh.jsonLines('/t').count()).rejects.toThrow(/line 1 .*nested deeper/)
+    await expect(mesh.jsonLines('/t').collect()).rejects.toThrow(/line 1 .*nested deeper/)
   })
 })
 
