@@ -3,7 +3,7 @@ import { CapturedValues, ownFunction } from './captured.ts'
 import { Conditions } from './conditions.ts'
 import { Heap } from './heap.ts'
 import { Interpreter } from './interpreter.ts'
-import { bounded, elementNeed, needAt, NOTHING, TRACED, union, WHOLE, type Need } from './need.ts'
+import { bounded, covers, elementNeed, needAt, NOTHING, TRACED, union, WHOLE, type Need } from './need.ts'
 import type { RowCondition } from './row-condition.ts'
 import {
   LEVELS,
@@ -117,18 +117,17 @@ function handOver(value: Value, areCapturesConstant: boolean, heap: Heap): void 
 }
 
 function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: Heap): Demand {
-  const passed = new Map<Input, Need>()
+  // One value may be reached on several paths. Its needs are merged, so that reordering it on one affects the others.
+  const passed = new Map<Value, Need>()
   let createsWideRow = false
-  const visited = new Map<Value, Set<Need>>()
-  const visit = (values: Iterable<Value>, part: Need | undefined): void => {
-    if (part === undefined || (typeof part !== 'string' && part.size === 0)) return
+  const visit = (values: Iterable<Value>, part: Need = NOTHING): void => {
     for (const value of values) {
-      const parts = visited.get(value) ?? new Set()
-      if (parts.has(part)) continue
-      visited.set(value, parts.add(part))
+      const before = passed.get(value) ?? NOTHING
+      if (covers(before, part)) continue
+      const merged = union(before, part)
+      passed.set(value, merged)
       createsWideRow ||= typeof part !== 'string' && part.has(TRACED) && isWide(value, part, heap)
-      if (value.kind === 'input') passed.set(value, union(passed.get(value) ?? NOTHING, part))
-      if (value.kind === 'container') visitContent(value, part)
+      if (value.kind === 'container') visitContent(value, merged)
     }
   }
   const visitContent = ({ type, fields, others, spreads, initial }: Container, part: Need): void => {

@@ -66,7 +66,9 @@ export function isIndex(key: Key): boolean {
 /** The sorted names of the properties that are read; undefined if any may be. */
 export function fieldsOf(need: Need): string[] | undefined {
   if (typeof need === 'string' || need.has(ANY)) return undefined
-  return [...need.keys()].filter(key => typeof key === 'string').sort()
+  const names = [...need.keys()].filter(key => typeof key === 'string')
+  // A lone surrogate would not survive in an encoded plan.
+  return names.every(name => name.isWellFormed()) ? names.sort() : undefined
 }
 
 /** A marker that names a function which reads properties by computed keys. */

@@ -177,7 +177,11 @@ function prune(each: Analysed, shuffles: WrittenShuffles): void {
   const parts = [each.pruned.pruning?.fields ?? '', ...parents.map(({ content }) => content)]
   if (parts.some(part => part !== '')) each.content = hash('sha256', JSON.stringify(parts))
   if (!isFree) return
-  const fingerprint = shuffles.record(node.fingerprint, need, each.content)
+  // Early flushes change the bytes of map outputs, which must be equal under one fingerprint.
+  const whole = each.pruned.pruning?.flushesEarly
+    ? hash('sha256', node.fingerprint).slice(0, node.fingerprint.length)
+    : node.fingerprint
+  const fingerprint = shuffles.record(node.fingerprint, need, each.content, whole)
   if (fingerprint !== node.fingerprint) each.pruned = { ...each.pruned, fingerprint }
   each.content = fingerprint === node.fingerprint ? '' : fingerprint
 }

@@ -39,15 +39,16 @@ export class WrittenShuffles {
   /**
    * Returns the fingerprint to run the shuffle under.
    * @param content Empty if nothing upstream is pruned.
+   * @param whole The fingerprint of a version that lacks no field.
    */
-  record(shuffle: string, need: Need, content: string): string {
+  record(shuffle: string, need: Need, content: string, whole: string): string {
     const last = this.#versions.get(shuffle)
     const isWhole = typeof need === 'string' || content === ''
     const isReused = last !== undefined && (last.content === content || covers(last.need, need))
     const version: Version = isReused
       ? { ...last, need: union(last.need, need), content: last.content === content ? content : undefined }
       : {
-          fingerprint: isWhole ? shuffle : randomUUID().replaceAll('-', ''),
+          fingerprint: isWhole ? whole : randomUUID().replaceAll('-', ''),
           need: isWhole ? WHOLE : need,
           content,
           count: isWhole ? 0 : (last?.count ?? 0) + 1,

@@ -164,6 +164,14 @@ describe('column pruning', () => {
     expect(shuffleOf(new Optimizer().optimize(plan)).pruning.fields).toEqual(['a'])
   })
 
+  test('an array that is reordered under another name keeps the fields of its rows', async () => {
+    const twice = rows().map(r => {
+      const pair = [r, 0]
+      return [pair, pair]
+    })
+    expect(await twice.map(([x, y]) => (x.reverse(), y[1].b)).first()).toBe('b0')
+  })
+
   test('values that a function changes are not copied', async () => {
     const shared = mesh.parallelize([{ n: 1, unread: 0 }], 1).flatMap(r => [
       [1, r],
@@ -186,7 +194,7 @@ describe('a shuffle that later actions read', () => {
     const read = name => planOf(shuffled.map(([, r]) => r[name]))
     const all = await fingerprints(...['a', 'a', 'version', 'b', 'a', 'c', 'd'].map(read))
     expect(all.map(each => [...new Set(all)].indexOf(each))).toEqual([0, 0, 0, 1, 1, 2, 2])
-    expect(all.at(-1)).toBe(shuffleOf(await planOf(shuffled)).fingerprint)
+    expect([all.at(-1)]).toEqual(await fingerprints(planOf(shuffled)))
   })
 
   test('is reused if it never carried rows', async () => {
@@ -207,8 +215,8 @@ describe('a shuffle that later actions read', () => {
   test('does not change under a cache of random values', async () => {
     const shuffled = latest(rows())
     const cached = shuffled.map(([, r]) => r.a + Math.random()).cache()
-    const before = await fingerprints(planOf(cached), planOf(shuffled), planOf(cached))
-    expect(new Set(before).size).toBe(1)
+    const [first, , again] = await fingerprints(planOf(cached), planOf(shuffled), planOf(cached))
+    expect([first, again]).toEqual(Array(2).fill(shuffleOf(await planOf(shuffled)).fingerprint))
   })
 })
 
