@@ -7,7 +7,7 @@ import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
 import type { Pins } from './pins.ts'
 import { planQuery, planSmall } from './plan-query.ts'
-import { NeededColumns } from '../../planner/needed-columns.ts'
+import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
 import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
@@ -83,12 +83,15 @@ export async function withBound<T>(
 ): Promise<T> {
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
-  const action = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
   await using database = await Database.open(loadLibrary(), { signal })
   try {
     const binder = new Binder(database)
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
     await database.applySettings(spec.settings)
+    const { tree } = written
+    // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
+    const mayUse = tree && !part && !spec.isZoned ? mayUseColumn.bind(undefined, tree) : undefined
+    const action = { runsJobs: given.runsJobs, options: { ...given.options, signal, mayUse } }
     const before: SqlStep[] = []
     const statement = await withPivotValues(written, binder, values =>
       textsOf('the values of a PIVOT', values, spec, action, before),
