@@ -9,6 +9,8 @@ export interface FragmentHost {
   partitions: number
   /** The user-facing name, for errors. */
   operator: string
+  /** The output columns that the plan reads. @default all */
+  fields?: readonly string[] | undefined
   native: NativePorts
   /** Reads with checksums verified, from whichever peer has the bytes. */
   open(file: StoredFile): ByteSource

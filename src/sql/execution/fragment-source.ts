@@ -1,7 +1,7 @@
 import { collectGarbage } from '../../base/process/garbage.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
-import { PIECE_BYTES } from '../../rdd/plan/fragment.ts'
+import { ofPart, PIECE_BYTES } from '../../rdd/plan/fragment.ts'
 import type { PlanNode } from '../../rdd/plan/plan.ts'
 import type { NativePorts } from '../../rdd/plan/task.ts'
 import { branchOf, invalid, operatorName } from '../../rdd/engine/branch.ts'
@@ -39,6 +39,7 @@ export function fragmentSource(
     partition,
     partitions: node.partitions,
     operator,
+    fields: node.pruning?.fields,
     native: ports.native ?? withoutPeer(ports.memoryLimitBytes),
     open: file => fileInput(task, file, { start: 0, end: 0 }, operator),
     async readParent(parent, bucket, take) {
@@ -66,6 +67,9 @@ export function fragmentSource(
     countSaved: rows => void (metrics.recordsWritten = rows),
   }
   return async function* (_none, _partition, signal) {
+    // Only a plain scan gets a condition, and it has no rows if all its ranges are skipped.
+    const source = node.pruning?.condition && node.fragment.inputs[0]?.source
+    if (source?.kind === 'files' && ofPart(source.ranges, partition).length === 0) return
     const { runFragment } = await import('./run-fragment.ts')
     for await (const elements of runFragment(node.fragment, host, signal)) {
       yield elements

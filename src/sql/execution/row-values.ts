@@ -30,19 +30,20 @@ export function kindOf(
   return type === 'BOOLEAN' ? 'boolean' : type === 'BLOB' ? 'bytes' : 'string'
 }
 
-/** Streams a query's rows as objects, one DuckDB chunk at a time. */
+/** Streams a query's rows as objects, one DuckDB chunk at a time. Only the host's `fields` are converted. */
 export async function* rowsOf(
   database: Database,
   sql: string,
   columns: readonly Column[],
   options: RowOptions,
-  host: Pick<FragmentHost, 'warn'>,
+  host: Pick<FragmentHost, 'warn' | 'fields'>,
 ): AsyncGenerator<unknown[], void> {
   const items = columns.map(({ name, type }) => {
     const fetched = fetchedType(type, options)
     return identifier(name) + (fetched === type ? '' : `::${fetched}`)
   })
-  const names = columns.map(({ name }) => name)
+  const places = [...columns.keys()].filter(at => host.fields?.includes(columns[at]!.name) !== false)
+  const names = places.map(at => columns[at]!.name)
   const api = loadBindings()
   const duckdb = database.library
   const readers = names.map(name => ({ duckdb, api, convert: converter(duckdb, name, options, host) }))
@@ -50,9 +51,9 @@ export async function* rowsOf(
   let types: DuckDBType[] | undefined
   for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
     const rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
-    types ??= names.map((_, index) => chunk.getColumnVector(index).type)
+    types ??= places.map(at => chunk.getColumnVector(at).type)
     const values = types.map((type, index) => {
-      const handle = api.data_chunk_get_vector(chunk.chunk, index)
+      const handle = api.data_chunk_get_vector(chunk.chunk, places[index]!)
       return vectorValues(readers[index]!, { handle, type, size: rows.length }, rows)
     })
     // This last use keeps the chunk, which owns the vectors' memory, from being collected while they are read.

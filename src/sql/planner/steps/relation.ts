@@ -1,6 +1,7 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type { Column, Cut, ExchangeSizes, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import type { FileRange } from '../../../rdd/plan/stored-file.ts'
 
@@ -38,6 +39,8 @@ export interface StoredTable {
   weights?: ReadonlyMap<string, number>
   /** The footers of multi-block Parquet files, by file index. Absent if too large to embed in a plan. */
   footers?: ReadonlyMap<number, Uint8Array>
+  /** For a Delta table: the log's statistics of a stored column, by file index. */
+  statistics?: (file: number, column: string) => FieldStatistics | undefined
 }
 
 /** The shuffle output of a step, stored on the peers that ran it. */

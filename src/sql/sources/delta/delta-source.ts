@@ -4,7 +4,7 @@ import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { duckTypeOf, fieldNamed, isInstant, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
-import { rowCountOf } from '../../delta/read/statistics.ts'
+import { fieldStatistics, rowCountOf, statisticsOf } from '../../delta/read/statistics.ts'
 import { withTrashFallback } from '../../delta/read/vacuumed-files.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
@@ -18,7 +18,6 @@ import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
 import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from '../files/reader-options.ts'
-import { statisticsOf } from '../../delta/read/statistics.ts'
 import { DAY_MS, marked } from '../../duckdb/instants.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
 import type { TableSource } from '../table-source.ts'
@@ -155,6 +154,7 @@ async function relationOf(
     pieces,
     warnings: [],
     ...groups.sizes(),
+    statistics: (file, name) => fieldStatistics(fieldNamed(stored, name)!, live[file]!.add, {}),
     scan: {
       format: 'parquet',
       encoding: 'utf-8',

@@ -6,6 +6,7 @@ import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
 import type { Pins } from './pins.ts'
+import { isScanQuery, type ScanQuery } from './plain-scan.ts'
 import { planQuery, planSmall } from './plan-query.ts'
 import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
@@ -68,7 +69,7 @@ export interface BoundQuery {
   /** Whether it provably gives the same rows each time. */
   isDeterministic(): Promise<boolean>
   /** Runs all steps but the last. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
-  plan(rowsMax?: number): Promise<{ last: Step; before: SqlStep[] }>
+  plan(rowsMax?: number): Promise<{ last: Step; before: SqlStep[]; scan?: ScanQuery }>
 }
 
 /**
@@ -87,11 +88,11 @@ export async function withBound<T>(
   try {
     const binder = new Binder(database)
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
-    await database.applySettings(spec.settings)
     const { tree } = written
     // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
     const mayUse = tree && !part && !spec.isZoned ? mayUseColumn.bind(undefined, tree) : undefined
     const action = { runsJobs: given.runsJobs, options: { ...given.options, signal, mayUse } }
+    await database.applySettings(spec.settings)
     const before: SqlStep[] = []
     const statement = await withPivotValues(written, binder, values =>
       textsOf('the values of a PIVOT', values, spec, action, before),
@@ -136,6 +137,8 @@ class QueryRun {
   readonly #relations = new Map<TableSource, Relation>()
   /** The keys of the bottlenecks that have been reported. */
   readonly #warned = new Set<string>()
+  /** Small queries are planned without them. */
+  #functions: Functions | undefined
 
   constructor(spec: QuerySpec, statement: Statement, binder: Binder, action: ActionContext) {
     this.#spec = spec
@@ -217,6 +220,7 @@ class QueryRun {
         Functions.of(binder.database),
         this.#spec.workers(this.#action),
       ])
+      this.#functions = functions
       const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
       const { taskBytes } = mesh
       const workers = Object.assign(new Map(mesh), { overNetwork }, taskBytes !== undefined && { taskBytes })
@@ -299,7 +303,8 @@ class QueryRun {
       plan: async rowsMax => {
         const step = await last(rowsMax)
         if (this.#action.runsJobs) await this.#warnOf(step)
-        return { last: { ...step, columns }, before: this.#runner.reports }
+        const scan = tree?.type === 'SELECT_NODE' && isScanQuery(tree, this.#functions) && { scan: tree }
+        return { last: { ...step, columns }, before: this.#runner.reports, ...scan }
       },
     }
   }

@@ -8,10 +8,12 @@ import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { origin } from '../../../rdd/lineage/builders.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
+import { withPlainScan } from '../../../rdd/optimizer/query-rule.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
 import type { Binding } from './pins.ts'
+import { plainScanOf } from './plain-scan.ts'
 import { tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
@@ -152,17 +154,15 @@ export class SqlQuery implements ComputedSource {
   /** The lineage of the result rows. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
   async rows(action: ActionContext, rowsMax?: number): Promise<Lineage> {
     if (this.#storedRows !== undefined) return this.#storedRows
-    const { last } =
+    const { last, scan } =
       rowsMax === undefined
         ? await this.#plan(action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
-    const lineage = fragmentOf(
-      last,
-      { kind: 'rows', options: rowOptionsOf(this.#options) },
-      this.#spec.settings,
-    )
+    const [options, { settings }] = [rowOptionsOf(this.#options), this.#spec]
+    const lineage = fragmentOf(last, { kind: 'rows', options }, settings)
     lineage.step.gives = 'rows'
-    return lineage
+    const plain = scan && plainScanOf(scan, last, options, settings)
+    return plain ? { ...lineage, fragment: withPlainScan(lineage.fragment, plain) } : lineage
   }
 
   /** A lineage with each partition's row count, as `{ rows }`. */

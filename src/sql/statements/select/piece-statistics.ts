@@ -1,0 +1,46 @@
+import type { Column, RowOptions } from '../../../rdd/plan/fragment.ts'
+import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
+import { DAY_MS } from '../../duckdb/instants.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { kindOf, type ValueKind } from '../../execution/row-values.ts'
+import { RANGED_TYPE, type Piece, type StoredTable } from '../../planner/steps/relation.ts'
+
+const DAY = /^[1-9]\d{3}-\d\d-\d\d$/
+const UTC_TIME = /^[1-9]\d{3}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z$/
+
+/** What the planner knows about a column's values in a piece, as JavaScript receives them. */
+export function pieceStatistics(
+  { scan, statistics }: StoredTable,
+  { file, bounds }: Piece,
+  column: Column | undefined,
+  options: RowOptions,
+): FieldStatistics | undefined {
+  if (column === undefined) return undefined
+  const { name, type } = column
+  const kind = kindOf(type, options)
+  if (scan.constants.includes(name)) {
+    const text = scan.files[file]!.constants[scan.constants.indexOf(name)] ?? null
+    const value = text === null ? null : constantValue(text, type, kind)
+    return value === undefined ? undefined : { values: [value] }
+  }
+  // The text of numbers and dates has another order than they have.
+  if (kind === 'string' && type !== 'VARCHAR') return undefined
+  const known = RANGED_TYPE.test(type) ? bounds?.get(folded(name)) : undefined
+  if (known === undefined) return statistics?.(file, name)
+  const [min, max] = [known.min, known.max].map(bound =>
+    kind === 'bigint' ? bound : Number(bound) * (kind === 'date' ? DAY_MS : 1),
+  )
+  return { values: [], range: { type: kind === 'date' ? kind : 'number', min, max } }
+}
+
+/** The value of a partition column. Undefined if only DuckDB can tell. */
+function constantValue(text: string, type: string, kind: ValueKind | undefined): unknown {
+  if (type === 'VARCHAR') return text
+  if (type === 'DATE' && DAY.test(text)) return kind === 'date' ? new Date(text) : text
+  if (kind === 'string') return undefined
+  if (type === 'BOOLEAN' && /^(?:true|false)$/.test(text)) return text === 'true'
+  if (/^[A-Z]*INT(?:EGER)?$/.test(type) && /^-?\d+$/.test(text))
+    return kind === 'bigint' ? BigInt(text) : Number(text)
+  const time = type === 'TIMESTAMP' ? `${text}Z` : type === 'TIMESTAMP WITH TIME ZONE' ? text : ''
+  return UTC_TIME.test(time) ? new Date(time) : undefined
+}

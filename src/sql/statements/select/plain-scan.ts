@@ -1,0 +1,103 @@
+import type { PlainScan } from '../../../rdd/optimizer/query-rule.ts'
+import type { Column, QuerySettings, RowOptions } from '../../../rdd/plan/fragment.ts'
+import { mayMatch } from '../../../rdd/plan/inputs/may-match.ts'
+import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
+import { folded, identifier, nameList, renamed } from '../../duckdb/sql-text.ts'
+import type { Functions } from '../../parser/functions.ts'
+import { argumentsOf, bareName, column, isPlainStar, select, signature } from '../../parser/nodes.ts'
+import { isExpression, nodesIn, type BaseTable, type Expression, type Select } from '../../parser/tree.ts'
+import { NeededColumns } from '../../planner/needed-columns.ts'
+import { fragmentOf } from '../../planner/steps/fragment-of.ts'
+import type { Piece } from '../../planner/steps/relation.ts'
+import type { Input, Step } from '../../planner/steps/step.ts'
+import { pieceStatistics } from './piece-statistics.ts'
+
+/** Column pruning and data skipping for the RDD operators that follow a SELECT without joins, groups, sorts or limits. */
+
+/** DuckDB evaluates an IN with this many operands as a hash join. */
+const JOINED_OPERANDS = 6
+const BARE_SELECT = signature({ ...select([]), from_table: null })
+
+export type ScanQuery = Select & { from_table: BaseTable }
+type ScanInput = Extract<Input, { pieces: unknown }>
+
+/**
+ * Whether the query only filters and projects the rows of one table, with the same result each time.
+ * @param functions If they have not been listed, any call but an operator may be an aggregate or volatile.
+ */
+export function isScanQuery(query: Select, functions: Functions | undefined): query is ScanQuery {
+  if (query.from_table.type !== 'BASE_TABLE') return false
+  if (query.from_table.sample !== null || query.from_table.column_name_alias.length > 0) return false
+  const isRowWise = (each: Expression): boolean => {
+    if (each.class === 'STAR') return isPlainStar(each)
+    if (each.type.endsWith('_IN')) return argumentsOf(each).length < JOINED_OPERANDS
+    if (each.class !== 'FUNCTION') return each.class !== 'WINDOW' && each.class !== 'SUBQUERY'
+    if (each.is_operator || each.function_name === 'getvariable') return true
+    return functions !== undefined && !functions.isAggregate(each) && !functions.isVolatile(each)
+  }
+  const otherClauses = signature({ ...query, select_list: [], from_table: null, where_clause: null })
+  return otherClauses === BARE_SELECT && nodesIn(query, isExpression).every(isRowWise)
+}
+
+/** Undefined unless the step runs the query directly on files. */
+export function plainScanOf(
+  query: ScanQuery,
+  step: Step,
+  options: RowOptions,
+  settings: QuerySettings,
+): PlainScan | undefined {
+  const [input, other] = step.inputs
+  if (input?.name !== query.from_table.table_name || other || !('pieces' in input)) return undefined
+  const { relation } = input
+  const named = (item: Expression): Column | undefined =>
+    relation.columns.find(({ name }) => folded(name) === folded(bareName(item) ?? '\0'))
+  const origins = query.select_list.flatMap(item =>
+    item.class === 'STAR' ? relation.columns : [named(item)],
+  )
+  // An unnested struct adds columns, and slices reorder rows.
+  if (origins.length !== step.columns.length || input.hash !== undefined) return undefined
+  const sources = new Map(step.columns.map(({ name }, at) => [name, origins[at]]))
+  // Other clauses may refer to an alias, and a computed item may raise an error on purpose.
+  const fixed = query.select_list.filter(item => item.class !== 'STAR' && (item.alias !== '' || !named(item)))
+  // With ignore_errors, the columns that are read decide which records are dropped.
+  const isLenient = relation.scan.readings.some(reading => reading.isLenient)
+
+  const selecting = (fields: readonly string[], from: ScanInput): Step => {
+    const items = fields.flatMap(field => sources.get(field) ?? []).map(({ name }) => column(name))
+    const needed = new NeededColumns({ ...query, select_list: [...fixed, ...items] })
+    const read = needed.of(query.from_table, relation)
+    const kept = step.columns.filter(({ name }) => fields.includes(name) || !sources.get(name))
+    return withNulls(step, from, read, kept.length > 0 ? kept : step.columns.slice(0, 1))
+  }
+  return {
+    isRepeatable: !relation.scan.files.some(({ blocks }) =>
+      blocks.some(({ blockId }) => isRemoteBlock(blockId)),
+    ),
+    narrowed({ fields, condition }) {
+      const isRead = (piece: Piece): boolean =>
+        !condition ||
+        mayMatch(condition, field => pieceStatistics(relation, piece, sources.get(field), options))
+      const from = { ...input, pieces: input.pieces.map(pieces => pieces.filter(isRead)) }
+      const narrow = fields === undefined || isLenient ? { ...step, inputs: [from] } : selecting(fields, from)
+      const [before, after] = [input.pieces.flat(), from.pieces.flat()]
+      return {
+        fragment: fragmentOf(narrow, { kind: 'rows', options }, settings).fragment,
+        skippedFiles: after.length < before.length ? fileCount(before) - fileCount(after) : undefined,
+      }
+    },
+  }
+}
+
+/** The step's SQL stays as it is, and sees NULL in the columns that are not read. @param columns Those to return. */
+function withNulls(step: Step, input: ScanInput, read: Column[], columns: Column[]): Step {
+  const items = input.columns.map(({ name, type }) =>
+    read.some(each => each.name === name) ? identifier(name) : `NULL::${type} AS ${identifier(name)}`,
+  )
+  const table = `${input.name} AS NOT MATERIALIZED (SELECT ${items.join(', ')} FROM __read)`
+  const sql = `WITH ${table} SELECT ${nameList(columns)} FROM ${renamed(step.sql, step.columns)}`
+  return { ...step, sql, columns, inputs: [{ ...input, name: '__read', columns: read }] }
+}
+
+function fileCount(pieces: readonly Piece[]): number {
+  return new Set(pieces.map(({ file }) => file)).size
+}
