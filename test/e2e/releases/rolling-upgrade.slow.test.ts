@@ -1,10 +1,11 @@
+import { randomUUID } from 'node:crypto'
 import { existsSync, statSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { connect, createPeer } from '../../../src/index.ts'
+import { connect, createPeer, type Mesh } from '../../../src/index.ts'
 import { findMesh } from '../../../src/node/client/find-mesh.ts'
 import type { MeshReport } from '../../../src/node/control.ts'
 import { VERSION } from '../../../src/node/version.ts'
@@ -117,6 +118,43 @@ async function expectTypedRows(mesh: CliMesh, round: string): Promise<void> {
     expect(await run(program, mesh, 'run', ROWS_PROGRAM, `/${round}/rows-${name}`)).toBe('done\n')
 }
 
+const SALES = 'id,amount,note\n1,10,first\n2,20,second\n'
+
+async function isPruned(client: Mesh, jobId: string): Promise<boolean> {
+  for await (const event of client.jobEvents(jobId, { follow: true }))
+    if (event.type === 'job-started') return event.stages.some(({ pruning }) => pruning !== undefined)
+  throw new Error(`job ${jobId} has no job-started event`)
+}
+
+/** Runs a job that reads one field, attached and detached. @returns whether each was pruned */
+async function runPrunable(client: Mesh): Promise<boolean[]> {
+  const amounts = client.csv('/sales.csv', { header: true }).map(({ amount }) => amount)
+  const name = randomUUID()
+  expect(await amounts.collect({ name })).toEqual(['10', '20'])
+  const detached = await amounts.detached().collect()
+  expect(await detached.result({ keep: true })).toEqual(['10', '20'])
+  const attached = await waitFor('the job to be listed', async () =>
+    (await client.jobs()).find(job => job.name === name),
+  )
+  return await Promise.all([attached, detached].map(({ jobId }) => isPruned(client, jobId)))
+}
+
+/** A client decodes the stored plan when it resumes a job. */
+async function expectPrunedSaveResumed(mesh: CliMesh, client: Mesh, program: string): Promise<void> {
+  const flag = join(mesh.cwd, randomUUID())
+  const amounts = client.csv('/sales.csv', { header: true }).map(({ amount }) => {
+    if (!existsSync(flag)) throw new Error('not yet')
+    return amount
+  })
+  const job = await amounts.detached().saveAsTextFile(flag)
+  await expect(job.wait()).rejects.toThrow('not yet')
+  expect(await isPruned(client, job.jobId)).toBe(true)
+  await writeFile(flag, '')
+  await run(program, mesh, 'job', 'resume', job.jobId)
+  await job.wait()
+  expect(await client.textFile(flag).collect()).toEqual(['10', '20'])
+}
+
 /** Renames, reads and shuffles in a loop. Disposal stops the loop, and throws its first failure. */
 function startLoad(client) {
   let isOver = false
@@ -166,6 +204,7 @@ test(
     for (const [path, content] of Object.entries(sparkFiles()))
       if (path.startsWith('/tables/vectors/')) await client.fs.put(path, bytesOf(content), { parents: true })
     await expectTypedRows(mesh, 'first')
+    await client.fs.put('/sales.csv', bytesOf(SALES))
     await using load = startLoad(client)
 
     // Upgrade a follower first, so that an old peer remains the leader.
@@ -175,6 +214,7 @@ test(
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
     await expectJobs(mesh, 'old-leader', first)
+    expect(await runPrunable(client)).toEqual([false, false])
     const profiled = ['run', '--peer', first, '--profile', 'profiles', oldProgram('jobs.mjs'), '/profiled']
     expect(await shoal(profiled, { cwd, timeoutMs: 180_000 })).toMatchObject({
       code: 0,
@@ -187,6 +227,7 @@ test(
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
     await expectJobs(mesh, 'new-leader', last)
     await expectTypedRows(mesh, 'new-leader')
+    expect(await runPrunable(client)).toEqual([false, false])
 
     await restart(mesh, last, PROGRAM)
     expect(
@@ -198,6 +239,8 @@ test(
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
     await expectJobs(mesh, 'upgraded', last)
     await expectTypedRows(mesh, 'upgraded')
+    await waitFor('pruned jobs', async () => (await runPrunable(client)).every(Boolean))
+    for (const version of ['0.3.0', PREVIOUS]) await expectPrunedSaveResumed(mesh, client, released[version])
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)

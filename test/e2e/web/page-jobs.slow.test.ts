@@ -82,6 +82,16 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
     expect(await texts()).toEqual(['row 2'])
   })
 
+  test('the page of a job shows the fields that it reads, as text', async () => {
+    await ui.mesh.fs.put('/wide.jsonl', Buffer.from('{"id":1,"note":"unread"}\n'))
+    await ui.mesh
+      .jsonLines('/wide.jsonl')
+      .map(row => [row.id, row['<img src=x onerror=alert(1)>']])
+      .collect({ name: 'pruned' })
+    const page = await ui.open(`jobs/${(await listed('pruned')).jobId}`)
+    await sees(page, `stage 0, jsonLines: reads only '${MARKUP}', id`)
+  })
+
   test('the list and the page of a job with a skipped stage agree on time and tasks', async () => {
     const sums = ui.mesh
       .range(0, 100, 1, 4)

@@ -17,7 +17,7 @@ test.each<[Pruning, string]>([
   [{ fields: [] }, 'reads no fields'],
   [{ fields: ['day', 'größe'], skippedFiles: 29 }, 'reads only day, größe; skips 29 files'],
   [{ fields: ['', 'a, b', 'two\nlines'] }, String.raw`reads only '', 'a, b', 'two\nlines'`],
-  [{ fields: [...'abcdefghijk'] }, 'reads only a, b, c, d, e, f, g, h and 3 more'],
+  [{ fields: 'a b c d e f g h i j k'.split(' ') }, 'reads only a, b, c, d, e, f, g, h and 3 more'],
   [{ fields: ['x'.repeat(500)] }, `reads only ${'x'.repeat(188)}…`],
   [
     { wholeFor: 'describe (job.ts:12)', skippedFiles: 1 },
