@@ -17,7 +17,7 @@ export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'cached
     const labels = nodes.map(({ label, name }) => (name === undefined ? label : `${label} "${name}"`))
     const reads = filesRead(nodes, readsLeft)
     readsLeft -= reads.length
-    const pruning = nodes.filter(node => node.pruning).map(node => `${node.label}: ${describePruning(node)}`)
+    const pruning = nodes.filter(describePruning).map(node => `${node.label}: ${describePruning(node)}`)
     // `top`, `stats` and others all have the kind `partition`, which would read as an operator.
     if (stage.sink.kind === 'result' && plan.action.kind !== 'partition') labels.push(plan.action.kind)
     return {

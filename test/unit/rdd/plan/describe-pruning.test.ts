@@ -3,7 +3,6 @@ import type { RowCondition } from '../../../../src/closure/index.ts'
 import { plannedStages } from '../../../../src/rdd/events/stage-label.ts'
 import { sketch } from '../../../../src/rdd/dataset/run.ts'
 import { insideOf } from '../../../../src/rdd/dataset/rdd.ts'
-import { explain } from '../../../../src/rdd/plan/explain.ts'
 import { describePruning } from '../../../../src/rdd/plan/inputs/describe-pruning.ts'
 import { encodeCondition } from '../../../../src/rdd/plan/inputs/planned-condition.ts'
 import type { Plan, Pruning } from '../../../../src/rdd/plan/plan.ts'
@@ -59,16 +58,40 @@ test('a malformed condition is left out', () => {
   expect(described({ fields: ['id'], condition })).toBe('reads only id')
 })
 
-test('explain and the stages of a job show what sources read and shuffles carry', async () => {
-  await using local = createLocal({ files: { '/a.jsonl': '{"id":1}\n' } })
-  const frozen = await sketch(insideOf(local.jsonLines('/a.jsonl').keyBy(String).groupByKey()))
-  const nodes = frozen.nodes.map((node, id) =>
-    id === 0 || node.op === 'shuffle' ? { ...node, pruning: { fields: ['id'] } } : node,
+const files = { '/a.csv': 'id,amount,note\n1,2,x\n' }
+
+test('explain names the fields that are read and shuffled, or the function that needs all', async () => {
+  await using local = createLocal({ files })
+  const rows = local.csv('/a.csv', { header: true })
+  const amounts = rows
+    .keyBy(({ id }) => id)
+    .reduceByKey((a, b) => (a.amount > b.amount ? a : b))
+    .map(([, { amount }]) => amount)
+  expect(await amounts.explain()).toMatch(
+    / csv .+; reads only amount, id\n[^]+ reduceByKey .+; carries only amount;/,
   )
-  const plan: Plan = { ...frozen, nodes }
-  expect(explain(plan)).toMatch(/#0 jsonLines .+; reads only id\n[^]+ groupByKey .+; carries only id;/)
-  const pruningOf = (each: Plan) =>
-    plannedStages(each, { stages: planStages(each), cachedAt: [] }).map(({ pruning }) => pruning)
-  expect(pruningOf(plan)).toEqual([['jsonLines: reads only id'], ['groupByKey: carries only id']])
-  expect(pruningOf(frozen)).toEqual([undefined, undefined])
+  expect(await amounts.explain({ optimize: false })).not.toContain('only')
+  const describe = (row: object): string => JSON.stringify(row)
+  expect(await rows.map(describe).explain()).toMatch(
+    /reads all fields for describe \(describe-pruning\.test\.ts:\d+\)/,
+  )
+})
+
+test('the stages of a job list only the nodes that have something to show', async () => {
+  await using local = createLocal({ files })
+  const frozen = await sketch(
+    insideOf(
+      local
+        .csv('/a.csv')
+        .keyBy(String)
+        .reduceByKey(a => a),
+    ),
+  )
+  const prunings: Pruning[] = [{ fields: ['id'] }, {}, { flushesEarly: true }]
+  const plan: Plan = {
+    ...frozen,
+    nodes: frozen.nodes.map((node, id) => ({ ...node, pruning: prunings[id]! })),
+  }
+  const stages = plannedStages(plan, { stages: planStages(plan), cachedAt: [] })
+  expect(stages.map(({ pruning }) => pruning)).toEqual([['csv: reads only id'], undefined])
 })
