@@ -240,7 +240,9 @@ test(
     await expectJobs(mesh, 'upgraded', last)
     await expectTypedRows(mesh, 'upgraded')
     await waitFor('pruned jobs', async () => (await runPrunable(client)).every(Boolean))
-    for (const version of ['0.3.0', PREVIOUS]) await expectPrunedSaveResumed(mesh, client, released[version])
+    await Promise.all(
+      ['0.3.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
+    )
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)
