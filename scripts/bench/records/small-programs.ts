@@ -32,7 +32,10 @@ export const SMALL_PROGRAMS: Record<SmallJobName, (mesh: Mesh, order: RecordOrde
 
   /** Each job's plan contains the shuffles of all earlier ones. */
   'small-lineage'(mesh, order) {
-    let totals = events(mesh, order).map(({ amount }): [number, number] => [Math.floor(amount), 1])
+    let totals: RDD<readonly [number, number]> = events(mesh, order).map(({ amount }): [number, number] => [
+      Math.floor(amount),
+      1,
+    ])
     return sumOfJobs(25, step => {
       totals = totals
         .map(([key, count]): [number, number] => [(key * 7 + step) % 1_000, count])
