@@ -56,6 +56,9 @@ export const CLAIMS: Readonly<Record<string, Readonly<Record<string, Claim>>>> =
     files: countsAllWhales,
     memory: countsAllWhales,
     chart: 'a chart of 12 values',
+    orders: '12500',
+    before: shown => shown.includes('parquet') && !shown.includes('reads only'),
+    after: /reads only price, product; skips row groups/,
     unchanged: '[ 10, 20, 30 ] [ 1, 2, 3 ]',
   },
   '5-things-break': {
