@@ -46,6 +46,8 @@ async function eachParquetRow(
       rowEnd,
       ...(columns && { columns }),
     })
+    // hyparquet reads BIGINT as bigint, which a comparator cannot return.
+    if (columns?.includes('created')) for (const row of rows) row['created'] = Number(row['created'])
     for (const row of rows) visit(row as Event)
     rowStart = rowEnd
   }
@@ -212,9 +214,7 @@ const JOBS: Partial<Record<RecordJobName, (order: PlacedOrder) => Promise<number
 
   async 'wide-group'({ inputs }) {
     const events: Event[] = []
-    await eachParquetRow(inputs[0], ['customer', 'created', 'amount'], event =>
-      events.push({ ...event, created: Number(event.created) }),
-    )
+    await eachParquetRow(inputs[0], ['customer', 'created', 'amount'], event => events.push(event))
     const histories = Map.groupBy(events, ({ customer }) => customer)
     return histories.values().reduce((sum, history) => sum + rankedAmounts(history), 0)
   },
