@@ -240,7 +240,7 @@ export class TaskRun {
     const reservation = this.#task.reservation(operator)
     const table = new AggregationTable(reservation, { freezes: false })
     const slice = (): undefined => {
-      if (flushes.isDue(table, reservation)) output.take(table)
+      flushes.flushIfDue(table, reservation, output)
     }
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
     output.takeLast(table)

@@ -2,12 +2,15 @@ import { tableMix } from '../../../rows/values/hashing.ts'
 import { ENGINE } from '../../task/config.ts'
 import type { MemoryReservation } from '../../task/task-memory.ts'
 import type { AggregationTable } from './aggregation-table.ts'
+import type { ShuffleWriter } from './shuffle-writer.ts'
 import { combinedBytes } from './spilling-table.ts'
 
 /** The hashes of flushed keys are kept in 2^22 bits. After a million keys, their collisions end early flushes too. */
 const HASH_BITS = 22
 /** Early flushes end when more than this share of a table's keys was flushed before. */
 const RECURRING_MAX = 0.2
+/** With more buckets, the batches of one early flush would be too small to encode on their own. */
+const ENCODED_BUCKETS_MAX = 16
 
 /**
  * Decides when a map-side table is flushed. This must depend on the data and the plan alone, or floating-point sums would
@@ -24,8 +27,15 @@ export class FlushPolicy {
     this.#flushesEarly = flushesEarly
   }
 
-  /** If this returns true, the caller must flush the table. */
-  isDue(table: AggregationTable, keys: MemoryReservation): boolean {
+  /** Moves the table's entries to the output, if it is time. */
+  flushIfDue(table: AggregationTable, keys: MemoryReservation, output: ShuffleWriter): void {
+    if (!this.#isDue(table, keys)) return
+    output.take(table)
+    // Open batches would keep the records alive too.
+    if (this.#flushesEarly && output.buckets.length <= ENCODED_BUCKETS_MAX) output.flush()
+  }
+
+  #isDue(table: AggregationTable, keys: MemoryReservation): boolean {
     const first = table.values.at(0)
     if (this.#flushesEarly && table.size >= ENGINE.earlyFlushKeys) {
       const isRecord =

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ENGINE } from '../../../../src/rdd/task/config.ts'
-import { decodeRows } from '../../../../src/rows/index.ts'
+import { decodeBatches } from '../../../../src/rows/index.ts'
 import { collect, MemoryPorts, PlanMaker } from './plan-support.ts'
 
 const KEYS = 3 * ENGINE.earlyFlushKeys
@@ -9,7 +9,7 @@ const KEYS = 3 * ENGINE.earlyFlushKeys
 async function reduced(
   keys: readonly number[],
   { flushesEarly = true, valueAt = (at: number): unknown => ({ at }) } = {},
-): Promise<{ rows: unknown[][]; shuffledPairs: number }> {
+): Promise<{ rows: unknown[][]; shuffledPairs: number; longestBatch: number }> {
   const maker = new PlanMaker()
   const ports = new MemoryPorts({ memoryLimitBytes: 1 << 30 })
   const shuffle = maker.node({
@@ -21,7 +21,8 @@ async function reduced(
     ...(flushesEarly && { pruning: { flushesEarly } }),
   })
   const rows = await collect(maker, ports)
-  return { rows, shuffledPairs: decodeRows(ports.outputs.get(shuffle)![0]!.bytes).length }
+  const sizes = Array.from(decodeBatches(ports.outputs.get(shuffle)![0]!.bytes), batch => batch.length)
+  return { rows, shuffledPairs: sizes.reduce((a, b) => a + b), longestBatch: Math.max(...sizes) }
 }
 
 const distinct = Array.from({ length: KEYS }, (_, key) => key)
@@ -31,6 +32,7 @@ test('records whose keys hardly repeat are flushed early, with the same rows in 
   const early = await reduced(keys)
   const late = await reduced(keys, { flushesEarly: false })
   expect([early.shuffledPairs, late.shuffledPairs]).toEqual([KEYS + 2, KEYS])
+  expect(early.longestBatch).toBeLessThan(ENGINE.earlyFlushKeys)
   expect(JSON.stringify(early.rows)).toBe(JSON.stringify(late.rows))
 })
 
