@@ -1,0 +1,189 @@
+import { registerHooks } from 'node:module'
+
+/** Planted errors in the analysis and in the optimizer's rules, which the generated programs must catch. */
+
+export interface Mutant {
+  name: string
+  /** Relative to `src`. */
+  file: string
+  /**
+   * Source text that occurs once in the file. The mutated expression is between « and », and stands
+   * where a conditional expression needs no parentheses.
+   */
+  original: string
+  mutated: string
+  /** The search for a failing program starts here. `mutants-main.ts --search` finds such seeds. */
+  seed: number
+}
+
+const ANALYZE = 'closure/analysis/analyze.ts'
+const CONDITIONS = 'closure/analysis/conditions.ts'
+const HEAP = 'closure/analysis/heap.ts'
+const INTERPRETER = 'closure/analysis/interpreter.ts'
+const LIBRARY = 'closure/analysis/library.ts'
+const OPTIMIZER = 'rdd/optimizer/optimizer.ts'
+const RULES = 'rdd/optimizer/operator-rules.ts'
+const SHUFFLES = 'rdd/optimizer/written-shuffles.ts'
+
+export const MUTANTS: readonly Mutant[] = [
+  {
+    name: 'the test of a conditional reads nothing',
+    file: INTERPRETER,
+    original: '«valueOf(node.test)»',
+    mutated: '[]',
+    seed: 36,
+  },
+  {
+    name: 'a conditional has only its first branch',
+    file: INTERPRETER,
+    original: '«[node.consequent, node.alternate]»',
+    mutated: '[node.consequent]',
+    seed: 47,
+  },
+  {
+    name: 'a rest element is empty',
+    file: INTERPRETER,
+    original: '«heap.copy(rest, value)»',
+    mutated: '[]',
+    seed: 14,
+  },
+  {
+    name: 'a field before a spread replaces that of the spread',
+    file: INTERPRETER,
+    original: '«i > lastSpread»',
+    mutated: 'true',
+    seed: 18,
+  },
+  {
+    name: 'a getter reads nothing',
+    file: INTERPRETER,
+    original: "«property.kind !== 'init'»",
+    mutated: 'false',
+    seed: 193,
+  },
+  {
+    name: 'one pass finds all values',
+    file: ANALYZE,
+    original: 'while («heap.hasChanged»)',
+    mutated: 'false',
+    seed: 44,
+  },
+  {
+    name: 'a comparator reads nothing',
+    file: LIBRARY,
+    original: '«invoke(elements(), elements())»',
+    mutated: '[]',
+    seed: 469,
+  },
+  {
+    name: 'Object.keys and its relatives read nothing',
+    file: LIBRARY,
+    original: 'CONSTRUCTIONS.test(name) ? «heap.release(all)»',
+    mutated: '[heap.data]',
+    seed: 108,
+  },
+  {
+    name: 'unknown code reads nothing',
+    file: HEAP,
+    original: "[UNKNOWN])\n      if («value.kind === 'input'»)",
+    mutated: 'false',
+    seed: 3,
+  },
+  {
+    name: 'a filter with side effects may lose calls',
+    file: ANALYZE,
+    original: '«frame !== undefined && !hasEffects && !mutates && !interpreter.throws»',
+    mutated: 'frame !== undefined && !mutates && !interpreter.throws',
+    seed: 194,
+  },
+  {
+    name: 'a disjunction is treated as a conjunction',
+    file: CONDITIONS,
+    original: "«(node.operator === '&&') === truth»",
+    mutated: 'true',
+    seed: 14,
+  },
+  {
+    name: 'a constant on the left keeps its operator',
+    file: CONDITIONS,
+    original: '[right, left, «swapped»]',
+    mutated: 'written',
+    seed: 101,
+  },
+  {
+    name: 'a negation is ignored',
+    file: CONDITIONS,
+    original: 'this.#of(node.argument, frame, «!truth»)',
+    mutated: 'truth',
+    seed: 627,
+  },
+  {
+    name: 'a cache holds pruned rows',
+    file: OPTIMIZER,
+    original: '«`the cache of ${name}`»',
+    mutated: 'each.need',
+    seed: 105,
+  },
+  {
+    name: 'an RDD serves only its last reader',
+    file: OPTIMIZER,
+    original: '«union(parent.need, each.demands[i]!)»',
+    mutated: 'each.demands[i]!',
+    seed: 70,
+  },
+  {
+    name: 'a shuffle after side effects may run again',
+    file: OPTIMIZER,
+    original: '«unrepeatable !== undefined || isPinned»',
+    mutated: 'false',
+    seed: 76,
+  },
+  {
+    name: 'the sides of a cogroup are swapped',
+    file: RULES,
+    original: 'part(part(need, 1), «side»)',
+    mutated: '1 - side',
+    seed: 65,
+  },
+  {
+    name: 'a pruned shuffle serves actions that read other fields',
+    file: SHUFFLES,
+    original: '«last.content === content || covers(last.need, need)»',
+    mutated: 'true',
+    seed: 35,
+  },
+]
+
+/** Cached analyses would outlive the mutant that made them, so this keeps the cache empty. */
+const NO_CACHE = { file: RULES, original: '«cachedBytes > CACHE.bytesMax»', mutated: 'true' }
+
+const ACTIVE = 'shoal.test.mutant'
+const SRC = new URL('../../../src/', import.meta.url).href
+
+function planted(source: string, { file, original, mutated }: typeof NO_CACHE, condition: string): string {
+  const parts = source.split(original.replaceAll(/[«»]/g, ''))
+  if (parts.length !== 2)
+    throw new Error(`${file} must contain this text once, so update its mutant: ${original}`)
+  const [before, expression, after] = original.split(/[«»]/)
+  return parts.join(`${before}${condition} ? (${mutated}) : (${expression})${after}`)
+}
+
+/** Rewrites the modules as they load, so that one process can try every mutant. Call it before importing from `src`. */
+export function plantMutants(): void {
+  registerHooks({
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context)
+      const mutants = MUTANTS.filter(({ file }) => url === SRC + file)
+      if (mutants.length === 0) return loaded
+      let source = typeof loaded.source === 'string' ? loaded.source : new TextDecoder().decode(loaded.source)
+      if (url === SRC + NO_CACHE.file) source = planted(source, NO_CACHE, 'true')
+      for (const mutant of mutants)
+        source = planted(source, mutant, `globalThis[Symbol.for('${ACTIVE}')] === ${MUTANTS.indexOf(mutant)}`)
+      return { ...loaded, source }
+    },
+  })
+}
+
+export function activate(mutant: Mutant | undefined): void {
+  Reflect.set(globalThis, Symbol.for(ACTIVE), mutant && MUTANTS.indexOf(mutant))
+}

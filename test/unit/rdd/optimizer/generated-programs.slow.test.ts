@@ -1,0 +1,28 @@
+import { execFile } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { checkPrograms } from '../../../support/optimizer/check-programs.ts'
+import { MUTANTS } from '../../../support/optimizer/mutants.ts'
+import { firstSeed } from '../../../support/programs/first-seed.ts'
+import { runs } from '../../../support/seeds.ts'
+
+const MAIN = fileURLToPath(new URL('../../../support/optimizer/mutants-main.ts', import.meta.url))
+
+test('further generated programs, on other data, agree with their unoptimized runs', async () => {
+  const share = await checkPrograms(firstSeed() + 1000, runs(300, 1000))
+  expect(share('prunes a source')).toBeGreaterThan(0.45)
+  expect(share('prunes a shuffle')).toBeGreaterThan(0.03)
+  expect(share('filters row groups')).toBeGreaterThan(0.07)
+  expect(share('skips files')).toBeGreaterThan(0.005)
+  expect(share('throws')).toBeLessThan(0.1)
+})
+
+test('the generated programs catch every error that is planted in the optimizer', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [MAIN], { timeout: 220_000 })
+  const results: unknown[] = stdout
+    .trim()
+    .split('\n')
+    .map(line => JSON.parse(line))
+  expect(results).toEqual(MUTANTS.map(({ name }) => ({ name, seed: expect.any(Number) })))
+})
