@@ -64,7 +64,7 @@ export function analyze(callable: Callable, { arity, level, areCapturesConstant 
   const heap = new Heap(level)
   const interpreter = new Interpreter(heap)
   const inputs = Array.from({ length: arity }, (): Input => ({ kind: 'input', children: new Map() }))
-  const call = { site: newSite(), receiver: [heap.constant(undefined)], args: inputs.map(input => [input]) }
+  const call = { site: newSite(), receiver: [heap.missing], args: inputs.map(input => [input]) }
   let result: Values
   let resultLevel: Level
   try {
@@ -83,14 +83,14 @@ export function analyze(callable: Callable, { arity, level, areCapturesConstant 
   }
   const { hasEffects, mutates } = heap
   const [frame] = call.site.calls.values()
-  const isOptional = frame !== undefined && !hasEffects && !mutates && !interpreter.throws
+  const isSkippable = frame !== undefined && !hasEffects && !mutates && !interpreter.throws
   heap.finish()
   return {
     hasEffects,
     mutates,
     level: resultLevel,
     condition: () =>
-      isOptional ? { holds: new Conditions(interpreter, inputs[0]!).ofCall(frame, true) } : undefined,
+      isSkippable ? { holds: new Conditions(interpreter, inputs[0]!).ofCall(frame, true) } : undefined,
     demand: need => demandOf(result, need, inputs, heap),
   }
 }
@@ -116,6 +116,7 @@ function handOver(value: Value, areCapturesConstant: boolean, heap: Heap): void 
   else if (!areCapturesConstant) heap.expose([value])
 }
 
+/** Follows the need of the result back to the inputs that it holds, and adds what the function reads itself. */
 function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: Heap): Demand {
   // One value may be reached on several paths. Its needs are merged, so that reordering it on one affects the others.
   const passed = new Map<Value, Need>()
@@ -127,7 +128,7 @@ function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: He
       const merged = union(before, part)
       passed.set(value, merged)
       createsWideRow ||= typeof part !== 'string' && part.has(TRACED) && isWide(value, part, heap)
-      if (value.kind === 'container') visitContent(value, merged)
+      if (value.kind === 'container' && !value.isCaptured) visitContent(value, merged)
     }
   }
   const visitContent = ({ type, fields, others, spreads, initial }: Container, part: Need): void => {
@@ -138,10 +139,10 @@ function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: He
       others,
       typeof part !== 'string' && type === 'object' ? part.values().reduce(union) : elementNeed(part),
     )
-    const isSpread = ([key]: [string | symbol, Need]): boolean =>
+    const comesFromSpread = ([key]: [string | symbol, Need]): boolean =>
       typeof key !== 'string' || initial.get(key) !== true
     if (spreads.size > 0)
-      visit(spreads, typeof part === 'string' ? part : new Map(part.entries().filter(isSpread)))
+      visit(spreads, typeof part === 'string' ? part : new Map(part.entries().filter(comesFromSpread)))
   }
   visit(result, need)
   const needOf = (input: Input): Need => {

@@ -129,7 +129,6 @@ export class CapturedValues {
     return {
       kind: 'closure',
       code: () => codeOf(source),
-      parent: undefined,
       label: labelOf(node),
       captures: () => captures.flatMap(({ value }) => this.#convert(value)),
       free: name => {
@@ -146,14 +145,7 @@ export class CapturedValues {
 /** A function of Shoal's own, which refers only to its parameters and to globals. */
 export function ownFunction(source: string, { library }: Interpreter): Closure {
   const free = (name: string): Values => library.global([name])
-  return {
-    kind: 'closure',
-    code: () => codeOf(source),
-    parent: undefined,
-    label: '',
-    captures: () => [],
-    free,
-  }
+  return { kind: 'closure', code: () => codeOf(source), label: '', captures: () => [], free }
 }
 
 const CODES_MAX = 512

@@ -4,6 +4,7 @@ import { ANY, isIndex, readerKey, REORDERED, type Key } from './need.ts'
 import {
   higher,
   isList,
+  isNullish,
   LEVELS,
   newContainer,
   PRIMITIVE,
@@ -21,7 +22,7 @@ import {
 } from './values.ts'
 
 /** Bounds the time of one analysis to some tens of milliseconds. */
-const STEPS_MAX = 60_000
+const STEPS_MAX = 80_000
 /** Reading or writing these changes what an object inherits, or makes it a promise. */
 const SPECIAL_KEYS = new Set<Key>(['__proto__', 'constructor', 'then'])
 
@@ -31,9 +32,11 @@ const SPECIAL_KEYS = new Set<Key>(['__proto__', 'constructor', 'then'])
  */
 export class Heap {
   /** Plain data that holds no part of an input, unless that part is needed whole. */
-  readonly data = untracked()
+  readonly data: Input = { kind: 'input', children: new Map(), isUntracked: true }
   /** The same, from `JSON.parse`. */
-  readonly parsed = untracked()
+  readonly parsed: Input = { ...this.data }
+  /** The value `undefined`. */
+  readonly missing: Constant = { kind: 'constant', value: undefined }
   /** The level of all inputs and data. */
   level: Level
   /** A second run could give another result, or would repeat a side effect. */
@@ -46,7 +49,7 @@ export class Heap {
   reader = ''
   /** Runs a local function as unknown code might, and returns its results. */
   callFromOutside: (closure: Closure) => Values = () => []
-  readonly #constants = new Map<Primitive, Constant>()
+  readonly #constants = new Map<Primitive, Constant>([[undefined, this.missing]])
   #steps = 0
 
   constructor(level: Level) {
@@ -63,8 +66,9 @@ export class Heap {
   }
 
   raise(level: Level): void {
-    if (level > this.level) this.hasChanged = true
-    this.level = higher(this.level, level)
+    if (level <= this.level) return
+    this.level = level
+    this.hasChanged = true
   }
 
   constant(value: Primitive): Constant {
@@ -98,21 +102,22 @@ export class Heap {
 
   read(value: Value, key: Key): Values {
     this.step()
-    if (value.kind === 'constant' && (value.value === null || value.value === undefined)) return []
+    if (isNullish(value)) return []
     if (key === '__proto__' || key === 'constructor') return this.expose([value])
     if (value.kind === 'constant' || value.kind === 'primitive') return [PRIMITIVE]
     if (value.kind === 'input' && key === ANY) this.#child(value, readerKey(this.reader))
     if (value.kind === 'input') return [this.#child(value, key)]
     if (value.kind !== 'container') return this.expose([value])
     const { type, fields, others, spreads, initial } = value
-    // Calling an inherited method that was read like this counts as unknown code.
-    if (type !== 'object' && !isIndex(key)) return [PRIMITIVE, ...(value.isExposed ? [UNKNOWN] : [])]
+    // PRIMITIVE also stands for an inherited method: calling it counts as unknown code.
+    if (type !== 'object' && !isIndex(key))
+      return key === 'length' || key === 'size' ? [PRIMITIVE] : [PRIMITIVE, ...others]
     const name = typeof key === 'string' ? key : undefined
     const found = name === undefined ? contentOf(value) : [...(fields.get(name) ?? []), ...others]
     if (name === undefined || initial.get(name) !== true)
       for (const spread of spreads) found.push(...this.read(spread, key))
     if (name === undefined || !initial.has(name))
-      found.push(key in Object.prototype ? PRIMITIVE : this.constant(undefined))
+      found.push(key in Object.prototype ? PRIMITIVE : this.missing)
     return found
   }
 
@@ -141,9 +146,9 @@ export class Heap {
     this.add(isPlain && typeof key === 'string' ? getOrInsert(fields, key, () => new Set()) : others, values)
     // An unknown key may be `__proto__`, or a symbol that makes the container iterable.
     if (key === ANY && type === 'object') this.release(values)
-    const mayBeMethod = key === ANY && !values.every(({ kind }) => kind !== 'closure' && kind !== 'unknown')
+    const mayBeMethod = key === ANY && values.some(({ kind }) => kind === 'closure' || kind === 'unknown')
     if (mayBeMethod || SPECIAL_KEYS.has(key) || (!isPlain && key !== 'length')) this.expose([container])
-    if (!isPlain) this.add(others, [this.constant(undefined)])
+    if (!isPlain) this.add(others, [this.missing])
   }
 
   /** Copies all properties of a value, as a spread does. */
@@ -157,7 +162,7 @@ export class Heap {
       this.add(target.others, this.read(source, ANY))
   }
 
-  /** Records a change of an object. */
+  /** Records a change of an object. That is a side effect if the object may outlive the task. */
   mutate(target: Value): void {
     if (target.kind === 'container' ? target.isCaptured : this.level !== LEVELS.own) this.hasEffects = true
     if (target.kind !== 'container' || target.type === 'object') this.mutates = true
@@ -167,22 +172,20 @@ export class Heap {
   reorder(target: Value): void {
     this.mutate(target)
     if (target.kind === 'input') this.#child(target, REORDERED)
-    if (target.kind === 'container') this.add(target.others, [...contentOf(target), this.constant(undefined)])
+    if (target.kind === 'container') this.add(target.others, [...contentOf(target), this.missing])
   }
 
   /** For operations that read values whole, and retain nothing of them. */
   consume(values: Values): void {
-    const all = this.reachable(values)
-    if (this.#levelOf(all) === LEVELS.unknown) this.expose(values)
-    for (const value of all) if (value.kind === 'input') value.wholeFor ??= this.reader
+    if (this.levelOf(values) === LEVELS.unknown) this.expose(values)
+    for (const value of this.reachable(values)) if (value.kind === 'input') value.wholeFor ??= this.reader
   }
 
   /** For operations without side effects whose result may contain the values. Returns that result. */
   release(values: Values): Values {
-    const all = this.reachable(values)
-    this.raise(this.#levelOf(all))
+    this.raise(this.levelOf(values))
     if (this.level === LEVELS.unknown) return this.expose(values)
-    for (const value of all) {
+    for (const value of this.reachable(values)) {
       if (value.kind === 'input') value.wholeFor ??= this.reader
       if (value.kind === 'container') this.add(value.others, [this.data])
     }
@@ -218,12 +221,8 @@ export class Heap {
   }
 
   levelOf(values: Values): Level {
-    return this.#levelOf(this.reachable(values))
-  }
-
-  #levelOf(all: ReadonlySet<Value>): Level {
     let level: Level = LEVELS.own
-    for (const value of all) {
+    for (const value of this.reachable(values)) {
       if (value.kind === 'input') level = higher(level, this.level)
       else if (value.kind === 'container')
         level = higher(level, value.isCaptured ? LEVELS.shared : LEVELS.own)
@@ -247,10 +246,6 @@ export class Heap {
       children: new Map(),
     }))
   }
-}
-
-function untracked(): Input {
-  return { kind: 'input', children: new Map(), isUntracked: true }
 }
 
 function contentOf({ fields, others }: Container): Value[] {

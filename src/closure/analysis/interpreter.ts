@@ -15,6 +15,7 @@ import { argumentsOf, Library } from './library.ts'
 import { COMPARED, type Key } from './need.ts'
 import {
   isList,
+  isNullish,
   newSite,
   PRIMITIVE,
   UNKNOWN,
@@ -30,6 +31,8 @@ import {
 } from './values.ts'
 
 const CALL_DEPTH_MAX = 32
+/** A promise is treated like its value, so any value may have these methods. */
+const PROMISE_METHODS = new Set<Key>(['then', 'catch', 'finally'])
 /** Their parts may run in any order, any number of times. */
 const CONTROL_FLOW = /^(?:(?:Block|Expression|If|For|While|DoWhile|Try|Empty|Debugger)Statement|SwitchCase)$/
 
@@ -71,7 +74,7 @@ export class Interpreter {
     const recursive = active.find(frame => frame.closure === closure)
     const frame = recursive ?? getOrInsert(site.calls, closure, () => newFrame(closure))
     const { syntax } = closure.code()
-    const [missing, { reader }] = [heap.constant(undefined), heap]
+    const { missing, reader } = heap
     if (recursive === undefined) {
       frame.caller = caller
       this.#running = frame
@@ -94,7 +97,7 @@ export class Interpreter {
     }
     this.#running = caller
     heap.reader = reader
-    // A promise is treated like its value. The order of its callbacks may vary.
+    // The order in which promises settle may vary.
     if (syntax.async) heap.hasEffects = true
     if (!syntax.generator) return [...frame.returned]
     heap.release([...frame.returned])
@@ -108,16 +111,13 @@ export class Interpreter {
         if (node.kind.endsWith('using')) throw new Unsupported()
         for (const { id, init } of node.declarations) {
           if (init) this.#bind(id, this.evaluate(init, frame), frame)
-          if (!init || node.kind === 'var') this.#bind(id, [heap.constant(undefined)], frame)
+          if (!init || node.kind === 'var') this.#bind(id, [heap.missing], frame)
         }
         return
       case 'FunctionDeclaration':
         return this.#bind(node.id!, [this.#closure(node, frame)], frame)
       case 'ReturnStatement':
-        return heap.add(
-          frame.returned,
-          node.argument ? this.evaluate(node.argument, frame) : [heap.constant(undefined)],
-        )
+        return heap.add(frame.returned, node.argument ? this.evaluate(node.argument, frame) : [heap.missing])
       case 'ThrowStatement':
         this.throws = true
         heap.release(this.evaluate(node.argument, frame))
@@ -131,6 +131,7 @@ export class Interpreter {
         const source = this.evaluate(right, frame)
         if (node.type === 'ForInStatement') heap.consume(source)
         const each = node.type === 'ForInStatement' ? [PRIMITIVE] : this.#elements(source)
+        // A `var` is undefined before the loop.
         if (left.type === 'VariableDeclaration' && !/^(?:const|let)$/.test(left.kind))
           this.#execute(left, frame)
         this.#bind(left.type === 'VariableDeclaration' ? left.declarations[0]!.id : left, each, frame)
@@ -179,7 +180,7 @@ export class Interpreter {
       case 'MemberExpression':
         return this.#read(valueOf(node.object), this.#keys(node, frame))
       case 'ChainExpression':
-        return [...valueOf(node.expression), heap.constant(undefined)]
+        return [...valueOf(node.expression), heap.missing]
       case 'CallExpression':
         return this.#call(node, frame)
       case 'NewExpression': {
@@ -192,8 +193,8 @@ export class Interpreter {
       }
       case 'UnaryExpression': {
         const operand = valueOf(node.argument)
-        if (node.operator === 'delete') this.#bind(node.argument, [heap.constant(undefined)], frame)
-        if (node.operator === 'void') return [heap.constant(undefined)]
+        if (node.operator === 'delete') this.#bind(node.argument, [heap.missing], frame)
+        if (node.operator === 'void') return [heap.missing]
         return this.#computed(/^[-+~]$/.test(node.operator) ? operand : [])
       }
       case 'UpdateExpression':
@@ -218,7 +219,7 @@ export class Interpreter {
       case 'AwaitExpression':
         return valueOf(node.argument)
       case 'YieldExpression': {
-        const yielded = node.argument ? valueOf(node.argument) : [heap.constant(undefined)]
+        const yielded = node.argument ? valueOf(node.argument) : [heap.missing]
         heap.add(frame.yielded, node.delegate ? this.#elements(yielded) : yielded)
         return [UNKNOWN]
       }
@@ -261,7 +262,7 @@ export class Interpreter {
           const at = (value: Value): Values =>
             value.kind === 'input' || isList(value)
               ? heap.read(value, String(i))
-              : [...heap.elements(value), heap.constant(undefined)]
+              : [...heap.elements(value), heap.missing]
           if (element?.type === 'RestElement') this.#bindRest(element, this.#elements(values), frame)
           else if (element !== null) this.#bind(element, distinct(values, at), frame)
         }
@@ -301,25 +302,25 @@ export class Interpreter {
     const member = callee.type === 'ChainExpression' ? callee.expression : callee
     if (member.type !== 'MemberExpression') return this.call(this.evaluate(callee, frame), call)
     const keys = this.#keys(member, frame)
+    const callUnknown = (receiver: Value): Values => this.heap.expose([receiver, ...argumentsOf(call)])
     return distinct(this.evaluate(member.object, frame), receiver =>
       keys.flatMap(key => {
-        if (receiver.kind === 'constant' && (receiver.value ?? undefined) === undefined) return []
+        if (PROMISE_METHODS.has(key)) return callUnknown(receiver)
+        if (isNullish(receiver)) return []
         const isOwn =
           receiver.kind === 'container' &&
           receiver.type === 'object' &&
           (!(key in Object.prototype) || receiver.fields.has(String(key)))
         if (isOwn || receiver.kind === 'builtin')
           return this.call(this.#read([receiver], [key]), { ...call, receiver: [receiver] })
-        if (typeof key === 'string') return this.library.method(receiver, key, call)
-        return this.heap.expose([receiver, ...argumentsOf(call)])
+        return typeof key === 'string' ? this.library.method(receiver, key, call) : callUnknown(receiver)
       }),
     )
   }
 
   #arguments(node: AnyNode & { type: 'CallExpression' | 'NewExpression' }, frame: Frame): Call {
     const { fixed, spread } = this.#list(node.arguments, frame)
-    const call = { site: siteOf(node, frame), receiver: [this.heap.constant(undefined)], args: fixed }
-    return spread === undefined ? call : { ...call, spread }
+    return { site: siteOf(node, frame), receiver: [this.heap.missing], args: fixed, spread }
   }
 
   #array(node: ArrayExpression, frame: Frame): Values {
@@ -332,7 +333,7 @@ export class Interpreter {
   /** The positions of items are known up to the first spread. */
   #list(items: readonly (AnyNode | null)[], frame: Frame): { fixed: Values[]; spread: Values | undefined } {
     const values = items.map(item => {
-      if (item === null) return [this.heap.constant(undefined)]
+      if (item === null) return [this.heap.missing]
       return item.type === 'SpreadElement'
         ? this.#elements(this.evaluate(item.argument, frame))
         : this.evaluate(item, frame)
@@ -365,22 +366,19 @@ export class Interpreter {
 
   #binary({ operator, left, right }: BinaryExpression, frame: Frame): Values {
     const [lefts, rights] = [this.evaluate(left, frame), this.evaluate(right, frame)]
-    const isNullish = (values: Values): boolean =>
-      values.every(value => value.kind === 'constant' && (value.value ?? undefined) === undefined)
+    const isNullCheck = /^[=!]=$/.test(operator) && (lefts.every(isNullish) || rights.every(isNullish))
     if (operator === 'in') this.#read(rights, this.heap.keys(lefts))
     else if (operator === '===' || operator === '!==') this.#compare(lefts, rights)
     else if (operator === 'instanceof') {
       if (rights.some(({ kind }) => kind !== 'builtin')) this.heap.expose([...lefts, ...rights])
-    } else if (!/^[=!]=$/.test(operator) || !(isNullish(lefts) || isNullish(rights)))
-      this.heap.consume([...lefts, ...rights])
+    } else if (!isNullCheck) this.heap.consume([...lefts, ...rights])
     return [PRIMITIVE]
   }
 
   /** Strict equality reads no field, but tells a copy from its original. */
   #compare(lefts: Values, rights: Values): void {
-    const objects = (values: Values): Values =>
-      values.filter(({ kind }) => kind === 'input' || kind === 'container')
-    if (objects(lefts).length === 0 || objects(rights).length === 0) return
+    const mayBeObject = ({ kind }: Value): boolean => kind === 'input' || kind === 'container'
+    if (!lefts.some(mayBeObject) || !rights.some(mayBeObject)) return
     for (const value of [...lefts, ...rights]) if (value.kind === 'input') this.heap.read(value, COMPARED)
   }
 

@@ -28,7 +28,7 @@ const INSPECTIONS =
 /** Other methods of plain data that do not change it. */
 const DERIVATIONS =
   /^(?:get|keys|values|entries|flat|with|exec|split|match\w*|replace\w*|sub\w+|trim\w*|pad\w+|\w+With|\w+At|to[A-Z]\w*|repeat|search|normalize|localeCompare|valueOf)$/
-/** They lead to functions or prototypes. */
+/** Methods that lead to functions or prototypes. */
 const REFLECTION = /^(?:call|apply|bind|constructor|__\w+)$/
 
 type Invoke = (callee: Values, call: Call) => Values
@@ -49,18 +49,15 @@ export class Library {
     if (path.length > 2 || !GLOBALS.test(path[0] ?? '')) return this.#heap.expose([])
     const value = path.reduce<unknown>((holder, key) => Reflect.get(Object(holder), key), globalThis)
     if (typeof value === 'number' || value === undefined) return [this.#heap.constant(value)]
-    return [this.#builtin(path.join('.'))]
-  }
-
-  #builtin(name: string): Builtin {
-    return getOrInsert(this.#builtins, name, () => ({ kind: 'builtin', name }))
+    const name = path.join('.')
+    return [getOrInsert(this.#builtins, name, (): Builtin => ({ kind: 'builtin', name }))]
   }
 
   /** @param name As in 'Math.max' or 'new Map'. */
   call(name: string, call: Call): Values {
     const heap = this.#heap
     const { site, args, spread } = call
-    const [first = [], second, third] = args
+    const [first = [], second = [heap.missing], third = []] = args
     const all = argumentsOf(call)
     if (CONVERSIONS.test(name)) return this.#inspect(all)
     if (spread !== undefined) return heap.expose(all)
@@ -74,29 +71,26 @@ export class Library {
       case 'JSON.parse':
         return [...this.#inspect(all), heap.parsed]
       case 'Object.hasOwn':
-        return first.flatMap(value => this.#hasOwn(value, second ?? []))
+        return first.flatMap(value => this.#hasOwn(value, second))
       case 'Object.assign':
         return first.flatMap(target => this.#assign(target, args.slice(1).flat()))
       case 'Object.defineProperty':
         // tsx names functions this way.
-        if (
-          first.every(({ kind }) => kind === 'closure') &&
-          heap.keys(second ?? []).every(key => key === 'name')
-        )
+        if (first.every(({ kind }) => kind === 'closure') && heap.keys(second).every(key => key === 'name'))
           return first
         break
       case 'Array.of':
       case 'new Array':
-        return [heap.container(site, 'array', name === 'Array.of' ? all : [...all, heap.constant(undefined)])]
+        return [heap.container(site, 'array', name === 'Array.of' ? all : [...all, heap.missing])]
       case 'Array.from': {
         const elements = first.flatMap(value =>
           value.kind === 'container' && value.type === 'object'
             ? heap.read(value, ANY)
             : heap.elements(value),
         )
-        const mapping = { site, receiver: third ?? [], args: [elements, [PRIMITIVE]] }
+        const mapped = this.#invoke(second, { site, receiver: third, args: [elements, [PRIMITIVE]] })
         return [
-          heap.container(site, 'array', second === undefined ? elements : this.#invoke(second, mapping)),
+          heap.container(site, 'array', second.includes(heap.missing) ? [...elements, ...mapped] : mapped),
         ]
       }
       case 'new Map':
@@ -140,7 +134,6 @@ export class Library {
       this.#invoke(callback, { site, receiver: second ?? [], args: given })
     const visit = (): Values => invoke(elements(), [PRIMITIVE], [list])
     const flattened = (values: Values): Values => values.flatMap(value => this.#flattened(value))
-    const missing = heap.constant(undefined)
     if (name === 'push' || name === 'unshift') {
       if (name === 'unshift') heap.reorder(list)
       heap.write(list, ANY, argumentsOf(call))
@@ -158,7 +151,7 @@ export class Library {
       case 'find':
       case 'findLast':
         visit()
-        return [...elements(), missing]
+        return [...elements(), heap.missing]
       case 'findIndex':
       case 'findLastIndex':
       case 'some':
@@ -187,10 +180,10 @@ export class Library {
       case 'pop':
       case 'shift':
         heap.reorder(list)
-        return [...elements(), missing]
+        return [...elements(), heap.missing]
       case 'at':
         heap.consume(args.flat())
-        return [...elements(), missing]
+        return [...elements(), heap.missing]
       case 'slice':
       case 'toReversed':
       case 'toArray':
@@ -233,9 +226,10 @@ export class Library {
       return [map]
     }
     heap.consume(key)
-    return name === 'has' ? [PRIMITIVE] : [...map.others, heap.constant(undefined)]
+    return name === 'has' ? [PRIMITIVE] : [...map.others, heap.missing]
   }
 
+  /** `Object.assign`. */
   #assign(target: Value, sources: Values): Values {
     const heap = this.#heap
     if (target.kind !== 'container' || target.type !== 'object' || target.isCaptured) {

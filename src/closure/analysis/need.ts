@@ -18,8 +18,8 @@ export type Key = string | symbol
 export const WHOLE: Need = ''
 export const NOTHING: Need = new Map()
 
-/** Deeper values are needed whole, which bounds the needs of iterative programs. */
-const DEPTH_MAX = 10
+/** Deeper values, and further objects, are needed whole. The needs of iterative programs would grow exponentially. */
+const NEED = { depthMax: 10, objectsMax: 500 } as const
 
 export function union(left: Need, right: Need): Need {
   if (typeof left === 'string') return left
@@ -51,11 +51,11 @@ export function needAt(need: Need, key: string): Need | undefined {
   return own !== undefined && any !== undefined ? union(own, any) : (own ?? any)
 }
 
-/** The need of an element whose position is unknown. */
+/** The need of an element whose position is unknown. `array[key] = element` may store it under any name. */
 export function elementNeed(need: Need): Need {
   return typeof need === 'string'
     ? need
-    : [...need].flatMap(([key, part]) => (isIndex(key) ? [part] : [])).reduce(union, NOTHING)
+    : [...need].flatMap(([key, part]) => (key === 'length' ? [] : [part])).reduce(union, NOTHING)
 }
 
 /** Whether the key may stand for an element of an array. */
@@ -90,8 +90,8 @@ export function readerOf(need: Need): string {
   return readers[0] ?? 'an iteration over it'
 }
 
-export function bounded(need: Need, depth = 0): Need {
+export function bounded(need: Need, depth = 0, seen = { objects: 0 }): Need {
   if (typeof need === 'string' || need.size === 0) return need
-  if (depth === DEPTH_MAX) return WHOLE
-  return new Map(need.entries().map(([key, part]) => [key, bounded(part, depth + 1)]))
+  if (depth === NEED.depthMax || ++seen.objects > NEED.objectsMax) return WHOLE
+  return new Map(need.entries().map(([key, part]) => [key, bounded(part, depth + 1, seen)]))
 }

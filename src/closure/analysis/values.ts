@@ -28,7 +28,7 @@ export interface Input {
   wholeFor?: string
   /** Unknown code has seen it, and may have given it methods. */
   isExposed?: boolean
-  /** It is no argument, but other data of unknown shape, so reads are not recorded. */
+  /** It stands for plain data of unknown shape instead of an argument, so reads are not recorded. */
   isUntracked?: boolean
 }
 
@@ -53,8 +53,8 @@ export interface Container {
 export interface Closure {
   kind: 'closure'
   code(): Code
-  /** The call that created it; undefined if it was captured. */
-  parent: Frame | undefined
+  /** The call that created it; absent if it was captured. */
+  parent?: Frame
   /** Resolves a name that its source does not declare. */
   free(name: string): Values
   /** The captured values through which it could change state. */
@@ -98,7 +98,7 @@ export interface Call {
   receiver: Values
   args: readonly Values[]
   /** All arguments from the first spread on. */
-  spread?: Values
+  spread?: Values | undefined
 }
 
 /**
@@ -128,6 +128,10 @@ export function newContainer(type: Container['type']): Container {
 
 export function newSite(): Site {
   return { containers: new Map(), calls: new Map() }
+}
+
+export function isNullish(value: Value): boolean {
+  return value.kind === 'constant' && (value.value === null || value.value === undefined)
 }
 
 export function isList(value: Value): value is Container & { type: 'array' | 'iterator' } {

@@ -1,7 +1,16 @@
 import { hash } from 'node:crypto'
 import { getOrInsert } from '../../base/maps.ts'
 import { analyze, type Analysis, type Callable } from '../../closure/analysis/analyze.ts'
-import { ANY, elementNeed, needAt, NOTHING, WHOLE, within, type Need } from '../../closure/analysis/need.ts'
+import {
+  ANY,
+  elementNeed,
+  needAt,
+  NOTHING,
+  union,
+  WHOLE,
+  within,
+  type Need,
+} from '../../closure/analysis/need.ts'
 import { LEVELS, type Level } from '../../closure/analysis/values.ts'
 import { builtinModel } from '../engine/builtins.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
@@ -93,8 +102,10 @@ const ZIP: Model =
   (fn: Fn, index: number) =>
   (first: Elements, second: Elements, ...others: Elements[]) =>
     fn([first, second, ...others], index)
-const SAME: Model = () => (elements: Elements) => elements
+const ALL_ELEMENTS: Model = () => (elements: Elements) => elements
 const PREDICATE: Model = (fn: Fn) => (row: unknown) => fn(row)
+
+const PASS_ELEMENTS = new Set<PlanNode['op']>(['union', 'coalesce', 'prune'])
 
 const DATA: Callable = { kind: 'data' }
 const IDENTITY: FunctionRef = { kind: 'builtin', name: 'identity' }
@@ -108,7 +119,7 @@ let cachedBytes = 0
 
 /** One node or step, analysed. */
 export interface Operator extends Pick<Analysis, 'level' | 'hasEffects' | 'mutates' | 'demand'> {
-  /** Present for a filter. */
+  /** Present if it passes on some or all elements unchanged, whatever their positions. */
   condition?: Analysis['condition']
 }
 
@@ -135,16 +146,6 @@ export class OperatorRules {
 
   /** The operators that a node with parents applies in turn. */
   ofNode(node: PlanNode, parents: number, level: Level): Operator[] {
-    const direct = (needs: (need: Need) => Need[]): Operator[] => [
-      {
-        level,
-        hasEffects: false,
-        mutates: false,
-        demand: need => ({ args: needs(need), createsWideRow: false }),
-      },
-    ]
-    const each = (needOf: (parent: number) => Need): Need[] =>
-      Array.from({ length: parents }, (_, i) => needOf(i))
     if (node.op === 'steps') {
       let before = level
       return node.steps.map(step => {
@@ -154,37 +155,22 @@ export class OperatorRules {
       })
     }
     if (node.op === 'shuffle') {
-      const { by, combine } = node
-      const fns =
-        combine.kind === 'aggregate' ? [combine.create, combine.mergeValue, combine.mergeCombiners] : []
-      const all = [by.kind === 'custom' ? by.fn : IDENTITY, ...('fn' in combine ? [combine.fn] : fns)]
-      return [
-        this.#modelled(
-          SHUFFLES[combine.kind],
-          all.map(fn => this.#callable(fn)),
-          level,
-        ),
-      ]
+      const fns = shuffleFunctions(node).map(fn => this.#callable(fn))
+      return [this.#modelled(SHUFFLES[node.combine.kind], fns, level)]
     }
     if (node.op === 'zip') return [this.#modelled(ZIP, [this.#callable(node.fn), DATA], level, parents)]
-    if (node.op === 'cartesian') return direct(need => each(side => part(need, side)))
-    if (node.op === 'cogroup')
-      return direct(need =>
-        each(
-          side =>
-            new Map([
-              ['0', WHOLE],
-              ['1', elementNeed(part(part(need, 1), side))],
-            ]),
-        ),
-      )
-    return direct(need => each(() => (node.op === 'fragment' ? WHOLE : need)))
+    const demand: Operator['demand'] = need => ({
+      args: Array.from({ length: parents }, (_, side) => needOfSide(node, need, side)),
+      createsWideRow: false,
+    })
+    const operator = { level, hasEffects: false, mutates: false, demand }
+    return [PASS_ELEMENTS.has(node.op) ? { ...operator, condition: () => ({ holds: undefined }) } : operator]
   }
 
   ofAction(level: Level): Operator {
     const { action } = this.#plan
     const args = 'fn' in action ? [this.#callable(action.fn), DATA, this.#decoded()] : []
-    return this.#modelled(ACTIONS[action.kind] ?? SAME, args, level)
+    return this.#modelled(ACTIONS[action.kind] ?? ALL_ELEMENTS, args, level)
   }
 
   #ofStep(step: Step, level: Level): Operator {
@@ -239,8 +225,20 @@ export class OperatorRules {
   }
 }
 
-function part(need: Need, index: number): Need {
-  return needAt(need, String(index)) ?? NOTHING
+/** The arguments of a shuffle's model. */
+function shuffleFunctions({ by, combine }: Extract<PlanNode, { op: 'shuffle' }>): FunctionRef[] {
+  const partitionOf = by.kind === 'custom' ? by.fn : IDENTITY
+  if (combine.kind === 'aggregate')
+    return [partitionOf, combine.create, combine.mergeValue, combine.mergeCombiners]
+  return 'fn' in combine ? [partitionOf, combine.fn] : [partitionOf]
+}
+
+/** The rule for nodes that call no function. */
+function needOfSide({ op }: PlanNode, need: Need, side: number): Need {
+  const part = (whole: Need, index: number): Need => needAt(whole, String(index)) ?? NOTHING
+  if (op === 'cartesian') return part(need, side)
+  if (op === 'cogroup') return union(within('0', WHOLE), within('1', elementNeed(part(part(need, 1), side))))
+  return PASS_ELEMENTS.has(op) ? need : WHOLE
 }
 
 function closuresIn(callables: readonly Callable[]): Uint8Array[] {

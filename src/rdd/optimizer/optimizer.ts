@@ -24,6 +24,9 @@ import type { RecordSource } from './record-source.ts'
 import { recordSource } from './sources.ts'
 import { WrittenShuffles } from './written-shuffles.ts'
 
+/** Filters in a loop would make conditions too deep to evaluate, or exponentially large. */
+const CONDITION_SIZE_MAX = 1000
+
 /**
  * Rewrites the plans of one context so that they read only what their functions use. It goes over a plan three times: forwards
  * to analyse the functions, backwards to derive what each node must provide, and forwards to prune sources and shuffles.
@@ -54,8 +57,10 @@ interface Analysed {
   unrepeatable: string | undefined
   /** What its readers need of an element. */
   need: Need
-  /** For each reader, a condition for the elements that matter to it. Finding one costs another analysis, so it is lazy. */
-  conditions: (() => RowCondition | undefined)[]
+  /** Only filters and unions lie between it and a record source, so a condition on its elements can skip files. */
+  hasSourceRows: boolean
+  /** For each reader, a condition for the elements that matter to it; undefined if all do. */
+  conditions: (RowCondition | undefined)[]
   /** A cache downstream must not be computed again, which it would be if a shuffle in its stage changed. */
   isPinned: boolean
   /** What it needs of each parent. */
@@ -72,7 +77,7 @@ function optimized(plan: Plan, shuffles: WrittenShuffles): Plan {
   const last = nodes.at(-1)!
   const { kind } = plan.action
   last.need = attributed(action.demand(WHOLE).args[0]!, kind.startsWith('save') ? 'the save' : kind)
-  last.conditions.push(() => undefined)
+  last.conditions.push(undefined)
   for (const each of nodes.toReversed()) demand(each, shuffles)
   for (const each of nodes) prune(each, shuffles)
   return nodes.every(({ node, pruned }) => node === pruned)
@@ -104,8 +109,11 @@ function analysed(
     const unrepeatable =
       parents.find(parent => parent.unrepeatable !== undefined)?.unrepeatable ??
       (isRepeatable ? undefined : operatorName(node))
-    const unknown = { need: NOTHING, conditions: [], isPinned: false, demands: [], content: '', pruned: node }
-    nodes.push({ node, parents, source, operators, level, unrepeatable, ...unknown })
+    const hasSourceRows =
+      source !== undefined ||
+      (parents.some(parent => parent.hasSourceRows) && operators.every(({ condition }) => condition))
+    const initial = { need: NOTHING, conditions: [], isPinned: false, demands: [], content: '', pruned: node }
+    nodes.push({ node, parents, source, operators, level, unrepeatable, hasSourceRows, ...initial })
   }
   const action = rules.ofAction(nodes.at(-1)!.level)
   return areCapturesConstant && rules.hasUserEffects ? analysed(plan, sources, false) : { nodes, action }
@@ -124,7 +132,7 @@ function demand(each: Analysed, shuffles: WrittenShuffles): void {
   const name = operatorName(node)
   if (node.cached) {
     each.need = `the cache of ${name}`
-    each.conditions = [() => undefined]
+    each.conditions = [undefined]
     each.isPinned ||= unrepeatable !== undefined
   }
   if (node.op === 'shuffle' && isFixed(each))
@@ -132,11 +140,11 @@ function demand(each: Analysed, shuffles: WrittenShuffles): void {
   else if (node.op === 'shuffle') each.need = attributed(shuffles.widened(node.fingerprint, each.need), name)
   const needs = operators.reduceRight((after, operator) => operator.demand(after[0]!).args, [each.need])
   each.demands = parents.map((_, i) => attributed(each.source ? WHOLE : needs[i]!, name))
-  let condition: { holds: RowCondition | undefined } | undefined
+  const condition = conditionBefore(each)
   for (const [i, parent] of parents.entries()) {
     parent.need = union(parent.need, each.demands[i]!)
     parent.isPinned ||= each.isPinned && node.op !== 'shuffle'
-    parent.conditions.push(() => (condition ??= { holds: conditionBefore(each) }).holds)
+    parent.conditions.push(condition)
   }
 }
 
@@ -147,36 +155,37 @@ function isFixed({ unrepeatable, isPinned }: Analysed): boolean {
 
 /** Elements for which this is false can be left out before the node. */
 function conditionBefore(each: Analysed): RowCondition | undefined {
-  const { node, source, operators } = each
-  if (source || !['steps', 'union', 'coalesce', 'prune'].includes(node.op)) return undefined
+  const { source, parents, operators } = each
+  if (source || !parents.some(({ hasSourceRows }) => hasSourceRows)) return undefined
   const conditions: (RowCondition | undefined)[] = []
   for (const operator of operators) {
     const condition = operator.condition?.()
     if (condition === undefined) return allOf(conditions)
     conditions.push(condition.holds)
   }
-  return allOf([...conditions, conditionAfter(each)])
+  const after = anyOf(each.conditions)
+  return allOf([...conditions, sizeOf(after) <= CONDITION_SIZE_MAX ? after : undefined])
 }
 
-function conditionAfter({ conditions }: Analysed): RowCondition | undefined {
-  return anyOf(conditions.map(condition => condition()))
+function sizeOf(condition: RowCondition | undefined): number {
+  return condition && 'parts' in condition ? condition.parts.reduce((sum, part) => sum + sizeOf(part), 1) : 1
 }
 
 function prune(each: Analysed, shuffles: WrittenShuffles): void {
   const { node, parents, source, need } = each
-  const isFree = node.op === 'shuffle' && !isFixed(each) && !node.cached
+  const mayChange = node.op === 'shuffle' && !isFixed(each) && !node.cached
   if (source !== undefined) {
     const fields = fieldsOf(need)
-    const pruned = source.prune({ fields, condition: conditionAfter(each) })
+    const pruned = source.prune({ fields, condition: anyOf(each.conditions) })
     each.pruned = fields ? pruned : { ...pruned, pruning: { ...pruned.pruning, wholeFor: readerOf(need) } }
-  } else if (isFree) {
+  } else if (mayChange) {
     const pruning = shufflePruning(each)
     if (pruning !== undefined) each.pruned = { ...node, pruning }
   }
-  if (node.cached || (node.op === 'shuffle' && !isFree)) return
+  if (node.cached || (node.op === 'shuffle' && !mayChange)) return
   const parts = [each.pruned.pruning?.fields ?? '', ...parents.map(({ content }) => content)]
   if (parts.some(part => part !== '')) each.content = hash('sha256', JSON.stringify(parts))
-  if (!isFree) return
+  if (!mayChange) return
   // Early flushes change the bytes of map outputs, which must be equal under one fingerprint.
   const whole = each.pruned.pruning?.flushesEarly
     ? hash('sha256', node.fingerprint).slice(0, node.fingerprint.length)
@@ -193,12 +202,12 @@ function shufflePruning({ node, parents, operators, demands }: Analysed): Prunin
   let first = parents[0]!
   for (; first.node.op === 'steps' && !first.source && !first.node.cached; first = first.parents[0]!)
     stage.push(...first.operators.toReversed())
-  const isSimple = first.source !== undefined || first.node.cached || first.parents.length === 0
-  if (!isSimple || node.op !== 'shuffle' || node.combine.kind === 'aggregate') return undefined
-  // Both copy the values, which a function could notice by changing or comparing the originals.
+  const startsWithRows = first.source !== undefined || first.node.cached || first.parents.length === 0
+  if (!startsWithRows || node.op !== 'shuffle' || node.combine.kind === 'aggregate') return undefined
+  // Narrowing and early flushes copy the values, which a function could notice by changing or comparing the originals.
   const combining = needAt(operators[0]!.demand(NOTHING).args[0]!, '1') ?? NOTHING
-  if ([...operators, ...stage].some(({ mutates }) => mutates) || hasMarker(combining, COMPARED))
-    return undefined
+  const isCompared = typeof combining !== 'string' && combining.has(COMPARED)
+  if (isCompared || [...operators, ...stage].some(({ mutates }) => mutates)) return undefined
   const fields = hasUnreadFields(value, stage, first) ? fieldsOf(value) : undefined
   const flushesEarly = node.combine.kind === 'reduce' && first.source !== undefined
   return fields || flushesEarly
@@ -221,10 +230,6 @@ function hasUnreadFields(value: Need, stage: readonly Operator[], first: Analyse
     traced = args[0]!
   }
   return isTraced(traced) && (first.pruned.pruning?.fields?.some(name => !fields.includes(name)) ?? true)
-}
-
-function hasMarker(need: Need, marker: symbol): boolean {
-  return typeof need !== 'string' && need.has(marker)
 }
 
 function isTraced(need: Need): boolean {

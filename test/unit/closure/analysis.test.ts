@@ -5,6 +5,7 @@ import { LEVELS } from '../../../src/closure/analysis/values.ts'
 import { capture, encodeClosure } from '../../../src/closure/index.ts'
 
 /** The value of a script's last expression. Sources are text, so that no compiler changes them. */
+// oxlint-disable-next-line no-eval
 const evaluated = script => (0, eval)(`'use strict';${script}`)
 
 function analysisOf(script, level = LEVELS.own) {
@@ -37,6 +38,9 @@ describe('the fields that a function reads', () => {
     ['r => { let node = r; while (node.next) node = node.next; return node.a }', 'a next'],
     ['(function* (r) { yield r.a; yield* r.b })', 'a b'],
     ['r => 1', ''],
+    ['const save = async id => {}; r => save(r.a).then(() => r.b)', 'a b'],
+    ['const listOf = (rows, fn) => Array.from(rows, fn); r => listOf([r])[0].a', 'a'],
+    ['r => { const byName = []; byName[r.a] = r; return byName.first.b }', 'a b'],
   ])('%s reads %j', (script, fields) => expect(fieldsRead(script)).toBe(fields))
 
   test.each([
@@ -49,6 +53,7 @@ describe('the fields that a function reads', () => {
     '({ a, ...rest }) => rest',
     'r => console.log(r)',
     'r => r.method()',
+    'const load = async row => ({ row }); r => load(r).then(({ row }) => row.a)',
     'r => ({ ...r, get n() { return this.a } }).n',
     '(function () { return arguments[0].a })',
     'let last; r => { last = r }',
@@ -95,6 +100,21 @@ describe('the fields that a function reads', () => {
   test('the helper that needs a whole row is named', () => {
     const script = 'function describe(r) { return JSON.stringify(r) }; r => describe(r)'
     expect(readerOf(analysisOf(script).demand(WHOLE).args[0])).toBe('describe')
+  })
+
+  test('an element may be read by name, if its array was filled by computed keys', () => {
+    const script = 'r => { const byName = []; byName[r.a] = r; return byName }'
+    expect(fieldsRead(script, within('first', within('b', WHOLE)))).toBe('a b')
+  })
+
+  test('the needs of a repeated step do not grow exponentially', () => {
+    const step = analysisOf('tree => tree.a ?? tree.b ?? tree.c ?? tree.d')
+    const sizeOf = need =>
+      typeof need === 'string' ? 1 : need.values().reduce((n, each) => n + sizeOf(each), 1)
+    let need = WHOLE
+    for (let i = 0; i < 7; i++) need = step.demand(need).args[0]
+    expect(sizeOf(need)).toBeLessThan(3000)
+    expect(fieldsOf(need)).toEqual(['a', 'b', 'c', 'd'])
   })
 
   test('an exponential number of calls ends the analysis', () => {

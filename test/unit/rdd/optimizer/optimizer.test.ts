@@ -15,7 +15,7 @@ async function pruningOf(rdd, kind) {
 }
 
 beforeAll(async () => {
-  mesh = await createLocal()
+  mesh = createLocal()
   const row = version => ({ id: version % 5, version, a: version * 2, b: `b${version}`, c: 1, d: 2 })
   await mesh
     .parallelize(
@@ -237,6 +237,22 @@ describe('skipping', () => {
     const [low, high] = [rows().filter(r => r.a < 1), rows().filter(r => r.a > 9)]
     expect((await conditionOf(low.union(high))).op).toBe('or')
     expect(await conditionOf(low.union(rows()))).toBeUndefined()
+  })
+
+  test('uses a filter after a union or coalesce', async () => {
+    const all = rows()
+      .union(mesh.parallelize([{ a: 99 }]))
+      .coalesce(1)
+    const high = all.filter(r => r.a > 98)
+    expect(await conditionOf(high)).toMatchObject({ field: 'a', op: '>' })
+    expect(await high.collect()).toEqual([{ a: 99 }])
+  })
+
+  test('copes with thousands of filters', async () => {
+    const plan = await planOf(rows().filter(r => r.a > 1))
+    const filters = Array.from({ length: 5000 }, (_, parent) => ({ ...plan.nodes[1], parent }))
+    const { nodes } = new Optimizer().optimize({ ...plan, nodes: [plan.nodes[0], ...filters] })
+    expect(nodes[0].pruning.condition.parts[0]).toMatchObject({ field: 'a', op: '>' })
   })
 
   test('stops at side effects, samples and caches', async () => {
