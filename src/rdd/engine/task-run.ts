@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import { decodeRows, narrower } from '../../rows/index.ts'
 import { partName } from '../plan/detached-job.ts'
 import { encodePieces } from '../plan/inputs/file-pieces.ts'
-import type { FunctionRef, NodeId } from '../plan/plan.ts'
+import type { FunctionRef, NodeId, PlanNode } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'
 import { BranchRunner, type Destination, type FragmentSource } from './branch-runner.ts'
@@ -213,8 +213,7 @@ export class TaskRun {
       const state: BucketState = { output }
       await this.#runner.drive(branch, { name, sink, signature, lastStep, state, hooks: { block } })
     } else {
-      const flushes = new FlushPolicy(node.pruning?.flushesEarly === true)
-      await this.#combined(branch, { name, sink: combine, signature, lastStep }, output, operator, flushes)
+      await this.#combined(branch, { name, sink: combine, signature, lastStep }, output, node)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
     // Another attempt may put the same bytes in other buckets. For plans of version 1, all releases checksum only the
@@ -234,14 +233,12 @@ export class TaskRun {
     branch: Branch,
     destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature' | 'lastStep'>,
     output: ShuffleWriter,
-    operator: string,
-    flushes: FlushPolicy,
+    node: PlanNode,
   ): Promise<void> {
-    const reservation = this.#task.reservation(operator)
+    const reservation = this.#task.reservation(operatorName(node))
+    const flushes = new FlushPolicy(node.pruning?.flushesEarly === true)
     const table = new AggregationTable(reservation, { freezes: false })
-    const slice = (): undefined => {
-      flushes.flushIfDue(table, reservation, output)
-    }
+    const slice = (): undefined => flushes.flushIfDue(table, reservation, output)
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
     output.takeLast(table)
   }

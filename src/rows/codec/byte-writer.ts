@@ -33,8 +33,8 @@ export class ByteWriter {
   }
 
   byte(value: number): void {
-    const at = this.#take(1, 1)
-    this.#buffer[at] = value
+    if (this.#length === this.#buffer.length) this.#grow(this.#length + 1)
+    this.#buffer[this.#length++] = value
   }
 
   uint16(value: number): void {

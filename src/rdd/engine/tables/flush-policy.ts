@@ -28,7 +28,7 @@ export class FlushPolicy {
   }
 
   /** Moves the table's entries to the output, if it is time. */
-  flushIfDue(table: AggregationTable, keys: MemoryReservation, output: ShuffleWriter): void {
+  flushIfDue(table: AggregationTable, keys: MemoryReservation, output: ShuffleWriter): undefined {
     if (!this.#isDue(table, keys)) return
     output.take(table)
     // Open batches would keep the records alive too.

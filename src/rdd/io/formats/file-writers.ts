@@ -1,6 +1,6 @@
 import { constants, createGzip, createZstdCompress } from 'node:zlib'
 import { Readable } from 'node:stream'
-import { encodeRows } from '../../../rows/index.ts'
+import { ByteWriter, encodeRows } from '../../../rows/index.ts'
 import { csvFormatter, csvLayout, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../../task/config.ts'
 import { jsonText } from './json-text.ts'
@@ -60,14 +60,17 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
 
 function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {
   return saved(async function* (chunks) {
-    const { add, output } = csvFormatter(layout)
+    const output = new ByteWriter(1024, Infinity)
+    const add = csvFormatter(layout, output)
     for await (const rows of chunks) {
       add(rows)
-      if (output.sizeBytes >= ENGINE.saveChunkChars) yield output.take()
+      if (output.length < ENGINE.saveChunkChars) continue
+      yield output.copy()
+      output.reset()
     }
     // An empty partition may still need a header.
     add([])
-    if (output.sizeBytes > 0) yield output.take()
+    if (output.length > 0) yield output.copy()
   }, codec)
 }
 

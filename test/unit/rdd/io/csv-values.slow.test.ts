@@ -70,7 +70,7 @@ test('a date is read as Date reads it in UTC, unless its day does not exist', ()
   )
 })
 
-const EDGE_NUMBERS = [-0, -0.5, 0.001, 1e-6, 1e-7, 1e9, 1e9 + 1, 999_999_999.999_999, 2 ** 53 - 1, 2 ** 53]
+const EDGE_NUMBERS = [-0, -0.5, 0.001, 1e-6, 1e-7, 1e9, 1e9 + 1, 999_999_999.999_999, 1e15 - 1, 1e15, 2 ** 53]
 
 test('numbers and dates are written as in JSON, and quoted if they contain the delimiter', () => {
   const decimal = fc.tuple(fc.maxSafeInteger(), fc.nat(18)).map(([whole, places]) => whole / 10 ** places)

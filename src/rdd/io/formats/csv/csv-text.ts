@@ -1,8 +1,8 @@
 import { types } from 'node:util'
+import type { ByteWriter } from '../../../../rows/index.ts'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
 import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../schema/row-schema.ts'
-import { CsvBuffer } from './csv-buffer.ts'
 
 /** Options for writing CSV. */
 export interface CsvSaveOptions {
@@ -46,38 +46,42 @@ export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowSche
 
 /** Quoted in the header, because readers may detect them as the delimiter. */
 const DETECTED_DELIMITERS = [',', ';', '\t']
+const SHORT_TEXT_UNITS = 64
+const [POINT, ZERO] = [0x2e, 0x30]
 
 /**
  * Formats array or object rows as RFC 4180 CSV, ending each record with `\n`. null and undefined are empty, dates are
  * ISO 8601, and other objects are JSON.
  */
-export function csvFormatter(given: CsvLayout): {
-  add: (rows: Iterable<unknown>) => void
-  output: CsvBuffer
-} {
+export function csvFormatter(given: CsvLayout, output: ByteWriter): (rows: Iterable<unknown>) => void {
   const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
   const special = anyOf([delimiter, quote])
   const specialInHead = anyOf([delimiter, quote, ...DETECTED_DELIMITERS])
-  const output = new CsvBuffer(special)
+  const isPlain = new Uint8Array(0x80).map((_, code) => (special.test(String.fromCharCode(code)) ? 0 : 1))
+  const hasPlainNumbers = !special.test('.0123456789')
+  const write = (text: string): void =>
+    text.length === 1 && text.charCodeAt(0) < 0x80
+      ? output.byte(text.charCodeAt(0))
+      : output.text(text, 'utf8', Buffer.byteLength(text))
   const quoted = (text: string): string => quote + text.replaceAll(quote, quote + quote) + quote
   const record = (values: readonly unknown[], needsQuotes: RegExp): void => {
-    const start = output.sizeBytes
+    const start = output.length
     for (let i = 0; i < values.length; i++) {
       const value = values[i]
-      if (i > 0) output.addText(delimiter)
-      if (typeof value === 'number' && output.addNumber(value)) continue
+      if (i > 0) write(delimiter)
+      if (typeof value === 'number' && hasPlainNumbers && writeDecimal(output, value)) continue
       let text = textOf(value, layout.columns?.[i] ?? i)
       if (escapeFormulas && typeof value !== 'number') text = escapeFormula(text)
-      if (needsQuotes === special && output.addPlain(text)) continue
-      output.addText(needsQuotes.test(text) ? quoted(text) : text)
+      if (needsQuotes === special && writePlain(output, text, isPlain)) continue
+      write(needsQuotes.test(text) ? quoted(text) : text)
     }
     // Readers would skip an empty line.
-    output.addText(output.sizeBytes === start ? `${quote}${quote}\n` : '\n')
+    write(output.length === start ? `${quote}${quote}\n` : '\n')
   }
   let layout = given
   let valuesOf = rowReader(layout)
   let isHeadDue = header
-  const add = (chunk: Iterable<unknown>): void => {
+  return chunk => {
     let rows = chunk
     if (layout.columns === undefined) {
       // Plans from older clients carry no inferred columns.
@@ -93,7 +97,6 @@ export function csvFormatter(given: CsvLayout): {
     }
     for (const row of rows) record(valuesOf(row), special)
   }
-  return { add, output }
 }
 
 /** Also matches a leading byte-order mark, which readers would strip unless it is quoted. */
@@ -127,6 +130,35 @@ function textOf(value: unknown, column: string | number): string {
     default:
       return ''
   }
+}
+
+/** Copies short ASCII text that needs no quotes, faster than a native call. For other text it writes nothing. */
+function writePlain(output: ByteWriter, text: string, isPlain: Uint8Array): boolean {
+  if (text.length > SHORT_TEXT_UNITS) return false
+  const start = output.length
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit >= 0x80 || isPlain[unit] === 0) break
+    output.byte(unit)
+  }
+  if (output.length - start < text.length) output.rewind(start)
+  return output.length - start === text.length
+}
+
+/** Writes a non-negative integer of up to 15 digits, or a decimal of up to 9 and 6, as `String` would but without a string. */
+function writeDecimal(output: ByteWriter, value: number): boolean {
+  const scale = Number.isInteger(value) ? 1 : 1e6
+  let rest = Math.round(value * scale)
+  if (value < 0 || rest >= 1e15 || rest / scale !== value) return false
+  let power = scale
+  while (power * 10 <= rest) power *= 10
+  for (; power >= scale || rest > 0; power /= 10) {
+    if (power * 10 === scale) output.byte(POINT)
+    const digit = Math.floor(rest / power)
+    output.byte(ZERO + digit)
+    rest -= digit * power
+  }
+  return true
 }
 
 function isUsualDate(value: object): value is Date {
