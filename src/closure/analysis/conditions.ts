@@ -9,7 +9,7 @@ import type { Frame, Input, Value, Values } from './values.ts'
 type Condition = RowCondition | undefined
 
 const NEVER: RowCondition = { op: 'or', parts: [] }
-/** Each operator with its sides swapped, and negated. `!(a < b)` is not `a >= b`, because of NaN. */
+/** Each operator as it is, with its sides swapped, and negated. `!(a < b)` is not `a >= b`, because of NaN. */
 const OPERATORS = new Map<string, [op: Comparison, swapped: Comparison, negated?: Comparison]>([
   ['<', ['<', '>']],
   ['<=', ['<=', '>=']],
@@ -20,6 +20,11 @@ const OPERATORS = new Map<string, [op: Comparison, swapped: Comparison, negated?
   ['==', ['==', '==', '!=']],
   ['!=', ['!=', '!=', '==']],
 ])
+const ARITHMETIC: Partial<Record<string, (left: number, right: number) => number>> = {
+  '+': (left, right) => left + right,
+  '-': (left, right) => left - right,
+  '*': (left, right) => left * right,
+}
 /** Other spellings of a date depend on the worker's time zone. */
 const UTC_DATE = /^\d{4}-\d\d-\d\d(?:T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/
 
@@ -109,6 +114,7 @@ export class Conditions {
     )
   }
 
+  /** The name of the row's field that an expression evaluates to. */
   #field(node: AnyNode, frame: Frame): string | undefined {
     const value = this.#only(node, frame)
     const from = value?.kind === 'input' ? value.from : undefined
@@ -121,6 +127,11 @@ export class Conditions {
     if (node.type === 'UnaryExpression' && node.operator === '-') {
       const number = valueOf(node.argument)
       return typeof number === 'number' || typeof number === 'bigint' ? { value: -number } : undefined
+    }
+    if (node.type === 'BinaryExpression') {
+      const [apply, left, right] = [ARITHMETIC[node.operator], valueOf(node.left), valueOf(node.right)]
+      const areNumbers = typeof left === 'number' && typeof right === 'number'
+      return apply && areNumbers ? { value: apply(left, right) } : undefined
     }
     if (node.type === 'NewExpression') {
       const [type, time] = [this.#only(node.callee, frame), valueOf(node.arguments[0])]

@@ -161,6 +161,8 @@ describe('the condition of a filter', () => {
       { op: 'or', parts: [is('id', '===', 1), is('id', '===', 2)] },
     ],
     ['r => { if (r.a !== 1) return false; return true }', is('a', '===', 1)],
+    ['const now = 100; r => r.a > now - 7 * 10 + 1', is('a', '>', 31)],
+    ['r => r.a > "1" + 1', undefined],
     ['r => !(r.a < 5)', undefined],
     ['r => r.a > 1 || r.b.length > 1', undefined],
     ['r => { let n = 1; n = 2; return r.a === n }', undefined],
