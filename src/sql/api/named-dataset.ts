@@ -27,11 +27,10 @@ interface Encoded {
 export class NamedDataset extends NamedResult {
   readonly #encoded: Lazy<Encoded, Options>
 
-  /** @param isShared Several queries may read it, so all its columns are stored. */
-  constructor(name: string, content: TypedRows, isRegistered: boolean, isShared: boolean) {
+  constructor(name: string, content: TypedRows, isRegistered: boolean) {
     const naming = { operator: 'sql', subject: `table ${name}` }
     const { environment } = insideOf(content.rows)
-    const encoded = lazilyEncoded(naming, content, isShared)
+    const encoded = lazilyEncoded(naming, content)
     const get = async (options: Options): Promise<ComputedSource> => {
       const { source, unreported } = await encoded.get(options)
       if (source === undefined) throw noColumns(naming)
@@ -51,8 +50,8 @@ export class NamedDataset extends NamedResult {
 }
 
 /** Made outside of the constructor, whose scope would keep the RDD and the stored results that it reads alive. */
-function lazilyEncoded(naming: Naming, content: TypedRows, isShared: boolean): Lazy<Encoded, Options> {
-  return new Lazy(options => encode(naming, content, isShared ? { ...options, mayUse: undefined } : options))
+function lazilyEncoded(naming: Naming, content: TypedRows): Lazy<Encoded, Options> {
+  return new Lazy(options => encode(naming, content, options))
 }
 
 /** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
