@@ -23,7 +23,7 @@ import { dependsOn } from './snapshots.ts'
 
 /** A plan and its copies hold their nodes, or a stored result could be collected as garbage while a job reads it. */
 const roots = new WeakMap<Plan['closures'], FrozenNode>()
-/** The statistics of each source, by the `files` of its plan node, which copies of the node share. */
+/** The statistics of each Delta table, by the `files` of its plan node, which copies of the node share. */
 export const fileStatistics = new WeakMap<object, RddMarks['statistics']>()
 
 /**

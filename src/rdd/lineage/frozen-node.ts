@@ -23,7 +23,7 @@ export interface RddMarks {
   cachedAs: Set<string>
   /** For a persisted RDD: the node that its first action froze. */
   snapshot?: Snapshot
-  /** For a source: what is known of its files, by their index. It stays at the requester. */
+  /** For a Delta table: the log's statistics, by file index. They stay at the requester. */
   statistics?: (file: number, field: string) => FieldStatistics | undefined
 }
 

@@ -6,8 +6,8 @@ import type { RecordSource, RowUse } from './record-source.ts'
 /** What the SQL planner knows about a fragment that computes each row from one row of stored files, in their order. */
 export interface PlainScan {
   isRepeatable: boolean
-  /** A fragment that reads less. `skippedFiles` is undefined unless it skips rows, and 0 if only row groups. */
-  narrowed(use: RowUse): { fragment: Fragment; skippedFiles: number | undefined }
+  /** A fragment that reads less. `skipsRowGroups` concerns the files that it still reads. */
+  narrowed(use: RowUse): { fragment: Fragment; skippedFiles: number; skipsRowGroups: boolean }
 }
 
 /** Keyed by the fragment's parameters, because byte arrays are the only objects that freezing does not copy. */
@@ -34,8 +34,9 @@ export function queryRule(node: PlanNode): RecordSource | undefined {
       const read = columns.map(({ name }) => name).filter(name => fields?.includes(name) !== false)
       const pruning: Pruning = read.length < columns.length ? { fields: read } : {}
       if (pruning.fields === undefined && condition === undefined) return node
-      const { fragment, skippedFiles } = scan?.narrowed({ fields: pruning.fields, condition }) ?? {}
-      if (condition && skippedFiles !== undefined) pruning.condition = encodeCondition(condition)
+      const { fragment, skippedFiles, skipsRowGroups } =
+        scan?.narrowed({ fields: pruning.fields, condition }) ?? {}
+      if (condition && skipsRowGroups) pruning.condition = encodeCondition(condition)
       if (skippedFiles) pruning.skippedFiles = skippedFiles
       return Object.keys(pruning).length === 0 ? node : { ...node, pruning, ...(fragment && { fragment }) }
     },

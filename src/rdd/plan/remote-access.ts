@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import type * as schema from './schema/plan-schema.ts'
+import type { StoredFile } from './stored-file.ts'
 
 /** How plans name objects in S3 and on web servers, and what tasks need to read them. */
 
@@ -10,6 +11,10 @@ export const REMOTE_BLOCK = 'remote:'
 
 export function isRemoteBlock(blockId: string): boolean {
   return blockId.startsWith(REMOTE_BLOCK)
+}
+
+export function isRemoteFile({ blocks }: StoredFile): boolean {
+  return isRemoteBlock(blocks[0]?.blockId ?? '')
 }
 
 export function isS3Path(path: string): boolean {

@@ -67,8 +67,9 @@ export function fragmentSource(
     countSaved: rows => void (metrics.recordsWritten = rows),
   }
   return async function* (_none, _partition, signal) {
-    // Only a plain scan gets a condition, and it has no rows if all its ranges are skipped.
-    const source = node.pruning?.condition && node.fragment.inputs[0]?.source
+    // Only a plain scan skips data, and it has no rows if all its ranges are skipped.
+    const { skippedFiles, condition } = node.pruning ?? {}
+    const source = skippedFiles || condition ? node.fragment.inputs[0]?.source : undefined
     if (source?.kind === 'files' && ofPart(source.ranges, partition).length === 0) return
     const { runFragment } = await import('./run-fragment.ts')
     for await (const elements of runFragment(node.fragment, host, signal)) {

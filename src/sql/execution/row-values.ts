@@ -42,8 +42,8 @@ export async function* rowsOf(
     const fetched = fetchedType(type, options)
     return identifier(name) + (fetched === type ? '' : `::${fetched}`)
   })
-  const places = [...columns.keys()].filter(at => host.fields?.includes(columns[at]!.name) !== false)
-  const names = places.map(at => columns[at]!.name)
+  const indexes = [...columns.keys()].filter(at => host.fields?.includes(columns[at]!.name) !== false)
+  const names = indexes.map(at => columns[at]!.name)
   const api = loadBindings()
   const duckdb = database.library
   const readers = names.map(name => ({ duckdb, api, convert: converter(duckdb, name, options, host) }))
@@ -51,9 +51,9 @@ export async function* rowsOf(
   let types: DuckDBType[] | undefined
   for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
     const rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
-    types ??= places.map(at => chunk.getColumnVector(at).type)
+    types ??= indexes.map(at => chunk.getColumnVector(at).type)
     const values = types.map((type, index) => {
-      const handle = api.data_chunk_get_vector(chunk.chunk, places[index]!)
+      const handle = api.data_chunk_get_vector(chunk.chunk, indexes[index]!)
       return vectorValues(readers[index]!, { handle, type, size: rows.length }, rows)
     })
     // This last use keeps the chunk, which owns the vectors' memory, from being collected while they are read.

@@ -9,6 +9,7 @@ import { blocksOfPlan } from '../../plan/inputs/partition-inputs.ts'
 import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import {
   isRemoteBlock,
+  isRemoteFile,
   isRemotePath,
   isS3Path,
   shownPath,
@@ -225,10 +226,6 @@ export class RemoteResolver {
     }
     return undefined
   }
-}
-
-function isRemoteFile({ blocks }: StoredFile): boolean {
-  return isRemoteBlock(blocks[0]?.blockId ?? '')
 }
 
 /** Its offset marks the block as a part of something larger, which DuckDB cannot link to. */

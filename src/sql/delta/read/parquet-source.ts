@@ -41,13 +41,7 @@ export function parquetSource(
       const found = await tableOrFiles(resolver, source.paths, choice, resolve)
       if (Array.isArray(found)) {
         await warnOfTableFormats(found, resolver, warn, abort)
-        return {
-          files: found,
-          statistics(file, field) {
-            const folders = folderColumns(options.folderColumns === true ? found[file]!.path : '')
-            return Object.hasOwn(folders, field) ? { values: [folders[field]] } : undefined
-          },
-        }
+        return { files: found }
       }
       const columns = columnsOf(found, options.columns)
       fields = found.fields

@@ -1,7 +1,7 @@
 import type { PlainScan } from '../../../rdd/optimizer/query-rule.ts'
 import type { Column, QuerySettings, RowOptions } from '../../../rdd/plan/fragment.ts'
 import { mayMatch } from '../../../rdd/plan/inputs/may-match.ts'
-import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
+import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
 import { folded, identifier, nameList, renamed } from '../../duckdb/sql-text.ts'
 import type { Functions } from '../../parser/functions.ts'
 import { argumentsOf, bareName, column, isPlainStar, select, signature } from '../../parser/nodes.ts'
@@ -49,40 +49,44 @@ export function plainScanOf(
   const [input, other] = step.inputs
   if (input?.name !== query.from_table.table_name || other || !('pieces' in input)) return undefined
   const { relation } = input
-  const named = (item: Expression): Column | undefined =>
+  const columnOf = (item: Expression): Column | undefined =>
     relation.columns.find(({ name }) => folded(name) === folded(bareName(item) ?? '\0'))
+  // The column of the table that each output column copies, if it is not computed.
   const origins = query.select_list.flatMap(item =>
-    item.class === 'STAR' ? relation.columns : [named(item)],
+    item.class === 'STAR' ? relation.columns : [columnOf(item)],
   )
   // An unnested struct adds columns, and slices reorder rows.
   if (origins.length !== step.columns.length || input.hash !== undefined) return undefined
-  const sources = new Map(step.columns.map(({ name }, at) => [name, origins[at]]))
+  const originOf = new Map(step.columns.map(({ name }, at) => [name, origins[at]]))
   // Other clauses may refer to an alias, and a computed item may raise an error on purpose.
-  const fixed = query.select_list.filter(item => item.class !== 'STAR' && (item.alias !== '' || !named(item)))
+  const alwaysComputed = query.select_list.filter(
+    item => item.class !== 'STAR' && (item.alias !== '' || !columnOf(item)),
+  )
   // With ignore_errors, the columns that are read decide which records are dropped.
   const isLenient = relation.scan.readings.some(reading => reading.isLenient)
 
   const selecting = (fields: readonly string[], from: ScanInput): Step => {
-    const items = fields.flatMap(field => sources.get(field) ?? []).map(({ name }) => column(name))
-    const needed = new NeededColumns({ ...query, select_list: [...fixed, ...items] })
+    const items = fields.flatMap(field => originOf.get(field) ?? []).map(({ name }) => column(name))
+    const needed = new NeededColumns({ ...query, select_list: [...alwaysComputed, ...items] })
     const read = needed.of(query.from_table, relation)
-    const kept = step.columns.filter(({ name }) => fields.includes(name) || !sources.get(name))
+    const kept = step.columns.filter(({ name }) => fields.includes(name) || !originOf.get(name))
     return withNulls(step, from, read, kept.length > 0 ? kept : step.columns.slice(0, 1))
   }
   return {
-    isRepeatable: !relation.scan.files.some(({ blocks }) =>
-      blocks.some(({ blockId }) => isRemoteBlock(blockId)),
-    ),
+    isRepeatable: !relation.scan.files.some(isRemoteFile),
     narrowed({ fields, condition }) {
       const isRead = (piece: Piece): boolean =>
         !condition ||
-        mayMatch(condition, field => pieceStatistics(relation, piece, sources.get(field), options))
+        mayMatch(condition, field => pieceStatistics(relation, piece, originOf.get(field), options))
       const from = { ...input, pieces: input.pieces.map(pieces => pieces.filter(isRead)) }
       const narrow = fields === undefined || isLenient ? { ...step, inputs: [from] } : selecting(fields, from)
-      const [before, after] = [input.pieces.flat(), from.pieces.flat()]
+      const readPieces = new Set(from.pieces.flat())
+      const readFiles = new Set(readPieces.values().map(({ file }) => file))
+      const filesWithSkips = input.pieces.flat().flatMap(piece => (readPieces.has(piece) ? [] : piece.file))
       return {
         fragment: fragmentOf(narrow, { kind: 'rows', options }, settings).fragment,
-        skippedFiles: after.length < before.length ? fileCount(before) - fileCount(after) : undefined,
+        skippedFiles: new Set(filesWithSkips.filter(file => !readFiles.has(file))).size,
+        skipsRowGroups: filesWithSkips.some(file => readFiles.has(file)),
       }
     },
   }
@@ -96,8 +100,4 @@ function withNulls(step: Step, input: ScanInput, read: Column[], columns: Column
   const table = `${input.name} AS NOT MATERIALIZED (SELECT ${items.join(', ')} FROM __read)`
   const sql = `WITH ${table} SELECT ${nameList(columns)} FROM ${renamed(step.sql, step.columns)}`
   return { ...step, sql, columns, inputs: [{ ...input, name: '__read', columns: read }] }
-}
-
-function fileCount(pieces: readonly Piece[]): number {
-  return new Set(pieces.map(({ file }) => file)).size
 }

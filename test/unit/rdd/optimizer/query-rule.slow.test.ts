@@ -187,7 +187,7 @@ test.each<RowCondition>([
 ])('row groups of Parquet files are skipped by %o', async condition => {
   const { whole, pruned, node } = await prune(mesh.sql(`from '/groups'`), ['id'], condition)
   expect(pruned).toEqual(narrowed([whole[0]!.slice(10, 20)], ['id']))
-  expect(node.pruning).not.toHaveProperty('skippedFiles')
+  expect(Object.keys(node.pruning!)).toEqual(['fields', 'condition'])
 })
 
 test('the functions after a table decide which columns and files it reads', async () => {
@@ -196,8 +196,22 @@ test('the functions after a table decide which columns and files it reads', asyn
     .table('parts', { tuning })
     .filter(row => row['label'] === label)
     .map(row => row['price'])
-  expect(await prices.explain()).toMatch(/price.*skips 2 files/s)
+  expect(await prices.explain()).toMatch(/price; skips 2 files$/m)
   const partitions = await prices.glom().collect()
   expect(partitions.flat()).toEqual(Array.from({ length: 10 }, (_, at) => (10 + at) / 4))
   expect(partitions).toEqual(await prices.glom().collect({ optimize: false }))
+})
+
+test('a query of a large RDD is divided by the same size with and without the optimizer', async () => {
+  const t = mesh.range(0, 100_002, 1, 2).map(id => ({ id, unread: id / 7 }))
+  const inputBytes = async (optimize: boolean) => {
+    const run = vi.spyOn(mesh.runner, 'run')
+    await mesh.sql('select max(id) from t', { tables: { t } }).collect({ optimize })
+    return run.mock.lastCall![0].nodes.flatMap(node =>
+      node.op === 'fragment' ? node.fragment.fetchedBytes : [],
+    )
+  }
+  const bytes = await inputBytes(true)
+  expect(bytes[0]).toBeGreaterThan(0)
+  expect(bytes).toEqual(await inputBytes(false))
 })
