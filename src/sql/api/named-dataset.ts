@@ -27,10 +27,11 @@ interface Encoded {
 export class NamedDataset extends NamedResult {
   readonly #encoded: Lazy<Encoded, Options>
 
-  constructor(name: string, content: TypedRows, isRegistered: boolean) {
+  /** @param isShared Several queries may read it, so all its columns are stored. */
+  constructor(name: string, content: TypedRows, isRegistered: boolean, isShared: boolean) {
     const naming = { operator: 'sql', subject: `table ${name}` }
     const { environment } = insideOf(content.rows)
-    const encoded = lazilyEncoded(naming, content)
+    const encoded = lazilyEncoded(naming, content, isShared)
     const get = async (options: Options): Promise<ComputedSource> => {
       const { source, unreported } = await encoded.get(options)
       if (source === undefined) throw noColumns(naming)
@@ -50,8 +51,8 @@ export class NamedDataset extends NamedResult {
 }
 
 /** Made outside of the constructor, whose scope would keep the RDD and the stored results that it reads alive. */
-function lazilyEncoded(naming: Naming, content: TypedRows): Lazy<Encoded, Options> {
-  return new Lazy(options => encode(naming, content, options))
+function lazilyEncoded(naming: Naming, content: TypedRows, isShared: boolean): Lazy<Encoded, Options> {
+  return new Lazy(options => encode(naming, content, isShared ? { ...options, mayUse: undefined } : options))
 }
 
 /** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */

@@ -90,7 +90,7 @@ export class SqlContext extends DatasetContext {
     options?: SqlOptions<NoInfer<Result>>,
   ): Table<Result>
   sql(text: string, options: SqlOptions = {}): Table {
-    const scope = this.#tables.scope(text, options)
+    const scope = this.#tables.scope(text, options, true)
     return scope.query(text, scope.options)
   }
 

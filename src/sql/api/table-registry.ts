@@ -62,7 +62,7 @@ export class TableRegistry {
   }
 
   register(name: string, content: TableContent): void {
-    const source = this.#sourceOf('registerTable', name, content)
+    const source = this.#sourceOf('registerTable', name, content, true)
     const shown =
       typeof content === 'string' ? shownPath(content) : content instanceof Table ? 'a query' : 'a dataset'
     this.#release(name)
@@ -79,7 +79,8 @@ export class TableRegistry {
   }
 
   /** Captures the current names and parameter values, so later changes do not affect these lazy queries. */
-  scope(text: string, { tables = {}, ...given }: QueryOptions & Pick<SqlOptions, 'tables'>): QueryScope {
+  scope(text: string, options: QueryOptions & Pick<SqlOptions, 'tables'>, isOneQuery = false): QueryScope {
+    const { tables = {}, ...given } = options
     // A query retains only the results that it may read. Errors still list the other names.
     const names = new Map(
       [...this.#registered].map(([key, { source }]) => [
@@ -90,7 +91,7 @@ export class TableRegistry {
     // A dataset with two names is computed once.
     const sources = new Map<TableContent, string | NamedResult>()
     for (const [name, content] of Object.entries(tables)) {
-      const source = sources.get(content) ?? this.#sourceOf('sql', name, content)
+      const source = sources.get(content) ?? this.#sourceOf('sql', name, content, !isOneQuery)
       sources.set(content, source)
       names.set(folded(name), source)
     }
@@ -106,10 +107,10 @@ export class TableRegistry {
         const source = names.get(folded(name))
         return source instanceof NamedDataset ? source : undefined
       },
-      query: (sql, options, { statement = sql, ...binding } = {}) =>
+      query: (sql, own, { statement = sql, ...binding } = {}) =>
         new Table(this.#environment, statement, async () => {
           const { SqlQuery } = await import('./query-engine.ts')
-          return new SqlQuery(sql, options, names, { ...context, ...binding })
+          return new SqlQuery(sql, own, names, { ...context, ...binding })
         }),
     }
   }
@@ -119,7 +120,7 @@ export class TableRegistry {
     if (source instanceof NamedResult) source.release()
   }
 
-  #sourceOf(method: string, name: string, content: TableContent): string | NamedResult {
+  #sourceOf(method: string, name: string, content: TableContent, isShared: boolean): string | NamedResult {
     if (typeof name !== 'string' || name === '')
       throw sqlInvalid('the name of a table is a text that is not empty')
     if (typeof content === 'string') return content
@@ -133,7 +134,7 @@ export class TableRegistry {
       throw sqlInvalid(`table ${name} belongs to another connection`)
     const isRegistered = method === 'registerTable'
     if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
-    return new NamedDataset(name, typed, isRegistered)
+    return new NamedDataset(name, typed, isRegistered, isShared)
   }
 }
 

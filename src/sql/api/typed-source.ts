@@ -12,6 +12,7 @@ import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import { withRowTypes } from '../../rdd/dataset/row-types.ts'
 import { inferColumns, type InferredRows } from '../../rdd/dataset/inferred-columns.ts'
+import { TUNING } from '../planner/steps/tuning.ts'
 import { storeResult } from './stored-results.ts'
 
 /** Datasets of objects on their way into a query or a table. */
@@ -35,6 +36,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   isPartial?: boolean
   /** The number of rows, if inference has counted them. */
   count?: number | undefined
+  /** The encoded size of each column, if inference has measured it. */
+  columnBytes?: ReadonlyMap<string, number> | undefined
 }
 
 /** Finds the types that are not declared, which may run jobs. */
@@ -69,7 +72,8 @@ export async function typedRows(
   const onlyNull = seen.columns.flatMap(([name, kind]) =>
     kind === null && !Object.hasOwn(inference.types, name) ? [name] : [],
   )
-  return { ...rows, types, asJson, onlyNull, isPartial, isInferred: true, count: seen.rows }
+  const { rows: count, columnBytes } = seen
+  return { ...rows, types, asJson, onlyNull, isPartial, isInferred: true, count, columnBytes }
 }
 
 /** @param columns Those of `asJson` that stay text. */
@@ -94,19 +98,20 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
 /** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */
 export async function typedSource(
   { operator, subject }: Naming,
-  { dataset, types, isInferred, count }: TypedRows,
-  { signal, labels }: ActionContext['options'],
+  { dataset, types, isInferred, count = 0, columnBytes = new Map() }: TypedRows,
+  { signal, labels, mayUse = () => true }: ActionContext['options'],
 ): Promise<DatasetSource> {
   const options = { signal, ...(labels && { labels }) }
   const names = Object.keys(types)
   if (names.length === 0) throw noColumns({ subject })
   if (new Set(names.map(folded)).size < names.length)
     throw sqlInvalid(`${subject} has columns whose names differ only in case, which SQL cannot tell apart`)
-  const fn = builtin(
-    'parquetBytes',
-    [],
-    [{ columns: { ...types }, isInferred, codec: 'UNCOMPRESSED' }, operator],
-  )
+  // A query is divided by the size of all columns. That is known only if they are measured, and stored as written.
+  const mayOmit = count > TUNING.mergeRows && labels?.optimize !== false
+  const omitted = new Map(mayOmit ? [...columnBytes].filter(([name]) => !mayUse(name)) : [])
+  if (omitted.size === names.length) omitted.delete(names[0]!)
+  const columns = Object.fromEntries(Object.entries(types).filter(([name]) => !omitted.has(name)))
+  const fn = builtin('parquetBytes', [], [{ columns, isInferred, codec: 'UNCOMPRESSED' }, operator])
   const { environment } = dataset
   const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, environment, options)
   // User functions and upstream queries may be nondeterministic.
@@ -116,6 +121,6 @@ export async function typedSource(
     steps(dataset.lineage, 'sql', [{ op: 'stream', fn }]),
     types,
     nodes.at(-1)!.partitions,
-    { environment, store: storeResult.bind(undefined, environment), mayChange, count },
+    { environment, store: storeResult.bind(undefined, environment), mayChange, count, omitted },
   )
 }

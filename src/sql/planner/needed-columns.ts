@@ -4,6 +4,7 @@ import { bytesOf, type Relation } from './steps/relation.ts'
 import { allOf, type Input } from './steps/step.ts'
 import { isOrderByAll, isPlainStar } from '../parser/nodes.ts'
 import {
+  copied,
   isExpression,
   isFrom,
   isQuery,
@@ -130,6 +131,13 @@ function isStarOnly(query: Query): boolean {
     return false
   const isGrouped = query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING'
   return !isGrouped && query.select_list.length === 1 && isPlainStar(query.select_list[0]!)
+}
+
+/** Whether a query may read a column of this name in any table. Its tables need not be resolved yet. */
+export function mayUseColumn(query: Query, column: string): boolean {
+  const aliased = copied(query)
+  for (const table of tablesIn(aliased)) table.alias ||= table.table_name
+  return new NeededColumns(aliased).mayUse({ column, path: [] })
 }
 
 /** All rows of each table of a query, with the columns that it needs. */

@@ -10,6 +10,9 @@ import type { EncodedGroup, RowGroupWriter } from './parquet/writer/row-group.ts
  * so far. These are nearly always the final ones, so the writer of the file only copies bytes.
  */
 
+/** About what a column chunk adds to the footer of its file. */
+const CHUNK_METADATA_BYTES = 80
+
 /** A piece of an encoded row group. */
 interface Piece {
   piece: Uint8Array
@@ -31,28 +34,34 @@ export function packGroups(
     const writer = new RowGroupWriter(options, task)
     let isDirect = false
     let count = 0
+    let columnBytes: Map<string, number> | undefined = new Map()
     for await (const rows of chunks) {
       for (const row of rows) {
         const hasChanged = inferrer.add(row)
         if (++count === 1 || (isDirect && hasChanged)) {
           const types = inferredTypes(inferrer.schema(), inference.types)
           isDirect = inferrer.isSimple && Object.keys(types).length > 0
-          if (!isDirect || !writer.canRetype(types)) yield* pieces(writer)
+          if (!isDirect || !writer.canRetype(types)) yield* pieces(writer, columnBytes)
           if (isDirect) writer.retype(types)
+          else columnBytes = undefined
         }
         if (isDirect) {
-          if (writer.add(row)) yield* pieces(writer)
+          if (writer.add(row)) yield* pieces(writer, columnBytes)
         } else if (packer.add(row)) yield [packer.take()]
       }
     }
-    yield* pieces(writer)
-    yield [packer.take(), { ...inferrer.schema(), rows: count }]
+    yield* pieces(writer, columnBytes)
+    yield [packer.take(), { ...inferrer.schema(), rows: count, columnBytes }]
   }
 }
 
-function* pieces(writer: RowGroupWriter): Generator<Piece[], void> {
+function* pieces(writer: RowGroupWriter, sizes: Map<string, number> | undefined): Generator<Piece[], void> {
   if (writer.rows === 0) return
-  const bytes = encodeRows([writer.take()])
+  const group = writer.take()
+  for (const [name, { chunks }] of group.columns)
+    for (const { bytes } of chunks)
+      sizes?.set(name, (sizes.get(name) ?? 0) + bytes.length + CHUNK_METADATA_BYTES)
+  const bytes = encodeRows([group])
   for (let at = 0; at < bytes.length; at += BATCH_BYTES)
     yield [{ piece: bytes.subarray(at, at + BATCH_BYTES), isLast: at + BATCH_BYTES >= bytes.length }]
 }

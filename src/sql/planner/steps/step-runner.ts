@@ -11,7 +11,10 @@ import { bytesOf, type Exchange } from './relation.ts'
 import { plannedPeers, type SqlStep, type Step } from './step.ts'
 
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
-export type ActionContext = Pick<Probe, 'runsJobs' | 'options'>
+export interface ActionContext extends Pick<Probe, 'runsJobs'> {
+  /** `mayUse` tells which columns the query that is being bound may read. @default all */
+  options: Probe['options'] & { mayUse?: ((column: string) => boolean) | undefined }
+}
 
 /** A dry run assumes this selectivity and row size for each step. */
 const DRY_RUN_ESTIMATE = { selectivity: 0.01, rowBytes: 32 } as const

@@ -8,7 +8,7 @@ import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named
 import type { Pins } from './pins.ts'
 import { isScanQuery, type ScanQuery } from './plain-scan.ts'
 import { planQuery, planSmall } from './plan-query.ts'
-import { NeededColumns } from '../../planner/needed-columns.ts'
+import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
 import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
@@ -84,11 +84,14 @@ export async function withBound<T>(
 ): Promise<T> {
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
-  const action = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
   await using database = await Database.open(loadLibrary(), { signal })
   try {
     const binder = new Binder(database)
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
+    const { tree } = written
+    // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
+    const mayUse = tree && !part && !spec.isZoned ? mayUseColumn.bind(undefined, tree) : undefined
+    const action = { runsJobs: given.runsJobs, options: { ...given.options, signal, mayUse } }
     await database.applySettings(spec.settings)
     const before: SqlStep[] = []
     const statement = await withPivotValues(written, binder, values =>

@@ -304,6 +304,8 @@ interface DatasetSpec {
   mayChange: boolean
   /** The number of rows, if it is known. */
   count: number | undefined
+  /** The size of each column that is not stored, because its only query does not read it. */
+  omitted: ReadonlyMap<string, number>
 }
 
 /** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
@@ -361,7 +363,10 @@ export class DatasetSource implements ComputedSource {
       this.#context.store,
       action,
     )
-    this.#stored ??= result
+    const { omitted } = this.#context
+    const columns = result.relation.columns.filter(({ name }) => !omitted.has(name))
+    const bytes = omitted.values().reduce((sum, each) => sum + each, result.relation.bytes)
+    this.#stored ??= { ...result, relation: { ...result.relation, columns, bytes } }
     // The dataset may hold stored results of its own.
     this.#step = { ...this.#step, inputs: [] }
   }

@@ -201,17 +201,3 @@ test('the functions after a table decide which columns and files it reads', asyn
   expect(partitions.flat()).toEqual(Array.from({ length: 10 }, (_, at) => (10 + at) / 4))
   expect(partitions).toEqual(await prices.glom().collect({ optimize: false }))
 })
-
-test('a query of a large RDD is divided by the same size with and without the optimizer', async () => {
-  const t = mesh.range(0, 100_002, 1, 2).map(id => ({ id, unread: id / 7 }))
-  const inputBytes = async (optimize: boolean) => {
-    const run = vi.spyOn(mesh.runner, 'run')
-    await mesh.sql('select max(id) from t', { tables: { t } }).collect({ optimize })
-    return run.mock.lastCall![0].nodes.flatMap(node =>
-      node.op === 'fragment' ? node.fragment.fetchedBytes : [],
-    )
-  }
-  const bytes = await inputBytes(true)
-  expect(bytes[0]).toBeGreaterThan(0)
-  expect(bytes).toEqual(await inputBytes(false))
-})

@@ -22,6 +22,8 @@ export interface RowSchema {
   longest: number
   /** The number of rows. Only `packGroups` counts them. */
   rows?: number
+  /** The size of each column in Parquet files, if `packGroups` has encoded all rows. */
+  columnBytes?: Map<string, number> | undefined
 }
 
 /** How the types of columns are inferred. */
@@ -41,6 +43,7 @@ export class SchemaInferrer {
   readonly #last: RowSchema['columns'] = []
   #longest = -1
   #rows: number | undefined
+  #columnBytes: RowSchema['columnBytes'] = new Map()
   #isSimple = true
   #hasChanged = false
 
@@ -77,7 +80,10 @@ export class SchemaInferrer {
     return this.#hasChanged
   }
 
-  merge({ columns, longest, rows }: RowSchema): void {
+  merge({ columns, longest, rows, columnBytes }: RowSchema): void {
+    if (columnBytes === undefined) this.#columnBytes = undefined
+    for (const [name, bytes] of columnBytes ?? [])
+      this.#columnBytes?.set(name, bytes + (this.#columnBytes.get(name) ?? 0))
     if (rows !== undefined) this.#rows = (this.#rows ?? 0) + rows
     for (const [name, kind] of columns) this.#addKind(name, kind)
     this.#longest = Math.max(this.#longest, longest)
@@ -87,7 +93,7 @@ export class SchemaInferrer {
     return {
       columns: [...this.#columns],
       longest: this.#longest,
-      ...(this.#rows !== undefined && { rows: this.#rows }),
+      ...(this.#rows !== undefined && { rows: this.#rows, columnBytes: this.#columnBytes }),
     }
   }
 
