@@ -1,9 +1,21 @@
 import type { ClosureLinks } from '../closure-graph.ts'
 import { CapturedValues, ownFunction } from './captured.ts'
 import { Conditions } from './conditions.ts'
-import { Heap } from './heap.ts'
+import { contentOf, Heap } from './heap.ts'
 import { Interpreter } from './interpreter.ts'
-import { bounded, covers, elementNeed, needAt, NOTHING, TRACED, union, WHOLE, type Need } from './need.ts'
+import {
+  bounded,
+  covers,
+  elementNeed,
+  needAt,
+  NOTHING,
+  REORDERED,
+  TRACED,
+  union,
+  WHOLE,
+  type Key,
+  type Need,
+} from './need.ts'
 import type { RowCondition } from './row-condition.ts'
 import {
   LEVELS,
@@ -66,13 +78,11 @@ export function analyze(callable: Callable, { arity, level, areCapturesConstant 
   const inputs = Array.from({ length: arity }, (): Input => ({ kind: 'input', children: new Map() }))
   const call = { site: newSite(), receiver: [heap.missing], args: inputs.map(input => [input]) }
   let result: Values
-  let resultLevel: Level
   try {
     const callee = loaded(callable, areCapturesConstant, interpreter)
     do {
       heap.hasChanged = false
       result = interpreter.call(callee(), call)
-      resultLevel = heap.levelOf(result)
       for (const value of heap.reachable(result)) handOver(value, areCapturesConstant, heap)
     } while (heap.hasChanged)
   } catch (error) {
@@ -88,7 +98,7 @@ export function analyze(callable: Callable, { arity, level, areCapturesConstant 
   return {
     hasEffects,
     mutates,
-    level: resultLevel,
+    level: heap.levelOf(result),
     condition: () =>
       isSkippable ? { holds: new Conditions(interpreter, inputs[0]!).ofCall(frame, true) } : undefined,
     demand: need => demandOf(result, need, inputs, heap),
@@ -131,18 +141,16 @@ function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: He
       if (value.kind === 'container' && !value.isCaptured) visitContent(value, merged)
     }
   }
-  const visitContent = ({ type, fields, others, spreads, initial }: Container, part: Need): void => {
-    // The entries of maps and sets are not followed.
-    if (typeof part !== 'string' && (type === 'map' || type === 'set')) return visit(others, WHOLE)
+  const visitContent = (container: Container, part: Need): void => {
+    const { type, fields, others, spreads, initial, isReadByKey } = container
+    if (typeof part === 'string') return visit([...contentOf(container), ...spreads], part)
+    // Entries of maps and sets are not followed. A generator may read an array after a later step has reordered it.
+    if (type === 'map' || type === 'set' || (isReadByKey && part.has(REORDERED)))
+      return visitContent(container, WHOLE)
     for (const [key, cell] of fields) visit(cell, needAt(part, key))
-    visit(
-      others,
-      typeof part !== 'string' && type === 'object' ? part.values().reduce(union) : elementNeed(part),
-    )
-    const comesFromSpread = ([key]: [string | symbol, Need]): boolean =>
-      typeof key !== 'string' || initial.get(key) !== true
-    if (spreads.size > 0)
-      visit(spreads, typeof part === 'string' ? part : new Map(part.entries().filter(comesFromSpread)))
+    visit(others, elementNeed(part))
+    const isFromSpread = ([key]: [Key, Need]): boolean => typeof key !== 'string' || initial.get(key) !== true
+    visit(spreads, new Map(part.entries().filter(isFromSpread)))
   }
   visit(result, need)
   const needOf = (input: Input): Need => {
@@ -153,7 +161,7 @@ function demandOf(result: Values, need: Need, inputs: readonly Input[], heap: He
   return { args: inputs.map(input => bounded(needOf(input))), createsWideRow }
 }
 
-function isWide(value: Value, need: ReadonlyMap<string | symbol, Need>, heap: Heap): boolean {
+function isWide(value: Value, need: ReadonlyMap<Key, Need>, heap: Heap): boolean {
   if (value.kind !== 'container' || value.type !== 'object') return value === heap.parsed
   return [...value.fields.keys()].filter(key => !need.has(key)).length >= UNREAD_FIELDS_MIN
 }

@@ -113,6 +113,7 @@ export class Heap {
     if (type !== 'object' && !isIndex(key))
       return key === 'length' || key === 'size' ? [PRIMITIVE] : [PRIMITIVE, ...others]
     const name = typeof key === 'string' ? key : undefined
+    if (name !== undefined) value.isReadByKey = true
     const found = name === undefined ? contentOf(value) : [...(fields.get(name) ?? []), ...others]
     if (name === undefined || initial.get(name) !== true)
       for (const spread of spreads) found.push(...this.read(spread, key))
@@ -248,6 +249,7 @@ export class Heap {
   }
 }
 
-function contentOf({ fields, others }: Container): Value[] {
+/** The values of a container's own fields and elements. */
+export function contentOf({ fields, others }: Container): Value[] {
   return [...fields.values().flatMap(cell => cell), ...others]
 }

@@ -175,12 +175,10 @@ export class Library {
         return [list]
       }
       case 'reverse':
-        heap.reorder(list)
-        return [list]
       case 'pop':
       case 'shift':
         heap.reorder(list)
-        return [...elements(), heap.missing]
+        return name === 'reverse' ? [list] : [...elements(), heap.missing]
       case 'at':
         heap.consume(args.flat())
         return [...elements(), heap.missing]

@@ -33,10 +33,7 @@ export function union(left: Need, right: Need): Need {
 export function covers(need: Need, other: Need): boolean {
   if (typeof need === 'string') return true
   if (typeof other === 'string') return false
-  return other.entries().every(([key, part]) => {
-    const own = need.get(key)
-    return own !== undefined && covers(own, part)
-  })
+  return other.entries().every(([key, part]) => need.has(key) && covers(need.get(key)!, part))
 }
 
 /** The need of a value whose property has this need. */

@@ -44,6 +44,8 @@ export interface Container {
   /** The fields that it has from the start, and whether each replaces that of the spreads. */
   initial: Map<string, boolean>
   isCaptured?: boolean
+  /** The function reads a property of it by a constant key. */
+  isReadByKey?: boolean
   isExposed?: boolean
   /** The time of a captured Date. */
   time?: number

@@ -109,7 +109,8 @@ const PASS_ELEMENTS = new Set<PlanNode['op']>(['union', 'coalesce', 'prune'])
 
 const DATA: Callable = { kind: 'data' }
 const IDENTITY: FunctionRef = { kind: 'builtin', name: 'identity' }
-/** The analysis knows nothing of the global object. */
+/** The analysis knows nothing of the global object, so it stands for unknown code. */
+const UNKNOWN_BUILTIN = '(...parts) => globalThis(parts)'
 const OPAQUE: Callable = { kind: 'factory', source: '() => globalThis', args: [] }
 
 /** Bounds the memory of cached analyses, which hold their decoded closures. */
@@ -129,6 +130,8 @@ export class OperatorRules {
   readonly decodedLevel: Level
   /** A function of the user may have changed a captured object. */
   hasUserEffects = false
+  /** Stands for an encoded argument of a builtin. */
+  readonly #decoded: Callable
   readonly #plan: Plan
   readonly #areCapturesConstant: boolean
   /** The captured objects that several functions refer to. */
@@ -138,6 +141,7 @@ export class OperatorRules {
     this.#plan = plan
     this.#areCapturesConstant = areCapturesConstant
     this.decodedLevel = plan.classes === undefined ? LEVELS.own : LEVELS.unknown
+    this.#decoded = plan.classes === undefined ? DATA : OPAQUE
     if (areCapturesConstant) return
     const keys = closureRefs([plan.nodes, plan.action]).flatMap(({ links }) => links?.objects ?? [])
     for (const [key, uses] of Map.groupBy(keys, ([, each]) => each))
@@ -169,7 +173,7 @@ export class OperatorRules {
 
   ofAction(level: Level): Operator {
     const { action } = this.#plan
-    const args = 'fn' in action ? [this.#callable(action.fn), DATA, this.#decoded()] : []
+    const args = 'fn' in action ? [this.#callable(action.fn), DATA, this.#decoded] : []
     return this.#modelled(ACTIONS[action.kind] ?? ALL_ELEMENTS, args, level)
   }
 
@@ -211,17 +215,9 @@ export class OperatorRules {
       return { kind: 'closure', bytes: this.#plan.closures[ref.id]!, links }
     }
     const fns = (ref.fns ?? []).map(fn => this.#callable(fn))
-    const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? this.#decoded() : DATA))
+    const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? this.#decoded : DATA))
     const model = builtinModel(ref.name)
-    return {
-      kind: 'factory',
-      source: model ? String(model) : '(...parts) => globalThis(parts)',
-      args: [...fns, ...args],
-    }
-  }
-
-  #decoded(): Callable {
-    return this.decodedLevel === LEVELS.own ? DATA : OPAQUE
+    return { kind: 'factory', source: String(model ?? UNKNOWN_BUILTIN), args: [...fns, ...args] }
   }
 }
 

@@ -154,17 +154,16 @@ function isFixed({ unrepeatable, isPinned }: Analysed): boolean {
 }
 
 /** Elements for which this is false can be left out before the node. */
-function conditionBefore(each: Analysed): RowCondition | undefined {
-  const { source, parents, operators } = each
+function conditionBefore({ source, parents, operators, conditions }: Analysed): RowCondition | undefined {
   if (source || !parents.some(({ hasSourceRows }) => hasSourceRows)) return undefined
-  const conditions: (RowCondition | undefined)[] = []
+  const filters: (RowCondition | undefined)[] = []
   for (const operator of operators) {
     const condition = operator.condition?.()
-    if (condition === undefined) return allOf(conditions)
-    conditions.push(condition.holds)
+    if (condition === undefined) return allOf(filters)
+    filters.push(condition.holds)
   }
-  const after = anyOf(each.conditions)
-  return allOf([...conditions, sizeOf(after) <= CONDITION_SIZE_MAX ? after : undefined])
+  const after = anyOf(conditions)
+  return allOf([...filters, sizeOf(after) <= CONDITION_SIZE_MAX ? after : undefined])
 }
 
 function sizeOf(condition: RowCondition | undefined): number {

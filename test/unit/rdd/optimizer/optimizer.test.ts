@@ -172,6 +172,19 @@ describe('column pruning', () => {
     expect(await twice.map(([x, y]) => (x.reverse(), y[1].b)).first()).toBe('b0')
   })
 
+  test('a generator may read an array that the next step has reordered', async () => {
+    const names = rows()
+      .mapPartitions(function* (all) {
+        for (const r of all) {
+          const pair = [r, 0]
+          yield { pair }
+          yield { name: pair[1].b }
+        }
+      })
+      .map(({ pair, name }) => (pair?.reverse(), name))
+    expect(await names.take(2)).toEqual([undefined, 'b0'])
+  })
+
   test('values that a function changes are not copied', async () => {
     const shared = mesh.parallelize([{ n: 1, unread: 0 }], 1).flatMap(r => [
       [1, r],
