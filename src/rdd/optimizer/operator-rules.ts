@@ -113,8 +113,8 @@ const IDENTITY: FunctionRef = { kind: 'builtin', name: 'identity' }
 const UNKNOWN_BUILTIN = '(...parts) => globalThis(parts)'
 const OPAQUE: Callable = { kind: 'factory', source: '() => globalThis', args: [] }
 
-/** Bounds the memory of cached analyses, which hold their decoded closures. */
-const CACHE = { bytesMax: 8 << 20, entryBytes: 4 << 10 } as const
+/** Bounds the memory of cached analyses. Each holds its closures, which take up to 12 times more once decoded. */
+const CACHE = { bytesMax: 32 << 20, entryBytes: 32 << 10, expansion: 12 } as const
 const analyses = new Map<string, Analysis>()
 let cachedBytes = 0
 
@@ -186,13 +186,12 @@ export class OperatorRules {
 
   #modelled(model: Model, args: readonly Callable[], before: Level, arity = 1): Operator {
     const analysis = this.#analysis(model, args, before, arity)
-    const { level, hasEffects, mutates } = analysis
-    if (hasEffects && closuresIn(args).length > 0) this.hasUserEffects = true
+    if (analysis.hasEffects && closuresIn(args).length > 0) this.hasUserEffects = true
     const demand: Operator['demand'] = need => {
       const partitions = analysis.demand(within(ANY, need))
       return { ...partitions, args: partitions.args.map(elementNeed) }
     }
-    return { level, hasEffects, mutates, demand }
+    return { level: analysis.level, hasEffects: analysis.hasEffects, mutates: analysis.mutates, demand }
   }
 
   #analysis(model: Model, args: readonly Callable[], level: Level, arity: number): Analysis {
@@ -203,7 +202,8 @@ export class OperatorRules {
       cachedBytes = 0
     }
     return getOrInsert(analyses, `${arity} ${level} ${this.#areCapturesConstant} ${keyOf(callable)}`, () => {
-      cachedBytes += closuresIn(args).reduce<number>((sum, { length }) => sum + length, CACHE.entryBytes)
+      const encodedBytes = closuresIn(args).reduce((sum, { length }) => sum + length, 0)
+      cachedBytes += CACHE.entryBytes + CACHE.expansion * encodedBytes
       return analyze(callable, assumptions)
     })
   }
@@ -216,8 +216,8 @@ export class OperatorRules {
     }
     const fns = (ref.fns ?? []).map(fn => this.#callable(fn))
     const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? this.#decoded : DATA))
-    const model = builtinModel(ref.name)
-    return { kind: 'factory', source: String(model ?? UNKNOWN_BUILTIN), args: [...fns, ...args] }
+    const source = String(builtinModel(ref.name) ?? UNKNOWN_BUILTIN)
+    return { kind: 'factory', source, args: [...fns, ...args] }
   }
 }
 
