@@ -80,7 +80,10 @@ export class JobGroups implements JobRunner {
   /** The drop tracker's own scans have no labels, and run as they are. */
   async *#runOptimized(plan: Plan, { labels, ...options }: RunOptions): AsyncGenerator<PartialResult> {
     const optimizer = labels && (await this.optimizer(labels))
-    yield* this.#runner.run(optimizer?.optimize(plan) ?? plan, { ...options, unoptimized: plan })
+    yield* this.#runner.run(optimizer?.optimize(plan, options.isHelper) ?? plan, {
+      ...options,
+      unoptimized: plan,
+    })
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {

@@ -34,14 +34,17 @@ const CONDITION_SIZE_MAX = 1000
 export class Optimizer {
   readonly #shuffles = new WrittenShuffles()
 
-  /** The plan to run: `plan` itself if nothing is pruned. Node ids and partitions stay as they are. */
-  optimize(plan: Plan): Plan {
-    return optimized(plan, this.#shuffles)
+  /**
+   * The plan to run: `plan` itself if nothing is pruned. Node ids and partitions stay as they are.
+   * @param isHelper The job only inspects its elements, and the action's own job will read the same shuffles.
+   */
+  optimize(plan: Plan, isHelper = false): Plan {
+    return optimized(plan, this.#shuffles, isHelper)
   }
 
   /** The same, for a plan that will not run. */
   preview(plan: Plan): Plan {
-    return optimized(plan, new WrittenShuffles(this.#shuffles))
+    return optimized(plan, new WrittenShuffles(this.#shuffles), false)
   }
 }
 
@@ -70,13 +73,15 @@ interface Analysed {
   pruned: PlanNode
 }
 
-function optimized(plan: Plan, shuffles: WrittenShuffles): Plan {
+function optimized(plan: Plan, shuffles: WrittenShuffles, isHelper: boolean): Plan {
   const sources = plan.nodes.map(node => recordSource(node, plan))
-  if (!plan.nodes.some(({ op }, id) => op === 'shuffle' || sources[id] !== undefined)) return plan
+  const hasShuffle = plan.nodes.some(({ op }) => op === 'shuffle')
+  if (!hasShuffle && sources.every(source => source === undefined)) return plan
   const { nodes, action } = analysed(plan, sources, true)
   const last = nodes.at(-1)!
   const { kind } = plan.action
-  last.need = attributed(action.demand(WHOLE).args[0]!, kind.startsWith('save') ? 'the save' : kind)
+  const need = isHelper && hasShuffle ? WHOLE : action.demand(WHOLE).args[0]!
+  last.need = attributed(need, kind.startsWith('save') ? 'the save' : kind)
   last.conditions.push(undefined)
   for (const each of nodes.toReversed()) demand(each, shuffles)
   for (const each of nodes) prune(each, shuffles)
@@ -185,11 +190,8 @@ function prune(each: Analysed, shuffles: WrittenShuffles): void {
   const parts = [each.pruned.pruning?.fields ?? '', ...parents.map(({ content }) => content)]
   if (parts.some(part => part !== '')) each.content = hash('sha256', JSON.stringify(parts))
   if (!mayChange) return
-  // Early flushes change the bytes of map outputs, which must be equal under one fingerprint.
-  const whole = each.pruned.pruning?.flushesEarly
-    ? hash('sha256', node.fingerprint).slice(0, node.fingerprint.length)
-    : node.fingerprint
-  const fingerprint = shuffles.record(node.fingerprint, need, each.content, whole)
+  const flushesEarly = each.pruned.pruning?.flushesEarly === true
+  const fingerprint = shuffles.record(node.fingerprint, need, each.content, flushesEarly)
   if (fingerprint !== node.fingerprint) each.pruned = { ...each.pruned, fingerprint }
   each.content = fingerprint === node.fingerprint ? '' : fingerprint
 }

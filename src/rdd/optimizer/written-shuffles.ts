@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { covers, union, WHOLE, type Need } from '../../closure/analysis/need.ts'
 
 /** What the last version of a shuffle holds. */
@@ -6,8 +6,8 @@ interface Version {
   fingerprint: string
   /** What its readers may rely on. */
   need: Need
-  /** Identifies the pruning upstream of it. Undefined if lost outputs may have been recomputed with another. */
-  content: string | undefined
+  /** Identifies the pruning upstream of it, which decides its bytes. */
+  content: string
   /** The number of versions so far. */
   count: number
 }
@@ -39,20 +39,22 @@ export class WrittenShuffles {
   /**
    * Returns the fingerprint to run the shuffle under.
    * @param content Empty if nothing upstream is pruned.
-   * @param whole The fingerprint of a version that lacks no field.
+   * @param flushesEarly That changes the bytes of map outputs too, which must be equal under one fingerprint.
    */
-  record(shuffle: string, need: Need, content: string, whole: string): string {
+  record(shuffle: string, need: Need, content: string, flushesEarly: boolean): string {
     const last = this.#versions.get(shuffle)
     const isWhole = typeof need === 'string' || content === ''
-    const isReused = last !== undefined && (last.content === content || covers(last.need, need))
-    const version: Version = isReused
-      ? { ...last, need: union(last.need, need), content: last.content === content ? content : undefined }
-      : {
-          fingerprint: isWhole ? whole : randomUUID().replaceAll('-', ''),
-          need: isWhole ? WHOLE : need,
-          content,
-          count: isWhole ? 0 : (last?.count ?? 0) + 1,
-        }
+    const variant = `${isWhole ? '' : content}${flushesEarly ? 'early' : ''}`
+    const version: Version =
+      last?.content === content
+        ? { ...last, need: union(last.need, need) }
+        : {
+            fingerprint:
+              variant === '' ? shuffle : hash('sha256', shuffle + variant).slice(0, shuffle.length),
+            need: isWhole ? WHOLE : need,
+            content,
+            count: isWhole ? 0 : (last?.count ?? 0) + 1,
+          }
     this.#versions.delete(shuffle)
     this.#versions.set(shuffle, version)
     if (this.#versions.size > SHUFFLES_MAX) this.#versions.delete(this.#versions.keys().next().value ?? '')

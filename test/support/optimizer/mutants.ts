@@ -148,7 +148,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a pruned shuffle serves actions that read other fields',
     file: SHUFFLES,
-    original: '«last.content === content || covers(last.need, need)»',
+    original: '«last?.content === content»',
     mutated: 'true',
     seed: 35,
   },

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
 import { insideOf } from '../../../../src/rdd/dataset/rdd.ts'
 import { frozen } from '../../../../src/rdd/dataset/run.ts'
@@ -215,6 +215,16 @@ describe('a shuffle that later actions read', () => {
       .map(r => [r.id, { a: r.a }])
       .groupByKey()
     expect(new Set(await fingerprints(planOf(groups, 'count'), planOf(groups))).size).toBe(1)
+  })
+
+  test('is written once for a sort and its sampling job', async () => {
+    const written = vi.spyOn(Optimizer.prototype, 'optimize')
+    await latest(rows())
+      .sortBy(([, r]) => r.a)
+      .collect()
+    const [sampling, sorting] = written.mock.results.map(({ value }) => shuffleOf(value).fingerprint)
+    written.mockRestore()
+    expect(sorting).toBe(sampling)
   })
 
   test('keeps whole rows if a function before it has side effects', async () => {
