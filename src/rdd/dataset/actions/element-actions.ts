@@ -117,7 +117,7 @@ export async function first<T>(dataset: Dataset, options: ActionOptions = {}): P
 
 export async function isEmpty(dataset: Dataset, options: ActionOptions = {}): Promise<boolean> {
   // Elements become null, so that none of their fields is read.
-  const nulls = derived(dataset, steps(dataset.lineage, 'isEmpty', [AS_KEYS, VALUES]))
+  const nulls = derived(dataset, steps(dataset.lineage, dataset.lineage.label, [AS_KEYS, VALUES]))
   return (await take(nulls, 1, { name: 'isEmpty', ...options })).length === 0
 }
 
