@@ -1,6 +1,7 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { runInThisContext } from 'node:vm'
-import { seededRandom } from '../../../src/base/random.ts'
+import { seededRandom, type Random } from '../../../src/base/random.ts'
 import { ShoalError } from '../../../src/index.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import type { Program } from './generate-program.ts'
@@ -22,6 +23,9 @@ export interface Run {
 }
 
 export type CompiledProgram = (scope: object) => Promise<void>
+
+/** A draw by the test runner, or by a task that an earlier program has left behind, must not shift a run's values. */
+const seededDraws = new AsyncLocalStorage<Random>()
 
 const VARIABLES = '{ mesh, rows, calls, log, show }'
 
@@ -81,10 +85,9 @@ export async function runProgram(
     }
   }
   const { random } = Math
-  const seeded = seededRandom(program.seed)
-  Math.random = () => seeded.next()
+  Math.random = () => seededDraws.getStore()?.next() ?? random()
   try {
-    await compiled({ mesh, rows: data.rows, calls, log, show })
+    await seededDraws.run(seededRandom(program.seed), compiled, { mesh, rows: data.rows, calls, log, show })
   } catch (error) {
     observe(describeError(error), true)
   } finally {
