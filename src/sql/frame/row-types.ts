@@ -38,7 +38,9 @@ export type With<Row, Added> = string extends keyof Row | keyof Added
   : Flat<{ [Name in keyof Row as Exclude<Name, keyof Added>]: Row[Name] } & Added>
 
 /** `Row` with only these columns. */
-export type Only<Row, Names extends keyof Row> = string extends Names ? UntypedRow : { [Name in Names]: Row[Name] }
+export type Only<Row, Names extends keyof Row> = string extends Names
+  ? UntypedRow
+  : { [Name in Names]: Row[Name] }
 
 /** `Row` without these columns. */
 export type Without<Row, Names> = string extends keyof Row
@@ -68,7 +70,11 @@ export type Joined<Left, Right, Keys extends keyof Left & keyof Right, Type exte
   : string extends keyof Left | keyof Right
     ? UntypedRow
     : Flat<
-        { [Key in Keys]: KeyValue<Left[Key], Right[Key], Type> } & Padded<Omit<Left, Keys>, Type, 'right' | 'full'> &
+        { [Key in Keys]: KeyValue<Left[Key], Right[Key], Type> } & Padded<
+          Omit<Left, Keys>,
+          Type,
+          'right' | 'full'
+        > &
           Padded<Omit<Right, Keys>, Type, 'left' | 'full'>
       >
 
@@ -94,7 +100,9 @@ export type UnsharedNames<A, B> = string extends keyof A | keyof B
 export type United<A, B> = string extends keyof A | keyof B
   ? UntypedRow
   : Flat<{
-      [Name in keyof A | keyof B]: (Name extends keyof A ? A[Name] : null) | (Name extends keyof B ? B[Name] : null)
+      [Name in keyof A | keyof B]:
+        | (Name extends keyof A ? A[Name] : null)
+        | (Name extends keyof B ? B[Name] : null)
     }>
 
 /** The names of the columns that hold lists. */

@@ -1,3 +1,4 @@
+import { folded, identifier } from '../../duckdb/sql-text.ts'
 import type { FrameSource } from '../frame-source.ts'
 import type { Bindings } from './bindings.ts'
 import { joined, united } from './joins.ts'
@@ -12,6 +13,8 @@ import type { FrameStep } from './step.ts'
 export interface ResolvedSource extends Schema {
   /** An item of FROM without an alias: a name, a call of a reader, or a query in parentheses. */
   from: string
+  /** The name of its table, by which `explain()` then calls it. */
+  name?: string
 }
 
 export interface CompiledFrame extends Required<Schema> {
@@ -22,7 +25,13 @@ export interface CompiledFrame extends Required<Schema> {
 const REPEATED_CHARS_MAX = 4_000
 
 export function sourcesOf(last: FrameStep): FrameSource[] {
-  return [...new Set(readersOf(last).keys().flatMap(step => [sourceOf(step)].filter(each => each !== undefined)))]
+  return [
+    ...new Set(
+      readersOf(last)
+        .keys()
+        .flatMap(step => [sourceOf(step)].filter(each => each !== undefined)),
+    ),
+  ]
 }
 
 /**
@@ -37,13 +46,18 @@ export function compile(
 ): CompiledFrame {
   const readers = readersOf(last)
   const shared = new Map<FrameStep, { name: string; inner: Select; schema: Schema }>()
-  let aliases = 0
-  const newAlias = (): string => `t${++aliases}`
+  const aliases = new Set<string>()
+  const newAlias = (name?: string): string => {
+    let alias = name ?? `t${aliases.size + 1}`
+    while (aliases.has(folded(alias))) alias = `${alias}_${aliases.size + 1}`
+    aliases.add(folded(alias))
+    return identifier(alias)
+  }
 
   const build = (step: FrameStep): Select => {
     const source = sourceOf(step)
     const resolved = source && sources.get(source)
-    if (resolved !== undefined) return selectAll(resolved.from, newAlias(), resolved)
+    if (resolved !== undefined) return selectAll(resolved.from, newAlias(resolved.name), resolved)
     const known = shared.get(step)
     if (known !== undefined) return selectAll(known.name, newAlias(), known.schema)
     const select = stepOver(step, step.inputs.map(build), new StepScope(step, bindings, newAlias))
@@ -75,7 +89,9 @@ function stepOver(step: FrameStep, inputs: readonly Select[], scope: StepScope):
  */
 function isRepeatable(select: Select): boolean {
   const isPlain = ({ stage, limit, from }: Select): boolean =>
-    stage === STAGE.ROWS && limit === undefined && from.every(part => typeof part === 'string' || part.every(isPlain))
+    stage === STAGE.ROWS &&
+    limit === undefined &&
+    from.every(part => typeof part === 'string' || part.every(isPlain))
   return isPlain(select) && printed([select], '').length <= REPEATED_CHARS_MAX
 }
 
@@ -87,6 +103,7 @@ function sourceOf(step: FrameStep): FrameSource | undefined {
 function readersOf(last: FrameStep): Map<FrameStep, number> {
   const readers = new Map([[last, 1]])
   for (const step of readers.keys())
-    if (step.cached === undefined) for (const input of step.inputs) readers.set(input, (readers.get(input) ?? 0) + 1)
+    if (step.cached === undefined)
+      for (const input of step.inputs) readers.set(input, (readers.get(input) ?? 0) + 1)
   return readers
 }

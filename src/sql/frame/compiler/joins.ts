@@ -40,7 +40,9 @@ export function joined(
   const items = [...pairs.map(([name, a, b]) => [name, keyOf(type, a, b)] as const), ...others]
   const table = right.from.length > 2 ? ['(', ...right.from, ')'] : right.from
   const join =
-    on.length === 0 ? ['CROSS JOIN', ...table] : [`${type.toUpperCase()} JOIN`, ...table, `ON ${on.join(' AND ')}`]
+    on.length === 0
+      ? ['CROSS JOIN', ...table]
+      : [`${type.toUpperCase()} JOIN`, ...table, `ON ${on.join(' AND ')}`]
   return {
     ...left,
     from: [...left.from, ...join],
@@ -53,7 +55,11 @@ export function joined(
 /** The one column that stands for the key of both sides. */
 function keyOf(type: JoinType, left: Item, right: Item): Item {
   if (type !== 'full') return type === 'right' ? right : left
-  return { sql: `coalesce(${left.sql}, ${right.sql})`, shape: commonShape(left.shape, right.shape), kind: 'computed' }
+  return {
+    sql: `coalesce(${left.sql}, ${right.sql})`,
+    shape: commonShape(left.shape, right.shape),
+    kind: 'computed',
+  }
 }
 
 export function united(allowsMissing: boolean, inputs: readonly Select[], scope: StepScope): Select {

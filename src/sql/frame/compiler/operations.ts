@@ -15,12 +15,22 @@ export function applied(step: Unary, input: Select, scope: StepScope): Select {
     case 'drop': {
       for (const name of step.names) scope.column(input, name)
       const names = [...input.columns.keys()].filter(name => !step.names.includes(name))
-      return project(input, names.map(name => [name, columnNode(name)]), false, scope)
+      return project(
+        input,
+        names.map(name => [name, columnNode(name)]),
+        false,
+        scope,
+      )
     }
     case 'rename': {
       for (const name of step.names.keys()) scope.column(input, name)
       const names = [...input.columns.keys()]
-      return project(input, names.map(name => [step.names.get(name) ?? name, columnNode(name)]), false, scope)
+      return project(
+        input,
+        names.map(name => [step.names.get(name) ?? name, columnNode(name)]),
+        false,
+        scope,
+      )
     }
     case 'where':
       return filter(input, step.condition, scope)
@@ -44,24 +54,32 @@ export function columnNode(name: string): ExpressionNode {
   return { kind: 'column', name, side: 0 }
 }
 
-/** Renders expressions that give one value for each row, and returns the SELECT that can evaluate them. */
+/** Returns the same rows as a SELECT that can also compute these expressions for each of them. */
+function openedFor(input: Select, nodes: readonly ExpressionNode[], scope: StepScope): Select {
+  // Anything but a column must not be evaluated for the rows beyond a limit.
+  const onlyMoves = input.stage < STAGE.FINAL && nodes.every(({ kind }) => kind === 'column')
+  return onlyMoves ? input : scope.opened(input, STAGE.WINDOWS, nodes)
+}
+
+/** Renders expressions that give one value for each row, and advances the SELECT to the stage that they need. */
 function perRow(
-  input: Select,
+  select: Select,
   nodes: readonly ExpressionNode[],
   scope: StepScope,
 ): { select: Select; items: Item[] } {
   scope.refuse('aggregate', nodes, 'is an aggregate: use it in agg(), or add .over()')
-  // Other expressions must not be evaluated for rows beyond a limit.
-  const onlyMoves = input.stage < STAGE.FINAL && nodes.every(({ kind }) => kind === 'column')
-  const select = onlyMoves ? input : scope.opened(input, STAGE.WINDOWS, nodes)
   const items = nodes.map(node => scope.render(node, [select]))
   const has = (kind: Item['kind']): boolean => items.some(item => item.kind === kind)
-  const stage = has('required') ? STAGE.FINAL : has('window') ? STAGE.WINDOWS : select.stage
+  const stage = Math.max(
+    select.stage,
+    has('required') ? STAGE.FINAL : has('window') ? STAGE.WINDOWS : STAGE.ROWS,
+  )
   return { select: { ...select, stage }, items }
 }
 
 function project(input: Select, named: NamedNodes, keepsOthers: boolean, scope: StepScope): Select {
-  const { select, items } = perRow(input, named.map(([, node]) => node), scope)
+  const nodes = named.map(([, node]) => node)
+  const { select, items } = perRow(openedFor(input, nodes, scope), nodes, scope)
   const added = named.map(([name], at) => [name, items[at]!] as const)
   return { ...select, columns: scope.columns(keepsOthers ? new Map([...select.columns, ...added]) : added) }
 }
@@ -70,11 +88,10 @@ function filter(input: Select, condition: ExpressionNode, scope: StepScope): Sel
   const opened = scope.opened(input, STAGE.WINDOWS, [condition])
   const { select, items } = perRow(opened, [condition], scope)
   const { sql, kind } = items[0]!
-  if (kind === 'window' || (kind === 'required' && hasRole(partsOf([condition]), 'window')))
+  if (kind === 'window' || hasRole(partsOf([condition]), 'window'))
     return { ...select, qualify: [...select.qualify, sql] }
   // QUALIFY needs a window function, and WHERE would hide rows from the earlier windows.
-  if (opened.stage === STAGE.WINDOWS && select.stage === STAGE.WINDOWS)
-    return filter(scope.wrapped(opened), condition, scope)
+  if (opened.stage === STAGE.WINDOWS) return filter(scope.wrapped(opened), condition, scope)
   if (select.groupBy.length > 0) return { ...select, having: [...select.having, sql] }
   return { ...select, where: [...select.where, sql] }
 }
@@ -83,9 +100,7 @@ function sort(input: Select, keys: readonly SortKey[], scope: StepScope): Select
   const nodes = keys.map(({ node }) => node)
   const unsorted = input.limit === undefined ? input : scope.wrapped(input)
   const sortsDistinct = unsorted.distinct?.length === 0 && nodes.every(({ kind }) => kind === 'column')
-  const { select, items } = sortsDistinct
-    ? { select: unsorted, items: nodes.map(node => scope.render(node, [unsorted])) }
-    : perRow(unsorted, nodes, scope)
+  const { select, items } = perRow(sortsDistinct ? unsorted : openedFor(unsorted, nodes, scope), nodes, scope)
   const order = keys.map(({ direction }, at) => ({ item: items[at]!, direction }))
   // DuckDB refuses to sort by a constant NULL.
   return { ...select, order: order.filter(({ item }) => !/^\$\w+$/.test(item.sql)) }
@@ -103,7 +118,10 @@ function aggregate(input: Select, keys: readonly string[], named: NamedNodes, sc
   if (keys.length === 0 && !hasTemplate && !hasRole(parts, 'aggregate'))
     throw scope.error('it needs an aggregate, such as count()')
   // Without keys, only its aggregates make a SELECT return one row.
-  const results = items.map(([name, item]): [string, Item] => [name, keys.length > 0 ? item : { ...item, kind: 'required' }])
+  const results = items.map(([name, item]): [string, Item] => [
+    name,
+    keys.length > 0 ? item : { ...item, kind: 'required' },
+  ])
   return {
     ...select,
     columns: scope.columns([...groups, ...results]),
@@ -115,7 +133,9 @@ function aggregate(input: Select, keys: readonly string[], named: NamedNodes, sc
 
 function checkGrouped(node: ExpressionNode, keys: readonly string[], scope: StepScope): void {
   if (node.kind === 'column' && !keys.includes(node.name))
-    throw scope.error(`${JSON.stringify(node.name)} is no key of groupBy(), so it needs an aggregate, such as first()`)
+    throw scope.error(
+      `${JSON.stringify(node.name)} is no key of groupBy(), so it needs an aggregate, such as first()`,
+    )
   if (node.kind === 'call' && node.role === 'scalar')
     for (const operand of node.operands) checkGrouped(operand, keys, scope)
 }

@@ -9,7 +9,8 @@ import type { Shape } from './shape.ts'
 export interface Select {
   from: readonly (string | Subquery)[]
   columns: ReadonlyMap<string, Item>
-  stage: Stage
+  /** One of `STAGE`. */
+  stage: number
   where: readonly string[]
   groupBy: readonly string[]
   having: readonly string[]
@@ -22,7 +23,6 @@ export interface Select {
 
 /** The last phase of evaluation that a SELECT uses. No step can be merged into a `FINAL` one. */
 export const STAGE = { ROWS: 0, GROUPS: 1, WINDOWS: 2, FINAL: 3 } as const
-export type Stage = (typeof STAGE)[keyof typeof STAGE]
 
 /** An expression over the tables of FROM. A `required` one may decide the number of rows, even if nothing reads it. */
 export interface Item extends Term {

@@ -8,7 +8,13 @@ import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
  * - `wide`: declared as a number, although DuckDB may compute it as an integer of more than 32 bits; never nested
  * - `date`: a DATE
  */
-export type Shape = 'bigint' | 'wide' | 'date' | 'other' | { item: Shape } | { fields: ReadonlyMap<string, Shape> }
+export type Shape =
+  | 'bigint'
+  | 'wide'
+  | 'date'
+  | 'other'
+  | { item: Shape }
+  | { fields: ReadonlyMap<string, Shape> }
 
 /** The shape of a stored or declared SQL type. */
 export function shapeOf(type: string): Shape {

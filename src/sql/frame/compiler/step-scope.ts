@@ -3,7 +3,7 @@ import { nameDistance } from '../../../base/name-distance.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Bindings } from './bindings.ts'
 import type { CallNode, ExpressionNode } from './expression-tree.ts'
-import { asTable, orderBy, selectAll, STAGE, type Item, type Select, type Stage } from './select.ts'
+import { asTable, orderBy, selectAll, STAGE, type Item, type Select } from './select.ts'
 import { valueShape } from './shape.ts'
 import { stepError } from './step-error.ts'
 import type { FrameStep } from './step.ts'
@@ -47,7 +47,8 @@ export class StepScope {
       if (name === '' || name === '__proto__' || name.includes('\0'))
         throw this.error(`no column can be named ${shown}`)
       if (other === shown) throw this.error(`the result would have two columns ${shown}: ${advice}`)
-      if (other !== undefined) throw this.error(`SQL cannot tell the columns ${other} and ${shown} apart: ${advice}`)
+      if (other !== undefined)
+        throw this.error(`SQL cannot tell the columns ${other} and ${shown} apart: ${advice}`)
       taken.set(folded(name), shown)
       columns.set(name, item)
     }
@@ -62,7 +63,7 @@ export class StepScope {
   }
 
   /** Returns the same rows as a SELECT that has not gone beyond `stage`, and into which these expressions fit. */
-  opened(select: Select, stage: Stage, nodes: readonly ExpressionNode[] = []): Select {
+  opened(select: Select, stage: number, nodes: readonly ExpressionNode[] = []): Select {
     const parts = partsOf(nodes)
     const isLong = (node: ExpressionNode): boolean =>
       node.kind === 'column' && (select.columns.get(node.name)?.sql.length ?? 0) > COPIED_CHARS_MAX
