@@ -11,8 +11,8 @@ export interface Dataset extends Operand {
   readonly typeSources?: ReadonlySet<TypeSource | undefined> | undefined
 }
 
-/** Finds the column types of a query or of files. */
-export type TypeSource = (options: AbortOptions) => Promise<ColumnTypes>
+/** Finds the column types of a query or of files. With `asValues`, a BIGINT that is read as a number is a DOUBLE. */
+export type TypeSource = (options: AbortOptions & { asValues?: boolean }) => Promise<ColumnTypes>
 
 export function derived({ environment }: Dataset, lineage: Lineage): Dataset {
   return { environment, lineage }

@@ -1,4 +1,5 @@
 import { callSite } from '../call-site.ts'
+import type { QueryText } from '../plan/query-trace.ts'
 import { partitionCount } from './arguments.ts'
 import {
   builtin,
@@ -62,7 +63,7 @@ export function deferred(
   parents: readonly Lineage[],
   label: string,
   make: (probe: Probe) => Promise<Lineage>,
-  sql?: string,
+  sql?: QueryText,
 ): Lineage {
   return { op: 'deferred', ...origin(label), parents, make, ...(sql !== undefined && { sql }) }
 }

@@ -15,7 +15,7 @@ import type {
   TextSplit,
   TolerantText,
 } from '../plan/plan.ts'
-import type { TracedStep } from '../plan/query-trace.ts'
+import type { QueryText, TracedStep } from '../plan/query-trace.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import type { RddMarks } from './frozen-node.ts'
 
@@ -163,7 +163,7 @@ export type Lineage = LineageBase &
         parents: readonly Lineage[]
         make: (probe: Probe) => Promise<Lineage>
         /** The text of the query that it plans. */
-        sql?: string
+        sql?: QueryText
       }
   )
 

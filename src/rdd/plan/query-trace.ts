@@ -76,6 +76,9 @@ export interface TracedStep extends Omit<QueryStep, 'inputs'> {
   gives?: 'rows' | 'files'
 }
 
+/** The text of a DataFrame's query is known only once its sources are resolved. */
+export type QueryText = string | (() => string)
+
 interface QueryAction extends AbortOptions {
   labels?: { group?: string; query?: QueryTrace }
 }
@@ -86,15 +89,15 @@ export class QueryTrace {
   id: string | undefined
   /** The action's signal. Steps have their own, which also abort when the planner abandons them. */
   readonly signal: AbortSignal | undefined
-  readonly #text: string
+  readonly #text: QueryText
   readonly #group: string | undefined
   readonly #runsLast: boolean
   readonly #startedMs = performance.now()
   readonly #steps = new Map<TracedStep, number>()
 
   /** @param runsLast False when the last step does not run, or runs detached. */
-  constructor(text: string, { labels, signal }: QueryAction, runsLast: boolean) {
-    this.#text = text.trim().replaceAll(/(?:https?|s3a?):\/\/[^\s'"]+/gi, withoutSecrets)
+  constructor(text: QueryText, { labels, signal }: QueryAction, runsLast: boolean) {
+    this.#text = text
     this.#group = labels?.group
     this.signal = signal
     this.#runsLast = runsLast
@@ -111,7 +114,9 @@ export class QueryTrace {
     const own = inner ?? all.at(-1)
     const step = own && this.#steps.get(own)
     const isResult = own?.gives === 'files' || (own?.gives === 'rows' && deliversLastStep(plan))
-    const text = cut(this.#text, QUERIES.textChars)
+    const sql = typeof this.#text === 'string' ? this.#text : this.#text()
+    const shown = sql.trim().replaceAll(/(?:https?|s3a?):\/\/[^\s'"]+/gi, withoutSecrets)
+    const text = cut(shown, QUERIES.textChars)
     return {
       query: {
         id,
@@ -145,10 +150,10 @@ export class QueryTrace {
 }
 
 /** Makes the action a query, unless it is one already. */
-export function beginQuery(action: QueryAction, text: string, runsLast = true): void {
+export function beginQuery(action: QueryAction, text: QueryText, runsLast = true): void {
   const { labels } = action
   // A non-string text is refused later, when the query is bound.
-  if (labels !== undefined && typeof text === 'string')
+  if (labels !== undefined && (typeof text === 'string' || typeof text === 'function'))
     labels.query ??= new QueryTrace(text, action, runsLast)
 }
 

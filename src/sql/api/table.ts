@@ -16,7 +16,7 @@ import {
   type Sink,
 } from '../../rdd/lineage/saved-lineage.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
-import { beginQuery } from '../../rdd/plan/query-trace.ts'
+import { beginQuery, type QueryText } from '../../rdd/plan/query-trace.ts'
 import type { StorageLevel, StorageLevelName } from '../../rdd/plan/storage-level.ts'
 import type { ActionContext, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
 import { queryRows, saveAsTable, writeToTable, type RowsOpener } from './table-saving.ts'
@@ -40,6 +40,11 @@ export interface ExplainOptions extends Pick<ActionOptions, 'signal' | 'optimize
   analyze?: boolean
 }
 
+type NewQuery = (options: ActionContext['options']) => Promise<SqlQuery>
+
+/** The query of a table, for a DataFrame to read. */
+export let queryOf: (table: Table<object>, options: ActionContext['options']) => Promise<SqlQuery>
+
 /** Retains a table's query for other queries to read. Until it is released, all actions return the same rows. */
 export let holdQuery: (table: Table<object>) => HeldSource<SqlQuery>
 
@@ -61,19 +66,22 @@ export function writeTable(
  * SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND, BAD_CONTENT, or any error of a job.
  */
 export class Table<Row extends object = Record<string, unknown>> extends RDD<Row> {
-  readonly #newQuery: () => Promise<SqlQuery>
+  readonly #newQuery: NewQuery
   /** The statement as the user wrote it. */
-  readonly #text: string
-  #query: Lazy<SqlQuery>
+  readonly #text: QueryText
+  #query: Lazy<SqlQuery, ActionContext['options']>
   /** How many registered names and `tables` options refer to this table. */
   #referenceCount = 0
 
   /** @internal */
-  constructor(environment: DatasetEnvironment, text: string, newQuery: () => Promise<SqlQuery>) {
+  constructor(environment: DatasetEnvironment, text: QueryText, newQuery: NewQuery) {
     super(
       environment,
       deferred([], 'sql', async probe => (await this.#preparedQuery(probe)).rows(probe), text),
-      new Set([async options => (await this.#query.get(options)).rowTypes({ runsJobs: false, options })]),
+      new Set([
+        async ({ asValues, ...options }) =>
+          (await this.#query.get(options)).rowTypes({ runsJobs: false, options }, asValues),
+      ]),
     )
     this.#text = text
     this.#newQuery = newQuery
@@ -86,6 +94,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
     }
+    queryOf = (table, options) => table.#query.get(options)
     rowsOf = table => queryRows(action => table.#preparedQuery(action))
   }
 
@@ -109,7 +118,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    */
   async columns(options: Pick<ActionOptions, 'signal' | 'optimize'> = {}): Promise<readonly Column[]> {
     const action = this.#planningContext(false, options)
-    return (await (await this.#query.get(options)).columns(action)).map(({ name, type }) => ({ name, type }))
+    const query = await this.#query.get(action.options)
+    return (await query.columns(action)).map(({ name, type }) => ({ name, type }))
   }
 
   /**
@@ -235,7 +245,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
-    const { timeZone } = await this.#query.get({ signal: options?.signal })
+    const { timeZone } = await this.#query.get(this.#planningContext(false, options ?? {}).options)
     return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, timeZone)
   }
 

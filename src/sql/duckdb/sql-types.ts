@@ -1,4 +1,5 @@
 import { parseColumnType, sqlName, structType } from '../../rdd/io/formats/schema/column-types.ts'
+import type { RowOptions } from '../../rdd/plan/fragment.ts'
 
 /** A parsed type from DESCRIBE. `text` is always the full type name. */
 export type SqlType = { text: string } & (
@@ -58,6 +59,21 @@ export function withLists(value: string, type: string): { value: string; type: S
 /** The type as DuckDB names it. @throws PLAN_INVALID */
 export function sqlTypeOf(column: string, text: string): string {
   return sqlName(parseColumnType(column, text))
+}
+
+/** The types whose JavaScript values depend on options. What follows the word tells a type from a field of that name. */
+const CONVERTED = new RegExp(
+  `${QUOTED}|\\b(?:(U?(?:BIGINT|HUGEINT))|(DECIMAL\\(\\d+, ?\\d+\\))|(DATE|TIMESTAMP\\w*(?: WITH TIME ZONE)?))(?=[,)[]|$)`,
+  'g',
+)
+
+/** The type that gives, without options, the JavaScript values that `type` gives with these. */
+export function valueTypeOf(type: string, { integers, decimals, dates, asText }: RowOptions): string {
+  if (asText === true) return 'VARCHAR'
+  return type.replaceAll(CONVERTED, (found, integer?: string, decimal?: string, date?: string) => {
+    if (integer && integers === 'number') return 'DOUBLE'
+    return (decimal && decimals === 'string') || (date && dates === 'string') ? 'VARCHAR' : found
+  })
 }
 
 /** The type under which the JavaScript values of an SQL type are written again. The writer may lack it. */

@@ -1,4 +1,5 @@
-/** Where the rows of a DataFrame come from. */
+/** Where the rows of a DataFrame come from. Only the code that runs a DataFrame knows what it stands for. */
 export interface FrameSource {
-  kind: string
+  /** What the query and its plan call it. */
+  name: string
 }

@@ -16,7 +16,7 @@ import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'
 import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
-import { rowTypeOf } from '../../duckdb/sql-types.ts'
+import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
 import { duckTypeOf, fieldNamed, isInstant, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, isWidened, locateFiles, partitionFields } from './data-files.ts'
@@ -72,7 +72,7 @@ export function parquetSource(
       }
     },
   }
-  const types: TypeSource = async ({ signal }) => {
+  const types: TypeSource = async ({ signal, asValues = false }) => {
     await sketch({ lineage, environment }, { signal })
     const all =
       fields === undefined
@@ -90,7 +90,8 @@ export function parquetSource(
       !Object.hasOwn(folders, name) &&
       options.columns?.includes(name) !== false &&
       !(options.binary === 'string' && /\bBLOB\b/.test(type))
-    return Object.fromEntries(Object.entries(all).filter(([name, type]) => isRead(name, type)))
+    const read = Object.entries(all).filter(([name, type]) => isRead(name, type))
+    return Object.fromEntries(read.map(([name, type]) => [name, valueTypeOf(type, asValues ? options : {})]))
   }
   return { lineage, types }
 }

@@ -12,6 +12,8 @@ import { withPlainScan } from '../../../rdd/optimizer/query-rule.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { inlinedQuery } from './inlined-query.ts'
 import type { Binding } from './pins.ts'
 import { plainScanOf } from './plain-scan.ts'
 import { tokensOf } from '../../parser/tokens.ts'
@@ -32,7 +34,7 @@ import { bucketByBucket, reading, type SqlStep, type Step } from '../../planner/
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import type { ColumnTypes } from '../../../rdd/io/formats/schema/column-types.ts'
-import { rowTypeOf, sqlTypeOf } from '../../duckdb/sql-types.ts'
+import { rowTypeOf, sqlTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i
 
@@ -42,7 +44,7 @@ type Result = { relation: Exchange; steps: SqlStep[] }
 /** Materializes a lineage, and returns one that reads its partitions from replicated files. */
 type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
 
-interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'>, Binding {
+export interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'>, Binding {
   store: Store
 }
 
@@ -121,6 +123,10 @@ export class SqlQuery implements ComputedSource {
     return this.#isStored || this.#storedRows !== undefined
   }
 
+  get options(): QueryOptions {
+    return this.#options
+  }
+
   get timeZone(): string {
     return this.#spec.settings.timeZone
   }
@@ -133,13 +139,24 @@ export class SqlQuery implements ComputedSource {
     return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
   }
 
-  /** The types that its rows keep when they are saved, or read by another query. */
-  async rowTypes(action: ActionContext): Promise<ColumnTypes> {
+  /**
+   * The types that its rows keep when they are saved, or read by another query.
+   * @param asValues The types that give the same JavaScript values when they are read without options.
+   */
+  async rowTypes(action: ActionContext, asValues = false): Promise<ColumnTypes> {
     const columns = this.#options.asText === true ? [] : await this.columns(action)
     // Strings may have microseconds, which the type of a Date lacks.
     const typeOf = ({ type, isInstant }: SourceColumn): string =>
       isInstant && this.#options.dates !== 'string' ? type : rowTypeOf(type)
-    return Object.fromEntries(columns.map(each => [each.name, typeOf(each)]))
+    const options = asValues ? this.#options : {}
+    return Object.fromEntries(columns.map(each => [each.name, valueTypeOf(typeOf(each), options)]))
+  }
+
+  /** The cheapest table with the rows of this query, for a DataFrame to read. */
+  async inlined(binder: Binder, action: ActionContext): Promise<TableSource> {
+    // Only a binding of its own sets the parameters, and checks the declared columns.
+    if (this.#spec.parameters.size > 0 || this.#options.columns !== undefined) await this.columns(action)
+    return this.isStored ? this : await inlinedQuery(this, this.#spec, binder, action)
   }
 
   async steps(action: ActionContext): Promise<SqlStep[]> {
@@ -159,9 +176,10 @@ export class SqlQuery implements ComputedSource {
         ? await this.#plan(action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
     const [options, { settings }] = [rowOptionsOf(this.#options), this.#spec]
-    const lineage = fragmentOf(last, { kind: 'rows', options }, settings)
+    const step = this.delivered(last)
+    const lineage = fragmentOf(step, { kind: 'rows', options }, settings)
     lineage.step.gives = 'rows'
-    const plain = scan && plainScanOf(scan, last, options, settings)
+    const plain = scan && step === last && plainScanOf(scan, last, options, settings)
     return plain ? { ...lineage, fragment: withPlainScan(lineage.fragment, plain) } : lineage
   }
 
@@ -277,8 +295,17 @@ export class SqlQuery implements ComputedSource {
     return action.runsJobs ? (this.#planned ??= planned) : planned
   }
 
+  /** The last step, as it runs for rows that go to JavaScript. */
+  protected delivered(last: Step): Step {
+    return last
+  }
+
+  protected bind<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {
+    return withBound(this.#spec, action, use)
+  }
+
   #bound<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {
-    return withBound(this.#spec, action, query => {
+    return this.bind(action, query => {
       checkColumns(query.columns, this.#options)
       this.#columns = query.columns
       return use(query)
