@@ -1,4 +1,5 @@
 import type { Expr } from './columns/expr.ts'
+import type { Widened } from './columns/value-types.ts'
 import type { JoinType } from './compiler/step.ts'
 
 /** How each step of a DataFrame changes the type of its rows. */
@@ -84,7 +85,7 @@ export type Refused<Names, Problem extends string> = [Names] extends [never]
   : { [Key in Problem]: Names }
 
 /** The names that both rows certainly have. */
-export type SharedNames<A, B> = string extends keyof A | keyof B ? never : keyof A & keyof B
+type SharedNames<A, B> = string extends keyof A | keyof B ? never : keyof A & keyof B
 
 /** Refuses a join whose result would have two columns of one name. */
 export type Joinable<Left, Right, Keys, Type> = Type extends 'semi' | 'anti'
@@ -92,9 +93,22 @@ export type Joinable<Left, Right, Keys, Type> = Type extends 'semi' | 'anti'
   : Refused<Exclude<SharedNames<Left, Right>, Keys>, 'rename or drop these columns of both sides'>
 
 /** The names that only one of the rows has. */
-export type UnsharedNames<A, B> = string extends keyof A | keyof B
+type UnsharedNames<A, B> = string extends keyof A | keyof B
   ? never
   : Exclude<keyof A | keyof B, keyof A & keyof B>
+
+/** The shared columns whose values are of different kinds, such as text and numbers. */
+type Mismatched<A, B, Name = SharedNames<A, B>> = Name extends keyof A & keyof B
+  ? [NonNullable<B[Name]>] extends [Widened<NonNullable<A[Name]>>]
+    ? never
+    : [NonNullable<A[Name]>] extends [Widened<NonNullable<B[Name]>>]
+      ? never
+      : Name
+  : never
+
+/** Refuses a union of columns that do not match. */
+export type Unitable<A, B, AllowsMissing> = Refused<Mismatched<A, B>, 'cast these columns to one type'> &
+  Refused<AllowsMissing extends true ? never : UnsharedNames<A, B>, 'one side lacks these columns'>
 
 /** The rows of a union. A column that one side lacks is nullable. */
 export type United<A, B> = string extends keyof A | keyof B
@@ -110,5 +124,16 @@ export type ListName<Row> = string extends keyof Row
   ? string
   : { [Name in ColumnName<Row>]: Row[Name] extends readonly unknown[] | null ? Name : never }[ColumnName<Row>]
 
-/** The elements of a list. */
-export type Element<List> = 0 extends 1 & List ? List : List extends readonly (infer Item)[] ? Item : never
+type Element<List> = 0 extends 1 & List ? List : List extends readonly (infer Item)[] ? Item : never
+
+/** `Row` with the elements of a list in its place. */
+export type Exploded<Row, Name, IsOuter> = With<
+  Row,
+  { [Key in Name & keyof Row]: Element<Row[Key]> | (true extends IsOuter ? null : never) }
+>
+
+/** `Row` without NULLs in these columns. */
+export type NotNull<Row, Names extends keyof Row> = With<Row, { [Name in Names]: NonNullable<Row[Name]> }>
+
+/** Those of the names that the row certainly lacks. */
+export type UnknownNames<Row, Names> = Exclude<Names, keyof Row>

@@ -47,3 +47,7 @@ export interface RenderContext {
   /** `ORDER BY …` for aggregates that depend on the order of their rows. Empty unless the DataFrame is sorted. */
   readonly orderBy: string
 }
+
+export function columnNode(name: string): ColumnNode {
+  return { kind: 'column', name, side: 0 }
+}

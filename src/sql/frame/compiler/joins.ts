@@ -1,4 +1,4 @@
-import { columnNode } from './operations.ts'
+import { columnNode } from './expression-tree.ts'
 import { selectAll, STAGE, type Item, type Select } from './select.ts'
 import { commonShape } from './shape.ts'
 import type { StepScope } from './step-scope.ts'

@@ -1,4 +1,4 @@
-import type { ExpressionNode, SortKey } from './expression-tree.ts'
+import { columnNode, type ExpressionNode, type SortKey } from './expression-tree.ts'
 import { STAGE, type Item, type Select } from './select.ts'
 import { itemShape } from './shape.ts'
 import { hasRole, partsOf, type StepScope } from './step-scope.ts'
@@ -48,10 +48,6 @@ export function applied(step: Unary, input: Select, scope: StepScope): Select {
     case 'explode':
       return explode(input, step.name, step.isOuter, scope)
   }
-}
-
-export function columnNode(name: string): ExpressionNode {
-  return { kind: 'column', name, side: 0 }
 }
 
 /** Returns the same rows as a SELECT that can also compute these expressions for each of them. */
