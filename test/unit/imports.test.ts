@@ -173,11 +173,11 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'deleted-rows file-types parquet-bytes parquet-reader parquet-values stored-names table-rows typed-folder writer/index writer/row-group',
+        'deleted-rows file-types parquet-bytes parquet-reader parquet-values stored-names table-rows typed-folder writer/*',
     },
     { schema: '*' },
   ],
-  'src/rdd/io/formats/parquet': [{ writer: 'column-writers index row-errors row-group' }],
+  'src/rdd/io/formats/parquet': [{ writer: 'column-writers index leaf-column row-errors row-group' }],
   'src/rdd/lineage': [{ operators: '*' }],
   'src/rdd/plan': [{ inputs: '*', schema: 'detached-schema fields fragment-schema plan-schema task-schema' }],
   'src/rdd/scheduler': [{ state: '*' }],

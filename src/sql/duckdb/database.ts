@@ -17,6 +17,7 @@ import { invariant } from '../../base/errors.ts'
 import { decodeRows } from '../../rows/index.ts'
 import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
 import type { Library } from './library.ts'
+import { FunctionSlots, signatureOf, type Signatures, type VectorFunction } from './function-slots.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
@@ -45,6 +46,7 @@ interface Instance {
   /** The only directory that the instance may access. It exists while the instance is in use. */
   directory: string
   settings: Map<string, string>
+  functions?: FunctionSlots
 }
 
 /** Keyed by directory prefix. */
@@ -53,6 +55,8 @@ const idle = new Map<string, Instance[]>()
 export interface DatabaseOptions extends AbortOptions {
   /** The path of its directory begins with this. @default in the system's temporary directory */
   prefix?: string
+  /** The functions that will be defined. With them, an instance that has had the same signatures can be reused. */
+  functions?: Signatures | undefined
 }
 
 /** An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions. */
@@ -86,10 +90,12 @@ export class Database implements AsyncDisposable {
   /** @internal */
   static async open(
     library: Library,
-    { prefix = temporaryPrefix(), signal }: DatabaseOptions,
+    { prefix = temporaryPrefix(), signal, functions = new Map() }: DatabaseOptions,
   ): Promise<Database> {
     const instance =
-      idle.get(prefix)?.pop() ?? (await lockedInstance(library, resolve(prefix + randomUUID())))
+      takeIdle(prefix, signatureOf(functions)) ??
+      takeIdle(prefix, '') ??
+      (await lockedInstance(library, resolve(prefix + randomUUID())))
     return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
   }
 
@@ -100,6 +106,13 @@ export class Database implements AsyncDisposable {
     settings.delete(name)
     await this.run(`SET GLOBAL ${name} = ${literal(value)}`)
     settings.set(name, value)
+  }
+
+  /** Makes functions callable until disposal. It can be called once. @internal */
+  define(functions: ReadonlyMap<string, VectorFunction>): void {
+    this.#checkOpen()
+    this.#instance.functions ??= new FunctionSlots(this.#connection, functions)
+    this.#instance.functions.fill(functions)
   }
 
   /** Closes the instance on disposal instead of pooling it, which returns its memory to the system. */
@@ -134,9 +147,9 @@ export class Database implements AsyncDisposable {
   /** @returns how many rows the last statement wrote @throws DuckError, or the signal's reason */
   async run(sql: string): Promise<number> {
     const connection = this.#connection
-    return (
-      await this.#enqueue(() => (isMainThread ? connection.run(sql) : this.#stepwise(connection.start(sql))))
-    ).rowsChanged
+    const start = (): Promise<DuckDBResult> =>
+      this.#isStepwise ? this.#stepwise(connection.start(sql)) : connection.run(sql)
+    return (await this.#enqueue(start)).rowsChanged
   }
 
   /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
@@ -169,7 +182,7 @@ export class Database implements AsyncDisposable {
   async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
     const connection = this.#connection
     const result = await this.#enqueue(() =>
-      isMainThread ? connection.stream(sql) : this.#stepwise(connection.startStream(sql)),
+      this.#isStepwise ? this.#stepwise(connection.startStream(sql)) : connection.stream(sql),
     )
     for (;;) {
       const chunk = await this.#enqueue(() => result.fetchChunk())
@@ -177,9 +190,15 @@ export class Database implements AsyncDisposable {
       yield chunk
     }
     if (result.returnType !== this.library.ResultReturnType.INVALID) return
+    this.#instance.functions?.rethrow()
     // A failed stream ends without an error. Running the query again without streaming raises it.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
     throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
+  }
+
+  /** Steps run on this thread, where DuckDB would wait forever for the event loop to call a function. */
+  get #isStepwise(): boolean {
+    return !isMainThread && this.#instance.functions === undefined
   }
 
   /** Executes in short native calls, because a worker thread cannot be terminated during one. */
@@ -211,6 +230,7 @@ export class Database implements AsyncDisposable {
       signal?.throwIfAborted()
       const error = new DuckError(cause)
       this.#isDiscarded ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
+      this.#instance.functions?.rethrow()
       throw error
     } finally {
       signal?.removeEventListener('abort', interrupt)
@@ -228,13 +248,22 @@ export class Database implements AsyncDisposable {
     await this.#last
     const { duckdb, directory } = this.#instance
     this.#connection.closeSync()
+    this.#instance.functions?.clear()
     const waiting = idle.get(this.#prefix) ?? []
+    idle.set(this.#prefix, waiting)
     // An instance that has spilled expects its directory to persist, so it cannot be reused.
-    const isReusable = !this.#isDiscarded && waiting.length < IDLE_MAX && !existsSync(join(directory, SPILL))
-    if (isReusable) idle.set(this.#prefix, [...waiting, this.#instance])
+    const isReusable = !this.#isDiscarded && !existsSync(join(directory, SPILL))
+    if (isReusable) waiting.push(this.#instance)
     else duckdb.closeSync()
+    if (waiting.length > IDLE_MAX) waiting.shift()!.duckdb.closeSync()
     if (this.#files > 0) rmSync(directory, { recursive: true, force: true })
   }
+}
+
+function takeIdle(prefix: string, signature: string): Instance | undefined {
+  const waiting = idle.get(prefix) ?? []
+  const at = waiting.findLastIndex(({ functions }) => (functions?.signature ?? '') === signature)
+  return at < 0 ? undefined : waiting.splice(at, 1)[0]
 }
 
 async function lockedInstance({ DuckDBInstance }: Library, directory: string): Promise<Instance> {

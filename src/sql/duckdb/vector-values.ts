@@ -3,7 +3,7 @@ import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import { textDecoderOf } from '../../rdd/io/formats/stored-values.ts'
 import { objectBuilder } from '../../rows/codec/row-builder.ts'
-import type { Library } from '../duckdb/library.ts'
+import type { Library } from './library.ts'
 
 /** Reads DuckDB's vectors in the layout of its C API. The library makes a native call for each long string. */
 
@@ -21,8 +21,8 @@ interface Vector {
 }
 
 /** A string's entry is its length, then its bytes or a prefix and a pointer. A list's is its offset and length. */
-const ENTRY_BYTES = 16
-const INLINED_BYTES_MAX = 12
+export const ENTRY_BYTES = 16
+export const INLINED_BYTES_MAX = 12
 /** Bounds the copy of adjacent strings. */
 const RUN_BYTES_MAX = 2 ** 20
 
@@ -44,6 +44,7 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
     const { buffer, byteOffset } = api.vector_get_data(handle, size * ENTRY_BYTES)
     return new Uint32Array(buffer, byteOffset, 4 * size)
   }
+  if (type.typeId === duckdb.DuckDBTypeId.SQLNULL) return rows.map(() => null)
   if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(api, entries(), rows)
   if (type.typeId === duckdb.DuckDBTypeId.LIST) {
     const [items, count] = [api.list_vector_get_child(handle), api.list_vector_get_size(handle)]
