@@ -28,7 +28,8 @@ export type {
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
 export { createLocal } from './node/local/create-local.ts'
 export type { ShoalContext } from './node/shoal-context.ts'
-export { Table } from './sql/index.ts'
+export { DataFrame, Table } from './sql/index.ts'
+export type { FrameReader, GroupedFrame, JoinType, ShowOptions, UntypedRow } from './sql/index.ts'
 export type {
   ActionOptions,
   BadRecords,

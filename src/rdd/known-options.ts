@@ -6,7 +6,7 @@ import { directCaller } from './call-site.ts'
 export type Warn = (text: string) => void
 
 /** The names of an options type, as a value. Use it with `satisfies`. An option that has options itself lists these. */
-export type OptionNames<Options> = Record<keyof Options, object | true>
+export type OptionNames<Options> = Record<keyof Options, object | string | true>
 
 /** Where a method takes its options, and their names. For a reduction also the method that takes a start value. */
 export type OptionsRule = readonly [position: number, names: object, withStartValue?: string]

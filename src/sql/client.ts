@@ -1,7 +1,13 @@
 /** The entry point for requesters. It loads neither the task engine nor, before the first query, the planner. */
+export { DataFrame, type GroupedFrame } from './api/data-frame.ts'
 export type { ExecuteOptions, StatementResult } from './api/execute.ts'
+export type { ShowOptions } from './api/frame-actions.ts'
+export type { FrameReader } from './api/frame-reader.ts'
 export type { Preview } from './api/query-engine.ts'
 export { previewOf, SqlContext } from './api/sql-context.ts'
 export type { SqlOptions, TableOptions, WorkersOf } from './api/table-registry.ts'
 export { Table } from './api/table.ts'
+export { plainPages, titleOf } from './api/text-table.ts'
 export { duckdbVersion } from './duckdb/library.ts'
+export type { JoinType } from './frame/compiler/step.ts'
+export type { UntypedRow } from './frame/row-types.ts'

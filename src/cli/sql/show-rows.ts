@@ -1,16 +1,13 @@
 import { printable } from '../../base/printable.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
-import { table as drawn, type Column } from '../terminal/table.ts'
+import { table as drawn } from '../terminal/table.ts'
 import { colors, errorColors, note, print, printBytes } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
-import type { StatementResult, Table } from '../../sql/client.ts'
+import { plainPages, titleOf, type StatementResult, type Table } from '../../sql/client.ts'
 
 const TERMINAL_ROWS = 100
 /** Rows buffered to compute column widths. */
 const PAGE_ROWS = 1_000
-/** One long value must not make all later rows as long. */
-const PADDED_CHARS_MAX = 120
-const NUMBER_TYPE = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
 
 interface ShowOptions {
   /** @default 100 on a terminal, else all */
@@ -44,13 +41,11 @@ async function showRows(table: Table, options: ShowOptions): Promise<void> {
     isAside ? note(text) : await printBytes(Buffer.from(`${forTerminal(text)}\n`))
   const startMs = performance.now()
   const columns = await table.columns({ signal })
-  const titles = columns.map(({ name, type }): Column => ({
-    title: printable(name),
-    align: NUMBER_TYPE.test(type) ? 'right' : 'left',
-  }))
   const rows =
     maxRows <= PAGE_ROWS ? await table.take(maxRows + 1, { signal }) : table.toLocalIterator({ signal })
-  const draw = process.stdout.isTTY ? (some: string[][]) => drawn(titles, some) : plainPages(titles)
+  const draw = process.stdout.isTTY
+    ? (some: string[][]) => drawn(columns.map(titleOf), some)
+    : plainPages(columns)
   const page: string[][] = []
   let count = 0
   for await (const row of rows) {
@@ -63,23 +58,6 @@ async function showRows(table: Table, options: ShowOptions): Promise<void> {
   if (count > maxRows) note(`only the first ${counted(maxRows, 'row')}${isAside ? '' : `: ${more}`}`)
   else if (process.stdout.isTTY)
     note(errorColors.dim(`${counted(count, 'row')}, ${humanMs(performance.now() - startMs)}`))
-}
-
-/**
- * Formats pages for a pipe, with one header. The terminal's table measures each character, which is too slow for many
- * rows.
- */
-function plainPages(columns: readonly Column[]): (rows: string[][]) => string {
-  let widths: number[] = []
-  const padded = (cell: string, at: number): string =>
-    columns[at]!.align === 'right' ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!)
-  return rows => {
-    const lines = widths.length === 0 ? [columns.map(({ title }) => title), ...rows] : rows
-    widths = columns.map((_, at) =>
-      Math.min(PADDED_CHARS_MAX, Math.max(widths[at] ?? 0, ...lines.map(line => line[at]!.length))),
-    )
-    return lines.map(line => line.map(padded).join('  ').trimEnd()).join('\n')
-  }
 }
 
 function cellOf(value: unknown): string {

@@ -23,8 +23,9 @@ import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { JobGroups } from './job-groups.ts'
 import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
+import type { ColumnTypes } from '../io/formats/schema/column-types.ts'
 import { insideOf, RDD } from './rdd.ts'
-import type { TableSink } from './table-sink.ts'
+import type { FrameTypes, TableSink } from './table-sink.ts'
 
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
 declare module './environment.ts' {
@@ -42,6 +43,10 @@ export interface ContextExtension {
   /** Returns the instance of the subclass. */
   context: () => ExtendedContext
   tableSink: TableSink
+  toFrame<Row extends object, Types extends ColumnTypes>(
+    rdd: RDD<Row>,
+    options?: FrameTypes<Row, Types>['options'],
+  ): FrameTypes<Row, Types>['frame']
 }
 
 /** Options of `jsonLines`. */

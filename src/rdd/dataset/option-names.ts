@@ -152,6 +152,7 @@ export const RDD_OPTIONS = {
       txnVersion: true,
     },
   ],
+  toDF: [0, { columns: true, types: true, timeZone: true, tuning: true }],
   detached: [0, { ...JOB, ttlMs: true } satisfies OptionNames<DetachOptions>],
   checkpoint: [1, ACTION],
   localCheckpoint: [0, ACTION],

@@ -3,6 +3,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions, SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
+import type { ColumnTypes } from '../io/formats/schema/column-types.ts'
 import { useCallerStacks } from '../call-site.ts'
 import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
@@ -56,7 +57,7 @@ import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
 import { saveAsParquet, saveWithColumns } from './saved-columns.ts'
 import { save, type FileContent, type CompressedSaveOptions, type SaveOptions } from './saving.ts'
-import type { SavedTable, TableSaveOptions } from './table-sink.ts'
+import type { FrameTypes, SavedTable, TableSaveOptions } from './table-sink.ts'
 
 // RDD is a typed facade. Operators are implemented in ../lineage/operators/, and actions in ./actions/.
 
@@ -1592,6 +1593,19 @@ export class RDD<T> implements AsyncIterable<T> {
    */
   async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     return this.#dataset.environment.tableSink.save(this.#dataset, name, options)
+  }
+
+  /**
+   * Converts objects to the rows of a DataFrame, whose first action computes them once. Arrays and objects stay nested,
+   * and `undefined` becomes null. Lazy; does not shuffle.
+   * @example
+   * await mesh.parallelize([{ n: 1 }, { n: 2 }]).toDF().where(e => e.n.gt(1)).collect() // → [ { n: 2 } ]
+   */
+  toDF<Row extends object, const Types extends ColumnTypes = never>(
+    this: RDD<Row>,
+    options?: FrameTypes<Row, Types>['options'],
+  ): FrameTypes<Row, Types>['frame'] {
+    return this.#dataset.environment.toFrame(this, options)
   }
 
   /**

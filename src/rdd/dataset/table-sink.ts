@@ -12,6 +12,10 @@ export interface TableSink {
   isTable(files: FileResolver, path: string, options: AbortOptions): Promise<boolean>
 }
 
+/** SQL adds the `options` and the resulting `frame` of `RDD.toDF` by declaration merging. */
+// oxlint-disable-next-line no-unused-vars -- The merged members use them.
+export interface FrameTypes<Row, Types> {}
+
 /** What `saveAsTable` does if the table exists. See {@link TableSaveOptions.mode}. */
 export type TableMode = 'errorIfExists' | 'append' | 'overwrite' | 'overwritePartitions' | 'ignore'
 

@@ -1,6 +1,7 @@
 /** The parts of the SQL engine that the API loads lazily, on the first query. */
 export { writablePath } from '../sources/catalog/catalog.ts'
 export { storedNames } from '../sources/catalog/listing.ts'
+export { frameQuery, type Origin } from './frame-query.ts'
 export { preview, type Preview } from './preview.ts'
 export type { SavedFormat } from '../statements/select/saved-formats.ts'
 export type { TableSource } from '../sources/table-source.ts'
@@ -10,6 +11,7 @@ export {
   SqlQuery,
   type ComputedSource,
   type DatasetSource,
+  type QueryContext,
 } from '../statements/select/sql-query.ts'
 export { rowReplacer, runScript, type QueryHost, type QueryOrigin } from '../statements/run-script.ts'
 export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'

@@ -7,6 +7,7 @@ import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
+import { FrameReader, toFrame } from './frame-reader.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
 import type { DeclaredRow, Preview } from './query-engine.ts'
 import {
@@ -41,11 +42,20 @@ export class SqlContext extends DatasetContext {
 
   /** @internal */
   constructor(options: SqlContextOptions) {
-    super(options, { context: () => this, tableSink: deltaTableSink })
+    super(options, {
+      context: () => this,
+      tableSink: deltaTableSink,
+      toFrame: (rdd, given) => toFrame(this.#tables.context, rdd, given),
+    })
     this.#tables = new TableRegistry(this.#environment, options.workers)
     queryHosts.set(this.#environment, (text, timeZone, action) =>
       queryHost(this.#environment, this.#tables.scope(text, { timeZone }), action),
     )
+  }
+
+  /** Creates DataFrames from tables and files, as in `mesh.read.table('events')`. */
+  get read(): FrameReader {
+    return new FrameReader(this.#tables.context)
   }
 
   /**
@@ -155,7 +165,7 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
-   * Gives a path, a query or an RDD of objects a case-insensitive name for this connection's queries, like a temporary
+   * Gives a path, a query, a DataFrame or an RDD of objects a case-insensitive name for this connection's queries, like a temporary
    * view in Spark. Lazy. A query is computed in full when it is first read, and keeps that result while it is
    * registered. An RDD gets the column types that a save would infer, so its numbers are DOUBLE unless you declare
    * them.

@@ -4,8 +4,10 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
-import type { DeclaredColumns, ActionContext, QueryOptions, QueryOrigin, Workers } from './query-engine.ts'
+import type { DeclaredColumns, QueryOptions, QueryOrigin, Workers } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import { FrameActions } from './frame-actions.ts'
+import type { FrameContext } from './frame-table.ts'
 import { NamedDataset, type TypedRows } from './named-dataset.ts'
 import { NamedResult } from './named-result.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
@@ -15,8 +17,8 @@ import { holdQuery, Table } from './table.ts'
 
 const TYPED_ROWS = { rows: true, ...SCHEMA } satisfies OptionNames<TypedRows>
 
-/** What a name in a query can refer to: a path, another query, or an RDD of objects. */
-export type TableContent = string | RDD<object> | TypedRows
+/** What a name in a query can refer to: a path, another query, a DataFrame, or an RDD of objects. */
+export type TableContent = string | RDD<object> | FrameActions<object> | TypedRows
 
 /** The options of `sql`. */
 export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOptions, 'columns'> {
@@ -51,20 +53,25 @@ export type WorkersOf = (options: AbortOptions) => Promise<Workers>
 
 /** The names of tables in one context, and the queries over them. */
 export class TableRegistry {
+  readonly context: FrameContext
   readonly #environment: DatasetEnvironment
-  readonly #workersFor: (action: ActionContext) => Promise<Workers>
   /** By folded name. */
   readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
 
   constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {
     this.#environment = environment
-    this.#workersFor = ({ options }) => workers(options)
+    const store = storeResult.bind(undefined, environment)
+    this.context = { environment, workers: ({ options }) => workers(options), store }
   }
 
   register(name: string, content: TableContent): void {
     const source = this.#sourceOf('registerTable', name, content, true)
     const shown =
-      typeof content === 'string' ? shownPath(content) : content instanceof Table ? 'a query' : 'a dataset'
+      typeof source === 'string'
+        ? shownPath(source)
+        : source instanceof NamedDataset
+          ? 'a dataset'
+          : 'a query'
     this.#release(name)
     this.#registered.set(folded(name), { name, shown, source })
   }
@@ -95,11 +102,7 @@ export class TableRegistry {
       sources.set(content, source)
       names.set(folded(name), source)
     }
-    const context = {
-      environment: this.#environment,
-      workers: this.#workersFor,
-      store: storeResult.bind(undefined, this.#environment),
-    }
+    const { context } = this
     return {
       options: copyOf(given),
       has: name => names.has(folded(name)),
@@ -124,6 +127,7 @@ export class TableRegistry {
     if (typeof name !== 'string' || name === '')
       throw sqlInvalid('the name of a table is a text that is not empty')
     if (typeof content === 'string') return content
+    if (content instanceof FrameActions) return this.#sourceOf(method, name, content.rdd, isShared)
     const typed: TypedRows = content instanceof RDD ? { rows: content } : { ...content }
     if (!(typed.rows instanceof RDD))
       throw sqlInvalid(

@@ -91,7 +91,7 @@ export function warnOfJson(
 
 export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
   return sqlInvalid(
-    `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'BIGINT' } }`,
+    `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'BIGINT' } } or toDF({ columns })`,
   )
 }
 

@@ -9,7 +9,7 @@ import { rddBundle, tableBundle } from './dataset-bundle.ts'
 import { preformatted } from './markup.ts'
 import { isRow, isRows, rowsBundle } from './rows-table.ts'
 import { isShowable, shortened, SHOW, type Bundle } from './showable.ts'
-import { Table } from '../../../sql/client.ts'
+import { DataFrame, Table } from '../../../sql/client.ts'
 
 /** Magic bytes by image type. */
 const PICTURES = {
@@ -24,6 +24,7 @@ export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<
     const bundle = value[SHOW]()
     return bundle instanceof Promise ? bundle.then(checked) : checked(bundle)
   }
+  if (value instanceof DataFrame) return tableBundle(value.rdd, signal)
   if (value instanceof Table) return tableBundle(value, signal)
   if (value instanceof RDD) return rddBundle(value, signal)
   if (value instanceof Mesh)

@@ -123,6 +123,10 @@ export class SqlQuery implements ComputedSource {
     return this.#isStored || this.#storedRows !== undefined
   }
 
+  get text(): string {
+    return this.#spec.text
+  }
+
   get options(): QueryOptions {
     return this.#options
   }

@@ -1,14 +1,14 @@
 import { callSite } from '../../rdd/call-site.ts'
 import { checkOptions } from '../../rdd/known-options.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { evaluate, type Columns } from './columns/callback.ts'
-import { Expr, nodeOf, sortKeyOf, type SortOrder } from './columns/expr.ts'
-import { checkArgument } from './columns/nodes.ts'
-import { columnNode, type ExpressionNode } from './compiler/expression-tree.ts'
-import type { JoinType, NamedNodes, Operation } from './compiler/step.ts'
+import { evaluate, type Columns } from '../frame/columns/callback.ts'
+import { Expr, nodeOf, sortKeyOf, type SortOrder } from '../frame/columns/expr.ts'
+import { checkArgument } from '../frame/columns/nodes.ts'
+import { columnNode, type ExpressionNode } from '../frame/compiler/expression-tree.ts'
+import type { JoinType, NamedNodes, Operation } from '../frame/compiler/step.ts'
 import { FrameActions, partsOf } from './frame-actions.ts'
-import type * as Rows from './row-types.ts'
-import type { ColumnName, NamedColumns, RowOf, UntypedRow } from './row-types.ts'
+import type * as Rows from '../frame/row-types.ts'
+import type { ColumnName, NamedColumns, RowOf, UntypedRow } from '../frame/row-types.ts'
 
 type Condition = Expr<boolean | null>
 type Key = Expr<unknown> | SortOrder

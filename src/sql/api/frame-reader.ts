@@ -1,0 +1,200 @@
+import { callSite } from '../../rdd/call-site.ts'
+import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
+import type { ColumnTypes } from '../../rdd/io/formats/schema/column-types.ts'
+import { checkOptionsOf } from '../../rdd/known-options.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { columnsOption, literal, literalList } from '../duckdb/sql-text.ts'
+import type { Expr } from '../frame/columns/expr.ts'
+import type { UntypedRow } from '../frame/row-types.ts'
+import type { ObjectRow, SchemaRow } from '../frame/source-types.ts'
+import { DataFrame } from './data-frame.ts'
+import { partsOf } from './frame-actions.ts'
+import { tableSource, type FrameContext } from './frame-table.ts'
+import { CSV_ARGUMENTS, READER_OPTIONS } from './option-names.ts'
+import type { QueryOptions } from './query-engine.ts'
+import { Table } from './table.ts'
+
+declare module '../../rdd/dataset/table-sink.ts' {
+  interface FrameTypes<Row, Types> {
+    options: FrameOptions<Types>
+    frame: DataFrame<ObjectRow<Row, Types>>
+  }
+}
+
+type Schema = Readonly<Record<string, string>>
+type Paths = string | readonly string[]
+
+/** The options of `toDF`. A query takes none. */
+export interface FrameOptions<Types = ColumnTypes> extends Pick<QueryOptions, 'timeZone' | 'tuning'> {
+  /** The names, order and SQL types of all columns. An empty RDD needs them. */
+  columns?: Types
+  /** The SQL types of some columns. The others are inferred, so numbers are DOUBLE. */
+  types?: Types
+}
+
+/** The options of all methods of `mesh.read`. DataFrames that are combined must have the same `timeZone`. */
+export interface ReadOptions<Types = Schema> extends Pick<QueryOptions, 'timeZone' | 'meshOnly' | 'tuning'> {
+  /** Selects these columns and converts them to their SQL types, such as `{ id: 'BIGINT' }`. The rows get their type. */
+  schema?: Types
+}
+
+/** The options for files. */
+export interface FileReadOptions<Types = Schema> extends ReadOptions<Types> {
+  /** Matches the columns of files by name, and fills missing ones with NULL. */
+  unionByName?: boolean
+  /** Adds a column with each row's file, under this name or `filename`. @default false */
+  filename?: boolean | string
+  /** Adds the columns in folder names, such as `year=2025`. @default if all files have the same */
+  hivePartitioning?: boolean
+}
+
+/** The options for JSON and CSV files. Formats are those of `strptime`, such as `'%d.%m.%Y'`. */
+export interface TextReadOptions<Types = Schema> extends FileReadOptions<Types> {
+  /** @default 'utf-8' */
+  encoding?: string
+  /** The number of records from which types are inferred, or -1 for all. @default 20_480 */
+  sampleSize?: number
+  /** Tolerates malformed records, as `ignore_errors` does in SQL. @default false */
+  ignoreErrors?: boolean
+  /** The format of dates. */
+  dateFormat?: string
+  /** The format of timestamps. */
+  timestampFormat?: string
+}
+
+/** The options for CSV files. The dialect is inferred unless they give it. */
+export interface CsvReadOptions<Types = Schema> extends TextReadOptions<Types> {
+  /** Whether the first row has the column names. With false, `schema` names all columns, in order. */
+  header?: boolean
+  /** The text between values. */
+  delimiter?: string
+  /** The character that encloses values. */
+  quote?: string
+  /** The character that escapes a quote inside quotes. */
+  escape?: string
+  /** The decimal separator. @default '.' */
+  decimal?: string
+  /** The values to read as NULL. @default [''] */
+  nullValues?: readonly string[]
+  /** The number of lines to skip at the start of each file. */
+  skip?: number
+}
+
+type ReadFrame<Row extends object, Types> = DataFrame<[Types] extends [never] ? Row : SchemaRow<Types>>
+
+/**
+ * Creates DataFrames, like `spark.read`. Its methods are lazy. Their rows get a type from the option `schema`, or from a
+ * type argument, which is not checked. Otherwise the first action checks the names of columns.
+ * @example
+ * await mesh.fs.put('/read-shops.csv', 'shop,amount\nOslo,12\n')
+ * await mesh.read.csv('/read-shops.csv', { schema: { amount: 'INTEGER' } }).collect() // → [ { amount: 12 } ]
+ */
+export class FrameReader {
+  readonly #context: FrameContext
+
+  static {
+    checkOptionsOf(FrameReader.prototype, READER_OPTIONS, reader => reader.#context.environment.onWarning)
+  }
+
+  /** @internal */
+  constructor(context: FrameContext) {
+    this.#context = context
+  }
+
+  /** Reads a stored table, or an earlier `version` of it; a view; or a registered name. */
+  table<Row extends object = UntypedRow, const Types extends Schema = never>(
+    name: string,
+    { schema, ...options }: ReadOptions<Types> & { version?: number } = {},
+  ): ReadFrame<Row, Types> {
+    const table = this.#context.environment.context().table(name, options)
+    return frameOf(this.#context, 'read.table', name, table, schema)
+  }
+
+  /** Reads Parquet files, or the directory of a Delta table. */
+  parquet<Row extends object = UntypedRow, const Types extends Schema = never>(
+    path: Paths,
+    options: FileReadOptions<Types> = {},
+  ): ReadFrame<Row, Types> {
+    return this.#files('parquet', path, options)
+  }
+
+  /** Reads CSV files. Unlike `mesh.csv`, it infers the header and the types, as queries do. */
+  csv<Row extends object = UntypedRow, const Types extends Schema = never>(
+    path: Paths,
+    options: CsvReadOptions<Types> = {},
+  ): ReadFrame<Row, Types> {
+    return this.#files('csv', path, options)
+  }
+
+  /** Reads files with a JSON object on each line, or with an array of them. */
+  json<Row extends object = UntypedRow, const Types extends Schema = never>(
+    path: Paths,
+    options: TextReadOptions<Types> = {},
+  ): ReadFrame<Row, Types> {
+    return this.#files('json', path, options)
+  }
+
+  #files<Row extends object>(format: string, path: Paths, options: CsvReadOptions): DataFrame<Row> {
+    const { schema, header, timeZone, meshOnly = false, tuning = {} } = options
+    const [method, paths] = [`read.${format}`, [path].flat()]
+    if (paths.length === 0 || paths.some(each => typeof each !== 'string'))
+      throw sqlInvalid(`${method}() takes a path or a list of paths`)
+    const items = Object.entries(CSV_ARGUMENTS).flatMap(([option, name]) => {
+      const value: unknown = Reflect.get(options, option)
+      return value === undefined ? [] : `${name} = ${argumentOf(method, option, value)}`
+    })
+    // Text is parsed as the declared type, since a conversion of the inferred one would turn 1.50 into '1.5'.
+    if (schema !== undefined && format !== 'parquet') {
+      const columns = columnsOption(Object.entries(schema).map(([name, type]) => ({ name, type })))
+      items.push(format === 'csv' && header !== false ? columns.replace('columns', 'types') : columns)
+    }
+    const text = `FROM read_${format}(${[literalList(paths), ...items].join(', ')})`
+    const settings = { meshOnly, tuning, ...(timeZone !== undefined && { timeZone }) }
+    const table = this.#context.environment.context().sql(text, settings)
+    return frameOf(this.#context, method, format, table, schema)
+  }
+}
+
+function argumentOf(method: string, option: string, value: unknown): string {
+  if (typeof value === 'string') return literal(value)
+  if (typeof value === 'boolean' || Number.isInteger(value)) return JSON.stringify(value)
+  if (Array.isArray(value) && value.every(each => typeof each === 'string')) return literalList(value)
+  throw sqlInvalid(`${method}(): ${option} is a string, a boolean, an integer or a list of strings`)
+}
+
+function frameOf<Row extends object>(
+  context: FrameContext,
+  method: string,
+  name: string,
+  table: Table<object>,
+  schema?: Schema,
+): DataFrame<Row> {
+  const call = { method, site: callSite() }
+  const step = { op: 'source', source: tableSource(name, table), inputs: [], ...call } as const
+  if (schema === undefined) return new DataFrame(context, step)
+  const selected = new DataFrame<UntypedRow>(context, step).select((e: Record<string, Expr<unknown>>) =>
+    Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, e[column]!.cast(type)])),
+  )
+  return new DataFrame(context, { ...partsOf(selected).step, ...call })
+}
+
+/** Implements `RDD.toDF`. */
+export function toFrame<Row extends object>(
+  context: FrameContext,
+  rdd: RDD<object>,
+  options: FrameOptions = {},
+): DataFrame<Row> {
+  if (rdd instanceof Table) {
+    if (Object.keys(options).length > 0)
+      throw sqlInvalid('toDF() of a query takes no options: pass them to sql()')
+    return frameOf(context, 'toDF', 'query', rdd)
+  }
+  const { columns, types, ...settings } = options
+  const { environment, lineage, typeSources } = insideOf(rdd)
+  const sources = typeSources
+    ?.values()
+    .map((source): typeof source => source && (abort => source({ ...abort, asValues: true })))
+  const rows = new RDD<object>(environment, lineage, sources && new Set(sources))
+  const tables = { rdd: { rows, nested: true, ...(columns && { columns }), ...(types && { types }) } }
+  return frameOf(context, 'toDF', 'rdd', environment.context().sql('FROM rdd', { ...settings, tables }))
+}
