@@ -28,7 +28,7 @@ export type {
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
 export { createLocal } from './node/local/create-local.ts'
 export type { ShoalContext } from './node/shoal-context.ts'
-export { DataFrame, Table } from './sql/index.ts'
+export { DataFrame, Table, udf } from './sql/index.ts'
 export type { FrameReader, GroupedFrame, JoinType, ShowOptions, UntypedRow } from './sql/index.ts'
 export type {
   ActionOptions,
@@ -41,6 +41,14 @@ export type {
   Stats,
   StorageLevelName,
 } from './rdd/index.ts'
-export type { ExecuteOptions, LocalOptions, SqlOptions, StatementResult, TableOptions } from './sql/index.ts'
+export type {
+  ExecuteOptions,
+  LocalOptions,
+  SqlOptions,
+  StatementResult,
+  TableOptions,
+  Udf,
+  UdfOptions,
+} from './sql/index.ts'
 export { formatTaskOutput } from './rdd/index.ts'
 export type { Accumulator, AccumulatorParam, Broadcast, TaskOutput } from './rdd/index.ts'

@@ -187,11 +187,12 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows': [{ codec: '*', values: '*' }],
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
-    { api: 'execute local-datasets query-engine sql-context table table-registry' },
+    { api: 'execute local-datasets query-engine sql-context table table-registry udf' },
     { statements: 'run-script select/saved-formats select/sql-options select/sql-query session' },
     { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
     { sources: '*' },
     { planner: '*', delta: '*' },
+    { udf: '*' },
     { parser: '*' },
     { duckdb: '*' },
   ],

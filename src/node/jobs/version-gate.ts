@@ -6,13 +6,14 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The mesh version that this build's plans need. Any may use features of 0.4.0, whose leader may still be at version 2. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
-const PRUNING_SINCE = 4
+const PRUNING_AND_FUNCTIONS_SINCE = 4
 
-/** Pruning has no plan version, because older clients must decode a stored plan to resume its job. */
+/** Pruning and the functions of queries have no plan version, because older clients must decode a stored plan to resume its job. */
 export function meshVersionFor({ version, nodes }: Plan): number {
   // `wholeFor` is only displayed, so older peers may ignore it.
   const isPruned = nodes.some(({ pruning = {} }) => Object.keys(pruning).some(key => key !== 'wholeFor'))
-  return isPruned ? PRUNING_SINCE : PLANS_SINCE[version]
+  const hasFunctions = nodes.some(node => node.op === 'fragment' && node.fragment.settings.functions)
+  return isPruned || hasFunctions ? PRUNING_AND_FUNCTIONS_SINCE : PLANS_SINCE[version]
 }
 
 /** `hasFallback`: the caller has a plan for older peers, so it gets TOO_OLD at once instead of waiting. */

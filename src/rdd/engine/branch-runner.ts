@@ -3,7 +3,7 @@ import { onlyKeys, tokeniserOf } from '../../closure/index.ts'
 import { RowEncoder } from '../../rows/index.ts'
 import { cacheVersion } from '../plan/cache-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
-import type { NodeId, PlanNode } from '../plan/plan.ts'
+import type { FunctionRef, NodeId, PlanNode } from '../plan/plan.ts'
 import { MEMORY_LEVEL } from '../plan/storage-level.ts'
 import { cachedBlockId } from '../plan/task.ts'
 import {
@@ -30,7 +30,7 @@ import { ENGINE } from '../task/config.ts'
 import type { FileReader } from '../io/formats/file-input.ts'
 import { cogrouping, aggregatorOf, type Aggregator } from './tables/aggregator.ts'
 import { fileRows } from './sources/file-source.ts'
-import type { SinkCode } from './loop-spec.ts'
+import type { SinkCode, UserFunction } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
@@ -86,6 +86,11 @@ export class BranchRunner {
     this.#task = task
     this.#functions = functions
     this.#fragmentSource = fragmentSource
+  }
+
+  /** Makes a function that a fragment calls, once per stage and worker. */
+  functionOf(ref: FunctionRef, key: string): UserFunction {
+    return this.#functions.once(`udf ${key}`, () => this.#functions.resolve(ref))
   }
 
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */

@@ -17,9 +17,15 @@ import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 const OWN_FRAMES = [
   GENERATED_FILE,
   // An installed package has them below `dist`, and a user's own folders may have the same names.
-  ...['./', '../task/', '../io/formats/', '../local/', '../../rows/', '../../node/executor/'].map(
-    folder => new URL(folder, import.meta.url).href,
-  ),
+  ...[
+    './',
+    '../task/',
+    '../io/formats/',
+    '../local/',
+    '../../rows/',
+    '../../sql/',
+    '../../node/executor/',
+  ].map(folder => new URL(folder, import.meta.url).href),
   '(node:',
   'at node:',
   '(<anonymous>)',

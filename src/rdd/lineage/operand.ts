@@ -26,7 +26,11 @@ export interface CaptureEnvironment {
  * 0.2 ms) reports unserializable values at the operator's call site.
  * @throws CLOSURE_REFUSED naming variable, file and line.
  */
-export function operatorFn(parent: Operand, fn: UserFunction, operator: string): LineageFn {
+export function operatorFn(
+  parent: Pick<Operand, 'environment'>,
+  fn: UserFunction,
+  operator: string,
+): LineageFn {
   linkClosures([captured(parent, fn, operator).trace])
   return user(fn)
 }
@@ -49,7 +53,11 @@ export function partitionedBy(
 
 const ORDER_BY_KEY = /^(?:sortBy|sortByKey|repartitionAndSortWithinPartitions|min|max|top|takeOrdered)$/
 
-function captured({ environment }: Operand, fn: UserFunction, operator: string): TracedClosure {
+function captured(
+  { environment }: Pick<Operand, 'environment'>,
+  fn: UserFunction,
+  operator: string,
+): TracedClosure {
   checkFunction(fn, operator)
   // `parseInt` is a key function, although it declares a radix.
   if (ORDER_BY_KEY.test(operator) && fn.length === 2 && fn !== parseInt)

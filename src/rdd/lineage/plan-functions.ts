@@ -59,10 +59,15 @@ export class PlanFunctions {
     for (const [i, { closure }] of all.entries()) closure.shares = links[i]
   }
 
+  /** `captureAll` must have had the function. */
+  closureOf(fn: UserFunction): FrozenClosure {
+    return this.#captured.get(fn)!.closure
+  }
+
   take(fn: LineageFn, operator: string): FunctionRef {
     if (fn.kind === 'user') {
       this.captureAll([[fn, operator]])
-      return this.#captured.get(fn.fn)!.closure
+      return this.closureOf(fn.fn)
     }
     if (fn.kind === 'captured') {
       const closure = new FrozenClosure(

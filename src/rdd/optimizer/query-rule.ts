@@ -38,7 +38,9 @@ export function queryRule(node: PlanNode): RecordSource | undefined {
         scan?.narrowed({ fields: pruning.fields, condition }) ?? {}
       if (condition && skipsRowGroups) pruning.condition = encodeCondition(condition)
       if (skippedFiles) pruning.skippedFiles = skippedFiles
-      return Object.keys(pruning).length === 0 ? node : { ...node, pruning, ...(fragment && { fragment }) }
+      if (Object.keys(pruning).length === 0) return node
+      // Only the node's settings refer to its functions by their ids in this plan.
+      return { ...node, pruning, ...(fragment && { fragment: { ...fragment, settings } }) }
     },
   }
 }

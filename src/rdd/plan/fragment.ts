@@ -10,6 +10,7 @@ import type * as schema from './schema/fragment-schema.ts'
 export type { Column, RowOptions } from './schema/fragment-schema.ts'
 export type Fragment = z.infer<typeof schema.fragment>
 export type FragmentOutput = z.infer<typeof schema.output>
+export type FragmentFunction = z.infer<typeof schema.fragmentFunction>
 export type InputSource = z.infer<typeof schema.source>
 export type Cut = z.infer<typeof schema.cut>
 export type Scan = z.infer<typeof schema.scan>

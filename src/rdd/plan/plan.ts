@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import type { closureRef } from './schema/fields.ts'
 import type * as schema from './schema/plan-schema.ts'
 
 export type { FileRange, StoredBlock, StoredFile } from './stored-file.ts'
@@ -18,7 +19,7 @@ export type NodeId = number
 
 export type FunctionRef = schema.FunctionRef
 export type PlannedCondition = schema.PlannedCondition
-export type ClosureRef = z.infer<typeof schema.closureRef>
+export type ClosureRef = z.infer<typeof closureRef>
 export type PartitionerSpec = z.infer<typeof schema.partitioner>
 export type Pruning = NonNullable<PlanNode['pruning']>
 export type TextSplit = z.infer<typeof schema.split>

@@ -97,18 +97,17 @@ export function queryHost<Row extends object>(
   scope: QueryScope,
   action: JobOptions,
 ): QueryHost<HostedQuery<Row>> {
-  const { signal, optimize } = action
-  const planning = { signal, ...(optimize !== undefined && { optimize }) }
+  const { signal } = action
   const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
     const table = scope.query<Row>(sql, options, origin)
     return {
       table,
-      columns: () => table.columns(planning),
+      columns: () => table.columns(action),
       givenColumns: async () => {
         using rows = await tableRows(environment, rowsOf(table), action)
         return rows.columns
       },
-      explain: analyze => table.explain({ ...planning, analyze }),
+      explain: analyze => table.explain({ ...action, analyze }),
       write: (path, how) => writeTable(table, path, { ...action, ...how }),
       stage: async (transaction, schema, match) => {
         using rows = await tableRows(environment, rowsOf(table), action)

@@ -45,11 +45,20 @@ const QUERY = {
 
 const OWN_OPTIONS = {
   parquet: [1, PARQUET],
-  sql: [1, { values: true, columns: true, ...QUERY, tables: true }],
+  sql: [1, { values: true, columns: true, ...QUERY, tables: true, functions: true }],
   table: [1, { columns: true, ...QUERY, version: true }],
   execute: [
     1,
-    { values: true, ...QUERY, ...ACTION, tables: true, mergeSchema: true, onStart: true, onResult: true },
+    {
+      values: true,
+      ...QUERY,
+      ...ACTION,
+      tables: true,
+      functions: true,
+      mergeSchema: true,
+      onStart: true,
+      onResult: true,
+    },
   ],
   storedTables: [0, ABORT],
   registerTable: [2, {}],

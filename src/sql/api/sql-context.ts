@@ -19,6 +19,7 @@ import {
 } from './table-registry.ts'
 import { deltaTableSink, queryHosts } from './table-saving.ts'
 import type { Table } from './table.ts'
+import type { Udf } from './udf.ts'
 
 declare module '../../rdd/dataset/context.ts' {
   interface ExtendedContext extends SqlContext {}
@@ -185,6 +186,26 @@ export class SqlContext extends DatasetContext {
    */
   unregisterTable(name: string): boolean {
     return this.#tables.unregister(name)
+  }
+
+  /**
+   * Gives a result of `udf` a case-insensitive name for this connection's later queries. Lazy: a query that calls it is
+   * refused if DuckDB has a function of that name.
+   * @example
+   * mesh.registerFunction('twice', udf('INTEGER', (n: number) => 2 * n))
+   * await mesh.sql('select twice(4) as n').collect() // → [ { n: 8 } ]
+   */
+  registerFunction(name: string, fn: Udf): void {
+    this.#tables.registerFunction(name, fn)
+  }
+
+  /**
+   * Removes a registered function. Returns false if there was none.
+   * @example
+   * mesh.unregisterFunction('never_registered') // → false
+   */
+  unregisterFunction(name: string): boolean {
+    return this.#tables.unregisterFunction(name)
   }
 
   /**

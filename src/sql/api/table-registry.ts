@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { callSite } from '../../rdd/call-site.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
@@ -14,6 +15,9 @@ import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { SCHEMA } from '../../rdd/dataset/option-names.ts'
 import { storeResult } from './stored-results.ts'
 import { holdQuery, Table } from './table.ts'
+import { definitions, type UdfDefinition } from '../udf/definition.ts'
+import { calledBy, QueryFunctions } from '../udf/query-functions.ts'
+import type { Udf } from './udf.ts'
 
 const TYPED_ROWS = { rows: true, ...SCHEMA } satisfies OptionNames<TypedRows>
 
@@ -24,6 +28,8 @@ export type TableContent = string | RDD<object> | FrameActions<object> | TypedRo
 export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOptions, 'columns'> {
   /** Tables visible to this query only, in addition to the registered ones. */
   tables?: Readonly<Record<string, TableContent>>
+  /** Results of `udf` that this query can call, in addition to the registered ones. Names ignore case. */
+  functions?: Readonly<Record<string, Udf>>
   /**
    * The expected kind of each result column. The compiler checks it against `Row`, and the planner against the query
    * before anything runs.
@@ -34,7 +40,7 @@ export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOpt
 /** The options of `table`. */
 export interface TableOptions<Row = Record<string, unknown>> extends Omit<
   SqlOptions<Row>,
-  'tables' | 'values'
+  'tables' | 'functions' | 'values'
 > {
   /** An earlier version of a stored table. @default the latest when the first action runs */
   version?: number
@@ -57,6 +63,8 @@ export class TableRegistry {
   readonly #environment: DatasetEnvironment
   /** By folded name. */
   readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
+  /** By folded name. */
+  readonly #functions = new Map<string, UdfDefinition>()
 
   constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {
     this.#environment = environment
@@ -81,13 +89,31 @@ export class TableRegistry {
     return this.#registered.delete(folded(name))
   }
 
+  registerFunction(name: string, udf: Udf): void {
+    this.#functions.set(...functionEntry([name, udf]))
+  }
+
+  unregisterFunction(name: string): boolean {
+    return this.#functions.delete(folded(name))
+  }
+
   list(): { name: string; source: string }[] {
     return Array.from(this.#registered.values(), ({ name, shown }) => ({ name, source: shown }))
   }
 
   /** Captures the current names and parameter values, so later changes do not affect these lazy queries. */
-  scope(text: string, options: QueryOptions & Pick<SqlOptions, 'tables'>, isOneQuery = false): QueryScope {
-    const { tables = {}, ...given } = options
+  scope(
+    text: string,
+    options: QueryOptions & Pick<SqlOptions, 'tables' | 'functions'>,
+    isOneQuery = false,
+  ): QueryScope {
+    const { tables = {}, functions: own = {}, ...given } = options
+    const available = new Map([...this.#functions, ...Object.entries(own).map(functionEntry)])
+    const called = calledBy(text, available)
+    // A script is one action, whose queries all see the captured values of this moment.
+    const ofScript = isOneQuery
+      ? undefined
+      : { captured: new QueryFunctions(called, this.#environment).captured }
     // A query retains only the results that it may read. Errors still list the other names.
     const names = new Map(
       [...this.#registered].map(([key, { source }]) => [
@@ -112,8 +138,9 @@ export class TableRegistry {
       },
       query: (sql, own, { statement = sql, ...binding } = {}) =>
         new Table(this.#environment, statement, async () => {
+          const functions = ofScript ?? new QueryFunctions(called, this.#environment)
           const { SqlQuery } = await import('./query-engine.ts')
-          return new SqlQuery(sql, own, names, { ...context, ...binding })
+          return new SqlQuery(sql, own, names, { ...context, ...binding, functions })
         }),
     }
   }
@@ -140,6 +167,16 @@ export class TableRegistry {
     if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
     return new NamedDataset(name, typed, isRegistered, isShared)
   }
+}
+
+function functionEntry([name, udf]: [string, Udf]): [string, UdfDefinition] {
+  if (typeof name !== 'string' || !/^[a-z_]\w*$/i.test(name))
+    throw sqlInvalid(
+      `the name of a function consists of ASCII letters, digits and _, unlike ${inspect(name)}`,
+    )
+  const definition = definitions.get(udf)
+  if (definition !== undefined) return [folded(name), definition]
+  throw sqlInvalid(`the function ${name} needs the SQL type of its results: pass udf('VARCHAR', ${name})`)
 }
 
 /** False only if the query certainly does not mention the name. Special characters may be written as escapes. */

@@ -20,7 +20,7 @@ const GARBAGE_BYTES_MAX = 8 * 2 ** 20
 /** The task source for one partition of an SQL fragment. DuckDB is loaded on first use. */
 export function fragmentSource(
   task: TaskContext,
-  driver: Pick<BranchRunner, 'drive'>,
+  driver: Pick<BranchRunner, 'drive' | 'functionOf'>,
   node: PlanNode & { op: 'fragment' },
   partition: number,
 ): StreamFunction {
@@ -72,7 +72,13 @@ export function fragmentSource(
     const source = skippedFiles || condition ? node.fragment.inputs[0]?.source : undefined
     if (source?.kind === 'files' && ofPart(source.ranges, partition).length === 0) return
     const { runFragment } = await import('./run-fragment.ts')
-    for await (const elements of runFragment(node.fragment, host, signal)) {
+    const functions = new Map(
+      node.fragment.settings.functions?.map(({ name, site, fn, ...rest }) => [
+        name,
+        { ...rest, site, fn: driver.functionOf(fn, `${node.fingerprint} ${name}`) },
+      ]),
+    )
+    for await (const elements of runFragment(node.fragment, host, signal, functions)) {
       yield elements
       // Files are emitted one piece at a time.
       if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)

@@ -9,6 +9,8 @@ import { rowsOf } from './row-values.ts'
 import { savedFiles } from './saved-files.ts'
 import { DuckError, sqlFailed } from '../duckdb/sql-errors.ts'
 import { renamed } from '../duckdb/sql-text.ts'
+import { defineFunctions } from '../udf/define-functions.ts'
+import type { UdfDefinition } from '../udf/definition.ts'
 import { withinMemory } from './within-memory.ts'
 import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
 
@@ -21,11 +23,13 @@ export async function* runFragment(
   fragment: Fragment,
   host: FragmentHost,
   signal: AbortSignal,
+  functions: ReadonlyMap<string, UdfDefinition> = new Map(),
 ): AsyncGenerator<readonly unknown[], void> {
   const { settings } = fragment
   await using database = await Database.open(loadLibrary(settings.version), {
     prefix: host.native.pathPrefix,
     signal,
+    functions,
   })
   const views = new InputViews(database, fragment, host, signal)
   try {
@@ -34,6 +38,7 @@ export async function* runFragment(
     // Rounded, so that the setting rarely changes between tasks.
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
+    defineFunctions(database, functions, host)
     if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)
     const stage = (): Promise<void> =>
       views.create().finally(() => {

@@ -3,7 +3,7 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
+import type { Column, FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
 import {
@@ -12,6 +12,7 @@ import {
   isExpression,
   isFrom,
   isQuery,
+  nodesIn,
   walk,
   type Expression,
   type Query,
@@ -36,11 +37,20 @@ const parsed = new LRUCache<string, Query>({ maxSize: 200_000, sizeCalculation: 
 /** Uses DuckDB as the planner's parser and type checker, over empty tables with the real schemas. */
 export class Binder {
   readonly database: Database
+  /** The JavaScript functions of the query. The database knows their types, but cannot call them. */
+  readonly udfs: readonly FragmentFunction[]
   readonly #printed = new Map<string, string>()
   readonly #described = new Map<string, Column[]>()
 
-  constructor(database: Database) {
+  constructor(database: Database, udfs: readonly FragmentFunction[] = []) {
     this.database = database
+    this.udfs = udfs
+  }
+
+  /** Whether only a task can evaluate the expression. */
+  callsUdf(expression: Expression): boolean {
+    const isUdf = (call: Expression): boolean => this.udfs.some(({ name }) => name === call.function_name)
+    return this.udfs.length > 0 && nodesIn(expression, isExpression).some(isUdf)
   }
 
   /** Undefined for statements that DuckDB has no tree for. @throws SQL_INVALID */

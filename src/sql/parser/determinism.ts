@@ -48,7 +48,7 @@ export async function isDeterministic(query: Query, binder: Binder): Promise<boo
     each => each.class === 'FUNCTION' && !each.is_operator && !isOrderFree(each),
   )
   if (calls.length > 0) {
-    const functions = await Functions.of(binder.database)
+    const functions = await Functions.of(binder)
     if (calls.some(each => functions.isVolatile(each) || functions.isAggregate(each))) return false
   }
   return !expressions.some(each => SUMS.has(each.function_name ?? '')) || (await sumsAreExact(query, binder))

@@ -1,4 +1,4 @@
-import type { Database } from '../duckdb/database.ts'
+import type { Binder } from './binder.ts'
 import { ownExpressions, type Expression, type Query, type Select } from './tree.ts'
 
 type Listed = [name: string, type: string, stability: string | null, definition: string | null]
@@ -10,10 +10,12 @@ let known: Functions | undefined
 /** Classifies functions from DuckDB's catalog, and the SELECTs that call them. */
 export class Functions {
   readonly tableFunctions: ReadonlySet<string>
+  readonly #listed: readonly Listed[]
   readonly #aggregates: ReadonlySet<string>
   readonly #volatile: ReadonlySet<string>
 
   private constructor(listed: readonly Listed[]) {
+    this.#listed = listed
     const named = (is: (row: Listed) => boolean): Set<string> =>
       new Set(listed.filter(is).map(([name]) => name))
     const macros = listed.filter(([, type]) => type === 'macro')
@@ -29,10 +31,18 @@ export class Functions {
     )
   }
 
-  /** Cached per process, because listing the functions takes about 100 ms. */
-  static async of(database: Database): Promise<Functions> {
-    const sql = `SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() WHERE function_type <> 'pragma'`
-    return (known ??= new Functions(await database.rows<Listed>(sql)))
+  /** DuckDB's own are cached per process, because listing them takes about 100 ms. A udf is pure unless it is volatile. */
+  static async of({ database, udfs }: Binder): Promise<Functions> {
+    const sql = `SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() WHERE function_type <> 'pragma' AND internal`
+    known ??= new Functions(await database.rows<Listed>(sql))
+    const added = udfs.flatMap(({ name, isVolatile }): Listed[] =>
+      isVolatile ? [[name, 'scalar', 'VOLATILE', null]] : [],
+    )
+    return added.length === 0 ? known : new Functions([...known.#listed, ...added])
+  }
+
+  has(name: string): boolean {
+    return this.#listed.some(([listed]) => listed === name)
   }
 
   isAggregate({ class: kind, function_name: name = '' }: Expression): boolean {

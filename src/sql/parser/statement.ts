@@ -6,7 +6,7 @@ import type { Binder } from './binder.ts'
 import { Functions } from './functions.ts'
 import { edited, editedAgain, relocated, withPosition, type Edit, type EditedText } from './source-text.ts'
 import { withNamedVersions, type TableVersion } from './table-versions.ts'
-import { argumentsAt, hasQuery, isSign, isWord, tokensOf, type Token } from './tokens.ts'
+import { argumentsAt, calledIn, hasQuery, isSign, isWord, tokensOf, type Token } from './tokens.ts'
 import { isFrom, nodesIn, type Query } from './tree.ts'
 
 /** A call such as `read_csv('/a.csv', header = true)`. Its arguments are SQL. */
@@ -176,21 +176,11 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
   return { ...editedAgain(before, edits), readers }
 }
 
-function calledIn(sql: string): string[] {
-  const tokens = tokensOf(sql)
-  return tokens.filter((_, index) => isSign(tokens[index + 1], '(')).map(({ value }) => folded(value))
-}
-
 /** @param text Also has the arguments of readers and AT clauses, which `sql` has lost. */
-async function checkCalls(
-  text: string,
-  sql: string,
-  tree: Query | undefined,
-  { database }: Binder,
-): Promise<void> {
+async function checkCalls(text: string, sql: string, tree: Query | undefined, binder: Binder): Promise<void> {
   const suspects: string[] = calledIn(text).filter(name => name === 'current_setting')
   if (tree === undefined) {
-    const { tableFunctions } = await Functions.of(database)
+    const { tableFunctions } = await Functions.of(binder)
     suspects.push(...calledIn(sql).filter(name => tableFunctions.has(name)))
   }
   for (const from of nodesIn(tree, isFrom)) {

@@ -54,6 +54,12 @@ function commentEnd(sql: string, start: number): number | undefined {
   return undefined
 }
 
+/** The folded names that stand before a parenthesis, which include those of all called functions. */
+export function calledIn(sql: string): string[] {
+  const tokens = tokensOf(sql)
+  return tokens.filter((_, index) => isSign(tokens[index + 1], '(')).map(({ value }) => folded(value))
+}
+
 export function isSign(token: Token | undefined, ...signs: string[]): boolean {
   return token?.kind === 'sign' && signs.includes(token.value)
 }

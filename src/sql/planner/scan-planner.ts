@@ -58,10 +58,12 @@ export class ScanPlanner {
       const { relation } = occurrence
       if (relation.kind !== 'stored') continue
       const { constants, files } = relation.scan
-      const conditions = occurrence.conditions.filter(({ own }) =>
-        ownExpressions(own).every(
-          ({ column_names: names }) => names === undefined || constants.includes(names[0]!),
-        ),
+      const conditions = occurrence.conditions.filter(
+        ({ own }) =>
+          !this.#planning.binder.callsUdf(own) &&
+          ownExpressions(own).every(
+            ({ column_names: names }) => names === undefined || constants.includes(names[0]!),
+          ),
       )
       if (conditions.length === 0) continue
       const items = constants.map((name, at) => {

@@ -6,5 +6,8 @@ export interface UdfDefinition {
   callsOnNull: boolean
   /** Where the user defined it, "job.ts:12", for messages. */
   site: string | undefined
-  fn: Function
+  fn: (...args: never[]) => unknown
 }
+
+/** The definition of each result of `udf()`. */
+export const definitions = new WeakMap<object, UdfDefinition>()

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { bytes, count, text } from './fields.ts'
+import { bytes, closureRef, count, text } from './fields.ts'
 
 /** The parts of a plan that describe stored files and SQL fragments. Public types are interfaces, for their documentation. */
 
@@ -210,6 +210,18 @@ export const output = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('columns') }),
 ])
 
+/** A JavaScript function that SQL calls. `UdfDefinition` documents the other fields. */
+export const fragmentFunction = z.object({
+  /** In lower case. */
+  name: text,
+  returns: text,
+  callsOnNull: z.boolean(),
+  /** Its source reads a clock or draws random numbers. */
+  isVolatile: z.boolean(),
+  site: text.exactOptional(),
+  fn: closureRef,
+})
+
 export const fragment = z.object({
   sql: text,
   /** `where` is a `ByPart` of SQL conditions that the rows of each part meet. */
@@ -234,5 +246,7 @@ export const fragment = z.object({
     version: text,
     /** Keeps the query from reusing the exchanges of an equal one. */
     nonce: text,
+    /** Those of the query's functions that this fragment calls. They need version 4 of the mesh. */
+    functions: z.array(fragmentFunction).exactOptional(),
   }),
 })

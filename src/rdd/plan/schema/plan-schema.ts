@@ -1,29 +1,16 @@
 import { z } from 'zod'
 import { resourcesSchema } from '../../../base/resources-schema.ts'
-import type { ClosureLinks, Comparison } from '../../../closure/index.ts'
+import type { Comparison } from '../../../closure/index.ts'
 import { CONDITION, JOBS } from '../../config.ts'
 import type { BroadcastRef } from '../../shared/broadcast.ts'
 import { BROADCAST } from '../../shared/shared-config.ts'
-import { bytes, count, text } from './fields.ts'
+import { bytes, closureRef, count, text } from './fields.ts'
 import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fragment-schema.ts'
 
 /** The format of plans. Fields are encoded in schema order, so reordering them changes the hashes of plans. */
 
 /** Bounds the nesting of builtins. Ours nest two deep. */
 const FUNCTION_DEPTH_MAX = 8
-
-const links: z.ZodType<ClosureLinks> = z.object({
-  objects: z.array(z.tuple([count, count])),
-  variables: z.array(z.tuple([count, count, count])),
-})
-
-export const closureRef = z.object({
-  kind: z.literal('closure'),
-  /** Index in `Plan.closures`. */
-  id: count,
-  /** State shared with other functions, by plan-wide keys. Absent if there is none, and in plans of version 1. */
-  links: links.exactOptional(),
-})
 
 /**
  * A captured function of the user, or a built-in one by its name in `builtins.ts`. A builtin is created by calling its factory

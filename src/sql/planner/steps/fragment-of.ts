@@ -7,6 +7,7 @@ import type {
   ScannedRange,
 } from '../../../rdd/plan/fragment.ts'
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
+import { calledIn } from '../../parser/tokens.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type Piece } from './relation.ts'
 import { isPartitioned, plannedPeers, type Step } from './step.ts'
@@ -54,7 +55,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
     splitBy,
     ...(peers && { peers }),
     output,
-    settings,
+    settings: settingsFor(step, output, settings),
   }
   return {
     op: 'fragment',
@@ -65,6 +66,21 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
     partitions: step.parts,
     step: traceOf(step),
   }
+}
+
+/** Leaves out the functions that a step does not call, so that their closures and packages do not travel with it. */
+function settingsFor(step: Step, output: FragmentOutput, all: QuerySettings): QuerySettings {
+  const { functions, ...settings } = all
+  if (functions === undefined) return settings
+  const cut = output.kind === 'exchange' ? output.cut : undefined
+  const texts = new Set([step.sql, cut?.by === 'hash' ? cut.hash : cut?.by === 'range' ? cut.key : ''])
+  for (const input of step.inputs) {
+    const ofPieces = 'pieces' in input ? input.pieces.flat().map(({ where }) => where) : []
+    for (const text of [input.hash, ...(input.where ?? []), ...ofPieces]) texts.add(text ?? '')
+  }
+  const names = new Set([...texts].flatMap(calledIn))
+  const called = functions.filter(({ name }) => names.has(name))
+  return called.length === 0 ? settings : { ...settings, functions: called }
 }
 
 /** The maximum length of a step's description in job and stage names. */

@@ -6,6 +6,8 @@ import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
 import type { Pins } from './pins.ts'
+import { checkNames, standInsFor } from './planned-functions.ts'
+import { defineFunctions } from '../../udf/define-functions.ts'
 import { isScanQuery, type ScanQuery } from './plain-scan.ts'
 import { planQuery, planSmall } from './plan-query.ts'
 import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
@@ -84,9 +86,13 @@ export async function withBound<T>(
 ): Promise<T> {
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
-  await using database = await Database.open(loadLibrary(), { signal })
+  const { functions: udfs = [] } = spec.settings
+  await checkNames(udfs, signal)
+  const functions = standInsFor(udfs)
+  await using database = await Database.open(loadLibrary(), { signal, functions })
   try {
-    const binder = new Binder(database)
+    const binder = new Binder(database, udfs)
+    defineFunctions(database, functions, { warn() {} })
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
     const { tree } = written
     // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
@@ -216,10 +222,7 @@ class QueryRun {
         catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
       const small = await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small
-      const [functions, mesh] = await Promise.all([
-        Functions.of(binder.database),
-        this.#spec.workers(this.#action),
-      ])
+      const [functions, mesh] = await Promise.all([Functions.of(binder), this.#spec.workers(this.#action)])
       this.#functions = functions
       const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
       const { taskBytes } = mesh

@@ -24,9 +24,10 @@ export async function withoutSkippedFiles(
     return relations
   const catalog = new QueryCatalog(binder)
   for (const [name, source] of sources) catalog.relations.set(name, withoutRows(await source.columns(action)))
-  const analysis = new QueryAnalysis(tree, { catalog, functions: await Functions.of(binder.database) })
+  const analysis = new QueryAnalysis(tree, { catalog, functions: await Functions.of(binder) })
   for (const [name, [only, other]] of Map.groupBy(analysis.occurrences, occurrence => occurrence.name)) {
-    const conditions = other === undefined ? only!.conditions.map(({ own }) => own) : []
+    const all = other === undefined ? only!.conditions.map(({ own }) => own) : []
+    const conditions = all.filter(condition => !binder.callsUdf(condition))
     const relation =
       conditions.length > 0 && (await sources.get(name)!.skipping?.(conditions, binder, action))
     if (relation) relations.set(name, relation)

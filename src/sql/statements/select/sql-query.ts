@@ -3,7 +3,7 @@ import { encodeRows } from '../../../rows/index.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { duckdbVersion } from '../../duckdb/library.ts'
-import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { origin } from '../../../rdd/lineage/builders.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
@@ -16,7 +16,7 @@ import type { Binder } from '../../parser/binder.ts'
 import { inlinedQuery } from './inlined-query.ts'
 import type { Binding } from './pins.ts'
 import { plainScanOf } from './plain-scan.ts'
-import { tokensOf } from '../../parser/tokens.ts'
+import { calledIn, tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
@@ -35,6 +35,8 @@ import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import type { ColumnTypes } from '../../../rdd/io/formats/schema/column-types.ts'
 import { rowTypeOf, sqlTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
+import type { UdfDefinition } from '../../udf/definition.ts'
+import { QueryFunctions } from '../../udf/query-functions.ts'
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i
 
@@ -46,6 +48,8 @@ type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
 
 export interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'>, Binding {
   store: Store
+  /** Those of a script have no `haveChanged`, because they keep their values. */
+  functions?: Pick<QueryFunctions, 'captured'> & Partial<QueryFunctions>
 }
 
 /** A table that is computed: a query or a dataset. */
@@ -62,6 +66,7 @@ export class SqlQuery implements ComputedSource {
   #spec: QuerySpec
   readonly #options: QueryOptions
   readonly #store: Store
+  readonly #functions: NonNullable<QueryContext['functions']>
   #columns: SourceColumn[] | undefined
   #planned: Planned | undefined
   #result: Result | undefined
@@ -73,14 +78,21 @@ export class SqlQuery implements ComputedSource {
   /** @throws SQL_INVALID for invalid options; PACKAGE_MISSING without DuckDB */
   constructor(
     text: string,
-    options: QueryOptions,
+    options: QueryOptions & { functions?: Readonly<Record<string, UdfDefinition>> },
     names: TableNames | NamedTables,
-    { store, view, pins, parts, values: _values, ...context }: QueryContext,
+    { store, view, pins, parts, values: _values, functions: given, ...context }: QueryContext,
   ) {
     if (typeof text !== 'string')
       throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
     checkOptions(options)
     refuseSparkSyntax(tokensOf(text))
+    this.#functions =
+      given ?? new QueryFunctions(new Map(Object.entries(options.functions ?? {})), context.environment)
+    const functions = this.#functions.captured.filter(({ name }) => calledIn(text).includes(name))
+    if (view !== undefined && functions.length > 0)
+      throw sqlRefused(
+        `a view cannot call the udf ${functions[0]!.name}(), which other programs lack: store its results with CREATE TABLE AS`,
+      )
     const parameters = parametersOf(options)
     const { timeZone = 'UTC', meshOnly = false } = options
     const hasZone = options.timeZone !== undefined
@@ -89,7 +101,9 @@ export class SqlQuery implements ComputedSource {
       ...plainSettings(),
       values: encodeRows([...parameters]),
       timeZone,
-      nonce: tuning.reuse ? '' : randomUUID(),
+      // Equal closures may import modules that differ between programs.
+      nonce: tuning.reuse && functions.length === 0 ? '' : randomUUID(),
+      ...(functions.length > 0 && { functions }),
     }
     const shared: SharedLookup = {
       meshOnly,
@@ -129,6 +143,11 @@ export class SqlQuery implements ComputedSource {
 
   get options(): QueryOptions {
     return this.#options
+  }
+
+  /** Whether its functions would capture other values now, so that an action needs a new query. */
+  isOutdated(): boolean {
+    return this.#functions.haveChanged?.() ?? false
   }
 
   get timeZone(): string {

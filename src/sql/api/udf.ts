@@ -1,0 +1,93 @@
+import { inspect, types } from 'node:util'
+import { hasCode } from '../../base/errors.ts'
+import { callSite } from '../../rdd/call-site.ts'
+import { parseColumnType, type ParquetType } from '../../rdd/io/formats/schema/column-types.ts'
+import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { udfCall, type Expr } from '../frame/columns/expr.ts'
+import type { Operand, ValueOf } from '../frame/columns/value-types.ts'
+import type { SqlTypeInput, SqlTypeValue } from '../frame/sql-type.ts'
+import { definitions, type UdfDefinition } from '../udf/definition.ts'
+
+/** The options of `udf`. */
+export interface UdfOptions<CallsOnNull extends boolean = boolean> {
+  /**
+   * Calls the function with NULL arguments too, as `null`. Otherwise a NULL argument gives NULL without a call.
+   * @default false
+   */
+  callsOnNull?: CallsOnNull
+}
+
+/** A function for queries, as {@link udf} returns it. `Null` is `null` if a NULL argument gives NULL without a call. */
+export interface Udf<Args extends unknown[] = never, Result = unknown, Null = unknown> {
+  /** Applies the function to columns of a DataFrame, or to values. */
+  <Given extends { [At in keyof Args]: Operand<Args[At] | Null> }>(
+    ...args: Given & unknown[]
+  ): Expr<Result | NullFrom<Given[number & keyof Given], Null>>
+  /** The SQL type of its results. */
+  readonly returns: string
+}
+
+/** `Null` if one of the operands is nullable. */
+type NullFrom<Given, Null> = null extends ValueOf<Given> ? Null : never
+
+/** Makes the compiler name the remedy for a function that returns a promise. */
+type Synchronous<Returned> = 0 extends 1 & Returned
+  ? unknown
+  : [Extract<Returned, PromiseLike<unknown> | Generator | AsyncGenerator>] extends [never]
+    ? unknown
+    : 'a udf is synchronous: use mapAsync()'
+
+const OPTIONS = { callsOnNull: true } satisfies OptionNames<UdfOptions>
+
+/**
+ * Makes a function callable in queries and DataFrames. It runs inside the DuckDB of each task, and travels like any
+ * closure. It must be synchronous and pure, because DuckDB may call it more or less often than once a row.
+ * @param type The SQL type of its results. `null` and `undefined` give NULL.
+ * @example
+ * const host = udf('VARCHAR', (url: string) => new URL(url).host)
+ * const query = mesh.sql(`select host('https://example.org/a') as host`, { functions: { host } })
+ * await query.collect() // → [ { host: 'example.org' } ]
+ */
+export function udf<
+  const Type extends ParquetType,
+  Args extends unknown[],
+  Returned extends SqlTypeInput<Type> | null | undefined,
+  CallsOnNull extends boolean = false,
+>(
+  type: Type,
+  fn: ((...args: Args) => Returned) & NoInfer<Synchronous<Returned>>,
+  options?: UdfOptions<CallsOnNull>,
+): Udf<
+  Args,
+  SqlTypeValue<Type> | ([Returned] extends [{}] ? never : null),
+  CallsOnNull extends true ? never : null
+>
+export function udf(type: string, fn: UdfDefinition['fn'], options: UdfOptions = {}): Udf {
+  const site = callSite()
+  if (typeof fn !== 'function')
+    throw sqlInvalid(`udf() takes an SQL type and a function, as in udf('INTEGER', text => text.length)`)
+  if (types.isAsyncFunction(fn) || types.isGeneratorFunction(fn))
+    throw sqlInvalid(
+      'a udf returns one value synchronously, so it cannot be an async function or a generator: ' +
+        'use mapAsync() or flatMap() on the rows of the query',
+    )
+  checkOptions('udf', site, options, OPTIONS)
+  const { callsOnNull = false } = options
+  if (typeof callsOnNull !== 'boolean')
+    throw sqlInvalid(`callsOnNull is true or false, not ${inspect(callsOnNull)}`)
+  checkType(type)
+  const definition = { returns: type, callsOnNull, site, fn }
+  const call = (...operands: unknown[]): Expr<never> => udfCall(definition, operands)
+  definitions.set(call, definition)
+  return Object.assign(call, { returns: type })
+}
+
+function checkType(type: string): void {
+  try {
+    parseColumnType('', type)
+  } catch (error) {
+    if (!hasCode(error, 'PLAN_INVALID')) throw error
+    throw sqlInvalid(error.message.replace('column "" cannot have', 'a udf cannot return'))
+  }
+}

@@ -1,0 +1,38 @@
+import type { FragmentFunction } from '../../../rdd/plan/fragment.ts'
+import { Database } from '../../duckdb/database.ts'
+import { loadLibrary } from '../../duckdb/library.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { Binder } from '../../parser/binder.ts'
+import { Functions } from '../../parser/functions.ts'
+import type { UdfDefinition } from '../../udf/definition.ts'
+
+/** The planner's own SQL relies on DuckDB's functions, and its parser turns some calls into operators. @throws SQL_INVALID */
+export async function checkNames(udfs: readonly FragmentFunction[], signal: AbortSignal): Promise<void> {
+  // The names that DataFrames generate are not worth listing DuckDB's functions for.
+  const names = udfs.map(({ name }) => name).filter(name => !name.startsWith('__udf'))
+  if (names.length === 0) return
+  await using database = await Database.open(loadLibrary(), { signal })
+  const binder = new Binder(database)
+  const builtins = await Functions.of(binder)
+  for (const name of names) {
+    const call = await binder.expression(`${name}(x)`).catch(() => undefined)
+    signal.throwIfAborted()
+    if (builtins.has(name) || call?.function_name !== name)
+      throw sqlInvalid(`${name} is a function or keyword of DuckDB: give the udf another name`)
+  }
+}
+
+/**
+ * The functions for the planner's DuckDB, which needs only their types. It must not run them: this process lacks the
+ * environment of tasks, and its variables may have changed since they were captured.
+ */
+export function standInsFor(udfs: readonly FragmentFunction[]): Map<string, UdfDefinition> {
+  const fn = (): never => {
+    throw new DuckError(
+      'a udf cannot compute a constant that planning needs, such as a LIMIT or a path: pass it as a value',
+    )
+  }
+  return new Map(
+    udfs.map(({ name, returns, callsOnNull, site }) => [name, { returns, callsOnNull, site, fn }]),
+  )
+}
