@@ -1597,7 +1597,7 @@ export class RDD<T> implements AsyncIterable<T> {
 
   /**
    * Converts objects to the rows of a DataFrame, whose first action computes them once. Arrays and objects stay nested,
-   * and `undefined` becomes null. Lazy; does not shuffle.
+   * and `undefined` becomes null. An empty RDD needs `columns`, and a query takes no options. Lazy; does not shuffle.
    * @example
    * await mesh.parallelize([{ n: 1 }, { n: 2 }]).toDF().where(e => e.n.gt(1)).collect() // → [ { n: 2 } ]
    */

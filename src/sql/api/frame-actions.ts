@@ -1,17 +1,15 @@
 import { inspect } from 'node:util'
 import { useCallerStacks } from '../../rdd/call-site.ts'
+import { ACTION } from '../../rdd/dataset/option-names.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
-import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
-import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
-import { checkOptionsOf } from '../../rdd/known-options.ts'
+import { checkArguments } from '../../rdd/known-options.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
 import { sourcesOf } from '../frame/compiler/compile.ts'
 import type { FrameStep } from '../frame/compiler/step.ts'
 import type { FrameSource } from '../frame/frame-source.ts'
-import { cachedSource, frameTable, releaseSource, type FrameContext } from './frame-table.ts'
-import { FRAME_OPTIONS } from './option-names.ts'
-import { queryOf, type ExplainOptions, type Table } from './table.ts'
+import { cachedSource, frameTable, origins, type FrameContext } from './frame-table.ts'
+import { TABLE_OPTIONS } from './option-names.ts'
+import { queryOf, Table, type ExplainOptions } from './table.ts'
 import { textTable } from './text-table.ts'
 
 /** The options of `DataFrame.show`. */
@@ -20,12 +18,21 @@ export interface ShowOptions extends ActionOptions {
   truncate?: boolean | number
 }
 
+const ACTIONS = ['collect', 'toLocalIterator', 'count', 'take', 'first', 'columns'] as const
+const SAVES = ['saveAsTable', 'saveAsParquet', 'saveAsCsv', 'saveAsJsonLines'] as const
+
+/** These methods are those of `rdd`. */
+export interface FrameActions<Row extends object> extends Pick<
+  Table<Row>,
+  (typeof ACTIONS | typeof SAVES)[number]
+> {}
+
 /** The internals of a DataFrame, for its methods that combine it with another. */
 export let partsOf: (frame: FrameActions<object>) => { context: FrameContext; step: FrameStep }
 
 /**
- * The actions of a DataFrame. Each runs its query as the same method of {@link Table} does. The first one looks up the
- * sources, whose versions this DataFrame and all others over the same sources then keep reading.
+ * The actions of a DataFrame. The first one looks up the sources, whose versions this DataFrame and all others over the
+ * same sources then keep reading.
  */
 export abstract class FrameActions<Row extends object> implements AsyncIterable<Row> {
   readonly #context: FrameContext
@@ -52,34 +59,9 @@ export abstract class FrameActions<Row extends object> implements AsyncIterable<
     return this.#compiled.table
   }
 
-  /** Returns all rows. */
-  collect(options?: ActionOptions): Promise<Row[]> {
-    return this.rdd.collect(options)
-  }
-
-  /** Streams the rows, as `for await` over the DataFrame does. */
-  toLocalIterator(options?: ActionOptions): AsyncGenerator<Row, void, undefined> {
-    return this.rdd.toLocalIterator(options)
-  }
-
   /** Streams the rows. */
   [Symbol.asyncIterator](): AsyncGenerator<Row, void, undefined> {
     return this.toLocalIterator()
-  }
-
-  /** Returns the number of rows. */
-  count(options?: ActionOptions): Promise<number> {
-    return this.rdd.count(options)
-  }
-
-  /** Returns the first `num` rows. */
-  take(num: number, options?: ActionOptions): Promise<Row[]> {
-    return this.rdd.take(num, options)
-  }
-
-  /** Returns the first row, and rejects if there is none. */
-  first(options?: ActionOptions): Promise<Row> {
-    return this.rdd.first(options)
   }
 
   /** Prints the first `n` rows as a table, with `console.log`. */
@@ -93,36 +75,10 @@ export abstract class FrameActions<Row extends object> implements AsyncIterable<
     console.log(rows.length > n ? `${text}\nonly the first ${n === 1 ? 'row' : `${n} rows`}` : text)
   }
 
-  /** Returns the names and SQL types of the columns. It computes only an RDD whose types must be inferred. */
-  columns(options?: Pick<ActionOptions, 'signal' | 'optimize'>): Promise<readonly Column[]> {
-    return this.rdd.columns(options)
-  }
-
   /** Returns the SQL of the query, followed by its plan. */
   async explain(options?: ExplainOptions): Promise<string> {
-    const table = this.rdd
-    const plan = await table.explain(options)
-    return `${(await queryOf(table, {})).text}\n\n${plan}`
-  }
-
-  /** Writes the rows to a Delta table in one commit. */
-  saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
-    return this.rdd.saveAsTable(name, options)
-  }
-
-  /** Writes a directory of Parquet files. */
-  saveAsParquet(path: string, options?: Parameters<Table['saveAsParquet']>[1]): Promise<void> {
-    return this.rdd.saveAsParquet(path, options)
-  }
-
-  /** Writes a directory of CSV files, each with a header unless `header` is false. */
-  saveAsCsv(path: string, options?: Parameters<Table['saveAsCsv']>[1]): Promise<void> {
-    return this.rdd.saveAsCsv(path, options)
-  }
-
-  /** Writes a directory of files with one JSON object on each line. */
-  saveAsJsonLines(path: string, options?: Parameters<Table['saveAsJsonLines']>[1]): Promise<void> {
-    return this.rdd.saveAsJsonLines(path, options)
+    const plan = await this.rdd.explain(options)
+    return `${(await queryOf(this.rdd, { signal: options?.signal })).text}\n\n${plan}`
   }
 
   /** Keeps the rows once an action has computed them, for this DataFrame and all that are derived from it. Lazy. */
@@ -133,27 +89,31 @@ export abstract class FrameActions<Row extends object> implements AsyncIterable<
 
   /** Releases the rows that `cache` keeps. */
   unpersist(): this {
-    releaseSource(this.#step.cached)
+    if (this.#step.cached !== undefined) origins.get(this.#step.cached)?.cached?.release()
     this.#step.cached = undefined
     this.#compiled = undefined
     return this
   }
 
-  /** Names the last step, without running anything. */
-  toString(): string {
-    const { method, site, cached } = this.#step
-    return `DataFrame ${method}${site === undefined ? '' : ` at ${site}`}${cached ? ' (cached)' : ''}`
-  }
-
   /** @internal */
   [inspect.custom](): string {
-    return `${this.toString()}: show() prints its rows`
+    const { method, site } = this.#step
+    return `DataFrame ${method}${site === undefined ? '' : ` at ${site}`}: show() prints its rows`
   }
 }
 
 useCallerStacks(FrameActions.prototype)
-checkOptionsOf<FrameActions<object>>(
-  FrameActions.prototype,
-  FRAME_OPTIONS,
-  frame => partsOf(frame).context.environment.onWarning,
-)
+for (const name of [...ACTIONS, ...SAVES]) {
+  const value = function (this: FrameActions<object>, ...given: unknown[]): unknown {
+    return Reflect.apply(Table.prototype[name], this.rdd, given)
+  }
+  Object.defineProperty(FrameActions.prototype, name, { value, writable: true, configurable: true })
+}
+const RULES = { ...TABLE_OPTIONS, show: [1, { ...ACTION, truncate: true }] } as const
+for (const name of [...ACTIONS, ...SAVES, 'explain', 'show'] as const)
+  checkArguments(
+    FrameActions.prototype,
+    name,
+    [RULES[name]],
+    frame => partsOf(frame).context.environment.onWarning,
+  )

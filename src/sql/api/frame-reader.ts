@@ -1,6 +1,7 @@
 import { callSite } from '../../rdd/call-site.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
-import type { ColumnTypes } from '../../rdd/io/formats/schema/column-types.ts'
+import type { CsvOptions } from '../../rdd/io/formats/csv/csv-options.ts'
+import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList } from '../duckdb/sql-text.ts'
@@ -16,21 +17,14 @@ import { Table } from './table.ts'
 
 declare module '../../rdd/dataset/table-sink.ts' {
   interface FrameTypes<Row, Types> {
-    options: FrameOptions<Types>
+    options: FrameOptions & { columns?: Types; types?: Types }
     frame: DataFrame<ObjectRow<Row, Types>>
   }
 }
 
 type Schema = Readonly<Record<string, string>>
 type Paths = string | readonly string[]
-
-/** The options of `toDF`. A query takes none. */
-export interface FrameOptions<Types = ColumnTypes> extends Pick<QueryOptions, 'timeZone' | 'tuning'> {
-  /** The names, order and SQL types of all columns. An empty RDD needs them. */
-  columns?: Types
-  /** The SQL types of some columns. The others are inferred, so numbers are DOUBLE. */
-  types?: Types
-}
+type FrameOptions = Pick<SchemaOptions, 'columns' | 'types'> & Pick<QueryOptions, 'timeZone' | 'tuning'>
 
 /** The options of all methods of `mesh.read`. DataFrames that are combined must have the same `timeZone`. */
 export interface ReadOptions<Types = Schema> extends Pick<QueryOptions, 'timeZone' | 'meshOnly' | 'tuning'> {
@@ -44,40 +38,19 @@ export interface FileReadOptions<Types = Schema> extends ReadOptions<Types> {
   unionByName?: boolean
   /** Adds a column with each row's file, under this name or `filename`. @default false */
   filename?: boolean | string
-  /** Adds the columns in folder names, such as `year=2025`. @default if all files have the same */
-  hivePartitioning?: boolean
-}
-
-/** The options for JSON and CSV files. Formats are those of `strptime`, such as `'%d.%m.%Y'`. */
-export interface TextReadOptions<Types = Schema> extends FileReadOptions<Types> {
-  /** @default 'utf-8' */
-  encoding?: string
-  /** The number of records from which types are inferred, or -1 for all. @default 20_480 */
-  sampleSize?: number
-  /** Tolerates malformed records, as `ignore_errors` does in SQL. @default false */
-  ignoreErrors?: boolean
-  /** The format of dates. */
-  dateFormat?: string
-  /** The format of timestamps. */
-  timestampFormat?: string
 }
 
 /** The options for CSV files. The dialect is inferred unless they give it. */
-export interface CsvReadOptions<Types = Schema> extends TextReadOptions<Types> {
+export interface CsvReadOptions<Types = Schema>
+  extends
+    FileReadOptions<Types>,
+    Pick<CsvOptions, 'quote' | 'escape' | 'skip' | 'encoding' | 'nullValues' | 'decimal'> {
   /** Whether the first row has the column names. With false, `schema` names all columns, in order. */
   header?: boolean
   /** The text between values. */
   delimiter?: string
-  /** The character that encloses values. */
-  quote?: string
-  /** The character that escapes a quote inside quotes. */
-  escape?: string
-  /** The decimal separator. @default '.' */
-  decimal?: string
-  /** The values to read as NULL. @default [''] */
-  nullValues?: readonly string[]
-  /** The number of lines to skip at the start of each file. */
-  skip?: number
+  /** The format of dates, as for `strptime`: `'%d.%m.%Y'`. */
+  dateFormat?: string
 }
 
 type ReadFrame<Row extends object, Types> = DataFrame<[Types] extends [never] ? Row : SchemaRow<Types>>
@@ -129,7 +102,7 @@ export class FrameReader {
   /** Reads files with a JSON object on each line, or with an array of them. */
   json<Row extends object = UntypedRow, const Types extends Schema = never>(
     path: Paths,
-    options: TextReadOptions<Types> = {},
+    options: FileReadOptions<Types> = {},
   ): ReadFrame<Row, Types> {
     return this.#files('json', path, options)
   }
@@ -184,11 +157,9 @@ export function toFrame<Row extends object>(
   rdd: RDD<object>,
   options: FrameOptions = {},
 ): DataFrame<Row> {
-  if (rdd instanceof Table) {
-    if (Object.keys(options).length > 0)
-      throw sqlInvalid('toDF() of a query takes no options: pass them to sql()')
-    return frameOf(context, 'toDF', 'query', rdd)
-  }
+  if (rdd instanceof Table && Object.keys(options).length > 0)
+    throw sqlInvalid('toDF() of a query takes no options: pass them to sql()')
+  if (rdd instanceof Table) return frameOf(context, 'toDF', 'query', rdd)
   const { columns, types, ...settings } = options
   const { environment, lineage, typeSources } = insideOf(rdd)
   const sources = typeSources

@@ -2,18 +2,18 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { FrameStep } from '../frame/compiler/step.ts'
 import type { FrameSource } from '../frame/frame-source.ts'
 import { NamedResult } from './named-result.ts'
-import type { ActionContext, Origin, QueryContext, QueryOptions } from './query-engine.ts'
-import { holdQuery, queryOf, Table } from './table.ts'
+import type { Origin, QueryContext, QueryOptions } from './query-engine.ts'
+import { holdQuery, queryOf, Table, type NewQuery } from './table.ts'
 
 /** What the DataFrames of one connection share. */
 export type FrameContext = QueryContext & { environment: DatasetEnvironment }
 
 /** Every source is a query. */
-const origins = new WeakMap<FrameSource, { table: Table<object>; cached: NamedResult | undefined }>()
+export const origins = new WeakMap<FrameSource, Origin>()
 
 export function tableSource(name: string, table: Table<object>, cached?: NamedResult): FrameSource {
   const source = { name }
-  origins.set(source, { table, cached })
+  origins.set(source, { query: options => queryOf(table, options), cached })
   return source
 }
 
@@ -21,10 +21,6 @@ export function tableSource(name: string, table: Table<object>, cached?: NamedRe
 export function cachedSource(context: FrameContext, step: FrameStep): FrameSource {
   const table = frameTable(context, { ...step }, {}, true)
   return tableSource('cached', table, new NamedResult(holdQuery(table), true))
-}
-
-export function releaseSource(source: FrameSource | undefined): void {
-  if (source !== undefined) origins.get(source)?.cached?.release()
 }
 
 /** A DataFrame as a query, which its first action compiles. */
@@ -35,19 +31,15 @@ export function frameTable<Row extends object = Record<string, unknown>>(
   keepsOrder = false,
 ): Table<Row> {
   let text = 'the sources of a DataFrame'
-  return new Table(
-    context.environment,
-    () => text,
-    async action => {
-      const { frameQuery } = await import('./query-engine.ts')
-      const query = await frameQuery(step, { context, options, keepsOrder, originOf }, action)
-      text = query.text
-      return query
-    },
-  )
-}
-
-async function originOf(source: FrameSource, options: ActionContext['options']): Promise<Origin> {
-  const { table, cached } = origins.get(source)!
-  return { query: await queryOf(table, options), cached }
+  const newQuery: NewQuery = async given => {
+    const { frameQuery } = await import('./query-engine.ts')
+    const query = await frameQuery(
+      step,
+      { context, options, keepsOrder, origins },
+      { runsJobs: false, options: given },
+    )
+    text = query.text
+    return query
+  }
+  return new Table(context.environment, () => text, newQuery)
 }

@@ -77,46 +77,21 @@ export const TABLE_OPTIONS = {
   bytes: [1, { ...ACTION, ...CSV_TEXT }],
 } as const
 
-export const FRAME_OPTIONS = {
-  collect: TABLE_OPTIONS.collect,
-  toLocalIterator: TABLE_OPTIONS.toLocalIterator,
-  count: TABLE_OPTIONS.count,
-  take: TABLE_OPTIONS.take,
-  first: TABLE_OPTIONS.first,
-  show: [1, { ...ACTION, truncate: true }],
-  columns: TABLE_OPTIONS.columns,
-  explain: TABLE_OPTIONS.explain,
-  saveAsTable: TABLE_OPTIONS.saveAsTable,
-  saveAsParquet: TABLE_OPTIONS.saveAsParquet,
-  saveAsCsv: TABLE_OPTIONS.saveAsCsv,
-  saveAsJsonLines: TABLE_OPTIONS.saveAsJsonLines,
-} as const
-
 const READ = { schema: true, timeZone: true, meshOnly: true, tuning: TUNING } as const
-const FILES = { unionByName: 'union_by_name', filename: 'filename', hivePartitioning: 'hive_partitioning' }
-const TEXT = {
-  ...FILES,
+const FILES = { unionByName: 'union_by_name', filename: 'filename' }
+const DIALECT = { header: 'header', delimiter: 'delim', quote: 'quote', escape: 'escape', skip: 'skip' }
+const VALUES = {
   encoding: 'encoding',
-  sampleSize: 'sample_size',
-  ignoreErrors: 'ignore_errors',
+  nullValues: 'nullstr',
+  decimal: 'decimal_separator',
   dateFormat: 'dateformat',
-  timestampFormat: 'timestampformat',
 }
 /** The options of `mesh.read`, with their names in SQL. */
-export const CSV_ARGUMENTS = {
-  ...TEXT,
-  header: 'header',
-  delimiter: 'delim',
-  quote: 'quote',
-  escape: 'escape',
-  decimal: 'decimal_separator',
-  nullValues: 'nullstr',
-  skip: 'skip',
-}
+export const CSV_ARGUMENTS = { ...FILES, ...DIALECT, ...VALUES }
 
 export const READER_OPTIONS = {
   table: [1, { ...READ, version: true }],
   parquet: [1, { ...READ, ...FILES }],
-  json: [1, { ...READ, ...TEXT }],
+  json: [1, { ...READ, ...FILES }],
   csv: [1, { ...READ, ...CSV_ARGUMENTS }],
 } as const

@@ -40,7 +40,7 @@ export interface ExplainOptions extends Pick<ActionOptions, 'signal' | 'optimize
   analyze?: boolean
 }
 
-type NewQuery = (options: ActionContext['options']) => Promise<SqlQuery>
+export type NewQuery = (options: ActionContext['options']) => Promise<SqlQuery>
 
 /** The query of a table, for a DataFrame to read. */
 export let queryOf: (table: Table<object>, options: ActionContext['options']) => Promise<SqlQuery>

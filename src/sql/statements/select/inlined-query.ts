@@ -1,5 +1,6 @@
+import type { Database } from '../../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
-import type { Binder } from '../../parser/binder.ts'
+import { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
 import { readStatement } from '../../parser/statement.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
@@ -15,12 +16,13 @@ import type { QuerySpec } from './query-run.ts'
  */
 export async function inlinedQuery(
   query: TableSource,
-  { text, parameters, tables, environment, isZoned }: QuerySpec,
-  binder: Binder,
+  { text, parameters, tables, environment, isZoned, settings }: QuerySpec,
+  database: Database,
   action: ActionContext,
 ): Promise<TableSource> {
   try {
-    const statement = await readStatement(text, parameters, binder)
+    await database.set('TimeZone', settings.timeZone)
+    const statement = await readStatement(text, parameters, new Binder(database))
     const { tree } = statement
     if (tree?.type !== 'SELECT_NODE' || !isScanQuery(tree, undefined)) return query
     if (tree.where_clause !== null || tree.select_list.length > 1 || !isPlainStar(tree.select_list[0]!)) {
@@ -28,7 +30,7 @@ export async function inlinedQuery(
       return parameters.size > 0 ? query : new View('query', text, tables, query)
     }
     const { files: resolver, onWarning: warn } = environment
-    const lookup = { resolver, database: binder.database, signal: action.options.signal, warn, isZoned }
+    const lookup = { resolver, database, signal: action.options.signal, warn, isZoned }
     const [table] = (await tables.findAll(statement, lookup, action)).values()
     return table!
   } catch (error) {

@@ -12,7 +12,8 @@ import { withPlainScan } from '../../../rdd/optimizer/query-rule.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { withNumbers } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
 import type { Binding } from './pins.ts'
 import { plainScanOf } from './plain-scan.ts'
@@ -64,7 +65,8 @@ export interface ComputedSource extends TableSource {
  */
 export class SqlQuery implements ComputedSource {
   #spec: QuerySpec
-  readonly #options: QueryOptions
+  readonly text: string
+  readonly options: QueryOptions
   readonly #store: Store
   readonly #functions: NonNullable<QueryContext['functions']>
   #columns: SourceColumn[] | undefined
@@ -129,20 +131,13 @@ export class SqlQuery implements ComputedSource {
       clocks: pins?.clocks,
       days: pins?.days,
     }
-    this.#options = options
+    this.text = text
+    this.options = options
     this.#store = store
   }
 
   get isStored(): boolean {
     return this.#isStored || this.#storedRows !== undefined
-  }
-
-  get text(): string {
-    return this.#spec.text
-  }
-
-  get options(): QueryOptions {
-    return this.#options
   }
 
   /** Whether its functions would capture other values now, so that an action needs a new query. */
@@ -167,19 +162,20 @@ export class SqlQuery implements ComputedSource {
    * @param asValues The types that give the same JavaScript values when they are read without options.
    */
   async rowTypes(action: ActionContext, asValues = false): Promise<ColumnTypes> {
-    const columns = this.#options.asText === true ? [] : await this.columns(action)
+    const columns = this.options.asText === true ? [] : await this.columns(action)
     // Strings may have microseconds, which the type of a Date lacks.
     const typeOf = ({ type, isInstant }: SourceColumn): string =>
-      isInstant && this.#options.dates !== 'string' ? type : rowTypeOf(type)
-    const options = asValues ? this.#options : {}
-    return Object.fromEntries(columns.map(each => [each.name, valueTypeOf(typeOf(each), options)]))
+      isInstant && this.options.dates !== 'string' ? type : rowTypeOf(type)
+    const valuesOf = (each: SourceColumn): string =>
+      each.isNumber ? 'DOUBLE' : valueTypeOf(typeOf(each), this.options)
+    return Object.fromEntries(columns.map(each => [each.name, (asValues ? valuesOf : typeOf)(each)]))
   }
 
   /** The cheapest table with the rows of this query, for a DataFrame to read. */
-  async inlined(binder: Binder, action: ActionContext): Promise<TableSource> {
+  async inlined(database: Database, action: ActionContext): Promise<TableSource> {
     // Only a binding of its own sets the parameters, and checks the declared columns.
-    if (this.#spec.parameters.size > 0 || this.#options.columns !== undefined) await this.columns(action)
-    return this.isStored ? this : await inlinedQuery(this, this.#spec, binder, action)
+    if (this.#spec.parameters.size > 0 || this.options.columns !== undefined) await this.columns(action)
+    return this.isStored ? this : await inlinedQuery(this, this.#spec, database, action)
   }
 
   async steps(action: ActionContext): Promise<SqlStep[]> {
@@ -198,8 +194,8 @@ export class SqlQuery implements ComputedSource {
       rowsMax === undefined
         ? await this.#plan(action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
-    const [options, { settings }] = [rowOptionsOf(this.#options), this.#spec]
-    const step = this.delivered(last)
+    const [options, { settings }] = [rowOptionsOf(this.options), this.#spec]
+    const step = options.asText === true ? last : withNumbers(last)
     const lineage = fragmentOf(step, { kind: 'rows', options }, settings)
     lineage.step.gives = 'rows'
     const plain = scan && step === last && plainScanOf(scan, last, options, settings)
@@ -318,18 +314,13 @@ export class SqlQuery implements ComputedSource {
     return action.runsJobs ? (this.#planned ??= planned) : planned
   }
 
-  /** The last step, as it runs for rows that go to JavaScript. */
-  protected delivered(last: Step): Step {
-    return last
-  }
-
   protected bind<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {
     return withBound(this.#spec, action, use)
   }
 
   #bound<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {
     return this.bind(action, query => {
-      checkColumns(query.columns, this.#options)
+      checkColumns(query.columns, this.options)
       this.#columns = query.columns
       return use(query)
     })
