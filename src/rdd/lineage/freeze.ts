@@ -316,7 +316,8 @@ class Freezer {
   async #expand(lineage: Lineage & { op: 'deferred' }): Promise<Lineage> {
     const { marks, make } = lineage
     // The expansion is valid only while the parents' functions capture the same values.
-    const parents = lineage.parents.map(parent => this.#nodeOf(parent).fingerprint).join()
+    const fingerprints = lineage.parents.map(parent => this.#nodeOf(parent).fingerprint)
+    const parents = [lineage.generation?.(), ...fingerprints].join()
     const known = (): Lineage | undefined =>
       marks.made?.parents === parents ? marks.made.lineage : undefined
     const probe = this.#probe(lineage)

@@ -164,6 +164,8 @@ export type Lineage = LineageBase &
         make: (probe: Probe) => Promise<Lineage>
         /** The text of the query that it plans. */
         sql?: QueryText
+        /** Called by each action. A new value discards the earlier expansion. */
+        generation?: (() => number) | undefined
       }
   )
 

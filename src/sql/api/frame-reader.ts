@@ -145,6 +145,8 @@ function frameOf<Row extends object>(
   const call = { method, site: callSite() }
   const step = { op: 'source', source: tableSource(name, table), inputs: [], ...call } as const
   if (schema === undefined) return new DataFrame(context, step)
+  if (Object(schema) !== schema || Object.keys(schema).length === 0)
+    throw sqlInvalid(`${method}(): schema gives the SQL type of each column, as in { id: 'BIGINT' }`)
   const selected = new DataFrame<UntypedRow>(context, step).select((e: Record<string, Expr<unknown>>) =>
     Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, e[column]!.cast(type)])),
   )

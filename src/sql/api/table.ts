@@ -72,12 +72,15 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   #query: Lazy<SqlQuery, ActionContext['options']>
   /** How many registered names and `tables` options refer to this table. */
   #referenceCount = 0
+  #generation = 0
 
   /** @internal */
   constructor(environment: DatasetEnvironment, text: QueryText, newQuery: NewQuery) {
+    const rows = async (probe: ActionContext): Promise<Lineage> =>
+      (await this.#preparedQuery(probe)).rows(probe)
     super(
       environment,
-      deferred([], 'sql', async probe => (await this.#preparedQuery(probe)).rows(probe), text),
+      deferred([], 'sql', rows, text, () => this.#renew()),
       new Set([
         async ({ asValues, ...options }) =>
           (await this.#query.get(options)).rowTypes({ runsJobs: false, options }, asValues),
@@ -90,6 +93,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   static {
     holdQuery = table => {
+      table.#renew()
       table.#replan()
       table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
@@ -280,6 +284,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    * first.x === second.x // → true
    */
   override persist(level?: StorageLevel | StorageLevelName): this {
+    this.#renew()
     this.#replan()
     return super.persist(level)
   }
@@ -324,6 +329,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   async #pin(given: ActionOptions, isAlways: boolean): Promise<void> {
     const action = this.#planningContext(true, given)
+    this.#renew()
     await (await this.#query.get(action.options)).pin(action, isAlways)
     this.#replan()
   }
@@ -339,9 +345,17 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   /** Returns the query, after pinning its result if the table is cached or registered. */
   async #preparedQuery(action: ActionContext): Promise<SqlQuery> {
     beginQuery(action.options, this.#text)
+    this.#renew()
     const query = await this.#query.get(action.options)
     if (this.#isHeld) await query.pin(action)
     return query
+  }
+
+  /** As for an RDD, each action reads the values that functions capture, unless the rows must stay the same. */
+  #renew(): number {
+    if (this.#isHeld || this.#query.value?.isOutdated() !== true) return this.#generation
+    this.#query = new Lazy(this.#newQuery)
+    return ++this.#generation
   }
 
   /** Drops the cached lineage, so that the next action requests it from the query again. */

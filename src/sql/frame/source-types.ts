@@ -18,7 +18,7 @@ type Value<T> = T extends undefined
   ? null
   : T extends Date | Uint8Array | string | number | bigint | boolean
     ? T
-    : T extends readonly (infer Item)[]
+    : T extends readonly (infer Item)[] | ReadonlySet<infer Item>
       ? Value<Item>[]
       : T extends ReadonlyMap<unknown, infer Item>
         ? Record<string, Value<Item>>

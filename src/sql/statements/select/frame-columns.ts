@@ -4,36 +4,40 @@ import type { Step } from '../../planner/steps/step.ts'
 import type { BoundQuery } from './query-run.ts'
 
 /**
- * Marks the columns of a DataFrame, which INSERT and MERGE match by name.
- * @param numbers Those that it declares as numbers. As in Spark, an integer among them is at most a BIGINT.
+ * Gives a query the columns of a DataFrame: INSERT and MERGE match them by name, and a sum of integers is a BIGINT, as
+ * in Spark. @param numbers The columns that it declares as numbers.
  */
 export function withFrameColumns(query: BoundQuery, numbers: readonly string[]): BoundQuery {
-  const columns = query.columns.map(each =>
-    numbers.includes(each.name) && /^U?(?:BIG|HUGE)INT$/.test(each.type)
-      ? { ...each, isField: true, isNumber: true, type: 'BIGINT' }
-      : { ...each, isField: true },
-  )
+  const columns = query.columns.map(each => ({
+    ...each,
+    type: each.type === 'HUGEINT' ? 'BIGINT' : each.type,
+    isField: true,
+    isNumber: numbers.includes(each.name) && /^U?(?:BIG|HUGE)INT$/.test(each.type),
+  }))
   const plan: BoundQuery['plan'] = async rowsMax => {
     const planned = await query.plan(rowsMax)
-    return { ...planned, last: converted({ ...planned.last, columns }, 'BIGINT', value => value) }
+    return { ...planned, last: converted(planned.last, columns, value => value) }
   }
   return { ...query, columns, plan }
 }
 
 /** The last step of a query, for rows that go to JavaScript. */
 export function withNumbers(last: Step): Step {
-  return converted(last, 'DOUBLE', value => {
+  const columns = last.columns.map((each: SourceColumn) =>
+    each.isNumber ? { ...each, type: 'DOUBLE' } : each,
+  )
+  return converted(last, columns, value => {
     const text = `${literal(`column ${value} has `)} || ${value} || ', which no number holds exactly; cast it to BIGINT'`
     return `CASE WHEN abs(${value}::DOUBLE) > ${Number.MAX_SAFE_INTEGER} THEN error(${text}) ELSE ${value} END`
   })
 }
 
-function converted(step: Step, type: string, valueOf: (value: string) => string): Step {
-  const all: SourceColumn[] = step.columns
-  if (!all.some(({ isNumber }) => isNumber)) return step
-  const items = all.map(({ name, isNumber }) =>
-    isNumber ? `CAST(${valueOf(identifier(name))} AS ${type}) AS ${identifier(name)}` : identifier(name),
-  )
-  const columns = all.map(each => (each.isNumber ? { ...each, type } : each))
-  return { ...step, sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, all)}`, columns }
+function converted(step: Step, columns: SourceColumn[], checked: (value: string) => string): Step {
+  const isKept = ({ type }: SourceColumn, at: number): boolean => type === step.columns[at]!.type
+  if (columns.every(isKept)) return { ...step, columns }
+  const items = columns.map((each, at) => {
+    const value = identifier(each.name)
+    return isKept(each, at) ? value : `CAST(${checked(value)} AS ${each.type}) AS ${value}`
+  })
+  return { ...step, sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, columns)}`, columns }
 }

@@ -198,7 +198,7 @@ export class SqlQuery implements ComputedSource {
     const step = options.asText === true ? last : withNumbers(last)
     const lineage = fragmentOf(step, { kind: 'rows', options }, settings)
     lineage.step.gives = 'rows'
-    const plain = scan && step === last && plainScanOf(scan, last, options, settings)
+    const plain = scan && step.sql === last.sql && plainScanOf(scan, last, options, settings)
     return plain ? { ...lineage, fragment: withPlainScan(lineage.fragment, plain) } : lineage
   }
 

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { describe, expect, expectTypeOf, test, vi } from 'vitest'
 import { count, sql } from '../../../../src/sql/frame/columns/functions.ts'
+import { udf } from '../../../../src/sql/api/udf.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const files = {
@@ -40,6 +41,9 @@ describe('mesh.read', () => {
       { id: 2, x: 1.5 },
     ])
     expect(warnings.splice(0)).toEqual([expect.stringContaining('the unknown option "sep" is ignored')])
+    expect(() => mesh.read.csv('/odd.csv', { schema: {} })).toThrow(
+      'schema gives the SQL type of each column',
+    )
     expect(() => mesh.read.csv([])).toThrow('read.csv() takes a path or a list of paths')
   })
 
@@ -154,6 +158,11 @@ describe('actions', () => {
     expect((await totals.columns()).map(({ type }) => type)).toEqual(['VARCHAR', 'BIGINT', 'BIGINT'])
     await totals.saveAsTable('totals')
     expect(await mesh.read.table('totals').first()).toEqual({ shop: 'Oslo', orders: 2n, cents: 350n })
+    const again = mesh.read.table('totals').agg(e => ({ cents: e.cents.sum() }))
+    expect([await again.columns(), await again.first()]).toEqual([
+      [{ name: 'cents', type: 'BIGINT' }],
+      { cents: 420n },
+    ])
     const huge = mesh.sql('select 9007199254740992 as n', { integers: 'number' }).toDF()
     await expect(huge.collect()).rejects.toThrow('column "n" has 9007199254740992, which no number holds')
   })
@@ -198,6 +207,18 @@ describe('actions', () => {
     expect(await drawn.select('x', 'shop').collect()).toEqual(rows)
     drawn.unpersist()
     expect(await before.collect()).not.toEqual(rows.slice(0, 2))
+  })
+
+  test('each action reads the values that a function captures, until the rows are cached', async () => {
+    const rate = { percent: 10 }
+    const tax = udf('DOUBLE', (cents: number) => (cents * rate.percent) / 100)
+    const taxes = sales.agg(e => ({ tax: tax(e.cents).sum() }))
+    expect(await taxes.collect()).toEqual([{ tax: 42 }])
+    rate.percent = 20
+    expect(await taxes.collect()).toEqual([{ tax: 84 }])
+    await taxes.cache().count()
+    rate.percent = 30
+    expect(await taxes.collect()).toEqual([{ tax: 84 }])
   })
 
   test('INSERT and MERGE match the columns of a DataFrame by name', async () => {
