@@ -187,8 +187,14 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows': [{ codec: '*', values: '*' }],
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
-    { api: 'execute local-datasets query-engine sql-context table table-registry udf' },
-    { statements: 'run-script select/saved-formats select/sql-options select/sql-query session' },
+    {
+      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine sql-context table table-registry text-table udf',
+    },
+    { frame: '*' },
+    {
+      statements:
+        'run-script select/frame-columns select/query-run select/saved-formats select/sql-options select/sql-query session',
+    },
     { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
     { sources: '*' },
     { planner: '*', delta: '*' },
@@ -208,6 +214,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer thrift-reader',
     },
   ],
+  'src/sql/frame': [{ columns: '*' }, { compiler: '*' }],
   'src/sql/optimizer': [
     { quantiles: 'exact-quantiles frequent-groups', random: 'seeded-random' },
     {
@@ -242,7 +249,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/statements': [
     { 'row-changes': 'replace-where row-change' },
-    { select: 'pins saved-formats sql-options sql-query' },
+    { select: 'frame-columns pins query-run saved-formats sql-options sql-query' },
   ],
   'src/web': [
     { page: 'main' },

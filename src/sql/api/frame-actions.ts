@@ -22,6 +22,7 @@ const ACTIONS = ['collect', 'toLocalIterator', 'count', 'take', 'first', 'column
 const SAVES = ['saveAsTable', 'saveAsParquet', 'saveAsCsv', 'saveAsJsonLines'] as const
 
 /** These methods are those of `rdd`. */
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- The loop below defines them.
 export interface FrameActions<Row extends object> extends Pick<
   Table<Row>,
   (typeof ACTIONS | typeof SAVES)[number]
