@@ -1,9 +1,10 @@
 import { types } from 'node:util'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { ExpressionNode } from '../compiler/expression-tree.ts'
+import { partsOf } from '../compiler/step-scope.ts'
 import { Expr } from './expr.ts'
-import { runningCallbacks } from './guards.ts'
-import { checkArgument, NODES, nodeText } from './nodes.ts'
+import { checkArgument, NODES, nodeText, runningCallbacks } from './nodes.ts'
+import { operatorOnColumn } from './operator-search.ts'
 import type { Stored } from './value-types.ts'
 import { SortOrder } from './windows.ts'
 
@@ -13,39 +14,39 @@ export type Columns<Row> = string extends keyof Row
     any
   : { readonly [Name in keyof Row]-?: Expr<Stored<Row[Name]>> }
 
+const ADVICE =
+  'write a.and(b) for &&, a.or(b) for ||, a.not() for !, a.eq(b) for ===, a.coalesce(b) for ??, and when(a, x).otherwise(y) for ?: and if'
+
 /** Calls the callback of a step with the columns of its inputs. @throws SQL_INVALID if it misuses them */
 export function evaluate<R>(method: string, callback: (...sides: never[]) => R): R {
   const isSync = typeof callback === 'function' && !types.isAsyncFunction(callback)
-  checkArgument(isSync, method, 'a synchronous function of the columns, such as e => e.cents.gt(0)', callback)
+  checkArgument(isSync, method, 'a synchronous function such as e => e.cents.gt(0)', callback)
+  const operator = operatorOnColumn(String(callback))
+  if (operator !== undefined) throw sqlInvalid(`${method}() cannot compute \`${operator}\`: ${ADVICE}`)
   const own = new Set<ExpressionNode>()
   const conditions: ExpressionNode[] = []
   runningCallbacks.push(conditions)
-  let result: R
   try {
-    result = Reflect.apply(callback, undefined, [columnsOf(0, own), columnsOf(1, own)])
+    const result: R = Reflect.apply(callback, undefined, [columnsOf(0, own), columnsOf(1, own)])
+    const used = nodesIn(result)
+    for (const node of used) {
+      if (node.kind === 'column' && !own.has(node))
+        throw sqlInvalid(`${method}() got ${node.name} from another callback: share a function instead`)
+      if ('renderOver' in node && node.kind === 'call' && node.role === 'window')
+        throw sqlInvalid(`${nodeText(node)} needs a window: add .over({ partitionBy, orderBy })`)
+    }
+    // This sees through helper functions. A condition in a variable may be left out on purpose.
+    const dropped = conditions.findLast(node => !used.has(node))
+    if (dropped === undefined || /\b(?:const|let|var)\b/.test(String(callback))) return result
+    throw sqlInvalid(`${method}() builds ${nodeText(dropped)} but does not use it: ${ADVICE}`)
   } finally {
     runningCallbacks.pop()
   }
-  const used = nodesIn(result)
-  const foreign = used.values().find(node => node.kind === 'column' && !own.has(node))
-  if (foreign !== undefined)
-    throw sqlInvalid(
-      `${method}() got the column ${nodeText(foreign)} of another callback: share a function of the columns instead`,
-    )
-  const dropped = conditions.findLast(node => !used.has(node))
-  // A condition in a variable may be left out on purpose.
-  if (dropped !== undefined && !/\b(?:const|let|var)\b/.test(String(callback)))
-    throw sqlInvalid(
-      `the callback of ${method}() builds ${nodeText(dropped)} but does not use it: write a.and(b), a.or(b), a.not() and when(a, x).otherwise(y) for &&, ||, ! and ?:`,
-    )
-  return result
 }
 
 function columnsOf(side: number, own: Set<ExpressionNode>): object {
   const refuseListing = (): never => {
-    throw sqlInvalid(
-      'the columns are not known until an action runs, so they cannot be listed or spread: withColumns() keeps them all',
-    )
+    throw sqlInvalid('the columns cannot be listed or spread before an action runs: withColumns() keeps them')
   }
   const get = (_: object, name: string | symbol): unknown => {
     if (typeof name === 'symbol') return undefined
@@ -59,10 +60,6 @@ function columnsOf(side: number, own: Set<ExpressionNode>): object {
 /** All nodes of a callback's result, which is an expression, a sort key, or an array or object of them. */
 function nodesIn(result: unknown): Set<ExpressionNode> {
   const parts = result instanceof Expr || result instanceof SortOrder ? [result] : Object.values(result ?? {})
-  const nodes = new Set(
-    parts.flatMap(part => (part instanceof SortOrder ? part.key.node : (NODES.get(part) ?? []))),
-  )
-  // The loop also visits what it adds.
-  for (const node of nodes) if (node.kind === 'call') for (const operand of node.operands) nodes.add(operand)
-  return nodes
+  const roots = parts.flatMap(part => (part instanceof SortOrder ? part.key.node : (NODES.get(part) ?? [])))
+  return new Set(partsOf(roots))
 }

@@ -1,30 +1,22 @@
-import { inspect } from 'node:util'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import type { CallNode, ExpressionNode, SortKey } from '../compiler/expression-tree.ts'
-import { callNode, checkArgument, NODES, nodeText, type WindowRender } from './nodes.ts'
-import { sqlList } from './renderers.ts'
+import type { CallNode, ExpressionNode, SortKey, Term } from '../compiler/expression-tree.ts'
+import { checkArgument, NODES, nodeText, sqlList } from './nodes.ts'
 import type { Typed } from './value-types.ts'
 
 /** A sort key with its direction, from `asc()` or `desc()`. */
 export class SortOrder {
-  readonly #key: SortKey
+  /** The expression and its direction. */
+  readonly key: SortKey
 
   /** @internal */
-  constructor(node: ExpressionNode, direction: 'ASC' | 'DESC', nulls: string) {
-    checkArgument(/^(?:first|last)$/.test(nulls), direction.toLowerCase(), "nulls: 'first' or 'last'", nulls)
-    this.#key = { node, direction: `${direction} NULLS ${nulls.toUpperCase()}` }
-  }
-
-  /** @internal */
-  get key(): SortKey {
-    return this.#key
+  constructor(key: SortKey) {
+    this.key = key
   }
 }
 
-/** The options of `asc()` and `desc()`. */
-export interface NullOrder {
-  /** Where the NULLs go. */
-  nulls?: 'first' | 'last'
+/** An aggregate or window function to which `over()` can be applied. */
+export interface WindowCall extends CallNode {
+  renderOver: (operands: readonly Term[], over: string, orderBy: string) => Term
 }
 
 /** The rows that a window function sees. */
@@ -45,45 +37,37 @@ export function sortKeyOf(key: Typed<unknown> | SortOrder): SortKey {
 /** A text is refused, because it would be a constant and not a column's name. */
 function keyNode(method: string, key: unknown): ExpressionNode {
   const node = NODES.get(Object(key))
-  if (node === undefined)
-    throw sqlInvalid(`${method} takes column expressions such as e.day, not ${inspect(key)}`)
-  return node
+  checkArgument(node !== undefined, method, 'column expressions such as e.day', key)
+  return node!
 }
 
-export function windowNode(call: CallNode, render: WindowRender, window: WindowOptions): CallNode {
+export function windowNode(call: ExpressionNode | WindowCall, window: WindowOptions): CallNode {
+  if (!('renderOver' in call))
+    throw sqlInvalid(`over() must directly follow an aggregate such as sum(), not ${nodeText(call)}`)
   const { partitionBy = [], orderBy = [], rows, ...unknown } = window
   const isKnown = !NODES.has(window) && Object.keys(unknown).length === 0
   checkArgument(isKnown, 'over', '{ partitionBy, orderBy, rows }', window)
   const partitions = [partitionBy].flat().map(key => keyNode('partitionBy', key))
   const keys = [orderBy].flat().map(sortKeyOf)
+  const frame = rows === undefined ? '' : frameClause(rows)
   if (keys.length === 0 && (call.role === 'window' || rows?.some(Number.isFinite)))
     throw sqlInvalid(`${nodeText(call)} depends on the order of the rows: give over() an orderBy`)
-  const frame = rows === undefined ? '' : frameClause(rows)
-  const windowed = callNode(call.name, [], terms => {
-    const rest = terms.slice(call.operands.length)
-    const order = keys.map(({ direction }, at) => `${rest[partitions.length + at]!.sql} ${direction}`)
-    const clauses = [
-      partitions.length > 0 && `PARTITION BY ${sqlList(rest.slice(0, partitions.length))}`,
-      order.length > 0 && `ORDER BY ${order.join(', ')}`,
-      frame,
-    ]
-    return render(terms.slice(0, call.operands.length), ` OVER (${clauses.filter(Boolean).join(' ')})`, '')
-  })
-  return {
-    ...windowed,
-    role: 'window',
-    operands: [...call.operands, ...partitions, ...keys.map(({ node }) => node)],
+  const render = (terms: readonly Term[]): Term => {
+    const order = keys.map((key, at) => `${terms[partitions.length + at]!.sql} ${key.direction}`).join(', ')
+    const partition = sqlList(terms.slice(0, partitions.length))
+    const clauses = [partition && `PARTITION BY ${partition}`, order && `ORDER BY ${order}`, frame]
+    return call.renderOver(terms.slice(partitions.length + keys.length), ` OVER (${clauses.join(' ')})`, '')
   }
+  const operands = [...partitions, ...keys.map(({ node }) => node), ...call.operands]
+  return { kind: 'call', name: call.name, role: 'window', operands, render }
 }
 
 function frameClause(rows: readonly [number, number]): string {
-  const isBound = (offset: number, side: number): boolean =>
-    Number.isSafeInteger(offset) || offset === side * Infinity
-  const isValid = isBound(rows[0], -1) && isBound(rows[1], 1) && rows[0] <= rows[1]
-  checkArgument(isValid, 'over', 'rows as [start, end], such as [-6, 0] or [-Infinity, 0]', rows)
-  const bounds = rows.map(offset => {
+  const areBounds = rows.every((x, at) => Number.isSafeInteger(x) || x === (at ? Infinity : -Infinity))
+  checkArgument(areBounds && rows[0] <= rows[1], 'over', 'rows such as [-6, 0] or [-Infinity, 0]', rows)
+  const [start, end] = rows.map(offset => {
     const distance = Number.isFinite(offset) ? Math.abs(offset) : 'UNBOUNDED'
     return offset === 0 ? 'CURRENT ROW' : `${distance} ${offset < 0 ? 'PRECEDING' : 'FOLLOWING'}`
   })
-  return `ROWS BETWEEN ${bounds.join(' AND ')}`
+  return `ROWS BETWEEN ${start} AND ${end}`
 }

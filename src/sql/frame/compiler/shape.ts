@@ -8,11 +8,11 @@ import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
  * - `bigint`: declared as a bigint
  * - `wide`: declared as a number, although DuckDB may compute it as an integer of more than 32 bits; never nested
  * - `integer`: an integer of at most 32 bits, which arithmetic must widen
- * - `date`: a DATE
+ * - `decimal`, `date`: a DECIMAL, a DATE
  * - `null`: the constant NULL, which takes the type of the values beside it
  */
 export type Shape = ScalarShape | { item: Shape; isMap?: true } | { fields: ReadonlyMap<string, Shape> }
-type ScalarShape = 'bigint' | 'wide' | 'integer' | 'date' | 'null' | 'other'
+type ScalarShape = 'bigint' | 'wide' | 'integer' | 'decimal' | 'date' | 'null' | 'other'
 
 /** The shape of a stored or declared SQL type. */
 export function shapeOf(type: string): Shape {
@@ -26,6 +26,7 @@ function parsedShape(type: SqlType): Shape {
     return { fields: new Map(type.fields.map(field => [field.name, parsedShape(field.type)])) }
   if (/^(?:U?(?:BIGINT|HUGEINT)|BIGNUM)$/.test(type.text)) return 'bigint'
   if (/^U?(?:TINYINT|SMALLINT|INTEGER)$/.test(type.text)) return 'integer'
+  if (type.text.startsWith('DECIMAL')) return 'decimal'
   return type.text === 'DATE' ? 'date' : 'other'
 }
 
@@ -54,6 +55,7 @@ export function itemShape(list: Shape): Shape {
 /** Converts a `wide` value to DOUBLE. An integer that a number cannot hold fails the query. */
 export function asNumber(sql: string): string {
   const isUnsafe = `typeof(${sql}) LIKE '%INT' AND abs(CAST(${sql} AS DOUBLE)) > ${Number.MAX_SAFE_INTEGER}`
-  const message = 'an integer beyond 2^53 does not fit a number: cast the operands to BIGINT or DOUBLE'
-  return `(CASE WHEN ${isUnsafe} THEN error('${message}') ELSE CAST(${sql} AS DOUBLE) END)`
+  // A cast fails instead of error(), which is volatile, so that the planner would not distribute the query.
+  const failure = `CAST(${sql} || ' is beyond 2^53 and does not fit a number: compute it from BIGINT or DOUBLE columns' AS DOUBLE)`
+  return `(CASE WHEN ${isUnsafe} THEN ${failure} ELSE CAST(${sql} AS DOUBLE) END)`
 }
