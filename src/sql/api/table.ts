@@ -249,8 +249,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
-    const { timeZone } = await this.#query.get(this.#planningContext(false, options ?? {}).options)
-    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, timeZone)
+    // Only `replaceWhere` needs the time zone, and the query of a DataFrame may run jobs before it is known.
+    const query =
+      options?.replaceWhere === undefined ? undefined : await this.#query.get({ signal: options.signal })
+    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, query?.timeZone)
   }
 
   /**

@@ -81,6 +81,12 @@ test('a DAG with too many boxes falls back to text', async () => {
   expect(bundle).not.toHaveProperty(['image/svg+xml'])
 })
 
+test('a DataFrame shows its rows as a table does', async () => {
+  const bundle = await shown(mesh.sql('select 7 as n, 8 as m').toDF().drop('m'))
+  expect(bundle['text/plain']).toBe('n\n7')
+  expect(bundle['text/html']).toMatch(/<table>.*<img alt="A DAG of/s)
+})
+
 test('a table shows its rows and its shuffles, and gives the same rows afterwards', async () => {
   const numbers = mesh.range(0, 100, 1, 4).map(n => ({ n }))
   const table = mesh.sql('select n % 2 as odd, count(*) as many from numbers group by 1 order by 1', {
