@@ -14,10 +14,11 @@ import type {
 } from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { invariant } from '../../base/errors.ts'
+import { guardCall } from '../../base/process/termination-guard.ts'
 import { decodeRows } from '../../rows/index.ts'
 import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
+import { FunctionSlots, type VectorFunction } from './function-slots.ts'
 import type { Library } from './library.ts'
-import { FunctionSlots, signatureOf, type Signatures, type VectorFunction } from './function-slots.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
@@ -46,7 +47,9 @@ interface Instance {
   /** The only directory that the instance may access. It exists while the instance is in use. */
   directory: string
   settings: Map<string, string>
-  functions?: FunctionSlots
+  /** The names and result types of its functions. Only a user with the same ones gets the instance. */
+  signatures: string
+  slots?: FunctionSlots
 }
 
 /** Keyed by directory prefix. */
@@ -55,8 +58,8 @@ const idle = new Map<string, Instance[]>()
 export interface DatabaseOptions extends AbortOptions {
   /** The path of its directory begins with this. @default in the system's temporary directory */
   prefix?: string
-  /** The functions that will be defined. With them, an instance that has had the same signatures can be reused. */
-  functions?: Signatures | undefined
+  /** The functions that will be defined. */
+  functions?: ReadonlyMap<string, { returns: string }> | undefined
 }
 
 /** An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions. */
@@ -90,29 +93,31 @@ export class Database implements AsyncDisposable {
   /** @internal */
   static async open(
     library: Library,
-    { prefix = temporaryPrefix(), signal, functions = new Map() }: DatabaseOptions,
+    { prefix = temporaryPrefix(), signal, functions }: DatabaseOptions,
   ): Promise<Database> {
-    const instance =
-      takeIdle(prefix, signatureOf(functions)) ??
-      takeIdle(prefix, '') ??
-      (await lockedInstance(library, resolve(prefix + randomUUID())))
+    const signatures = JSON.stringify(Array.from(functions ?? [], ([name, { returns }]) => [name, returns]))
+    const waiting = idle.get(prefix) ?? []
+    const at = waiting.findLastIndex(instance => instance.signatures === signatures)
+    const [pooled] = at < 0 ? [] : waiting.splice(at, 1)
+    const instance = pooled ?? (await lockedInstance(library, resolve(prefix + randomUUID()), signatures))
     return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
   }
 
   /** Skips unchanged settings: they rarely differ between uses, and each statement costs a millisecond. */
   async set(name: (typeof UNLOCKED_SETTINGS)[number], value: string): Promise<void> {
-    const { settings } = this.#instance
-    if (settings.get(name) === value) return
+    const { settings, slots } = this.#instance
+    // DuckDB's background threads would call functions between statements, and block a close that waits for them.
+    if (settings.get(name) === value || (name === 'threads' && slots !== undefined)) return
     settings.delete(name)
     await this.run(`SET GLOBAL ${name} = ${literal(value)}`)
     settings.set(name, value)
   }
 
-  /** Makes functions callable until disposal. It can be called once. @internal */
+  /** Makes the functions that were announced to `open` callable until disposal. @internal */
   define(functions: ReadonlyMap<string, VectorFunction>): void {
-    this.#checkOpen()
-    this.#instance.functions ??= new FunctionSlots(this.#connection, functions)
-    this.#instance.functions.fill(functions)
+    invariant(this.#instance.signatures !== '[]', 'a database is opened with its functions')
+    this.#instance.slots ??= new FunctionSlots(this.#connection, functions)
+    this.#instance.slots.current = functions
   }
 
   /** Closes the instance on disposal instead of pooling it, which returns its memory to the system. */
@@ -148,7 +153,7 @@ export class Database implements AsyncDisposable {
   async run(sql: string): Promise<number> {
     const connection = this.#connection
     const start = (): Promise<DuckDBResult> =>
-      this.#isStepwise ? this.#stepwise(connection.start(sql)) : connection.run(sql)
+      this.#isStepwise() ? this.#stepwise(connection.start(sql)) : connection.run(sql)
     return (await this.#enqueue(start)).rowsChanged
   }
 
@@ -182,7 +187,7 @@ export class Database implements AsyncDisposable {
   async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
     const connection = this.#connection
     const result = await this.#enqueue(() =>
-      this.#isStepwise ? this.#stepwise(connection.startStream(sql)) : connection.stream(sql),
+      this.#isStepwise() ? this.#stepwise(connection.startStream(sql)) : connection.stream(sql),
     )
     for (;;) {
       const chunk = await this.#enqueue(() => result.fetchChunk())
@@ -190,15 +195,15 @@ export class Database implements AsyncDisposable {
       yield chunk
     }
     if (result.returnType !== this.library.ResultReturnType.INVALID) return
-    this.#instance.functions?.rethrow()
+    if (this.#instance.slots?.failure) throw this.#instance.slots.failure.thrown
     // A failed stream ends without an error. Running the query again without streaming raises it.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
     throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
   }
 
   /** Steps run on this thread, where DuckDB would wait forever for the event loop to call a function. */
-  get #isStepwise(): boolean {
-    return !isMainThread && this.#instance.functions === undefined
+  #isStepwise(): boolean {
+    return !isMainThread && this.#instance.slots === undefined
   }
 
   /** Executes in short native calls, because a worker thread cannot be terminated during one. */
@@ -218,6 +223,7 @@ export class Database implements AsyncDisposable {
 
   async #interruptible<T>(call: () => Promise<T>): Promise<T> {
     const signal = this.#signal
+    const { slots } = this.#instance
     this.#checkOpen()
     let timer: NodeJS.Timeout | undefined
     const interrupt = (): void => {
@@ -225,13 +231,12 @@ export class Database implements AsyncDisposable {
     }
     signal?.addEventListener('abort', interrupt)
     try {
-      return await call()
+      return await (slots ? guardCall(call, () => this.#connection.interrupt()) : call())
     } catch (cause) {
       signal?.throwIfAborted()
       const error = new DuckError(cause)
       this.#isDiscarded ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
-      this.#instance.functions?.rethrow()
-      throw error
+      throw slots?.failure ? slots.failure.thrown : error
     } finally {
       signal?.removeEventListener('abort', interrupt)
       clearInterval(timer)
@@ -246,28 +251,22 @@ export class Database implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true
     await this.#last
-    const { duckdb, directory } = this.#instance
+    const { duckdb, directory, slots } = this.#instance
+    if (slots) slots.current = slots.failure = undefined
+    // Otherwise DuckDB may run the pending work of an abandoned stream on this thread.
+    this.#connection.interrupt()
     this.#connection.closeSync()
-    this.#instance.functions?.clear()
     const waiting = idle.get(this.#prefix) ?? []
     idle.set(this.#prefix, waiting)
     // An instance that has spilled expects its directory to persist, so it cannot be reused.
-    const isReusable = !this.#isDiscarded && !existsSync(join(directory, SPILL))
-    if (isReusable) waiting.push(this.#instance)
-    else duckdb.closeSync()
-    if (waiting.length > IDLE_MAX) waiting.shift()!.duckdb.closeSync()
+    if (this.#isDiscarded || existsSync(join(directory, SPILL))) duckdb.closeSync()
+    else if (waiting.push(this.#instance) > IDLE_MAX) waiting.shift()!.duckdb.closeSync()
     if (this.#files > 0) rmSync(directory, { recursive: true, force: true })
   }
 }
 
-function takeIdle(prefix: string, signature: string): Instance | undefined {
-  const waiting = idle.get(prefix) ?? []
-  const at = waiting.findLastIndex(({ functions }) => (functions?.signature ?? '') === signature)
-  return at < 0 ? undefined : waiting.splice(at, 1)[0]
-}
-
-async function lockedInstance({ DuckDBInstance }: Library, directory: string): Promise<Instance> {
-  const duckdb = await DuckDBInstance.create(':memory:', {
+async function lockedInstance(library: Library, directory: string, signatures: string): Promise<Instance> {
+  const duckdb = await library.DuckDBInstance.create(':memory:', {
     threads: '1',
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
@@ -280,5 +279,5 @@ async function lockedInstance({ DuckDBInstance }: Library, directory: string): P
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
-  return { duckdb, directory, settings: new Map() }
+  return { duckdb, directory, settings: new Map(), signatures }
 }

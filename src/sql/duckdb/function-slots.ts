@@ -1,36 +1,25 @@
 import type { DuckDBConnection, DuckDBType } from '@duckdb/node-api'
-import type * as Bindings from '@duckdb/node-bindings'
-import { invariant } from '../../base/errors.ts'
+import type { DataChunk, ScalarFunctionMainFunction, Vector } from '@duckdb/node-bindings'
+import { guardCallback } from '../../base/process/termination-guard.ts'
 import { loadBindings } from './library.ts'
-
-/** The result types of functions, by name. */
-export type Signatures = ReadonlyMap<string, { returns: string }>
+import { TRY_PREFIX } from './sql-text.ts'
 
 /** @internal */
 export interface VectorFunction {
-  returns: string
   type: DuckDBType
   /** Fills the output vector. Both handles are valid only during the call. */
-  call(input: Bindings.DataChunk, output: Bindings.Vector): void
+  call(input: DataChunk, output: Vector): void
 }
 
-export function signatureOf(functions: Signatures): string {
-  return Array.from(functions, ([name, { returns }]) => JSON.stringify([name, returns])).join()
-}
-
-/**
- * The functions of a DuckDB instance. DuckDB cannot drop a function, so it gets callbacks that forward to those of the
- * instance's current user.
- * @internal
- */
+/** DuckDB cannot drop a function, so an instance's callbacks forward to the functions of its current user. @internal */
 export class FunctionSlots {
-  readonly signature: string
-  #functions: ReadonlyMap<string, VectorFunction> | undefined
-  #failure: { thrown: unknown } | undefined
+  current: ReadonlyMap<string, VectorFunction> | undefined
+  /** What a function has thrown. Nothing in SQL can catch that, because TRY refuses volatile functions. */
+  failure: { thrown: unknown } | undefined
+  readonly #api = loadBindings()
 
   constructor({ connection }: DuckDBConnection, functions: ReadonlyMap<string, VectorFunction>) {
-    this.signature = signatureOf(functions)
-    const api = loadBindings()
+    const api = this.#api
     for (const [name, { type }] of functions) {
       const scalar = api.create_scalar_function()
       api.scalar_function_set_name(scalar, name)
@@ -38,35 +27,20 @@ export class FunctionSlots {
       api.scalar_function_set_return_type(scalar, type.toLogicalType().logical_type)
       api.scalar_function_set_special_handling(scalar)
       // Otherwise DuckDB calls it on a column's whole dictionary, even on values that a WHERE or CASE has excluded.
-      api.scalar_function_set_volatile(scalar)
-      api.scalar_function_set_function(scalar, this.#callback(api, name))
+      if (!name.startsWith(TRY_PREFIX)) api.scalar_function_set_volatile(scalar)
+      api.scalar_function_set_function(scalar, this.#callback(name))
       api.register_scalar_function(connection, scalar)
       api.destroy_scalar_function_sync(scalar)
     }
   }
 
-  fill(functions: ReadonlyMap<string, VectorFunction>): void {
-    invariant(signatureOf(functions) === this.signature, 'an instance keeps the signatures of its functions')
-    this.#functions = functions
-  }
-
-  clear(): void {
-    this.#functions = this.#failure = undefined
-  }
-
-  /** Throws what a function has thrown, if any. Nothing in SQL can catch that: TRY refuses volatile functions. */
-  rethrow(): void {
-    if (this.#failure !== undefined) throw this.#failure.thrown
-  }
-
-  /** A method of its own, so that the callback does not retain the constructor's arguments. */
-  #callback(api: typeof Bindings, name: string): Bindings.ScalarFunctionMainFunction {
+  #callback(name: string): ScalarFunctionMainFunction {
     return (info, input, output) => {
       try {
-        this.#functions!.get(name)!.call(input, output)
+        guardCallback(() => this.current!.get(name)!.call(input, output))
       } catch (thrown) {
-        this.#failure ??= { thrown }
-        api.scalar_function_set_error(info, 'a JavaScript function failed')
+        if (!name.startsWith(TRY_PREFIX)) this.failure ??= { thrown }
+        this.#api.scalar_function_set_error(info, 'a JavaScript function failed')
       }
     }
   }

@@ -58,3 +58,6 @@ export function withUniqueNames(columns: readonly Column[]): Column[] {
     return { ...column, name }
   })
 }
+
+/** Begins the name of a function's twin for use inside TRY, which refuses volatile functions. Its errors are left to DuckDB. */
+export const TRY_PREFIX = '__udf_try_'

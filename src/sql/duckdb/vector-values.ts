@@ -1,3 +1,4 @@
+import { isAscii } from 'node:buffer'
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
 import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
@@ -12,6 +13,8 @@ interface ColumnReader {
   api: typeof Bindings
   /** Converts the library's values to those of rows. */
   convert: (value: DuckDBValue) => unknown
+  /** Slices strings from a common text. That is faster, but each keeps the whole text alive. */
+  slicesText?: boolean
 }
 
 interface Vector {
@@ -20,11 +23,15 @@ interface Vector {
   size: number
 }
 
+type Repeats = { rows: number[]; picks: Int32Array }
+
 /** A string's entry is its length, then its bytes or a prefix and a pointer. A list's is its offset and length. */
 export const ENTRY_BYTES = 16
 export const INLINED_BYTES_MAX = 12
 /** Bounds the copy of adjacent strings. */
 const RUN_BYTES_MAX = 2 ** 20
+/** The bytes between two strings are safe to copy while they are fewer than a page: each shares a page with a string. */
+const GAP_BYTES_MAX = 1_024
 
 /** The values at the indices `rows`. Other entries and those of nulls may be uninitialized, so they are never read. */
 export function vectorValues(reader: ColumnReader, vector: Vector, rows: number[]): unknown[] {
@@ -45,7 +52,7 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
     return new Uint32Array(buffer, byteOffset, 4 * size)
   }
   if (type.typeId === duckdb.DuckDBTypeId.SQLNULL) return rows.map(() => null)
-  if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(api, entries(), rows)
+  if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(reader, entries(), rows)
   if (type.typeId === duckdb.DuckDBTypeId.LIST) {
     const [items, count] = [api.list_vector_get_child(handle), api.list_vector_get_size(handle)]
     const child = { handle: items, type: type.valueType, size: count }
@@ -71,34 +78,63 @@ function lists(words: Uint32Array, rows: number[], itemsAt: (indices: number[]) 
   return rows.map(row => items.slice(next, (next += words[4 * row + 2]!)))
 }
 
-function strings(api: typeof Bindings, words: Uint32Array, rows: number[]): string[] {
+function strings({ api, slicesText }: ColumnReader, words: Uint32Array, rows: number[]): string[] {
   const { buffer, byteOffset } = words
   invariant(buffer instanceof ArrayBuffer, 'a vector is not in shared memory')
   const inlined = textDecoderOf(words)
-  let run = { text: inlined, at: 0, bytes: 0 }
+  let run = { text: inlined, start: 0, last: -1 }
   return rows.map((row, index) => {
     const at = ENTRY_BYTES * row
     const length = words[4 * row]!
     if (length <= INLINED_BYTES_MAX) return inlined(at + 4, at + 4 + length)
-    if (run.at === run.bytes) {
-      const bytes = runBytes(words, rows, index)
-      const text = textDecoderOf(api.get_data_from_pointer(buffer, byteOffset + at + 8, bytes))
-      run = { text, at: 0, bytes }
+    if (index > run.last) {
+      const { last, sizeBytes } = runFrom(words, rows, index)
+      const bytes = api.get_data_from_pointer(buffer, byteOffset + at + 8, sizeBytes)
+      const ascii =
+        slicesText && last > index && isAscii(bytes) ? textDecoderOf(bytes)(0, sizeBytes) : undefined
+      const text =
+        ascii === undefined ? textDecoderOf(bytes) : (from: number, to: number) => ascii.slice(from, to)
+      run = { text, start: words[4 * row + 2]!, last }
     }
-    return run.text(run.at, (run.at += length))
+    const start = words[4 * row + 2]! - run.start
+    return run.text(start, start + length)
   })
 }
 
-/** The total length of the long strings from `rows[first]` on that are adjacent in memory. One call fetches them. */
-function runBytes(words: Uint32Array, rows: number[], first: number): number {
+/** The long strings from `rows[first]` on that follow each other in memory. One call fetches them. */
+function runFrom(words: Uint32Array, rows: number[], first: number): { last: number; sizeBytes: number } {
   const start = 4 * rows[first]!
-  let bytes = 0
-  for (let index = first; index < rows.length && bytes < RUN_BYTES_MAX; index++) {
+  const run = { last: first, sizeBytes: 0 }
+  for (let index = first; index < rows.length && run.sizeBytes < RUN_BYTES_MAX; index++) {
     const at = 4 * rows[index]!
     if (words[at]! <= INLINED_BYTES_MAX) continue
     // The halves are compared separately, because a pointer may exceed 2^53.
-    if (words[at + 2] !== words[start + 2]! + bytes || words[at + 3] !== words[start + 3]) break
-    bytes += words[at]!
+    const gap = words[at + 2]! - words[start + 2]! - run.sizeBytes
+    if (gap < 0 || gap > GAP_BYTES_MAX || words[at + 3] !== words[start + 3]) break
+    run.sizeBytes += gap + words[at]!
+    run.last = index
   }
-  return bytes
+  return run
+}
+
+/**
+ * Finds the rows with identical entries, as equal short strings have. `rows` are the first of each kind, and `picks`
+ * has each row's index in them. Undefined if nearly all of the first rows differ.
+ */
+export function repeatedStrings(api: typeof Bindings, { handle, size }: Vector): Repeats | undefined {
+  const validity: Uint8Array | null = api.vector_get_validity(handle, (size + 7) >> 3)
+  const { buffer, byteOffset } = api.vector_get_data(handle, size * ENTRY_BYTES)
+  const words = new Int32Array(buffer, byteOffset, 4 * size)
+  const [rows, picks, slots] = [[0], new Int32Array(size), new Int16Array(2 ** 10)]
+  for (let row = 0, at = 0; row < size; row++, at += 4) {
+    if (validity !== null && (validity[row >> 3]! & (1 << (row & 7))) === 0) words.fill(-1, at, at + 4)
+    const slot = Math.imul(words[at + 1]! ^ words[at + 2]! ^ words[at + 3]!, 0x9e3779b1) >>> 22
+    const other = 4 * rows[slots[slot]!]!
+    let difference = 0
+    for (let word = 0; word < 4; word++) difference |= words[at + word]! ^ words[other + word]!
+    if (difference !== 0) slots[slot] = rows.push(row) - 1
+    picks[row] = slots[slot]!
+    if (row === 256 && rows.length > 240) return undefined
+  }
+  return { rows, picks }
 }

@@ -1,8 +1,9 @@
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
+import { terminateGuarded } from '../../../base/process/termination-guard.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import { takeUnreported } from '../worker/task-console.ts'
-import { closeBatch, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
+import { closeBatch, guardCell, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
 import type { FromWorker, CacheLocation, ThreadSettings, ToWorker } from '../worker/worker-protocol.ts'
 import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 
@@ -89,7 +90,7 @@ export class ThreadLink implements WorkerLink {
   }
 
   async kill(): Promise<void> {
-    await this.#worker.terminate()
+    await terminateGuarded(this.#worker, guardCell(this.#cells))
   }
 
   /**

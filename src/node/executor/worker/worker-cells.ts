@@ -14,7 +14,9 @@ const OUTPUT = 2
 const ANSWERED = 4
 /** 1 while memory is short. */
 const MEMORY_PRESSURE = 5
-const CELLS = 6
+/** Described in termination-guard.ts. */
+const GUARD = 6
+const CELLS = 7
 
 /** Greater than the size of any batch. */
 const CLOSED = 1 << 6
@@ -28,6 +30,10 @@ export function workerCells(): WorkerCells {
 
 export function outputCounts(cells: WorkerCells): WorkerCells {
   return cells.subarray(OUTPUT, OUTPUT + 2)
+}
+
+export function guardCell(cells: WorkerCells): WorkerCells {
+  return cells.subarray(GUARD)
 }
 
 export function batchAfter(batch: number): number {

@@ -1,6 +1,7 @@
 import { parentPort, threadId, workerData, type TransferListItem } from 'node:worker_threads'
+import { useGuardCell } from '../../../base/process/termination-guard.ts'
 import { MemoryGrants } from './memory-grants.ts'
-import type { WorkerCells } from './worker-cells.ts'
+import { guardCell, type WorkerCells } from './worker-cells.ts'
 import type { FromWorker, ThreadSettings, ToWorker, WorkerSettings } from './worker-protocol.ts'
 
 /** A worker's part of the peer's task memory. */
@@ -30,6 +31,7 @@ export interface WorkerPort {
 export function threadPort(): WorkerPort {
   const { cells, memoryBytes, memoryCells, worker, ...settings } = workerData as ThreadSettings
   const port = parentPort!
+  useGuardCell(guardCell(cells))
   const grants = new MemoryGrants(memoryCells, memoryBytes)
   return {
     settings,

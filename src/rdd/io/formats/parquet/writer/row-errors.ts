@@ -49,7 +49,7 @@ function suggestedType(type: string, value: unknown): string {
   return listTypeOf(value) ?? 'JSON'
 }
 
-export function described(value: unknown): string {
+function described(value: unknown): string {
   switch (typeof value) {
     case 'string':
       return `the text ${JSON.stringify(value.slice(0, 40))}`
