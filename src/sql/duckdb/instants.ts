@@ -11,7 +11,7 @@ export interface SourceColumn extends Column {
   isZonedInstant?: boolean
   /** Statistics or a sample show that such a column has other times than midnight UTC. */
   hasTimes?: boolean
-  /** An integer of more than 32 bits that a DataFrame delivers as a number, such as a count. */
+  /** A DataFrame converts it to a number for JavaScript: a count, for example, or a long decimal. */
   isNumber?: boolean
   /** JSON only: its type with TIMESTAMP for the inferred instants, as releases up to 0.4.0 read it. */
   formerType?: string

@@ -167,6 +167,12 @@ describe('actions', () => {
     await expect(huge.collect()).rejects.toThrow('column "n" has 9007199254740992, which no number holds')
   })
 
+  test('a long decimal arrives as the nearest number, and keeps its type', async () => {
+    const frame = mesh.sql('select 10385578376.585467 as taxed').toDF()
+    expect(await frame.collect()).toEqual([{ taxed: Number('10385578376.585467') }])
+    expect(await frame.columns()).toEqual([{ name: 'taxed', type: 'DECIMAL(17,6)' }])
+  })
+
   test('a query that does not bind names the first step that fails, and has the stack of the caller', async () => {
     const frame = mesh.read.csv('/sales.csv').agg(e => ({ total: e.shop.sum() }))
     const error: unknown = await frame
