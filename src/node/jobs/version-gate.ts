@@ -74,10 +74,15 @@ function tooOld({ version, outdated, silent }: VersionStatus, needed: number): S
       : silent.length > 0
         ? `no answer came from ${silent.join(', ')}`
         : 'upgrade the older ones (`shoal report` shows their versions)'
+  // A pruned plan has a fallback, so users see this version only for functions.
+  const [jobs, meanwhile] =
+    needed === PRUNING_AND_FUNCTIONS_SINCE
+      ? ['queries that call a udf', 'call the function in map()']
+      : ['jobs of this Shoal', 'run jobs with the Shoal that the oldest peer has']
   return new ShoalError(
     'TOO_OLD',
     { what: 'the mesh', version, needed },
-    `jobs of this Shoal need version ${needed} of the mesh, which uses version ${version} until all its peers are upgraded: ` +
-      `${who}. Until then, run jobs with the Shoal that the oldest peer has`,
+    `${jobs} need version ${needed} of the mesh, which uses version ${version} until all its peers are upgraded: ` +
+      `${who}. Until then, ${meanwhile}`,
   )
 }

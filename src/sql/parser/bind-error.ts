@@ -8,13 +8,17 @@ import type { Statement } from './statement.ts'
 export async function bindError(
   error: unknown,
   { sql, text, origin }: Statement,
-  { database }: Binder,
+  { database, udfs }: Binder,
 ): Promise<unknown> {
   if (!(error instanceof DuckError)) return error
   const invalid = sqlInvalid(
     error.reason
       .replace(/\n+Please try installing[^]*/, ' Shoal loads no extensions.')
-      .replace(/column "filename" not found.*/, '$& The option filename = true of a reader adds it.'),
+      .replace(/column "filename" not found.*/, '$& The option filename = true of a reader adds it.')
+      .replace(
+        /has side effects\..*/,
+        udfs.length === 0 ? '$&' : 'calls a udf. Repeat the call, or use a subquery.',
+      ),
   )
   const position = await faultIn(sql, database)
   return position === undefined ? invalid : located(invalid, text, origin(position))

@@ -40,7 +40,10 @@ export function wrapSummarize(query: Query): void {
 /** Makes DuckDB's implicit column names explicit, before the planner changes the expressions. */
 export async function pinColumnNames(query: Query, binder: Binder): Promise<void> {
   const willChange = (each: Expression): boolean =>
-    each.class === 'SUBQUERY' || each.function_name === 'getvariable' || clockText(each) !== undefined
+    (each.type === 'OPERATOR_TRY' && binder.callsUdf(each)) ||
+    each.class === 'SUBQUERY' ||
+    each.function_name === 'getvariable' ||
+    clockText(each) !== undefined
   for (const item of nodesIn(query, isQuery).flatMap(node =>
     node.type === 'SELECT_NODE' ? node.select_list : [],
   )) {

@@ -105,6 +105,7 @@ async function amountOf(amount: Expression | null, binder: Binder): Promise<bigi
   if (position !== undefined) return BigInt(position + 1)
   if (ownExpressions(amount).some(each => each.class === 'SUBQUERY'))
     throw new NotDistributable('its LIMIT is a query')
+  if (binder.callsUdf(amount)) throw new NotDistributable('its LIMIT calls a udf')
   const [row] = await binder.database.rows<[bigint | null]>(
     `SELECT (${await binder.printExpression(amount)})::BIGINT`,
   )

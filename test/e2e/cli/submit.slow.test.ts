@@ -225,3 +225,44 @@ test('a schedule survives the removal of its folder and package cleanup, and is 
   await mesh.changeSchedule('yearly', 'remove')
   await expect.poll(() => mesh.fs.glob('/.jobs/*/program').catch(error => error.code)).toBe('NOT_FOUND')
 })
+
+test('functions of queries take their packages and modules into submitted programs, detached jobs and the REPL', async () => {
+  using folder = project({
+    'package.json': '{ "type": "module" }',
+    'rated.ts': `
+      import { udf } from 'shoal'
+      import double from 'double'
+      export const rated = udf('INTEGER', (n: number) => double(n) + Number(process.env.RATE))`,
+    'job.ts': `
+      import { udf } from 'shoal'
+      import { rated } from './rated.ts'
+      export default async mesh => {
+        const names = mesh.broadcast(['zero', 'one'])
+        const named = udf('VARCHAR', (n: number) => (console.log('naming', n), names.value[n].trim()))
+        const query = n => mesh.sql('select rated($1) as r, named($1) as n', { values: [n], functions: { rated, named } })
+        console.log(JSON.stringify(await query(0).collect()))
+        console.log(JSON.stringify(await (await query(1).detached().collect()).result()))
+        await query(2).collect()
+      }`,
+  })
+  folder.install('double', { main: 'index.js' }, { 'index.js': 'module.exports = n => 2 * n' })
+  const { stdout, stderr } = await folder.shoal(['submit', 'job.ts', '--wait', '--env', 'RATE'], {
+    RATE: '19',
+  })
+  expect(stdout).toMatch(/\[{"r":19,"n":"zero"}]\n[^]*\[{"r":21,"n":"one"}]/)
+  expect(stdout + stderr).toContain('naming 0')
+  expect(stderr).toMatch(/reading 'trim'.*job\.ts:6/)
+
+  const lines = [
+    `import { udf } from 'shoal'`,
+    `import double from 'double'`,
+    'let extra = 1',
+    `const f = udf('INTEGER', (n: number) => double(n) + extra)`,
+    `const frame = mesh.sql('select 3 as n').toDF().select(e => ({ n: f(e.n) }))`,
+    'await frame.collect()',
+    'extra = 2',
+    'await frame.collect()',
+  ]
+  const repl = await folder.shoal(['repl'], {}, `${lines.join('\n')}\n`)
+  expect(repl).toMatchObject({ stdout: '[ { n: 7 } ]\n2\n[ { n: 8 } ]\n', stderr: '' })
+})

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { connect, createPeer, type Mesh } from '../../../src/index.ts'
+import { connect, createPeer, udf, type Mesh } from '../../../src/index.ts'
 import { findMesh } from '../../../src/node/client/find-mesh.ts'
 import type { MeshReport } from '../../../src/node/control.ts'
 import { VERSION } from '../../../src/node/version.ts'
@@ -206,6 +206,11 @@ test(
     await expectTypedRows(mesh, 'first')
     await client.fs.put('/sales.csv', bytesOf(SALES))
     await using load = startLoad(client)
+    const calling = client.sql('select twice(4) as n', {
+      functions: { twice: udf('INTEGER', (n: number) => 2 * n) },
+    })
+    const tooOld = /queries that call a udf need version 4 of the mesh/
+    await expect(calling.collect()).rejects.toThrow(tooOld)
 
     // Upgrade a follower first, so that an old peer remains the leader.
     const last = await leaderOf(mesh)
@@ -227,6 +232,7 @@ test(
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
     await expectJobs(mesh, 'new-leader', last)
     await expectTypedRows(mesh, 'new-leader')
+    await expect(calling.collect()).rejects.toThrow(tooOld)
     expect(await runPrunable(client)).toEqual([false, false])
 
     await restart(mesh, last, PROGRAM)
@@ -240,6 +246,7 @@ test(
     await expectJobs(mesh, 'upgraded', last)
     await expectTypedRows(mesh, 'upgraded')
     await waitFor('pruned jobs', async () => (await runPrunable(client)).every(Boolean))
+    expect(await calling.collect()).toEqual([{ n: 8 }])
     await Promise.all(
       ['0.3.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
     )

@@ -15,7 +15,7 @@ export class SubmitProject extends PackageFolder {
     for (const [path, text] of Object.entries(files)) this.write(path, text)
   }
 
-  async shoal(args: string[], more: Record<string, string> = {}): Promise<CommandResult> {
+  async shoal(args: string[], more: Record<string, string> = {}, input?: string): Promise<CommandResult> {
     const peer = this.#cluster.running()[0]!
     const { XDG_CACHE_HOME } = process.env
     const env = {
@@ -23,7 +23,7 @@ export class SubmitProject extends PackageFolder {
       SHOAL_KEY: join(peer.dataDirectory, 'mesh.key'),
       XDG_CACHE_HOME,
     }
-    return await shoal(args, { cwd: this.directory, env: { ...env, ...more } })
+    return await shoal(args, { cwd: this.directory, env: { ...env, ...more }, ...(input && { input }) })
   }
 
   /** Runs `shoal submit`. @returns the id of the run */

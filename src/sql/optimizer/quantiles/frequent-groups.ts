@@ -32,7 +32,7 @@ export const frequentGroups: OptimizerRule = {
     if (sample === undefined || hasFewGroups(sample)) return undefined
     const hashes = frequentOf(sample).map(hash => `${hash}::UBIGINT`)
     // The condition may be evaluated on rows that the query drops, where a key expression could fail.
-    const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k })))
+    const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k: binder.forTry(k) })))
     const side = async (operator: string): Promise<Select> => {
       const test = await expressionOf(binder, `hash(k) ${operator} (${hashes.join(', ')})`, { k: tried })
       const where = conjunction([...conjuncts(query.where_clause), test])

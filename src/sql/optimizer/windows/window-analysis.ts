@@ -85,7 +85,7 @@ export async function skewOf(
   const scan = await scanPlanner.scan(driving)
   const texts: string[] = []
   for (const key of keys) {
-    const text = await context.binder.printExpression(key.own)
+    const text = await context.binder.printExpression(context.binder.forTry(key.own))
     texts.push(isComputed(key) ? nullOnError(text, identifier(scan.columns[0]!.name)) : text)
   }
   return await skewedSampleOf(scan, blobLiteral(''), texts.join(', '), context)

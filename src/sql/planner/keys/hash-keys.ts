@@ -185,15 +185,16 @@ async function keyOf(term: Term, own: string, compared: string, binder: Binder):
     }
   }
   const title = await binder.printExpression(term.own)
+  const tried = await binder.printExpression(binder.forTry(term.own))
   const [some] = ownExpressions(term.own).flatMap(each => each.column_names ?? [])
-  const text = nullOnError(`(${title})${casts.join('')}`, identifier(some!))
+  const text = nullOnError(`(${tried})${casts.join('')}`, identifier(some!))
   await binder.describe((await binder.parse(`SELECT hash(${text}) FROM ${occurrence.name}`))!)
   // A row whose key fails stays, so that the join still raises the error.
   return {
     occurrence,
     title,
     text,
-    isPresent: `${nullOnError(`(${title}) IS NULL`, identifier(some!))} IS NOT TRUE`,
+    isPresent: `${nullOnError(`(${tried}) IS NULL`, identifier(some!))} IS NOT TRUE`,
   }
 }
 

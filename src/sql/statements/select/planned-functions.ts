@@ -2,6 +2,7 @@ import type { FragmentFunction } from '../../../rdd/plan/fragment.ts'
 import { Database } from '../../duckdb/database.ts'
 import { loadLibrary } from '../../duckdb/library.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { TRY_PREFIX } from '../../duckdb/sql-text.ts'
 import { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
@@ -22,6 +23,12 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
   }
 }
 
+/** Adds a twin of each pure function, for use inside TRY. The planner guards computed keys with TRY. */
+export function withTwins(udfs: readonly FragmentFunction[]): FragmentFunction[] {
+  const pure = udfs.filter(({ isVolatile }) => !isVolatile)
+  return [...udfs, ...pure.map(each => ({ ...each, name: TRY_PREFIX + each.name }))]
+}
+
 /**
  * The functions for the planner's DuckDB, which needs only their types. It must not run them: this process lacks the
  * environment of tasks, and its variables may have changed since they were captured.
@@ -29,7 +36,7 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
 export function standInsFor(udfs: readonly FragmentFunction[]): Map<string, UdfDefinition> {
   const fn = (): never => {
     throw new DuckError(
-      'a udf cannot compute a constant that planning needs, such as a LIMIT or a path: pass it as a value',
+      'a udf cannot compute a constant that planning needs, such as a path: pass it as a value',
     )
   }
   return new Map(

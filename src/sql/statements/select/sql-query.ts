@@ -16,6 +16,7 @@ import type { Database } from '../../duckdb/database.ts'
 import { withNumbers } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
 import type { Binding } from './pins.ts'
+import { withTwins } from './planned-functions.ts'
 import { plainScanOf } from './plain-scan.ts'
 import { calledIn, tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
@@ -105,7 +106,7 @@ export class SqlQuery implements ComputedSource {
       timeZone,
       // Equal closures may import modules that differ between programs.
       nonce: tuning.reuse && functions.length === 0 ? '' : randomUUID(),
-      ...(functions.length > 0 && { functions }),
+      ...(functions.length > 0 && { functions: withTwins(functions) }),
     }
     const shared: SharedLookup = {
       meshOnly,

@@ -81,6 +81,7 @@ test('all steps and statements see the values captured when the action was calle
   const results = [query.collect(), mesh.execute('select 1; select scaled(1) as n', options)] as const
   factor = 4
   expect([await results[0], await (await results[1]).table!.collect()]).toEqual([[{ n: 3 }], [{ n: 3 }]])
+  expect(await query.collect()).toEqual([{ n: 4 }])
 })
 
 test('an error in a function has the stack of the user', async () => {
@@ -96,7 +97,7 @@ test('statements call functions in their values and conditions', async () => {
   const script = `create table t partitioned by (id) as select twice(1) as id, 'x' as h;
     insert into t values (twice(2), host('http://b/')), (twice(3), 'c');
     update t set h = host('http://u/') where twice(id) = 4;
-    delete from t where twice(id) = 12;
+    delete from t where try(twice(id)) = 12;
     merge into t using (values (2), (4)) s(n) on id = twice(n)
       when matched and twice(n) > 0 then update set h = host('http://m/')
       when not matched then insert values (twice(n), 'new');
