@@ -1,8 +1,6 @@
 import { expectTypeOf, test } from 'vitest'
-import type { Columns } from '../../src/sql/frame/columns/callback.ts'
-import type { Expr } from '../../src/sql/frame/columns/expr.ts'
-import * as f from '../../src/sql/frame/columns/functions.ts'
-import type { UntypedRow } from '../../src/sql/index.ts'
+import * as f from '../../src/index.ts'
+import type { Columns, Expr, UntypedRow } from '../../src/index.ts'
 
 interface Row {
   n: number

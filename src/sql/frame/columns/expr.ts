@@ -228,12 +228,10 @@ export interface Expr<out T> {
 /** A function such as `rank()` or `lag()`, which has values only over a window with an `orderBy`. */
 export type WindowFunction<T> = Pick<Expr<T>, 'over'>
 
-for (const [name, method] of Object.entries(METHODS)) {
-  function value(this: unknown, ...given: unknown[]): Expr<unknown> {
-    return new Expr(Reflect.apply(method, undefined, [name, this, ...given]))
-  }
-  Object.defineProperty(Expr.prototype, name, { value })
-}
+for (const [name, method] of Object.entries(METHODS))
+  Reflect.set(Expr.prototype, name, function (this: unknown, ...given: never[]) {
+    return new Expr(method(name, this, ...given))
+  })
 
 /** A call of a function from `udf()`. */
 export function udfCall(definition: UdfDefinition, operands: readonly unknown[]): Expr<never> {

@@ -18,6 +18,7 @@ export type TimeUnit = (typeof UNITS)[number]
 const LISTED_MAX = 64
 /** DuckDB counts position 0 as a character, and reads backwards for a negative length. Spark does neither. */
 const SUBSTRING = 'substring($0, CAST(if($1 = 0, 1, $1) AS BIGINT), CAST(if($2 < 0, 0, $2) AS BIGINT))'
+const INTEGERS: Shape[] = ['integer', 'bigint']
 const same = (shape: Shape): Shape => shape
 
 /** The methods of `Expr`. Each gets its name, the expression and its arguments. In SQL, `$0` is the first operand. */
@@ -214,7 +215,7 @@ function whole(name: string, given: number): number {
 
 /** DuckDB would turn an integer into a DOUBLE. */
 function rounding(sql: string): Call {
-  return scalar(sql, terms => filled(terms[0]!.shape === 'bigint' ? '$0' : sql, terms, terms[0]!.shape))
+  return scalar(sql, ([x]) => (INTEGERS.includes(x!.shape) ? x! : filled(sql, [x!], x!.shape)))
 }
 
 /** A RegExp as text for RE2. Other operands stay as they are. */

@@ -10,14 +10,6 @@ export const NODES = new WeakMap<object, ExpressionNode>()
 /** The conditions that each running callback has built. The innermost callback is last. */
 export const runningCallbacks: ExpressionNode[][] = []
 
-/** By the type or class of what is no operand. */
-const ADVICE = new Map([
-  ['undefined', 'NULL is written null'],
-  ['function', 'call it, or make it a column function with udf()'],
-  ['Expr', 'make a list of columns with array()'],
-  ['Object', 'make a struct with struct()'],
-])
-
 /** The tree of a column expression or a value. @throws SQL_INVALID if it is neither */
 export function nodeOf(operand: unknown): ExpressionNode {
   const node = NODES.get(Object(operand)) ?? { kind: 'value', value: copied(operand) }
@@ -36,9 +28,9 @@ function copied(value: unknown): SqlValue {
   if (types.isDate(value) && !Number.isNaN(value.getTime())) return new Date(value)
   if (types.isUint8Array(value)) return Uint8Array.from(value)
   if (Array.isArray(value)) return Array.from(value, copied)
-  const advice = ADVICE.get(typeof value === 'object' ? value.constructor?.name : typeof value)
+  const advice = 'write null for NULL, array() or struct() to combine columns, and udf() for a function'
   const found = inspect(value, { depth: 0, breakLength: Infinity })
-  throw sqlInvalid(`expected a column expression or a value, but got ${found}${advice ? `: ${advice}` : ''}`)
+  throw sqlInvalid(`expected a column expression or a value, but got ${found}: ${advice}`)
 }
 
 export function callNode(name: string, operands: readonly unknown[], render: CallNode['render']): CallNode {

@@ -1,4 +1,4 @@
-/** The types of the operands and results of column expressions. `unknown extends T` finds the `any` of untyped frames. */
+/** The types of the operands and results of column expressions. */
 
 /** What an `Expr<T>` is to the type checker. Comparing this is cheaper than comparing all its methods. */
 export interface Typed<out T> {
@@ -8,18 +8,13 @@ export interface Typed<out T> {
 
 /** A column expression, or a value that is bound to the query. */
 export type Operand<T> = T | Typed<T>
-
-/** The type of an operand's values. */
 export type ValueOf<O> = O extends Typed<infer T> ? T : O
+export type Numeric = number | bigint | null
+export type Constant = Numeric | boolean | string | Date | Uint8Array | readonly Constant[]
+export type Argument = Constant | Typed<unknown>
 
 /** `R`, which is NULL where `A` or an operand among `B` is. */
 export type Strict<R, A, B = never> = R | (null extends A | ValueOf<B> ? null : never)
-
-export type Numeric = number | bigint | null
-
-/** A value that can be bound to a query. */
-export type Constant = Numeric | boolean | string | Date | Uint8Array | readonly Constant[]
-export type Argument = Constant | Typed<unknown>
 
 /** `Widened` turns the literal types of numbers into their base types, and `Base` all literal types. */
 export type Widened<T> = T extends number ? number : T extends bigint ? bigint : T
@@ -27,31 +22,25 @@ export type Base<T> = T extends string ? string : T extends boolean ? boolean : 
 
 /** The non-null values that `T` can be compared or combined with. */
 type Kind<T> = T extends null ? never : T extends Numeric ? number | bigint : Base<T>
-
-/** An operand that `T` can be compared with. */
 export type Comparable<T> = Kind<T> | Typed<Kind<T> | null>
+export type Alternative<T> = [T] extends [null] ? Argument : Operand<Kind<T> | null>
 
 /** The values that `T` can equal. A text outside a union of literals is probably misspelt. */
 export type Equal<T> = T extends string ? T : Kind<T>
 export type Equatable<T> = Equal<T> | Typed<Kind<T> | null>
 
-/** What a text or a list can contain. */
+/** What a text or list can contain, and the keys and values of a list or map. */
 export type Part<T> = T extends readonly (infer Item)[] ? Equatable<Item> : Comparable<T>
-
-/** The keys and values of a list or map. */
 export type KeyOf<T> = Operand<NonNullable<T> extends readonly unknown[] ? Numeric : string | null>
 export type ItemOf<T> = T extends readonly (infer Item)[] ? Item : T[keyof T]
 
 /** An optional property is NULL where it is missing. */
 export type Stored<T> = T extends undefined ? null : T
 
-/** An operand that can stand in for a `T`. Anything can stand in for the constant NULL. */
-export type Alternative<T> = [T] extends [null] ? Argument : Operand<Kind<T> | null>
-
 /** Values from several operands. Bigints among numbers become numbers. */
 export type Common<T> = [Extract<T, number>] extends [never] ? Widened<T> : Widened<Exclude<T, bigint>>
 
-/** A bigint if all operands are, and otherwise a number. */
+/** A bigint if all operands are, and otherwise a number. The `any` of an untyped frame stays. */
 export type Arithmetic<A, B, T = A | ValueOf<B>> = unknown extends T ? T : BigintOrNumber<T>
 type BigintOrNumber<T> = [T] extends [bigint | null] ? bigint : number
 
@@ -61,5 +50,4 @@ export type IfZero<O> = 0 extends ValueOf<O> ? null : 0n extends ValueOf<O> ? nu
 /** The first non-null value of some operands, which is NULL only if each of them can be. */
 export type Coalesced<All extends readonly unknown[]> =
   | Common<Exclude<ValueOf<All[number]>, null>>
-  | (false extends { [At in keyof All]: IsNullable<All[At]> }[number] ? never : null)
-type IsNullable<O> = null extends ValueOf<O> ? true : false
+  | (false extends { [At in keyof All]: null extends ValueOf<All[At]> ? true : false }[number] ? never : null)

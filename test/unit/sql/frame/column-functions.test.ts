@@ -282,7 +282,7 @@ describe('mistakes', () => {
     [e => e.i.eq(null), 'use isNull()'],
     [e => e.i.isIn([1, null]), 'isNull() finds'],
     [e => e.i.isIn(1, 2), 'takes an array'],
-    [e => e.i.eq(undefined), 'got undefined: NULL is written null'],
+    [e => e.i.eq(undefined), 'got undefined: write null for NULL'],
     [e => e.d.eq(new Date('never')), 'got Invalid Date'],
     [e => e.yes.and(e.yes, e.yes), 'and() takes 1 argument, not'],
     [e => e.i.sum(e.x), 'sum() takes no arguments'],
@@ -301,12 +301,12 @@ describe('mistakes', () => {
     expect(() => rows().where(callback)).toThrow(message)
   })
 
-  const options = { isOn: true, name: 'i' }
+  const options = { isOn: true, name: 'iny' }
   const outside = f.lit(1).gt(0)
   test.each<Callback>([
     e => options.isOn && e.i.gt(1),
     e => (options.isOn ? e.yes : e.i.gt(1)),
-    e => e['' + options.name].gt(1).and(outside),
+    e => e['t' + options.name].gt(1).and(outside),
     e => e.i.isIn([1, 2].filter(e => e !== 2)),
     e => {
       const [big, small] = [e.i.gt(1), e.i.lt(1)]
