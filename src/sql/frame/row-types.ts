@@ -87,21 +87,28 @@ export type Refused<Names, Problem extends string> = [Names] extends [never]
 /** The names that both rows certainly have. */
 type SharedNames<A, B> = string extends keyof A | keyof B ? never : keyof A & keyof B
 
-/** Refuses a join whose result would have two columns of one name. */
-export type Joinable<Left, Right, Keys, Type> = Type extends 'semi' | 'anti'
-  ? unknown
-  : Refused<Exclude<SharedNames<Left, Right>, Keys>, 'rename or drop these columns of both sides'>
+/** Refuses a join on keys of different kinds, or whose result would have two columns of one name. */
+export type Joinable<Left, Right, Keys, Type> = Refused<
+  Mismatched<Left, Right, Keys & SharedNames<Left, Right>>,
+  'cast these keys to one type'
+> &
+  Refused<
+    Type extends 'semi' | 'anti' ? never : Exclude<SharedNames<Left, Right>, Keys>,
+    'rename or drop these columns of both sides'
+  >
 
 /** The names that only one of the rows has. */
 type UnsharedNames<A, B> = string extends keyof A | keyof B
   ? never
   : Exclude<keyof A | keyof B, keyof A & keyof B>
 
+type Kind<T> = T extends number | bigint ? number | bigint : Widened<T>
+
 /** The shared columns whose values are of different kinds, such as text and numbers. */
 type Mismatched<A, B, Name = SharedNames<A, B>> = Name extends keyof A & keyof B
-  ? [NonNullable<B[Name]>] extends [Widened<NonNullable<A[Name]>>]
+  ? [NonNullable<B[Name]>] extends [Kind<NonNullable<A[Name]>>]
     ? never
-    : [NonNullable<A[Name]>] extends [Widened<NonNullable<B[Name]>>]
+    : [NonNullable<A[Name]>] extends [Kind<NonNullable<B[Name]>>]
       ? never
       : Name
   : never
