@@ -167,10 +167,12 @@ describe('actions', () => {
     await expect(huge.collect()).rejects.toThrow('column "n" has 9007199254740992, which no number holds')
   })
 
-  test('a long decimal arrives as the nearest number, and keeps its type', async () => {
-    const frame = mesh.sql('select 10385578376.585467 as taxed').toDF()
-    expect(await frame.collect()).toEqual([{ taxed: Number('10385578376.585467') }])
-    expect(await frame.columns()).toEqual([{ name: 'taxed', type: 'DECIMAL(17,6)' }])
+  test('long decimals and integers are never rounded', async () => {
+    const frame = mesh.sql('select 10385578376.585467 as taxed, 12345678901234567890123 as id').toDF()
+    await expect(frame.collect()).rejects.toThrow('cast it to DOUBLE')
+    expect(await frame.withColumns(e => ({ taxed: e.taxed.cast('DOUBLE') })).collect()).toEqual([
+      { taxed: expect.closeTo(10_385_578_376.585, 2), id: 12_345_678_901_234_567_890_123n },
+    ])
   })
 
   test('a query that does not bind names the first step that fails, and has the stack of the caller', async () => {
