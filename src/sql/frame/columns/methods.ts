@@ -19,7 +19,6 @@ const LISTED_MAX = 64
 /** DuckDB counts position 0 as a character, and reads backwards for a negative length. Spark does neither. */
 const SUBSTRING = 'substring($0, CAST(if($1 = 0, 1, $1) AS BIGINT), CAST(if($2 < 0, 0, $2) AS BIGINT))'
 const INTEGERS: Shape[] = ['integer', 'bigint']
-const same = (shape: Shape): Shape => shape
 
 /** The methods of `Expr`. Each gets its name, the expression and its arguments. In SQL, `$0` is the first operand. */
 export const METHODS: Record<string, (name: string, x: unknown, ...given: never[]) => CallNode> = {
@@ -107,10 +106,14 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
   at: scalar('$0[$1]', element),
   field: (name, x, field: string) => callNode(name, [x], ([struct]) => fieldOf(struct!, field)),
 
-  sum: summary('sum($0)', shape => (shape === 'bigint' ? shape : 'wide')),
+  sum: aggregate(([x], over) => {
+    const sql = `sum(${x!.sql})${over}`
+    // DuckDB's HUGEINT would be saved as a DECIMAL.
+    return x!.shape === 'bigint' ? { sql: `CAST(${sql} AS BIGINT)`, shape: 'bigint' } : { sql, shape: 'wide' }
+  }),
   avg: summary('avg($0)', 'other'),
-  min: summary('min($0)', same),
-  max: summary('max($0)', same),
+  min: summary('min($0)', 'same'),
+  max: summary('max($0)', 'same'),
   count: summary('count($0)', 'wide'),
   countDistinct: summary('count(DISTINCT $0)', 'wide'),
   // Between two decimals, DuckDB would drop the further digits.
@@ -124,8 +127,8 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
   last: aggregate(([x], over, order) => ({ ...x!, sql: `last(${x!.sql} ${order})${over}` })),
   collectList: aggregate(([x], over, order) => listOf(x!, `${nested(x!).sql} ${order}`, over)),
   collectSet: aggregate(([x], over) => listOf(x!, `DISTINCT ${nested(x!).sql}`, over)),
-  lag: (name, x, by: number = 1) => summary(`lag($0, ${whole(name, by)})`, same, 'window')(name, x),
-  lead: (name, x, by: number = 1) => summary(`lead($0, ${whole(name, by)})`, same, 'window')(name, x),
+  lag: (name, x, by: number = 1) => summary(`lag($0, ${whole(name, by)})`, 'same', 'window')(name, x),
+  lead: (name, x, by: number = 1) => summary(`lead($0, ${whole(name, by)})`, 'same', 'window')(name, x),
 }
 
 function filled(sql: string, terms: readonly Term[], shape: Shape = 'other'): Term {
@@ -203,8 +206,8 @@ function aggregate(renderOver: WindowCall['renderOver'], role: CallNode['role'] 
 }
 
 /** An aggregate or window function that is a single call. */
-export function summary(sql: string, rule: Shape | typeof same, role?: 'window'): Call {
-  const shapeFor = ([x]: readonly Term[]): Shape => (typeof rule === 'function' ? rule(x!.shape) : rule)
+export function summary(sql: string, shape: Shape | 'same', role?: 'window'): Call {
+  const shapeFor = ([x]: readonly Term[]): Shape => (shape === 'same' ? x!.shape : shape)
   return aggregate((terms, over) => ({ sql: filled(sql, terms).sql + over, shape: shapeFor(terms) }), role)
 }
 

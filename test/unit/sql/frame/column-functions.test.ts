@@ -201,6 +201,7 @@ describe('aggregates and windows', () => {
         rows: [f.count(), 4],
         sum: [e.v.sum(), 12],
         bigSum: [e.v.cast('BIGINT').sum(), 12n],
+        bigSumType: [f.sql('VARCHAR')`typeof(${e.v.cast('BIGINT').sum()})`, 'BIGINT'],
         avg: [e.v.cast('BIGINT').avg(), 4],
         min: [e.v.min(), 3],
         max: [e.v.add(1).max(), 7],
