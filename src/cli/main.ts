@@ -24,7 +24,7 @@ import { openCommand, tokenCommand } from './commands/open.ts'
 import { peerCommand } from './commands/peer.ts'
 import { replCommand, runCommand } from './commands/run.ts'
 import { scheduleCommand } from './commands/schedule.ts'
-import { sqlCommand } from './commands/sql.ts'
+import { sqlCommand, typesCommand } from './commands/sql.ts'
 import { submitCommand } from './commands/submit.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
@@ -104,7 +104,7 @@ export function program(): Command {
       joinCommand(),
       peerCommand(),
     ],
-    'Files and queries:': [fsCommand(), sqlCommand(), replCommand(), notebookCommand()],
+    'Files and queries:': [fsCommand(), sqlCommand(), typesCommand(), replCommand(), notebookCommand()],
     'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand(), scheduleCommand()],
     'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],
     'Administer:': [

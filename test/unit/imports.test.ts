@@ -37,7 +37,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { chaos: 'check-history names run-chaos', mesh: '*' },
     {
       peer: 'joined-peer listen-address local-peers machine-shares one-peer peer-process recover',
-      sql: 'list-tables run-sql show-rows',
+      sql: 'list-tables run-sql run-types show-rows',
     },
     { files: '*', job: '*', log: '*' },
     { terminal: '*' },
@@ -133,7 +133,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions context dataset environment inferred-columns lazy option-names rdd row-types run saved-columns saving table-sink',
+        'actions/element-actions context dataset environment inferred-columns lazy option-names rdd row-types run save-check saved-columns saving table-sink',
     },
     { optimizer: '*' },
     {

@@ -58,6 +58,18 @@ export function sqlCommand(): Command {
   })
 }
 
+export function typesCommand(): Command {
+  const command = new Command('types')
+    .description('Print TypeScript declarations of the stored tables and views.')
+    .option('--check <file>', 'compare the tables with a file of declarations, and fail if they differ')
+  return shared(command, 'shoal types > tables.d.ts', 'shoal types --check tables.d.ts').action(
+    async ({ check }: { check?: string }, self: Command) => {
+      const { runTypes } = await import('../sql/run-types.ts')
+      await runTypes(check, settingsOf(self))
+    },
+  )
+}
+
 /** A parser for repeatable `NAME=TEXT` options. */
 function named(option: string): (text: string, before?: Record<string, string>) => Record<string, string> {
   return (text, before = {}) => {

@@ -20,12 +20,12 @@ export async function queryText(argument: string | undefined, file: string | und
 async function givenText(argument: string | undefined, file: string | undefined): Promise<string> {
   if (argument !== undefined && file !== undefined)
     throw invalidOption('--file', 'give a query or a file, not both')
-  if ((argument ?? file) === '-') return await read('stdin', process.stdin)
-  if (file !== undefined) return await read(file, createReadStream(file))
-  return argument ?? (process.stdin.isTTY ? '' : await read('stdin', process.stdin))
+  if ((argument ?? file) === '-') return await readText('stdin', process.stdin)
+  if (file !== undefined) return await readText(file, createReadStream(file))
+  return argument ?? (process.stdin.isTTY ? '' : await readText('stdin', process.stdin))
 }
 
-async function read(name: string, source: AsyncIterable<Uint8Array>): Promise<string> {
+export async function readText(name: string, source: AsyncIterable<Uint8Array>): Promise<string> {
   const chunks: Uint8Array[] = []
   let sizeBytes = 0
   try {
@@ -40,6 +40,6 @@ async function read(name: string, source: AsyncIterable<Uint8Array>): Promise<st
   }
   const bytes = Buffer.concat(chunks)
   // A garbled string literal would silently match no rows.
-  if (!isUtf8(bytes)) throw badContent(name, 'the query is neither UTF-8 nor UTF-16; save it as UTF-8')
+  if (!isUtf8(bytes)) throw badContent(name, 'it is neither UTF-8 nor UTF-16; save it as UTF-8')
   return bytes.toString()
 }

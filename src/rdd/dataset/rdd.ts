@@ -55,6 +55,7 @@ import { RDD_OPTIONS } from './option-names.ts'
 import * as pairs from './actions/pair-actions.ts'
 import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
+import type { FittingName, GivenOptions } from './save-check.ts'
 import { saveAsParquet, saveWithColumns } from './saved-columns.ts'
 import { save, type FileContent, type CompressedSaveOptions, type SaveOptions } from './saving.ts'
 import type { FrameTypes, SavedTable, TableSaveOptions } from './table-sink.ts'
@@ -1591,6 +1592,11 @@ export class RDD<T> implements AsyncIterable<T> {
    * const visits = mesh.parallelize([{ page: '/' }, { page: '/docs' }], 1)
    * await visits.saveAsTable('page_visits') // → { version: 0, rowCount: 2, skipped: false }
    */
+  saveAsTable<Rows, Name extends string, const Options>(
+    this: Rows,
+    name: FittingName<Rows, Name, Options>,
+    options?: GivenOptions<Options, TableSaveOptions & SchemaOptions>,
+  ): Promise<SavedTable>
   async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     return this.#dataset.environment.tableSink.save(this.#dataset, name, options)
   }

@@ -8,6 +8,7 @@ import { columnsOption, literal, literalList } from '../duckdb/sql-text.ts'
 import type { Expr } from '../frame/columns/expr.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type { ObjectRow, SchemaRow } from '../frame/source-types.ts'
+import type { StoredName, StoredRow, StoredTables } from '../frame/stored-tables.ts'
 import { DataFrame } from './data-frame.ts'
 import { partsOf } from './frame-actions.ts'
 import { tableSource, type FrameContext } from './frame-table.ts'
@@ -74,11 +75,17 @@ export class FrameReader {
     this.#context = context
   }
 
+  /** Reads the latest version of a table or view whose columns {@link StoredTables} declares. */
+  table<Name extends keyof StoredTables>(
+    name: StoredName<Name>,
+    options?: ReadOptions<never> & { version?: never },
+  ): DataFrame<StoredRow<Name>>
   /** Reads a stored table, or an earlier `version` of it; a view; or a registered name. */
   table<Row extends object = UntypedRow, const Types extends Schema = never>(
     name: string,
-    { schema, ...options }: ReadOptions<Types> & { version?: number } = {},
-  ): ReadFrame<Row, Types> {
+    options?: ReadOptions<Types> & { version?: number },
+  ): ReadFrame<Row, Types>
+  table(name: string, { schema, ...options }: ReadOptions & { version?: number } = {}): DataFrame<object> {
     const table = this.#context.environment.context().table(name, options)
     return frameOf(this.#context, 'read.table', name, table, schema)
   }

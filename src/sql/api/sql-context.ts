@@ -6,6 +6,7 @@ import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
+import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../frame/stored-tables.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
 import { FrameReader, toFrame } from './frame-reader.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
@@ -110,6 +111,11 @@ export class SqlContext extends DatasetContext {
     name: string,
     options: TableOptions & { columns: Columns },
   ): Table<DeclaredRow<Columns, Result>>
+  /** Reads the latest version of a table or view whose columns {@link StoredTables} declares. Lazy, like the others. */
+  table<Name extends keyof StoredTables, Integers extends 'bigint' | 'number' = 'bigint'>(
+    name: StoredName<Name>,
+    options?: TableOptions & StoredOptions<Integers>,
+  ): Table<StoredRow<Name, Integers extends 'number' ? number : bigint>>
   /**
    * Reads a stored table, a view or a registered name, as `FROM name` does. Lazy; only the plan of a view or registered
    * query may shuffle. It keeps reading the version that its first action found, so call it again to see later writes.

@@ -28,6 +28,7 @@ import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
 import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
+import type { FittingName, GivenOptions } from '../../rdd/dataset/save-check.ts'
 import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
 
 /** The options of `Table.explain` and `Table.steps`. */
@@ -246,6 +247,11 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    * await mesh.sql('select 7 as n').saveAsTable('saved_query')
    * await mesh.table('saved_query').collect() // → [ { n: 7 } ]
    */
+  override saveAsTable<Rows, Name extends string, const Options>(
+    this: Rows,
+    name: FittingName<Rows, Name, Options>,
+    options?: GivenOptions<Options, TableSaveOptions & SchemaOptions>,
+  ): Promise<SavedTable>
   override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')

@@ -1,21 +1,19 @@
-/** The JavaScript types of SQL types, as docs/reference/types.md lists them. They are computed from the type's text. */
-
 /** The JavaScript type of the non-null values of an SQL type, such as `(string | null)[]` for `'VARCHAR[]'`. */
-export type SqlTypeValue<Type extends string> = Type extends unknown ? ValueOf<Parsed<Type>> : never
+export type SqlTypeValue<Type extends string, Integer = bigint> = ValueOf<Parsed<Trimmed<Type>>, Integer>
 
 /** The non-null values that an SQL type accepts, such as `number | bigint` for `'BIGINT'`. */
-export type SqlTypeInput<Type extends string> = Type extends unknown ? InputOf<Parsed<Type>> : never
+export type SqlTypeInput<Type extends string> = InputOf<Parsed<Trimmed<Type>>>
 
-type Small = 'TINYINT' | 'SMALLINT' | 'INTEGER'
-type Large = 'BIGINT' | 'HUGEINT'
-type Time = 'DATE' | 'TIMESTAMP' | `TIMESTAMP${'TZ' | '_NTZ' | '_S' | '_MS' | '_NS' | ' WITH TIME ZONE'}`
+type Small = `${'' | 'U'}${'TINYINT' | 'SMALLINT' | 'INTEGER'}` | 'INT' | 'INT32'
+type Clock = `TIME${'' | 'TZ' | '_NS' | ' WITH TIME ZONE'}` | 'INTERVAL'
+type Time = 'DATE' | `TIMESTAMP${'' | 'TZ' | '_NTZ' | '_S' | '_MS' | '_NS' | ' WITH TIME ZONE'}`
 
 /** What each scalar type gives and accepts, by its name in upper case. */
-interface Scalars
+interface Scalars<Integer = bigint>
   extends
-    Record<Small | `U${Small}` | 'INT' | 'INT32' | 'FLOAT' | 'REAL' | 'DOUBLE', [number, number | bigint]>,
-    Record<Large | `U${Large}` | 'INT64', [bigint, number | bigint]>,
-    Record<'VARCHAR' | 'TEXT' | 'STRING' | 'ENUM' | 'TIME' | 'INTERVAL', [string, string]>,
+    Record<Small | 'FLOAT' | 'REAL' | 'DOUBLE', [number, number | bigint]>,
+    Record<`${'' | 'U'}${'BIGINT' | 'HUGEINT'}` | 'INT64' | 'BIGNUM', [Integer, number | bigint]>,
+    Record<'VARCHAR' | 'TEXT' | 'STRING' | 'ENUM' | 'BIT' | Clock, [string, string]>,
     Record<'BLOB' | 'BYTE_ARRAY', [Uint8Array, Uint8Array]>,
     Record<Time, [Date, Date | string]> {
   BOOLEAN: [boolean, boolean]
@@ -24,79 +22,61 @@ interface Scalars
   JSON: [string, unknown]
 }
 
-type ValueOf<Type> = Type extends keyof Scalars
-  ? Scalars[Type][0]
-  : Type extends { item: infer Item }
-    ? (ValueOf<Item> | null)[]
-    : Type extends { value: infer Value }
-      ? Record<string, ValueOf<Value> | null>
-      : Type extends { fields: infer Fields }
-        ? { [Name in keyof Fields]: ValueOf<Fields[Name]> | null }
-        : unknown
+type ValueOf<Type, Integer> = Type extends keyof Scalars
+  ? Scalars<Integer>[Type][0]
+  : Type extends object
+    ? { [Name in keyof Type]: ValueOf<Type[Name], Integer> | null }
+    : unknown
 
 /** Typed arrays are `ArrayLike`. So are strings, which `object` excludes. */
 type InputOf<Type> = Type extends keyof Scalars
   ? Scalars[Type][1]
-  : Type extends { item: infer Item }
+  : Type extends (infer Item)[]
     ? (ArrayLike<NullableInput<Item>> & object) | ReadonlySet<NullableInput<Item>>
-    : Type extends { value: infer Value }
-      ? Readonly<Record<string, NullableInput<Value>>> | ReadonlyMap<unknown, NullableInput<Value>>
-      : Type extends { fields: infer Fields }
-        ? { readonly [Name in keyof Fields]?: NullableInput<Fields[Name]> }
-        : unknown
-
+    : Type extends object
+      ? { readonly [Name in keyof Type]?: NullableInput<Type[Name]> } | MapOf<keyof Type, Type[keyof Type]>
+      : unknown
+type MapOf<Key, Type> = string extends Key ? ReadonlyMap<unknown, NullableInput<Type>> : never
 type NullableInput<Type> = InputOf<Type> | null | undefined
 
-/** A scalar's name in upper case, or the parts of a list, map or struct. */
-type Parsed<Text extends string> =
-  Trimmed<Text> extends `${infer Item}[]`
-    ? { item: Parsed<Item> }
-    : Trimmed<Text> extends `${infer Name}(${infer Inner})`
-      ? Parameterized<Uppercase<Trimmed<Name>>, Parts<Inner>>
-      : Uppercase<Trimmed<Text>>
+/** A scalar's name in upper case. A list becomes an array of its parsed item, and a struct or map an object. */
+type Parsed<Text extends string> = Text extends `${infer Item}[]`
+  ? Parsed<Item>[]
+  : Text extends `${infer Name}(${infer Inner})`
+    ? Parameterized<Uppercase<Trimmed<Name>>, Parts<`${Inner},`>>
+    : Uppercase<Text>
 
 type Parameterized<Name, Inner extends string[]> = Name extends 'STRUCT'
-  ? { fields: { [Each in Field<Trimmed<Inner[number]>> as Each[0]]: Parsed<Each[1]> } }
+  ? { [Each in Field<Inner[number]> as Each[0]]: Parsed<Trimmed<Each[1]>> }
   : Name extends 'MAP'
-    ? { value: Parsed<Inner[1]> }
+    ? Record<string, Parsed<Inner[1]>>
     : Name
 
-/** Splits a text at the commas outside quotes and parentheses. */
-type Parts<
-  Text extends string,
-  Open extends string = '',
-  Done extends string[] = [],
-> = Text extends `${infer Head},${infer Rest}`
-  ? IsBalanced<`${Open}${Head}`> extends true
-    ? Parts<Rest, '', [...Done, `${Open}${Head}`]>
-    : Parts<Rest, `${Open}${Head},`, Done>
-  : [...Done, `${Open}${Text}`]
+/** The texts before each comma that is outside quotes and parentheses. */
+type Parts<Text, Open extends string = '', Done extends string[] = []> = Text extends `${infer A},${infer B}`
+  ? IsBalanced<`${Open}${A}`> extends true
+    ? Parts<B, '', [...Done, Trimmed<`${Open}${A}`>]>
+    : Parts<B, `${Open}${A},`, Done>
+  : Done
 
-type IsBalanced<Text> = Text extends `${infer Before}"${infer Rest}`
-  ? Rest extends `${string}"${infer After}`
-    ? IsBalanced<`${Before}${After}`>
-    : false
-  : Text extends `${string}(${infer Rest}`
-    ? Rest extends `${infer Inside})${infer After}`
-      ? IsBalanced<`${Inside}${After}`>
-      : false
-    : true
+type IsBalanced<Text> = Text extends `${infer Before}"${string}"${infer After}`
+  ? IsBalanced<`${Before}${After}`>
+  : Text extends `${infer Before}(${infer Inside})${infer After}`
+    ? IsBalanced<`${Before}${Inside}${After}`>
+    : Text extends `${string}${'"' | '('}${string}`
+      ? false
+      : true
 
-/** The name and type of a struct's field. */
-type Field<Text> = Text extends `"${infer Rest}`
-  ? QuotedField<Rest>
+/** The name and type of a struct's field. A quote in a quoted name is doubled. */
+type Field<Text, Start extends string = ''> = Text extends `"${infer Name}"${infer Rest}`
+  ? Rest extends `"${string}`
+    ? Field<Rest, `${Start}${Name}"`>
+    : [`${Start}${Name}`, Rest]
   : Text extends `${infer Name} ${infer Type}`
     ? [Name, Type]
     : never
 
-type QuotedField<Text, Name extends string = ''> = Text extends `${infer Head}"${infer Rest}`
-  ? Rest extends `"${infer After}`
-    ? QuotedField<After, `${Name}${Head}"`>
-    : [`${Name}${Head}`, Rest]
-  : never
-
 type Trimmed<Text extends string> = Text extends `${' ' | '\n'}${infer Rest}`
   ? Trimmed<Rest>
-  : Text extends `${infer Rest}${' ' | '\n'}`
-    ? Trimmed<Rest>
-    : Text
+  : TrimmedEnd<Text>
+type TrimmedEnd<Text extends string> = Text extends `${infer Rest}${' ' | '\n'}` ? TrimmedEnd<Rest> : Text

@@ -37,6 +37,24 @@ describe('stored tables in the CLI', () => {
     )
   })
 
+  test('shoal types prints declarations, and --check fails once a table has changed', async () => {
+    const { stdout, code } = await mesh.run('types')
+    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining('interface StoredTables') })
+    // Windows PowerShell redirects output as UTF-16.
+    writeFileSync(join(mesh.cwd, 'tables.d.ts'), `\uFEFF${stdout.replaceAll('\n', '\r\n')}`, 'utf16le')
+    expect(await mesh.run('types', '--check', 'tables.d.ts')).toMatchObject({
+      code: 0,
+      stdout: '',
+      stderr: '',
+    })
+    await mesh.json('sql', 'create table typed (id bigint not null)')
+    expect(await mesh.run('types', '--check', 'tables.d.ts')).toMatchObject({
+      code: 1,
+      stderr: 'typed.id was absent, and is now BIGINT NOT NULL\n',
+    })
+    expect((await mesh.run('types', '--check', 'missing.d.ts')).stderr).toContain('LOCAL_FILE')
+  })
+
   test('a table survives the death of a peer, and a dropped table can be restored from the trash', async () => {
     const sums = () =>
       mesh.json('sql', 'select shop, sum(amount) as total from sales group by all order by all')
