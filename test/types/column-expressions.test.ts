@@ -40,6 +40,7 @@ test('NULL follows the operands', () => {
     valueOf(e.n.cast('BIGINT')).toEqualTypeOf<bigint>()
     valueOf(e.place.field('city')).toEqualTypeOf<string>()
     valueOf(e.place.field('zip')).toEqualTypeOf<number | null>()
+    valueOf(e.place.last().field('city')).toEqualTypeOf<string | null>()
   })
 })
 

@@ -190,7 +190,7 @@ export interface Expr<out T> {
   /** A list's element, counted from 0 or from the end as by `Array.at`, or a map's value. NULL if there is none. */
   at<A extends object | null>(this: Expr<A>, key: NoInfer<KeyOf<A>>): Expr<ItemOf<A> | null>
   /** A field of a struct. */
-  field<A, K extends keyof (A & object)>(this: Expr<A>, name: K): Of<Stored<(A & object)[K]>, A>
+  field<A, K extends keyof NonNullable<A>>(this: Expr<A>, name: K): Of<Stored<NonNullable<A>[K]>, A>
 
   /** The sum. Aggregates skip NULLs, and all but counts and lists are NULL without any value. */
   sum<A extends Numeric>(this: Expr<A>): Computed<A | null>
