@@ -195,7 +195,7 @@ export class Database implements AsyncDisposable {
       yield chunk
     }
     if (result.returnType !== this.library.ResultReturnType.INVALID) return
-    if (this.#instance.slots?.failure) throw this.#instance.slots.failure.thrown
+    this.#instance.slots?.rethrow()
     // A failed stream ends without an error. Running the query again without streaming raises it.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
     throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
@@ -236,7 +236,8 @@ export class Database implements AsyncDisposable {
       signal?.throwIfAborted()
       const error = new DuckError(cause)
       this.#isDiscarded ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
-      throw slots?.failure ? slots.failure.thrown : error
+      slots?.rethrow()
+      throw error
     } finally {
       signal?.removeEventListener('abort', interrupt)
       clearInterval(timer)

@@ -34,6 +34,13 @@ export class FunctionSlots {
     }
   }
 
+  /** Throws the failure once, so that a later statement's error is not mistaken for it. */
+  rethrow(): void {
+    const { failure } = this
+    this.failure = undefined
+    if (failure !== undefined) throw failure.thrown
+  }
+
   #callback(name: string): ScalarFunctionMainFunction {
     return (info, input, output) => {
       try {

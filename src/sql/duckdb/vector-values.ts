@@ -64,6 +64,11 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
     )
     return objectBuilder(type.entryNames, 'sql')(fields, rows.length)
   }
+  if (type.typeId === duckdb.DuckDBTypeId.INTEGER) {
+    const { buffer, byteOffset } = api.vector_get_data(handle, 4 * size)
+    const numbers = new Int32Array(buffer, byteOffset, size)
+    return rows.map(row => numbers[row])
+  }
   const items = duckdb.DuckDBVector.create(handle, size, type)
   return rows.map(row => convert(items.getItem(row)))
 }

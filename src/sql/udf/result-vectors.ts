@@ -51,7 +51,8 @@ function sourcesOf(leaf: LeafColumn, depth: typeof TOP, picks: Int32Array | unde
   for (let at = 0, next = 0; at < levels; at++)
     if (repetitions[at]! <= depth.repetition && definitions[at]! >= depth.entry)
       sources[count++] = definitions[at]! > depth.definition ? next++ : -1
-  return picks?.map(pick => sources[pick]!) ?? sources.subarray(0, count)
+  if (picks === undefined) return sources.subarray(0, count)
+  return sources.includes(-1) ? picks.map(pick => sources[pick]!) : picks
 }
 
 /** Reserves the items, and returns the offset and length of each list that is not null. */
@@ -86,9 +87,7 @@ function fillLeaf(target: Target, type: LeafType, leaf: LeafColumn, sources: Int
   }
   // Parquet has no integers below 32 bits.
   const width = name === 'TINYINT' ? 1 : /^(?:SMALLINT|DECIMAL\([1-4],)/.test(name) ? 2 : step
-  const isInPlace = width === step && values === sources.length && target.picks === undefined
-  if (isInPlace) target.api.copy_data_to_vector(target.vector, 0, bytes.buffer, 0, length)
-  else copyValues(target, bytes.buffer, sources, width, step)
+  copyValues(target, bytes.buffer, sources, width, step)
 }
 
 /** Gives DuckDB the bytes of all strings as one, which the vector then owns, and returns entries that point into it. */
@@ -119,6 +118,8 @@ function stringEntries({ api, vector }: Target, { bytes, view, length, values }:
 
 /** Copies the first `width` bytes of each entry's value. Those of nulls become zeros. */
 function copyValues(to: Target, values: ArrayBuffer, sources: Int32Array, width: number, step = width): void {
+  if (width === step && to.picks === undefined && sources.at(-1) === sources.length - 1)
+    return to.api.copy_data_to_vector(to.vector, 0, values, 0, width * sources.length)
   const [Units, unit] = width < 4 ? [Uint8Array, 1] : [Uint32Array, 4]
   const [size, stride] = [width / unit, step / unit]
   const from = new Units(values, 0, Math.floor(values.byteLength / unit))

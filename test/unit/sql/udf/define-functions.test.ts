@@ -6,6 +6,7 @@ import { TRY_PREFIX } from '../../../../src/sql/duckdb/sql-text.ts'
 import { rowsOf } from '../../../../src/sql/execution/row-values.ts'
 import { defineFunctions } from '../../../../src/sql/udf/define-functions.ts'
 import type { UdfDefinition } from '../../../../src/sql/udf/definition.ts'
+import { collectGarbage } from '../../../support/garbage.ts'
 import { runs } from '../../../support/seeds.ts'
 
 const warnings: string[] = []
@@ -249,6 +250,7 @@ test('a statement fails with what its function threw, also in COPY and after the
   await chunks.next()
   await expect(Array.fromAsync(chunks)).rejects.toBe(thrown)
   expect(calls).toBe(1 + 300_001)
+  await expect(database.run(`SELECT 'a'::INT`)).rejects.toThrow('Could not convert')
 })
 
 test('TRY refuses a function, and turns the errors of its twin into NULL', async () => {
@@ -268,6 +270,18 @@ test('an instance is reused for the same signatures, with the new functions, and
   expect(await use({ f: udf('INTEGER', () => 2) })).toEqual([directory, [[2]]])
   expect((await use({}))[1]).toContain('f does not exist')
   expect((await use({ f: udf('VARCHAR', () => 'text') }))[1]).toEqual([['text']])
+})
+
+test('an idle instance does not keep a function alive, even after an abandoned stream', async () => {
+  const use = async (f: UdfDefinition): Promise<WeakRef<Function>> => {
+    await using database = await open({ kept: f })
+    const part = 'SELECT kept(i) FROM range(1000000) t(i)'
+    await database.chunks(`${part} UNION ALL ${part}`).next()
+    return new WeakRef(f.fn)
+  }
+  const reference = await use(udf('DOUBLE', (n: bigint) => Number(n)))
+  await collectGarbage()
+  expect(reference.deref()).toBeUndefined()
 })
 
 test('a database with functions has no background threads, which would call them after it is closed', async () => {
