@@ -60,8 +60,9 @@ async function encode(naming: Naming, content: TypedRows, options: Options): Pro
   using rows = await typedRows(naming, insideOf(content.rows), content, options)
   const { asJson, onlyNull, isInferred } = rows
   const hasColumns = Object.keys(rows.types).length > 0
-  const isUnknown =
-    (rows.isPartial || !hasColumns) && (await isEmpty(rows.dataset, { signal: options.signal }))
+  const { signal, labels, taskTimeoutMs } = options
+  const action = { ...labels, signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) }
+  const isUnknown = (rows.isPartial || !hasColumns) && (await isEmpty(rows.dataset, action))
   const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options)
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source?.relation({ runsJobs: true, options })

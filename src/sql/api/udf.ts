@@ -63,7 +63,7 @@ export function udf<
   SqlTypeValue<Type> | ([Returned] extends [{}] ? never : null),
   CallsOnNull extends true ? never : null
 >
-export function udf(type: string, fn: UdfDefinition['fn'], options: UdfOptions = {}): Udf {
+export function udf(type: string, fn: UdfDefinition['fn'], options?: UdfOptions): Udf {
   const site = callSite()
   if (typeof fn !== 'function')
     throw sqlInvalid(`udf() takes an SQL type and a function, as in udf('INTEGER', text => text.length)`)
@@ -73,7 +73,7 @@ export function udf(type: string, fn: UdfDefinition['fn'], options: UdfOptions =
         'use mapAsync() or flatMap() on the rows of the query',
     )
   checkOptions('udf', site, options, OPTIONS)
-  const { callsOnNull = false } = options
+  const { callsOnNull = false } = options ?? {}
   if (typeof callsOnNull !== 'boolean')
     throw sqlInvalid(`callsOnNull is true or false, not ${inspect(callsOnNull)}`)
   checkType(type)

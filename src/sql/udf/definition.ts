@@ -1,12 +1,12 @@
 /** A JavaScript function that queries can call, as `udf()` defines it. */
 export interface UdfDefinition {
-  /** The SQL type of its results, as DuckDB spells it. */
+  /** The SQL type of its results, as the user wrote it. */
   returns: string
   /** Calls it with NULL arguments too. Otherwise a NULL argument gives NULL without a call. */
   callsOnNull: boolean
   /** Where the user defined it, "job.ts:12", for messages. */
   site: string | undefined
-  fn: (...args: never[]) => unknown
+  fn(this: void, ...args: unknown[]): unknown
 }
 
 /** The definition of each result of `udf()`. */

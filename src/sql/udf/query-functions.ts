@@ -9,9 +9,9 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { calledIn } from '../parser/tokens.ts'
 import type { UdfDefinition } from './definition.ts'
 
-/** Searches a serialized closure, which has the source of the function and of those that it captures. */
+/** Searches a serialized closure, which has the source of its functions and the paths of captured globals. */
 const VOLATILE =
-  /\b(?:Math\.random|Date\.now|performance\.now|hrtime|random(?:UUID|Bytes|Int)|getRandomValues)\b|\bnew Date\b(?!\(\s*[^\s)])/
+  /\b(?:Math\W\W?random|(?:Date|performance)\W\W?now|hrtime|random(?:UUID|Bytes|Int)|getRandomValues)\b|\bnew Date\b(?!\(\s*[^\s)])/
 
 /** By folded name. */
 type Definitions = ReadonlyMap<string, UdfDefinition>

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { meshVersionFor } from '../../../../src/node/jobs/version-gate.ts'
+import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 import { createLocal, udf } from '../../../../src/sql/index.ts'
 import { useLocalTable } from '../../../support/sql/local-table.ts'
@@ -123,4 +124,13 @@ test('the planner never runs a function', async () => {
   await expect(mesh.sql('from range(twice(2))', { functions }).collect()).rejects.toMatchObject(
     failure('SQL_INVALID', /cannot compute a constant that planning needs/),
   )
+})
+
+test.for([1, 0])('execute() passes its job options to the inference of %i rows', async count => {
+  const [plans, labels] = [plansOf(mesh), vi.spyOn(environmentOf(mesh).runner, 'run')]
+  const s = { rows: mesh.range(count).map(n => ({ n })), types: { n: 'INT' } } as const
+  await mesh.execute('from s', { tables: { s }, tags: ['t'], speculation: false, taskTimeoutMs: 50_000 })
+  expect(new Set(plans().map(plan => plan.taskTimeoutMs))).toEqual(new Set([50_000]))
+  for (const [, options] of labels.mock.calls)
+    expect(options.labels).toMatchObject({ tags: ['t'], speculation: false })
 })

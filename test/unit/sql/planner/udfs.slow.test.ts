@@ -6,7 +6,7 @@ const mesh = createLocal({ onWarning() {} })
 const functions = {
   host: udf('VARCHAR', (url: string) => new URL(url).host),
   m: udf('INTEGER', (n: number | bigint) => Number(n) % 11),
-  draw: udf('DOUBLE', (_id: number) => Math.random()),
+  draw: udf('DOUBLE', Math.random),
 }
 const options = { functions, integers: 'number', tuning: WAYS['by key'] } as const
 
@@ -84,7 +84,7 @@ test('only a query whose function draws random numbers runs in one task, and is 
     mesh
       .sql('from t', { tables: { t: mesh.sql(`select ${call} from e`, options) } })
       .explain({ analyze: true })
-  expect(await planOf('draw(id)')).toMatch(/whole \(1 task\): because it calls draw\(\).*stored/)
+  expect(await planOf('draw()')).toMatch(/whole \(1 task\): because it calls draw\(\).*stored/)
   expect(await planOf('m(id)')).not.toContain('stored')
 })
 
