@@ -28,6 +28,9 @@ import { records, type RecordsOptions } from './records/records.ts'
 import { SHAPE_NAMES } from './records/shapes.ts'
 import { restore } from './failures/restore.ts'
 import { deltaLog } from './sql/delta-log.ts'
+import { frameTypes } from './sql/frame-types.ts'
+import { frames } from './sql/frames.ts'
+import { functions } from './sql/functions.ts'
 import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { rowChange, tableMaintenance } from './sql/table-changes.ts'
@@ -65,6 +68,9 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   cores,
   'delta-log': deltaLog,
   files,
+  frames,
+  'frame-types': frameTypes,
+  functions,
   'hot-paths': hotPaths,
   http,
   webhdfs: webHdfs,
@@ -121,7 +127,12 @@ const program = new Command('npm run bench --')
   .addOption(size('--memory', '512mb', 'of each peer of memory and sql-memory'))
   .addOption(size('--values', '700mb', 'table of sql-memory'))
   .option('--mesh <peers,workers>', 'of sql-memory', listOf(wholeNumber('--mesh', 1, 64)), [1, 1])
-  .option('--scales <list>', 'of TPC-H in tables', listOf(numberFrom('--scales', 0.01, 1000)), [1, 3, 10])
+  .option(
+    '--scales <list>',
+    'of TPC-H in tables and frames',
+    listOf(numberFrom('--scales', 0.01, 1000)),
+    [1, 3, 10],
+  )
   .option('--questions <list>', 'of TPC-H (default: all)', listOf(wholeNumber('--questions', 1, 22)))
   .option('--rounds <count>', 'timed runs of each question or job', wholeNumber('--rounds', 1, 100), 3)
   .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')
@@ -136,14 +147,14 @@ const program = new Command('npm run bench --')
     1,
   )
   .addOption(names('--shapes', 'of the data of records', SHAPE_NAMES))
-  .option('--rows <list>', 'sizes of records', listOf(wholeNumber('--rows', 1_000, 1e8)), [1e6])
+  .option('--rows <list>', 'sizes of records and functions', listOf(wholeNumber('--rows', 1_000, 1e8)), [1e6])
   .option('--no-restart', 'keeps the engines of records running from job to job')
   .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
   .option('--no-faults', 'kills no peers in scale')
   .option(
     '--no-baseline',
-    'leaves the earlier release out of scale, main-thread, saves, small-files and wide-shuffle',
+    'leaves the earlier release out of functions, scale, main-thread, saves, small-files and wide-shuffle',
   )
   .addOption(
     names('--engines', 'that peers and records compare with; peers always runs node', [

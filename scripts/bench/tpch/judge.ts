@@ -93,6 +93,25 @@ export function difference(given: Answer, wanted: Answer, { isOrdered = true } =
     : `row ${wrong + 1} is ${JSON.stringify(ours[wrong])} instead of ${JSON.stringify(theirs[wrong])}`
 }
 
+/** Like `difference`, for rows of JavaScript values. Their decimals are numbers, and so only near the exact ones. */
+export function rowsDifference(rows: readonly object[], wanted: Answer): string | undefined {
+  const columns = wanted.columns.map(({ name, type }) => ({
+    name,
+    type: type.startsWith('DECIMAL') ? 'DOUBLE' : type,
+  }))
+  const names = rows[0] === undefined ? columns.map(({ name }) => name) : Object.keys(rows[0])
+  const given = {
+    columns: names.map((name, at) => ({ name, type: columns[at]?.type ?? '' })),
+    rows: rows.map(row => Object.values(row).map(textOf)),
+  }
+  return difference(given, { ...wanted, columns })
+}
+
+function textOf(value: null | string | number | bigint | Date): Cell {
+  if (value instanceof Date) return value.toISOString().replace('T00:00:00.000Z', '')
+  return value === null ? null : String(value)
+}
+
 /** SQL takes 0 and −0 for one value, and so it does all NaNs: any of them may stand for its group. */
 function isNear(a: Cell, b: Cell): boolean {
   if (a === null || b === null) return false

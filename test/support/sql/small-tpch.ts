@@ -3,7 +3,7 @@ import { Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { questions } from '../../../scripts/bench/tpch/questions.ts'
 import { tempFolder } from '../temp-folder.ts'
 
-const SCALE = 0.01
+export const SCALE = 0.01
 /** With this seed, every TPC-H query has a non-empty result. */
 const SEED = 1
 

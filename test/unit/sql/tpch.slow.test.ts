@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
+import { frameOf } from '../../../scripts/bench/tpch/frames.ts'
+import { answerOf, difference, rowsDifference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { scattered } from '../../support/sql/scattered.ts'
-import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
+import { QUESTIONS, SCALE, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { runs } from '../../support/seeds.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
@@ -20,6 +21,7 @@ beforeAll(async () => {
     Object.fromEntries(Object.values(tables).map(path => [path, readFileSync(tpch.folder + path)])),
     5,
   )
+  for (const [name, path] of Object.entries(tables)) local.registerTable(name, path)
 })
 afterAll(() => stack.disposeAsync())
 
@@ -39,5 +41,14 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
     // In place, query 22 is partitioned by its customers, which are one row group here.
     if (number === 22 && way !== 'by key' && way !== 'by range') return
     expect(Math.max(...(await table.steps()).map(({ parts }) => parts))).toBeGreaterThan(1)
+  })
+
+  test.for(['by key'] as const)('as a DataFrame, matches it without a single-task step: %s', async way => {
+    const { rdd } = frameOf(local, number, SCALE, { tuning: { ...WAYS[way], parts: 2 } })
+    expect(rowsDifference(await rdd.collect(), await judge.answer(sql))).toBeUndefined()
+
+    const steps = await rdd.steps()
+    expect(steps.filter(({ how }) => how === 'whole')).toEqual([])
+    expect(Math.max(...steps.map(({ parts }) => parts))).toBeGreaterThan(1)
   })
 })
