@@ -64,10 +64,13 @@ type KeyValue<Left, Right, Type> = Type extends 'inner'
       : Left | Right
 
 /** The rows of a join. A side that may have no match is nullable. */
-export type Joined<Left, Right, Keys extends keyof Left & keyof Right, Type extends JoinType> = Type extends
-  | 'semi'
-  | 'anti'
-  ? Left & object
+export type Joined<
+  Left extends object,
+  Right,
+  Keys extends keyof Left & keyof Right,
+  Type extends JoinType,
+> = Type extends 'semi' | 'anti'
+  ? Left
   : string extends keyof Left | keyof Right
     ? UntypedRow
     : Flat<

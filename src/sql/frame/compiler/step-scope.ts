@@ -10,6 +10,7 @@ import type { FrameStep } from './step.ts'
 
 /** A longer expression is not copied into those that use it, or a chain of steps could grow exponentially. */
 const COPIED_CHARS_MAX = 500
+const EXPRESSION_CHARS_MAX = 1_000_000
 const SUGGESTED_MAX = 3
 
 /** What one step needs to compile its expressions, and to report errors under its own name. */
@@ -89,6 +90,8 @@ export class StepScope {
       nameOf: udf => bindings.nameOf(udf),
       orderBy: orderBy(sides[0]!),
     })
+    if (term.sql.length > EXPRESSION_CHARS_MAX)
+      throw this.error('an expression is too large: compute the parts that it repeats in earlier steps')
     const has = (kind: Item['kind']): boolean => operands.some(operand => operand.kind === kind)
     if (node.role === 'template' || has('required')) return { ...term, kind: 'required' }
     return { ...term, kind: node.role === 'window' || has('window') ? 'window' : 'computed' }

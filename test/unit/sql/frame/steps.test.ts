@@ -102,6 +102,7 @@ test.each([
   [() => loose.where('day > 1'), /synchronous function/],
   [() => loose.join(loose, 'shop', 'outer'), /one of the types/],
   [() => loose.join(loose.rdd, 'shop'), /toDF\(\)/],
+  [() => loose.select(e => ({ n: Array.from({ length: 40 }).reduce(n => n.add(n), e.day) })), /too large/],
   [() => loose.limit(-1), /whole number/],
 ])('a wrong step names its cause: %s', async (make, message) => {
   await expect((async () => await make().collect())()).rejects.toThrow(message)
