@@ -1,4 +1,4 @@
-import type { RDD, ShoalContext } from 'shoal'
+import { count, lit, when, type RDD, type ShoalContext } from 'shoal'
 import type { Customer } from './database.ts'
 import { parseLine, type LogLine } from './log-line.ts'
 
@@ -27,14 +27,14 @@ export async function nightly(mesh: ShoalContext, options: NightlyOptions): Prom
     const lines = mesh.textFile(`/logs/${day}`).map(parseLine)
     const { rowCount, skipped } = await saveRejected(lines, day, runId)
     log(`${day}: ${skipped ? 'the rejected lines are saved already' : `rejected ${rowCount} lines`}`)
-    log(`${day}: merged ${await mergeUsage(mesh, day, usageOf(lines, findCustomers))} rows`)
+    log(`${day}: merged ${await mergeUsage(mesh, usageOf(lines, day, findCustomers))} rows`)
   }
 
   await mesh.execute('optimize usage')
   log('optimized usage')
 
   // The file is replaced atomically: readers see the previous report until this one is complete.
-  const report = mesh.sql('from usage order by day, customer_id').bytes('csv')
+  const report = mesh.read.table('usage').orderBy('day', 'customer_id').rdd.bytes('csv')
   await mesh.fs.put(REPORT, report, { overwrite: true, parents: true })
   log(`exported ${REPORT}`)
 }
@@ -52,48 +52,28 @@ async function saveRejected(lines: RDD<LogLine>, day: string, runId: string) {
 }
 
 /** Sums before it joins, so the database is asked once for each customer. An unknown customer has no name or plan. */
-function usageOf(lines: RDD<LogLine>, findCustomers: NightlyOptions['findCustomers']) {
-  return lines
+function usageOf(lines: RDD<LogLine>, day: string, findCustomers: NightlyOptions['findCustomers']) {
+  const totals = lines
     .flatMap(parsed => ('request' in parsed ? [parsed.request] : []))
-    .keyBy(({ customerId }) => customerId)
-    .mapValues(({ status, bytes }) => ({ requests: 1, errors: status >= 500 ? 1 : 0, bytes }))
-    .reduceByKey((a, b) => ({
-      requests: a.requests + b.requests,
-      errors: a.errors + b.errors,
-      bytes: a.bytes + b.bytes,
-    }))
-    .mapBatches(
-      async totals => {
-        const customers = await findCustomers(totals.map(([id]) => id))
-        const byId = new Map(customers.map(customer => [customer.id, customer]))
-        return totals.map(([id, sums]) => {
-          const { name = null, plan = null } = byId.get(id) ?? {}
-          return { customer_id: id, name, plan, ...sums }
-        })
-      },
-      { batchSize: 500, retries: 3 },
-    )
+    .toDF({ columns: { customerId: 'INTEGER', status: 'INTEGER', bytes: 'BIGINT' } })
+    .rename({ customerId: 'customer_id' })
+    .groupBy('customer_id')
+    .agg(e => ({ requests: count(), errors: when(e.status.ge(500), 1).count(), bytes: e.bytes.sum() }))
+  const customers = totals
+    .dropNulls('customer_id')
+    .rdd.mapBatches(rows => findCustomers(rows.map(row => row.customer_id)), { batchSize: 500, retries: 3 })
+    .toDF({ columns: { id: 'INTEGER', name: 'VARCHAR', plan: 'VARCHAR' } })
+    .rename({ id: 'customer_id' })
+  return totals.join(customers, 'customer_id', 'left').withColumns(() => ({ day: lit(day).cast('DATE') }))
 }
 
 /** Sets the totals instead of adding to them, so a second merge changes only what late logs have changed. */
-async function mergeUsage(
-  mesh: ShoalContext,
-  day: string,
-  rows: ReturnType<typeof usageOf>,
-): Promise<number> {
-  const columns = {
-    customer_id: 'INTEGER',
-    name: 'VARCHAR',
-    plan: 'VARCHAR',
-    requests: 'BIGINT',
-    errors: 'BIGINT',
-    bytes: 'BIGINT',
-  } as const
+async function mergeUsage(mesh: ShoalContext, totals: ReturnType<typeof usageOf>): Promise<number> {
   const { rowCount = 0 } = await mesh.execute(
-    `merge into usage old using (select $day::date as day, * from totals) new using (day, customer_id)
+    `merge into usage old using totals new using (day, customer_id)
        when matched and (old.requests, old.errors, old.bytes) <> (new.requests, new.errors, new.bytes) then update set *
        when not matched then insert *`,
-    { values: { day }, tables: { totals: { rows, columns } } },
+    { tables: { totals } },
   )
   return rowCount
 }

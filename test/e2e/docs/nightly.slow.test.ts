@@ -35,6 +35,7 @@ describe.runIf(testsPostgres)('with PostgreSQL', () => {
     expect(await run(['run', 'seed.ts', day])).toMatchObject({ code: 0, stderr: '' })
     const first = await run(['run', 'main.ts', day], { SHOAL_ENV_VARS: 'DATABASE_URL' })
     expect([first.code, first.stdout, first.stderr]).toEqual([0, output(3), ''])
+    expect(await run(['types', '--check', 'tables.d.ts'])).toMatchObject({ code: 0, stderr: '' })
 
     const submitted = await run(['submit', 'main.ts', day, '--env', 'DATABASE_URL', '--wait'])
     expect([submitted.code, submitted.stdout], submitted.stderr).toEqual([0, output(0)])

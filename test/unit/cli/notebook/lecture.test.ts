@@ -84,7 +84,7 @@ test.each(names)('%s credits the book if it uses it', async name => {
   )
 })
 
-test('the lecture imports only Node and its own files', async () => {
+test('the lecture imports only Node, Shoal and its own files', async () => {
   const files = readdirSync(LECTURE)
   const cells = (await Promise.all(names.map(read))).flatMap(notebook => notebook.cells)
   const modules = files
@@ -92,7 +92,9 @@ test('the lecture imports only Node and its own files', async () => {
     .map(file => readFileSync(join(LECTURE, file), 'utf8'))
   const imported = [...sources(cells, 'code'), ...modules].join('\n').match(/(?<=^import .* from ')[^']+/gm)
   expect(imported).toContain('./book.mjs')
-  expect(imported.filter(name => !name.startsWith('node:') && !files.includes(name.slice(2)))).toEqual([])
+  expect(imported.filter(name => !/^(?:node:|shoal$)/.test(name) && !files.includes(name.slice(2)))).toEqual(
+    [],
+  )
 })
 
 test('the text of the book equals that of the credited package', () => {
