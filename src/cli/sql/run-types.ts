@@ -27,8 +27,7 @@ export async function runTypes(file: string | undefined, settings: Settings): Pr
 
 /** A declaration file for the stored tables and views, and a problem for each one that cannot be read. */
 export async function declareTables(mesh: SqlContext, signal: AbortSignal) {
-  const lines = [HEAD]
-  const problems: string[] = []
+  const [lines, problems]: [string[], string[]] = [[HEAD], []]
   for (const { name, type } of await mesh.storedTables({ signal })) {
     try {
       lines.push(`    ${key(name)}: {`, ...(await columnLines(mesh, name, type, signal)), '    }')

@@ -1,4 +1,5 @@
 /** SQL adds `problem`: why a table refuses a save. `Rows` is `this`, since checking `T` would make RDDs invariant. */
+// oxlint-disable-next-line no-unused-vars -- The merged declaration uses the parameters.
 export interface SaveCheck<Rows, Name, Options> {}
 
 /** The name of a table that the rows fit. Otherwise the problem takes its place, so that the compiler prints it. */
