@@ -1,0 +1,38 @@
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { API } from 'typescript/unstable/sync'
+import { expect, test } from 'vitest'
+import { checkChains } from '../../../support/frames/check-chains.ts'
+import { firstSeed } from '../../../support/programs/first-seed.ts'
+import { runs } from '../../../support/seeds.ts'
+import { tempFolder } from '../../../support/temp-folder.ts'
+
+const ROOT = join(import.meta.dirname, '../../../..')
+
+/** The type errors of a module, each after its program. Unlike the command tsc, this does not check all of src too. */
+async function typeErrors(module: string): Promise<string[]> {
+  await using folder = await tempFolder('chains')
+  const [project, file] = [join(folder.path, 'tsconfig.json'), join(folder.path, 'chains.mts')]
+  const compilerOptions = { typeRoots: [join(ROOT, 'node_modules/@types')] }
+  await writeFile(
+    project,
+    JSON.stringify({ extends: join(ROOT, 'tsconfig.json'), compilerOptions, include: [file] }),
+  )
+  await writeFile(file, module)
+  const api = new API({ cwd: ROOT })
+  try {
+    const { program } = api.updateSnapshot({ openProjects: [project] }).getProject(project)!
+    return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)].map(
+      ({ pos, end, text }) => `${module.slice(module.lastIndexOf('export', pos), end)}\n${text}`,
+    )
+  } finally {
+    api.close()
+  }
+}
+
+// `SHOAL_PROGRAM_SEED=SEED` starts with the chain of that seed.
+test('random chains of steps give the rows of a plain model, and these fit their declared types', async () => {
+  const { failures, module } = await checkChains(firstSeed(), runs(40, 300))
+  expect.soft(failures.join('\n\n')).toBe('')
+  expect((await typeErrors(module)).join('\n\n')).toBe('')
+})
