@@ -123,7 +123,7 @@ async function throughRdd(mesh: Mesh): Promise<unknown> {
 
 interface Contender {
   bench: BenchMesh
-  run(): Promise<unknown>
+  run: () => Promise<unknown>
   /** Fetches the answer after a run that returns none. It is not timed. */
   answer?: () => Promise<unknown>
 }
