@@ -116,7 +116,7 @@ export class Database implements AsyncDisposable {
   /** Makes the functions that were announced to `open` callable until disposal. @internal */
   define(functions: ReadonlyMap<string, VectorFunction>): void {
     invariant(this.#instance.signatures !== '[]', 'a database is opened with its functions')
-    this.#instance.slots ??= new FunctionSlots(this.#connection, functions)
+    this.#instance.slots ??= new FunctionSlots(this.library, this.#connection, functions)
     this.#instance.slots.current = functions
   }
 
@@ -255,7 +255,7 @@ export class Database implements AsyncDisposable {
     const { duckdb, directory, slots } = this.#instance
     if (slots) slots.current = slots.failure = undefined
     // Otherwise DuckDB may run the pending work of an abandoned stream on this thread.
-    this.#connection.interrupt()
+    if (slots) this.#connection.interrupt()
     this.#connection.closeSync()
     const waiting = idle.get(this.#prefix) ?? []
     idle.set(this.#prefix, waiting)

@@ -1,7 +1,7 @@
 import type { DuckDBConnection, DuckDBType } from '@duckdb/node-api'
 import type { DataChunk, ScalarFunctionMainFunction, Vector } from '@duckdb/node-bindings'
 import { guardCallback } from '../../base/process/termination-guard.ts'
-import { loadBindings } from './library.ts'
+import { loadBindings, type Library } from './library.ts'
 import { TRY_PREFIX } from './sql-text.ts'
 
 /** @internal */
@@ -18,19 +18,18 @@ export class FunctionSlots {
   failure: { thrown: unknown } | undefined
   readonly #api = loadBindings()
 
-  constructor({ connection }: DuckDBConnection, functions: ReadonlyMap<string, VectorFunction>) {
-    const api = this.#api
+  constructor(duckdb: Library, connection: DuckDBConnection, functions: ReadonlyMap<string, VectorFunction>) {
     for (const [name, { type }] of functions) {
-      const scalar = api.create_scalar_function()
-      api.scalar_function_set_name(scalar, name)
-      api.scalar_function_set_varargs(scalar, api.create_logical_type(api.Type.ANY))
-      api.scalar_function_set_return_type(scalar, type.toLogicalType().logical_type)
-      api.scalar_function_set_special_handling(scalar)
+      const scalar = new duckdb.DuckDBScalarFunction()
+      scalar.setName(name)
+      scalar.setVarArgs(duckdb.ANY)
+      scalar.setReturnType(type)
+      scalar.setSpecialHandling()
       // Otherwise DuckDB calls it on a column's whole dictionary, even on values that a WHERE or CASE has excluded.
-      if (!name.startsWith(TRY_PREFIX)) api.scalar_function_set_volatile(scalar)
-      api.scalar_function_set_function(scalar, this.#callback(name))
-      api.register_scalar_function(connection, scalar)
-      api.destroy_scalar_function_sync(scalar)
+      if (!name.startsWith(TRY_PREFIX)) scalar.setVolatile()
+      this.#api.scalar_function_set_function(scalar.scalar_function, this.#callback(name))
+      connection.registerScalarFunction(scalar)
+      scalar.destroySync()
     }
   }
 

@@ -19,8 +19,8 @@ type Host = Pick<FragmentHost, 'warn'>
 
 /** The rows of a full vector. */
 const ROWS = Array.from({ length: 2_048 }, (_, row) => row)
-/** Rows have these as text, which only a cast in SQL can produce. */
-const NEEDS_CAST = /STRUCT\("" |MAP\(TIMESTAMP WITH TIME ZONE|^GEOMETRY/
+/** Rows have the first three as text, which only a cast in SQL can produce. The library cannot read the others. */
+const NEEDS_CAST = /STRUCT\("" |MAP\(TIMESTAMP WITH TIME ZONE|^GEOMETRY|MAP\(.*SQLNULL|SQLNULL\[\d/
 
 /** Lets queries call the functions that the database was opened with. A statement fails with whatever one throws. */
 export function defineFunctions(db: Database, given: ReadonlyMap<string, UdfDefinition>, host: Host): void {

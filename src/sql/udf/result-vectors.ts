@@ -81,10 +81,8 @@ function fillLeaf(target: Target, type: LeafType, leaf: LeafColumn, sources: Int
   if (place.element.converted_type === 'TIMESTAMP_MILLIS')
     for (let at = 0; at < length; at += step) view.setBigInt64(at, 1_000n * view.getBigInt64(at, true), true)
   // Parquet's 128-bit values are big-endian. DuckDB flips the first bit of a UUID, to sort it as a signed integer.
-  for (let at = 0; step === 16 && at < length; at += step) {
-    if (name === 'UUID') bytes[at]! ^= 0x80
-    bytes.subarray(at, at + step).reverse()
-  }
+  if (name === 'UUID') for (let at = 0; at < length; at += step) bytes[at]! ^= 0x80
+  if (step === 16) for (let at = 0; at < length; at += step) bytes.subarray(at, at + step).reverse()
   // Parquet has no integers below 32 bits.
   const width = name === 'TINYINT' ? 1 : /^(?:SMALLINT|DECIMAL\([1-4],)/.test(name) ? 2 : step
   copyValues(target, bytes.buffer, sources, width, step)

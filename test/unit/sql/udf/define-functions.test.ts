@@ -222,7 +222,7 @@ test('a promise is refused with a pointer to mapAsync, even a rejected one', asy
 
 test('an argument that JavaScript cannot hold is an error, and lost microseconds are a warning', async () => {
   const f = udf('BOOLEAN', () => true)
-  for (const value of [`DATE 'infinity'`, '12345678901234567890.123', '(1, 2)', 'MAP { now(): 1 }'])
+  for (const value of [`DATE 'infinity'`, '12345678901234567890.123', '(1, 2)', 'map()', 'MAP { now(): 1 }'])
     await expect(query({ f }, `SELECT f(${value})`)).rejects.toThrow(
       /^the function f\(\) gets .*: cast the argument to VARCHAR$/,
     )
