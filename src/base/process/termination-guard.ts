@@ -6,7 +6,7 @@ import type { Worker } from 'node:worker_threads'
  * DuckDB's addon aborts the process if a thread is terminated while the addon has to call back into it. So a worker
  * thread announces such work in a cell that it shares with its parent, which stops the work before it terminates.
  */
-export type GuardCell = Int32Array<SharedArrayBuffer>
+type GuardCell = Int32Array<SharedArrayBuffer>
 
 const ENDING = 1
 const IN_CALLBACK = 2
