@@ -66,12 +66,15 @@ export class StepScope {
   /** Returns the same rows as a SELECT that has not gone beyond `stage`, and into which these expressions fit. */
   opened(select: Select, stage: number, nodes: readonly ExpressionNode[] = []): Select {
     const parts = partsOf(nodes)
-    const isLong = (node: ExpressionNode): boolean =>
-      node.kind === 'column' && (select.columns.get(node.name)?.sql.length ?? 0) > COPIED_CHARS_MAX
+    const isCostly = (node: ExpressionNode): boolean => {
+      const { sql = '' } = (node.kind === 'column' && select.columns.get(node.name)) || {}
+      // DuckDB would call a udf again for each copy.
+      return sql.length > COPIED_CHARS_MAX || /\b__udf\d+\(/.test(sql)
+    }
     // Windows cannot be nested, and a template's text may name columns.
     const stageMax = hasRole(parts, 'window') ? Math.min(stage, STAGE.GROUPS) : stage
     const fits = select.stage <= stageMax && select.limit === undefined && !hasRole(parts, 'template')
-    return fits && !parts.some(isLong) ? select : this.wrapped(select)
+    return fits && !parts.some(isCostly) ? select : this.wrapped(select)
   }
 
   /** @param sides The inputs of the step, as `opened` returns them. */

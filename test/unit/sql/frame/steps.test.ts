@@ -60,6 +60,13 @@ describe('the query of a DataFrame', () => {
     expect(await cheapest.collect()).toEqual([{ cents: 50 }])
   })
 
+  test('does not repeat a call for the steps that use its result', async () => {
+    const draw = udf('DOUBLE', (day: number) => day + Math.random())
+    const drawn = sales.withColumns(e => ({ x: draw(e.day) })).where(e => e.x.gt(0))
+    const rows = await drawn.select(e => ({ zero: e.x.sub(e.x) })).collect()
+    expect(rows).toEqual([{ zero: 0 }, { zero: 0 }, { zero: 0 }])
+  })
+
   test('keeps the order of a column that is gone', async () => {
     const sorted = sales
       .orderBy(e => e.cents.desc())
