@@ -33,7 +33,10 @@ export class Functions {
 
   /** DuckDB's own are cached per process, because listing them takes about 100 ms. A udf is pure unless it is volatile. */
   static async of({ database, udfs }: Binder): Promise<Functions> {
-    const sql = `SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() WHERE function_type <> 'pragma' AND internal`
+    // DuckDB lists udfs like its own. Names that users chose are checked against this list before they are defined.
+    const sql =
+      'SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() ' +
+      `WHERE function_type <> 'pragma' AND NOT starts_with(function_name, '__udf')`
     known ??= new Functions(await database.rows<Listed>(sql))
     const added = udfs.flatMap(({ name, isVolatile }): Listed[] =>
       isVolatile ? [[name, 'scalar', 'VOLATILE', null]] : [],
