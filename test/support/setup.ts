@@ -15,13 +15,12 @@ pinSlowdown(/test\/(?:e2e|chaos)\//.test(expect.getState().testPath ?? '') ? und
 // Node writes the compile cache at exit. Until then, in a fresh clone, every other process would compile the same modules again.
 beforeAll(() => flushCompileCache())
 
-// A fast path for equal byte arrays, which vitest compares slowly. Unequal ones fall through, so that it prints a diff.
-expect.addEqualityTesters([
-  (left, right) => {
-    const areBytes = left instanceof Uint8Array && left.constructor === right?.constructor
-    return areBytes && Buffer.compare(left, right) === 0 ? true : undefined
-  },
-])
+/** A fast path for equal byte arrays, which vitest compares slowly. Unequal ones fall through, so that it prints a diff. */
+function areEqualBytes(left: unknown, right: unknown): true | undefined {
+  const areBytes =
+    left instanceof Uint8Array && right instanceof Uint8Array && left.constructor === right.constructor
+  return areBytes && Buffer.compare(left, right) === 0 ? true : undefined
+}
 
 /** A file handle that only the garbage collector closes is a leak. As an uncaught error it fails the run. */
 function failOnLeakedHandle(warning: Error): void {
@@ -29,6 +28,8 @@ function failOnLeakedHandle(warning: Error): void {
     throw warning
 }
 
-// Test files share processes, and each runs this file.
-if (!process.listeners('warning').some(({ name }) => name === failOnLeakedHandle.name))
+// Test files share processes, and each runs this file. A tester that each added would slow every comparison of later files.
+if (!process.listeners('warning').some(({ name }) => name === failOnLeakedHandle.name)) {
   process.on('warning', failOnLeakedHandle)
+  expect.addEqualityTesters([areEqualBytes])
+}
