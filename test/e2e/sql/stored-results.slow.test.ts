@@ -7,6 +7,8 @@ import { waitFor } from '../../support/wait-for.ts'
 const cluster = useCluster(3, { workers: 1 })
 const RANDOM = 'select id, random() as r from range(2000) t(id)'
 
+const byId = (a, b) => Number(a.id) - Number(b.id)
+
 async function storedResults(mesh) {
   const sessions = await mesh.fs.ls('/.sessions')
   return (await Promise.all(sessions.map(({ path }) => mesh.fs.ls(path)))).flat()
@@ -81,7 +83,8 @@ describe('the lifetime of stored data', () => {
     await mesh.close()
     await restartAll()
     await using later = await cluster().connect()
-    expect(new Set(await later.detachedJob(job.jobId).result())).toEqual(new Set(rows))
+    // Sorted, because vitest compares sets of objects in quadratic time.
+    expect((await later.detachedJob(job.jobId).result()).toSorted(byId)).toEqual(rows.toSorted(byId))
   })
 
   test('a small deterministic result outlives the file that it was read from', async () => {
