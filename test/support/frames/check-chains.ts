@@ -32,6 +32,7 @@ function programOf(chain: Chain): string {
 
 /** What an action returned. The fault is a short summary, and its details follow in further lines. */
 async function run(chain: Chain, sources: Sources, seed: number): Promise<{ rows: Row[]; fault?: string }> {
+  // oxlint-disable-next-line typescript/no-implied-eval -- The program is generated above.
   const program = new Function(`{ ${FUNCTIONS} }`, `{ ${VARIABLES} }`, `${programOf(chain)}\nreturn result`)
   const wanted = chain.frame.ties.map(tied => tied.map(literal).join(', ')).join('\n')
   try {
