@@ -46,6 +46,8 @@ const COMPILED_IMPORT_ADVICE =
 /** The order in which functions were first captured, which is the order of the operator calls. */
 const orders = new WeakMap<Function, number>()
 let functionsSeen = 0
+/** The property in which a function, such as a udf, says why no closure can capture it. */
+const REFUSAL = Symbol.for('shoal.captureRefusal')
 
 /** Captures functions and classes: their source, free variables and properties. */
 export class FunctionCapturer {
@@ -85,6 +87,7 @@ export class FunctionCapturer {
       }
     }
     if (types.isProxy(fn)) this.#refuse('it is a Proxy; capture the function behind it')
+    if (REFUSAL in fn) this.#refuse(String(fn[REFUSAL]))
     if (Object.hasOwn(fn, '_isMockFunction')) this.#refuse(MOCK_ADVICE)
     if (isNativeText(text)) {
       this.#refuse(

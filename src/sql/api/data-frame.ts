@@ -63,7 +63,7 @@ export class DataFrame<Row extends object = UntypedRow> extends FrameActions<Row
 
   /** Renames columns: `rename({ old: 'new' })`. */
   rename<const Names extends { readonly [Name in keyof Row]?: string }>(
-    names: Names & Rows.Refused<Rows.UnknownNames<Row, keyof Names>, 'there are no such columns'>,
+    names: Names & Rows.Refused<Exclude<keyof Names, keyof Row>, 'there are no such columns'>,
   ): DataFrame<Rows.Renamed<Row, Names>> {
     const isValid = isRecord(names) && Object.values(names).every(name => typeof name === 'string')
     checkArgument(isValid, 'rename', `an object such as { old: 'new' }`, names)

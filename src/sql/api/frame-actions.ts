@@ -5,8 +5,7 @@ import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { checkArguments } from '../../rdd/known-options.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { sourcesOf } from '../frame/compiler/compile.ts'
-import type { FrameStep } from '../frame/compiler/step.ts'
-import type { FrameSource } from '../frame/frame-source.ts'
+import type { FrameSource, FrameStep } from '../frame/compiler/step.ts'
 import { cachedSource, frameTable, origins, type FrameContext } from './frame-table.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
 import { queryOf, Table, type ExplainOptions } from './table.ts'
@@ -21,7 +20,7 @@ export interface ShowOptions extends ActionOptions {
 const ACTIONS = ['collect', 'toLocalIterator', 'count', 'take', 'first', 'columns'] as const
 const SAVES = ['saveAsTable', 'saveAsParquet', 'saveAsCsv', 'saveAsJsonLines'] as const
 
-/** These methods are those of `rdd`. */
+/** These actions forward to the {@link Table} that `rdd` returns. */
 // oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- The loop below defines them.
 export interface FrameActions<Row extends object> extends Pick<
   Table<Row>,

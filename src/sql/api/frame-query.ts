@@ -1,5 +1,4 @@
 import { hasCode, type ShoalError } from '../../base/errors.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
 import { Database } from '../duckdb/database.ts'
 import { loadLibrary } from '../duckdb/library.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
@@ -7,19 +6,17 @@ import { folded, identifier } from '../duckdb/sql-text.ts'
 import { valueTypeOf } from '../duckdb/sql-types.ts'
 import { Bindings } from '../frame/compiler/bindings.ts'
 import { compile, sourcesOf, type CompiledFrame, type ResolvedSource } from '../frame/compiler/compile.ts'
-import { shapeOf } from '../frame/compiler/shape.ts'
-import { stepError } from '../frame/compiler/step-error.ts'
-import type { FrameStep } from '../frame/compiler/step.ts'
-import type { FrameSource } from '../frame/frame-source.ts'
+import { shapeOf, type Shape } from '../frame/compiler/shape.ts'
+import { stepError, type FrameSource, type FrameStep } from '../frame/compiler/step.ts'
 import { withoutLine } from '../parser/source-text.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
-import type { TableSource } from '../sources/table-source.ts'
+import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import { withFrameColumns } from '../statements/select/frame-columns.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
 import type { QueryOptions } from '../statements/select/sql-options.ts'
 import { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
 
-/** What a source stands for. */
+/** The query behind a source of a DataFrame, and its kept rows if the source comes from `cache()`. */
 export interface Origin {
   query(options: ActionContext['options']): Promise<SqlQuery>
   cached: (TableSource & { release(): void }) | undefined
@@ -73,12 +70,18 @@ function sharedOptions(queries: readonly SqlQuery[]): QueryOptions {
 }
 
 /** Converts the columns of a query as its options convert its rows, so that both have one TypeScript type. */
-function schemaOf(name: string, query: SqlQuery, columns: Column[]): ResolvedSource {
+function schemaOf(name: string, query: SqlQuery, columns: TableColumn[]): ResolvedSource {
   const from = identifier(name)
   if (query instanceof FrameQuery)
     return { from, columns: query.compiled.columns, order: query.compiled.order }
-  const converted = columns.map(column => {
-    const type = valueTypeOf(column.type, query.options)
+  const converted = columns.map((column): { name: string; shape: Shape; cast: string[] } => {
+    if (column.lacksValues && column.type === 'VARCHAR')
+      return { name: column.name, shape: 'empty', cast: [] }
+    // Objects without any field are stored as JSON, which would arrive as text.
+    const stored = column.lacksValues
+      ? column.type.replaceAll(/JSON(?=[,)[]|$)/g, 'MAP(TEXT, TEXT)')
+      : column.type
+    const type = valueTypeOf(stored, query.options)
     const isWide = type === 'DOUBLE' && type !== column.type
     const value = identifier(column.name)
     const cast = type === column.type || isWide ? [] : [`${value}::${type} AS ${value}`]
@@ -108,12 +111,13 @@ class FrameQuery extends SqlQuery {
     action: ActionContext,
     use: (query: BoundQuery) => Promise<T>,
   ): Promise<T> {
-    const wide = this.compiled.columns.filter(({ shape }) => shape === 'wide').map(({ name }) => name)
+    // Signed and unsigned integers of 32 bits combine to a BIGINT.
+    const numbers = this.compiled.columns.filter(({ shape }) => shape === 'wide' || shape === 'integer')
     let isBound = false
     try {
       return await super.bind(action, query => {
         isBound = true
-        return use(withFrameColumns(query, wide))
+        return use(withFrameColumns(query, numbers))
       })
     } catch (error) {
       throw isBound || !hasCode(error, 'SQL_INVALID') ? error : await this.#errorOfStep(error, action)
@@ -125,6 +129,11 @@ class FrameQuery extends SqlQuery {
     const step = this.#step
     for (const input of step.cached === undefined ? step.inputs : [])
       await new FrameQuery(input, { ...this.#resolved, keepsOrder: false }).columns(action)
-    return stepError(step, withoutLine(error).split('\n')[0]!)
+    return stepError(
+      step,
+      withoutLine(error)
+        .split('\n')[0]!
+        .replaceAll(/\b__udf\w+/g, 'udf'),
+    )
   }
 }

@@ -5,6 +5,7 @@ import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.t
 import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList } from '../duckdb/sql-text.ts'
+import { sqlTypeOf } from '../duckdb/sql-types.ts'
 import type { Expr } from '../frame/columns/expr.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type { ObjectRow, SchemaRow } from '../frame/source-types.ts'
@@ -22,6 +23,8 @@ declare module '../../rdd/dataset/table-sink.ts' {
     frame: DataFrame<ObjectRow<Row, Types>>
   }
 }
+
+const INSTANT = /^TIMESTAMP(?:TZ| WITH TIME ZONE)?$/i
 
 type Schema = Readonly<Record<string, string>>
 type Paths = string | readonly string[]
@@ -125,7 +128,7 @@ export class FrameReader {
     })
     // Text is parsed as the declared type, since a conversion of the inferred one would turn 1.50 into '1.5'.
     if (schema !== undefined && format !== 'parquet') {
-      const columns = columnsOption(Object.entries(schema).map(([name, type]) => ({ name, type })))
+      const columns = columnsOption(Object.entries(schema).map(parsedColumn))
       items.push(format === 'csv' && header !== false ? columns.replace('columns', 'types') : columns)
     }
     const text = `FROM read_${format}(${[literalList(paths), ...items].join(', ')})`
@@ -133,6 +136,11 @@ export class FrameReader {
     const table = this.#context.environment.context().sql(text, settings)
     return frameOf(this.#context, method, format, table, schema)
   }
+}
+
+/** DuckDB's readers would drop the offset of a TIMESTAMP, and give NULL for a TIMESTAMPTZ that they cannot parse. */
+function parsedColumn([name, type]: [string, string]): { name: string; type: string } {
+  return { name, type: INSTANT.test(type) ? 'VARCHAR' : sqlTypeOf(name, type) }
 }
 
 function argumentOf(method: string, option: string, value: unknown): string {
@@ -154,8 +162,10 @@ function frameOf<Row extends object>(
   if (schema === undefined) return new DataFrame(context, step)
   if (Object(schema) !== schema || Object.keys(schema).length === 0)
     throw sqlInvalid(`${method}(): schema gives the SQL type of each column, as in { id: 'BIGINT' }`)
+  const converted = (column: Expr<unknown>, type: string): Expr<unknown> =>
+    (/csv|json/.test(method) && INSTANT.test(type) ? column.cast('TIMESTAMPTZ') : column).cast(type)
   const selected = new DataFrame<UntypedRow>(context, step).select((e: Record<string, Expr<unknown>>) =>
-    Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, e[column]!.cast(type)])),
+    Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, converted(e[column]!, type)])),
   )
   return new DataFrame(context, { ...partsOf(selected).step, ...call })
 }

@@ -1,6 +1,5 @@
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
-import type { FrameStep } from '../frame/compiler/step.ts'
-import type { FrameSource } from '../frame/frame-source.ts'
+import type { FrameSource, FrameStep } from '../frame/compiler/step.ts'
 import { NamedResult } from './named-result.ts'
 import type { Origin, QueryContext, QueryOptions } from './query-engine.ts'
 import { holdQuery, queryOf, Table, type NewQuery } from './table.ts'
@@ -8,7 +7,7 @@ import { holdQuery, queryOf, Table, type NewQuery } from './table.ts'
 /** What the DataFrames of one connection share. */
 export type FrameContext = QueryContext & { environment: DatasetEnvironment }
 
-/** Every source is a query. */
+/** The query that each source stands for. */
 export const origins = new WeakMap<FrameSource, Origin>()
 
 export function tableSource(name: string, table: Table<object>, cached?: NamedResult): FrameSource {

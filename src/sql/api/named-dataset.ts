@@ -69,6 +69,7 @@ async function encode(naming: Naming, content: TypedRows, options: Options): Pro
   const columns = ((await source?.columns()) ?? []).map(column => ({
     ...column,
     isField: true,
+    ...(rows.open?.has(column.name) && { lacksValues: true }),
     hasJsNumbers: isInferred && /\bDOUBLE\b/.test(column.type),
   }))
   return {

@@ -2,6 +2,7 @@ import type { ShoalError } from '../../base/errors.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import { isOpen, type ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
 import type { ColumnTypes } from '../../rdd/io/formats/schema/column-types.ts'
 import { inferredTypes } from '../../rdd/io/formats/schema/row-schema.ts'
 import { steps } from '../../rdd/lineage/builders.ts'
@@ -32,6 +33,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   asJson: string[]
   /** The columns that are text for lack of a value. */
   onlyNull: string[]
+  /** The inferred columns that lack a value at some depth. */
+  open?: ReadonlyMap<string, ColumnKind>
   /** The only known columns are those of the option `types`. */
   isPartial?: boolean
   /** The number of rows, if inference has counted them. */
@@ -69,11 +72,12 @@ export async function typedRows(
   const isJson = (name: string): boolean => types[name] === 'JSON' && !Object.hasOwn(inference.types, name)
   const asJson = nested === undefined ? Object.keys(types).filter(isJson) : []
   const isPartial = seen.columns.length === 0 && given.typeSources === undefined
-  const onlyNull = seen.columns.flatMap(([name, kind]) =>
-    kind === null && !Object.hasOwn(inference.types, name) ? [name] : [],
+  const open = new Map(
+    seen.columns.filter(([name, kind]) => isOpen(kind) && !Object.hasOwn(inference.types, name)),
   )
+  const onlyNull = [...open.keys()].filter(name => open.get(name) === null)
   const { rows: count, columnBytes } = seen
-  return { ...rows, types, asJson, onlyNull, isPartial, isInferred: true, count, columnBytes }
+  return { ...rows, types, asJson, onlyNull, open, isPartial, isInferred: true, count, columnBytes }
 }
 
 /** @param columns Those of `asJson` that stay text. */

@@ -4,7 +4,8 @@ import { callSite } from '../../rdd/call-site.ts'
 import { parseColumnType, type ParquetType } from '../../rdd/io/formats/schema/column-types.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { udfCall, type Expr } from '../frame/columns/expr.ts'
+import { Expr, udfCall } from '../frame/columns/expr.ts'
+import { runningCallbacks } from '../frame/columns/nodes.ts'
 import type { Operand, ValueOf } from '../frame/columns/value-types.ts'
 import type { SqlTypeInput, SqlTypeValue } from '../frame/sql-type.ts'
 import { definitions, type UdfDefinition } from '../udf/definition.ts'
@@ -20,7 +21,7 @@ export interface UdfOptions<CallsOnNull extends boolean = boolean> {
 
 /** A function for queries, as {@link udf} returns it. `Null` is `null` if a NULL argument gives NULL without a call. */
 export interface Udf<Args extends unknown[] = never, Result = unknown, Null = unknown> {
-  /** Applies the function to columns of a DataFrame, or to values. */
+  /** Applies the function to columns or values in a step of a DataFrame. It returns an expression, not the result. */
   <Given extends { [At in keyof Args]: Operand<Args[At] | Null> }>(
     ...args: Given & unknown[]
   ): Expr<Result | NullFrom<Given[number & keyof Given], Null>>
@@ -38,6 +39,8 @@ type Synchronous<Returned> = 0 extends 1 & Returned
     ? unknown
     : 'a udf is synchronous: use mapAsync()'
 
+const ONLY_IN_QUERIES =
+  'only queries and DataFrames can call one: elsewhere, call the function that udf() got'
 const OPTIONS = { callsOnNull: true } satisfies OptionNames<UdfOptions>
 
 /**
@@ -78,9 +81,16 @@ export function udf(type: string, fn: UdfDefinition['fn'], options?: UdfOptions)
     throw sqlInvalid(`callsOnNull is true or false, not ${inspect(callsOnNull)}`)
   checkType(type)
   const definition = { returns: type, callsOnNull, site, fn }
-  const call = (...operands: unknown[]): Expr<never> => udfCall(definition, operands)
+  const call = (...operands: unknown[]): Expr<never> => {
+    if (runningCallbacks.length > 0 || operands.some(each => each instanceof Expr))
+      return udfCall(definition, operands)
+    throw sqlInvalid(
+      `the udf${site ? ` at ${site}` : ''} was called with plain values, but ${ONLY_IN_QUERIES}`,
+    )
+  }
   definitions.set(call, definition)
-  return Object.assign(call, { returns: type })
+  const refusal = `it is a udf, and ${ONLY_IN_QUERIES}`
+  return Object.assign(call, { returns: type, [Symbol.for('shoal.captureRefusal')]: refusal })
 }
 
 function checkType(type: string): void {

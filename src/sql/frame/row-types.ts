@@ -132,7 +132,7 @@ export type United<A, B> = string extends keyof A | keyof B
 /** The names of the columns that hold lists. */
 export type ListName<Row> = string extends keyof Row
   ? string
-  : { [Name in ColumnName<Row>]: Row[Name] extends readonly unknown[] | null ? Name : never }[ColumnName<Row>]
+  : { [Name in ColumnName<Row>]: Row[Name] & {} extends readonly unknown[] ? Name : never }[ColumnName<Row>]
 
 type Element<List> = 0 extends 1 & List ? List : List extends readonly (infer Item)[] ? Item : never
 
@@ -143,7 +143,4 @@ export type Exploded<Row, Name, IsOuter> = With<
 >
 
 /** `Row` without NULLs in these columns. */
-export type NotNull<Row, Names extends keyof Row> = With<Row, { [Name in Names]: NonNullable<Row[Name]> }>
-
-/** Those of the names that the row certainly lacks. */
-export type UnknownNames<Row, Names> = Exclude<Names, keyof Row>
+export type NotNull<Row, Names extends keyof Row> = With<Row, { [Name in Names]-?: NonNullable<Row[Name]> }>

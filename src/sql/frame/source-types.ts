@@ -11,14 +11,15 @@ export type ObjectRow<Row, Types> = string extends keyof Row
   ? UntypedRow
   : With<Fields<Row>, [Types] extends [never] ? {} : SchemaRow<Types>>
 
-type Fields<Row> = { -readonly [Name in keyof Required<Row>]: Value<Row[Name]> }
+/** An optional field stays optional, because it is no column if no row has it. */
+type Fields<Row> = { -readonly [Name in keyof Row]: Value<Row[Name]> }
 
 /** SQL has no undefined, and its maps arrive as objects. */
 type Value<T> = T extends undefined
   ? null
   : T extends Date | Uint8Array | string | number | bigint | boolean
     ? T
-    : T extends readonly (infer Item)[] | ReadonlySet<infer Item>
+    : T extends readonly (infer Item)[] | ReadonlySet<infer Item> | (ArrayBufferView & ArrayLike<infer Item>)
       ? Value<Item>[]
       : T extends ReadonlyMap<unknown, infer Item>
         ? Record<string, Value<Item>>

@@ -10,6 +10,8 @@ export interface TableColumn extends SourceColumn {
   isField?: boolean
   /** Its DOUBLE values, also nested ones, are JavaScript numbers, so integers become text without `.0`. */
   hasJsNumbers?: boolean
+  /** Its type, or a nested one, was inferred from only nulls or empty objects and arrays. */
+  lacksValues?: boolean
 }
 
 /** A table that a query can read. Its schema is known before its rows are computed. */

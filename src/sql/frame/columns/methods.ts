@@ -48,7 +48,8 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
   mul: arithmetic('($0 * $1)'),
   div: scalar('(CAST($0 AS DOUBLE) / nullif(CAST($1 AS DOUBLE), 0))'),
   mod: arithmetic('($0 % nullif($1, 0))'),
-  neg: arithmetic('(- $0)'),
+  // DuckDB's unary minus wraps an unsigned integer around.
+  neg: arithmetic('($0 * -1)'),
   abs: arithmetic('abs($0)'),
   round: (name, x, digits: number = 0) => arithmetic(`round($0, ${whole(name, digits)})`)(name, x),
   floor: rounding('floor($0)'),

@@ -1,17 +1,16 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import type { FrameSource } from '../frame-source.ts'
 import type { Bindings } from './bindings.ts'
 import { joined, united } from './joins.ts'
 import { applied } from './operations.ts'
 import { asTable, columnsOf, printed, selectAll, STAGE, type Schema, type Select } from './select.ts'
 import { StepScope } from './step-scope.ts'
-import type { FrameStep } from './step.ts'
+import type { FrameSource, FrameStep } from './step.ts'
 
 /** Compiles the steps of a DataFrame to one query. It only writes SQL: the planner optimizes and distributes that. */
 
 /** A source whose columns are known. */
 export interface ResolvedSource extends Schema {
-  /** An item of FROM without an alias: a name, a call of a reader, or a query in parentheses. */
+  /** An item of FROM without an alias: a name, or a query in parentheses. */
   from: string
   /** The name of its table, by which `explain()` then calls it. */
   name?: string
@@ -25,13 +24,7 @@ export interface CompiledFrame extends Required<Schema> {
 const REPEATED_CHARS_MAX = 4_000
 
 export function sourcesOf(last: FrameStep): FrameSource[] {
-  return [
-    ...new Set(
-      readersOf(last)
-        .keys()
-        .flatMap(step => [sourceOf(step)].filter(each => each !== undefined)),
-    ),
-  ]
+  return [...new Set([...readersOf(last).keys()].flatMap(step => sourceOf(step) ?? []))]
 }
 
 /**

@@ -1,5 +1,5 @@
 import { columnNode } from './expression-tree.ts'
-import { selectAll, STAGE, type Item, type Select } from './select.ts'
+import { NULL, selectAll, STAGE, type Item, type Select } from './select.ts'
 import { commonShape } from './shape.ts'
 import type { StepScope } from './step-scope.ts'
 import type { JoinType, Operation } from './step.ts'
@@ -72,8 +72,9 @@ export function united(allowsMissing: boolean, inputs: readonly Select[], scope:
           'pass { allowMissingColumns: true } to fill it with NULL',
       )
     const select = scope.opened(input, STAGE.WINDOWS)
-    const absent: Item = { sql: 'NULL', shape: 'other', kind: 'computed' }
-    const columns = scope.columns(names.map(name => [name, select.columns.get(name) ?? absent]))
+    // An empty column would turn the values of the other side into text.
+    const filled = new Map(select.columns.entries().filter(([, { shape }]) => shape !== 'empty'))
+    const columns = scope.columns(names.map(name => [name, filled.get(name) ?? NULL]))
     return { ...select, columns, order: [] }
   })
   const columns = names.map(name => {

@@ -14,23 +14,15 @@ export function applied(step: Unary, input: Select, scope: StepScope): Select {
       return project(input, step.columns, step.op === 'withColumns', scope)
     case 'drop': {
       for (const name of step.names) scope.column(input, name)
-      const names = [...input.columns.keys()].filter(name => !step.names.includes(name))
-      return project(
-        input,
-        names.map(name => [name, columnNode(name)]),
-        false,
-        scope,
-      )
+      const kept = [...input.columns.keys()].filter(name => !step.names.includes(name))
+      const named: NamedNodes = kept.map(name => [name, columnNode(name)])
+      return project(input, named, false, scope)
     }
     case 'rename': {
       for (const name of step.names.keys()) scope.column(input, name)
       const names = [...input.columns.keys()]
-      return project(
-        input,
-        names.map(name => [step.names.get(name) ?? name, columnNode(name)]),
-        false,
-        scope,
-      )
+      const named: NamedNodes = names.map(name => [step.names.get(name) ?? name, columnNode(name)])
+      return project(input, named, false, scope)
     }
     case 'where':
       return filter(input, step.condition, scope)

@@ -29,6 +29,8 @@ export interface Item extends Term {
   kind: 'column' | 'computed' | 'window' | 'required'
 }
 
+export const NULL: Item = { sql: 'NULL', shape: 'null', kind: 'computed' }
+
 /** One SELECT, or the UNION ALL of several with the same columns. */
 export type Subquery = readonly Select[]
 

@@ -10,9 +10,10 @@ import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
  * - `integer`: an integer of at most 32 bits, which arithmetic must widen
  * - `decimal`, `date`: a DECIMAL, a DATE
  * - `null`: the constant NULL, which takes the type of the values beside it
+ * - `empty`: a field that is null in all objects of an RDD; it is stored as text, but used like the constant NULL
  */
 export type Shape = ScalarShape | { item: Shape; isMap?: true } | { fields: ReadonlyMap<string, Shape> }
-type ScalarShape = 'bigint' | 'wide' | 'integer' | 'decimal' | 'date' | 'null' | 'other'
+type ScalarShape = 'bigint' | 'wide' | 'integer' | 'decimal' | 'date' | 'null' | 'empty' | 'other'
 
 /** The shape of a stored or declared SQL type. */
 export function shapeOf(type: string): Shape {
@@ -41,9 +42,9 @@ export function valueShape(value: SqlValue): Shape {
 
 /** The shape of values that come from either of two columns. Bigints among numbers become numbers. */
 export function commonShape(a: Shape, b: Shape): Shape {
-  if (a === b || b === 'null') return a
+  if (a === b || b === 'null' || b === 'empty') return a
   if (typeof a === 'object') return 'item' in a && a.item === 'null' ? b : a
-  if (a === 'null' || typeof b === 'object') return b
+  if (a === 'null' || a === 'empty' || typeof b === 'object') return b
   return [a, b].some(each => each === 'bigint' || each === 'wide') ? 'wide' : 'other'
 }
 

@@ -3,10 +3,9 @@ import { nameDistance } from '../../../base/name-distance.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Bindings } from './bindings.ts'
 import type { CallNode, ExpressionNode } from './expression-tree.ts'
-import { asTable, orderBy, selectAll, STAGE, type Item, type Select } from './select.ts'
+import { asTable, NULL, orderBy, selectAll, STAGE, type Item, type Select } from './select.ts'
 import { valueShape } from './shape.ts'
-import { stepError } from './step-error.ts'
-import type { FrameStep } from './step.ts'
+import { stepError, type FrameStep } from './step.ts'
 
 /** A longer expression is not copied into those that use it, or a chain of steps could grow exponentially. */
 const COPIED_CHARS_MAX = 500
@@ -87,7 +86,9 @@ export class StepScope {
       if (select === undefined) throw this.error(`the column ${JSON.stringify(node.name)} belongs to a join`)
       return this.column(select, node.name)
     }
-    const operands = node.operands.map(operand => this.render(operand, sides))
+    const operands = node.operands
+      .map(operand => this.render(operand, sides))
+      .map(item => (item.shape === 'empty' ? NULL : item))
     const term = node.render(operands, {
       bind: value => bindings.bind(value),
       nameOf: udf => bindings.nameOf(udf),

@@ -1,5 +1,12 @@
-import type { FrameSource } from '../frame-source.ts'
+import type { ShoalError } from '../../../base/errors.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { ExpressionNode, SortKey } from './expression-tree.ts'
+
+/** Where the rows of a DataFrame come from. Only the code that runs a DataFrame knows what it stands for. */
+export interface FrameSource {
+  /** What the query and its plan call it. */
+  name: string
+}
 
 export type NamedNodes = readonly (readonly [name: string, node: ExpressionNode])[]
 
@@ -28,4 +35,9 @@ export type FrameStep = Operation & {
   inputs: readonly FrameStep[]
   /** Set by `cache()`. Queries then read this instead of computing the step. */
   cached?: FrameSource | undefined
+}
+
+/** Steps are checked by the first action, so an error must say which call was wrong. */
+export function stepError({ method, site }: Pick<FrameStep, 'method' | 'site'>, text: string): ShoalError {
+  return sqlInvalid(`${method}()${site === undefined ? '' : ` at ${site}`}: ${text}`)
 }

@@ -4,12 +4,12 @@ import type { Step } from '../../planner/steps/step.ts'
 import type { BoundQuery } from './query-run.ts'
 
 /**
- * Gives a query the columns of a DataFrame: INSERT and MERGE match them by name, and a sum of integers is a BIGINT, as
- * in Spark. @param numbers The columns that it declares as numbers.
+ * Marks the columns of a DataFrame's query, so that INSERT and MERGE match them by name.
+ * @param numbers Those typed as numbers. Large integers among them are saved as BIGINT, as in Spark.
  */
-export function withFrameColumns(query: BoundQuery, numbers: readonly string[]): BoundQuery {
+export function withFrameColumns(query: BoundQuery, numbers: readonly { name: string }[]): BoundQuery {
   const columns = query.columns.map(each => {
-    const isNumber = numbers.includes(each.name) && /^U?(?:BIG|HUGE)INT$/.test(each.type)
+    const isNumber = /^U?(?:BIG|HUGE)INT$/.test(each.type) && numbers.some(({ name }) => name === each.name)
     return { ...each, type: isNumber ? 'BIGINT' : each.type, isField: true, isNumber }
   })
   const plan: BoundQuery['plan'] = async rowsMax => {
@@ -19,7 +19,7 @@ export function withFrameColumns(query: BoundQuery, numbers: readonly string[]):
   return { ...query, columns, plan }
 }
 
-/** The last step of a query, for rows that go to JavaScript. */
+/** Converts the counts and sums of a DataFrame to numbers, for rows that go to JavaScript. */
 export function withNumbers(last: Step): Step {
   const columns = last.columns.map((each: SourceColumn) =>
     each.isNumber ? { ...each, type: 'DOUBLE' } : each,

@@ -23,6 +23,11 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
   }
 }
 
+/** A function that returns a `Date` returns an instant, whose type outside UTC is TIMESTAMPTZ. */
+export function zoned(udf: FragmentFunction): FragmentFunction {
+  return /^TIMESTAMP$/i.test(udf.returns) ? { ...udf, returns: 'TIMESTAMPTZ' } : udf
+}
+
 /** Adds a twin of each pure function, for use inside TRY. The planner guards computed keys with TRY. */
 export function withTwins(udfs: readonly FragmentFunction[]): FragmentFunction[] {
   const pure = udfs.filter(({ isVolatile }) => !isVolatile)

@@ -16,7 +16,7 @@ import type { Database } from '../../duckdb/database.ts'
 import { withNumbers } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
 import type { Binding } from './pins.ts'
-import { withTwins } from './planned-functions.ts'
+import { withTwins, zoned } from './planned-functions.ts'
 import { plainScanOf } from './plain-scan.ts'
 import { calledIn, tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
@@ -98,6 +98,7 @@ export class SqlQuery implements ComputedSource {
       )
     const parameters = parametersOf(options)
     const { timeZone = 'UTC', meshOnly = false } = options
+    const isZoned = !UTC.test(timeZone)
     const hasZone = options.timeZone !== undefined
     const tuning = { ...TUNING, ...options.tuning, ...(parts !== undefined && { parts }) }
     const settings = {
@@ -106,7 +107,7 @@ export class SqlQuery implements ComputedSource {
       timeZone,
       // Equal closures may import modules that differ between programs.
       nonce: tuning.reuse && functions.length === 0 ? '' : randomUUID(),
-      ...(functions.length > 0 && { functions: withTwins(functions) }),
+      ...(functions.length > 0 && { functions: withTwins(isZoned ? functions.map(zoned) : functions) }),
     }
     const shared: SharedLookup = {
       meshOnly,
@@ -118,7 +119,6 @@ export class SqlQuery implements ComputedSource {
       names instanceof NamedTables
         ? names
         : new NamedTables(names, shared, view === undefined ? [] : [folded(view)])
-    const isZoned = !UTC.test(timeZone)
     const runZone = hasZone ? undefined : zoneOfRun()
     this.#spec = {
       ...context,

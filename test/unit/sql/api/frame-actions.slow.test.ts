@@ -87,7 +87,7 @@ describe('toDF', () => {
       .toDF({ types: { id: 'BIGINT' } })
       .collect()
     expectTypeOf(rows).toEqualTypeOf<
-      { id: bigint | null; tags: string[]; at: { x: number | null } | null }[]
+      { id: bigint | null; tags: string[]; at?: { x: number | null } | null }[]
     >()
     expect(rows).toEqual([
       { id: 1n, tags: ['a'], at: { x: null } },
