@@ -37,7 +37,8 @@ export async function frames(figures: Figures, options: TablesOptions): Promise<
       }
     }
     // Both clients are in this process, so whichever came first would pay for loading the planner.
-    await benches.sql.mesh.sql('select 1').columns()
+    for (const { mesh } of Object.values(benches))
+      await mesh.sql('select count(*) from region', { tuning: { wholeBytes: 0 } }).steps()
 
     const frame = ({ number }: Question) => frameOf(benches.frames.mesh, number, scale, { tuning })
     const query = ({ sql }: Question): Table => benches.sql.mesh.sql(sql, { tuning, decimals: 'string' })
@@ -85,7 +86,7 @@ export async function frames(figures: Figures, options: TablesOptions): Promise<
 async function planOf(query: Pick<Table, 'steps'>): Promise<string> {
   const steps = await query.steps({ analyze: true })
   const exchangedBytes = steps.reduce((sum, { bytes = 0 }) => sum + bytes, 0)
-  return `${steps.length} steps, ${humanBytes(exchangedBytes)} exchanged`
+  return `${steps.map(({ how }) => how).join(' → ')}, ${humanBytes(exchangedBytes)} exchanged`
 }
 
 function report(figures: Figures, name: string, costs: readonly Cost[]): void {
