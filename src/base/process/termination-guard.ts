@@ -14,7 +14,7 @@ const IN_CALLBACK = 2
 const CALL = 4
 const POLL_MS = 20
 
-/** This thread's. It is shared only if the parent terminates it with `terminateGuarded`. */
+/** The cell of this thread. It is shared only if the parent terminates it with `terminateGuarded`. */
 let own = new Int32Array(new SharedArrayBuffer(4))
 
 export function useGuardCell(cell: GuardCell): void {

@@ -59,7 +59,7 @@ export class PlanFunctions {
     for (const [i, { closure }] of all.entries()) closure.shares = links[i]
   }
 
-  /** `captureAll` must have had the function. */
+  /** The closure of a function that was passed to `captureAll`. */
   closureOf(fn: UserFunction): FrozenClosure {
     return this.#captured.get(fn)!.closure
   }

@@ -127,7 +127,7 @@ export class FrameReader {
       return value === undefined ? [] : `${name} = ${argumentOf(method, option, value)}`
     })
     // Text is parsed as the declared type, since a conversion of the inferred one would turn 1.50 into '1.5'.
-    if (schema !== undefined && format !== 'parquet') {
+    if (typeof schema === 'object' && format !== 'parquet') {
       const columns = columnsOption(Object.entries(schema).map(parsedColumn))
       items.push(format === 'csv' && header !== false ? columns.replace('columns', 'types') : columns)
     }

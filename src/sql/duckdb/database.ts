@@ -47,7 +47,7 @@ interface Instance {
   /** The only directory that the instance may access. It exists while the instance is in use. */
   directory: string
   settings: Map<string, string>
-  /** The names and result types of its functions. Only a user with the same ones gets the instance. */
+  /** The names and result types of its functions. The instance is reused only for the same ones. */
   signatures: string
   slots?: FunctionSlots
 }

@@ -59,5 +59,5 @@ export function withUniqueNames(columns: readonly Column[]): Column[] {
   })
 }
 
-/** Begins the name of a function's twin for use inside TRY, which refuses volatile functions. Its errors are left to DuckDB. */
+/** The prefix of a udf's non-volatile twin. TRY refuses volatile functions, but can call the twin and catch its errors. */
 export const TRY_PREFIX = '__udf_try_'

@@ -9,7 +9,7 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { calledIn } from '../parser/tokens.ts'
 import type { UdfDefinition } from './definition.ts'
 
-/** Searches a serialized closure, which has the source of its functions and the paths of captured globals. */
+/** Finds clocks and random numbers in a serialized closure, which has its source and the paths of captured globals. */
 const VOLATILE =
   /\b(?:Math\W\W?random|(?:Date|performance)\W\W?now|hrtime|random(?:UUID|Bytes|Int)|getRandomValues)\b|\bnew Date\b(?!\(\s*[^\s)])/
 
@@ -22,7 +22,7 @@ export function calledBy(text: unknown, available: Definitions): Definitions {
   return new Map(available.entries().filter(([name]) => names.has(name)))
 }
 
-/** The functions of a query, captured once for all its steps, whose keys would not match otherwise. */
+/** The functions of a query. They are captured once, so that all its steps compute the same join and group keys. */
 export class QueryFunctions {
   readonly captured: readonly (FragmentFunction & { fn: FrozenClosure })[]
   readonly #called: Definitions

@@ -24,7 +24,7 @@ type Of<R, A, B = never> = Expr<Strict<R, A, B>>
 type Test<A, B = never> = Of<boolean, A, B>
 type Computed<A, B = never> = Of<Arithmetic<A, B>, A, B>
 
-/** By the hint of `Symbol.toPrimitive`, which is all that is known of the operator. */
+/** What to write instead of an operator, by the hint of `Symbol.toPrimitive`, which is all that is known of it. */
 const ADVICE: Record<string, string> = {
   number: 'a.gt(b), ge, lt or le for >, >=, < or <=, and a.sub(b), mul, div or mod for -, *, / or %',
   default: 'a.add(b) or concat(a, b) for +, and a.eq(b) for ==',

@@ -145,7 +145,7 @@ function scalar(sql: string, render: CallNode['render'] = terms => filled(sql, t
   }
 }
 
-/** For a BIGINT that always fits 32 bits, as in Spark. */
+/** Casts a result to INTEGER, as in Spark, where DuckDB gives a BIGINT that always fits 32 bits. */
 function integer(sql: string): Call {
   return scalar(sql, terms => filled(`CAST(${sql} AS INTEGER)`, terms, 'integer'))
 }
@@ -217,7 +217,7 @@ function whole(name: string, given: number): number {
   return given
 }
 
-/** DuckDB would turn an integer into a DOUBLE. */
+/** Leaves an integer as it is, which DuckDB would turn into a DOUBLE. */
 function rounding(sql: string): Call {
   return scalar(sql, ([x]) => (INTEGERS.includes(x!.shape) ? x! : filled(sql, [x!], x!.shape)))
 }

@@ -7,7 +7,7 @@ import { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 
-/** The planner's own SQL relies on DuckDB's functions, and its parser turns some calls into operators. @throws SQL_INVALID */
+/** Refuses the names of DuckDB's functions, which the planner's SQL relies on, and of its keywords. @throws SQL_INVALID */
 export async function checkNames(udfs: readonly FragmentFunction[], signal: AbortSignal): Promise<void> {
   // The names that DataFrames generate are not worth listing DuckDB's functions for.
   const names = udfs.map(({ name }) => name).filter(name => !name.startsWith('__udf'))

@@ -50,7 +50,7 @@ type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
 
 export interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'>, Binding {
   store: Store
-  /** Those of a script have no `haveChanged`, because they keep their values. */
+  /** The udfs with their captured values. A script captures once, so its functions lack `haveChanged`. */
   functions?: Pick<QueryFunctions, 'captured'> & Partial<QueryFunctions>
 }
 
@@ -174,7 +174,7 @@ export class SqlQuery implements ComputedSource {
 
   /** The cheapest table with the rows of this query, for a DataFrame to read. */
   async inlined(database: Database, action: ActionContext): Promise<TableSource> {
-    // Only a binding of its own sets the parameters, and checks the declared columns.
+    // Inlining skips this query's own binding, which sets its parameters and checks its declared columns.
     if (this.#spec.parameters.size > 0 || this.options.columns !== undefined) await this.columns(action)
     return this.isStored ? this : await inlinedQuery(this, this.#spec, database, action)
   }

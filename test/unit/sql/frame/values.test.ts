@@ -45,6 +45,11 @@ test('a schema keeps the offset of a time, and accepts all declared types', asyn
   await expect(german.collect()).rejects.toThrow('22.01.2024')
 })
 
+test('a schema in the text form of PySpark is refused with the right form', () => {
+  // @ts-expect-error a schema is an object
+  expect(() => mesh.read.csv('/a.csv', { schema: 'id int' })).toThrow("as in { id: 'BIGINT' }")
+})
+
 describe('a udf', () => {
   const same = udf('TIMESTAMP', (at: Date) => at)
 
