@@ -16,7 +16,7 @@ const NOT_FOR_USERS = new Set(
   `RDD.actionFn RDD.by RDD.derived RDD.environment RDD.fn RDD.foldPartials RDD.freeze RDD.keyFn RDD.lineage
 RDD.occurrences RDD.partials RDD.reducePartials RDD.sketch Mesh.closeJobs Mesh.start Accumulator.merge
 Accumulator.shipped Broadcast.carried Broadcast.ref Broadcast.shipped Broadcast.source LocalOptions.detacher createLocal().files
-createLocal().runner RDD.[Symbol.custom]`.split(/\s+/),
+createLocal().runner RDD.[Symbol.custom] SortOrder.key`.split(/\s+/),
 )
 /** What a value arrives in: programs see through it. */
 const WRAPPINGS = new Set(['Promise', 'PromiseLike', 'AsyncGenerator', 'AsyncIterable', 'Iterable'])
@@ -153,10 +153,11 @@ class LibraryWalk {
     if (type.isStringLiteralType()) return JSON.stringify(type.value)
     if (type.isNumberLiteralType()) return String(type.value)
     for (const [flag, kind] of KINDS) if (type.flags & flag) return kind
-    // Of a string with a brand, such as the id of a peer.
+    // Of a string with a brand, such as the id of a peer, or a DataFrame with a constraint.
     if (type.isIntersectionType()) {
       const kinds = type.getTypes().map(each => this.#kindOf(each))
-      return kinds.find(kind => KINDS.some(([, plain]) => plain === kind)) ?? OBJECT
+      const plainKind = kinds.find(kind => KINDS.some(([, plain]) => plain === kind))
+      return kinds.includes('DataFrame') ? 'DataFrame' : (plainKind ?? OBJECT)
     }
     if (this.#checker.getSignaturesOfType(type, SignatureKind.Call).length > 0) return undefined
     const symbol = type.getSymbol()
@@ -168,6 +169,8 @@ class LibraryWalk {
 
   #exportedName(type: Type): string | undefined {
     const symbol = type.getSymbol()
+    // Its only subclass is DataFrame.
+    if (symbol?.name === 'FrameActions') return 'DataFrame'
     return this.#exported.get(type) ?? (symbol && this.#exportedClasses.get(symbol))
   }
 

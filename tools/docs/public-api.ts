@@ -48,10 +48,18 @@ export function declarationsOf(project: ProjectReflection): DeclarationReflectio
   return project.getChildrenByKind(ReflectionKind.Module).flatMap(({ children }) => children ?? [])
 }
 
+/** DataFrames compute their types through many small helpers. Only the aliases that have a comment mean anything to users. */
+function isTypeMachinery(reflection: Reflection): boolean {
+  const file = reflection.project.getSymbolIdFromReflection(reflection)?.packagePath
+  const isExplained = reflection.kindOf(ReflectionKind.TypeAlias) && reflection.hasComment()
+  return file?.includes('sql/frame/') === true && !isExplained
+}
+
 function reachableFrom(roots: readonly Reflection[]): Set<Reflection> {
   const reached = new Set(roots)
   const visitor = makeRecursiveVisitor({
-    reference: ({ reflection }) => void (reflection !== undefined && reached.add(reflection)),
+    reference: ({ reflection }) =>
+      void (reflection && !isTypeMachinery(reflection) && reached.add(reflection)),
   })
   const visit = (each: Reflection): void => {
     if (each.isDeclaration() || each.isSignature() || each.isParameter() || each.isTypeParameter())

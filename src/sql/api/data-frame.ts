@@ -10,7 +10,9 @@ import { FrameActions, partsOf } from './frame-actions.ts'
 import type * as Rows from '../frame/row-types.ts'
 import type { ColumnName, NamedColumns, RowOf, UntypedRow } from '../frame/row-types.ts'
 
+/** An expression that is true, false or NULL. */
 type Condition = Expr<boolean | null>
+/** A sort key. An expression alone sorts ascending. */
 type Key = Expr<unknown> | SortOrder
 
 const JOIN_TYPES: readonly JoinType[] = ['inner', 'left', 'right', 'full', 'semi', 'anti']

@@ -27,6 +27,7 @@ declare module '../../rdd/dataset/table-sink.ts' {
 const INSTANT = /^TIMESTAMP(?:TZ| WITH TIME ZONE)?$/i
 
 type Schema = Readonly<Record<string, string>>
+/** A path, which may have wildcards, or several. */
 type Paths = string | readonly string[]
 type FrameOptions = Pick<SchemaOptions, 'columns' | 'types'> & Pick<QueryOptions, 'timeZone' | 'tuning'>
 
@@ -57,6 +58,7 @@ export interface CsvReadOptions<Types = Schema>
   dateFormat?: string
 }
 
+/** A DataFrame with the columns of `schema`, or else those of the type argument. */
 type ReadFrame<Row extends object, Types> = DataFrame<[Types] extends [never] ? Row : SchemaRow<Types>>
 
 /**

@@ -78,6 +78,13 @@ describe('the query of a DataFrame', () => {
     expect((await sorted.collect()).map(row => row.day)).toEqual([-1, -2, -3])
   })
 
+  test('keeps the elements of a sorted list in order, and all columns of a distinct', async () => {
+    const lists = mesh.sql('select 1 as k, list_reverse(range(300)::int[]) as n').toDF()
+    const elements = await lists.orderBy('k').explode('n').limit(3).collect()
+    expect(elements.map(row => row.n)).toEqual([299, 298, 297])
+    expect(await sales.distinct().select('shop').count()).toBe(3)
+  })
+
   test('gives NULL for a constant of a side without a match', async () => {
     const known = shops.withColumns(() => ({ known: lit(true) }))
     const rows = await sales.join(known, 'shop', 'left').orderBy('day').collect()

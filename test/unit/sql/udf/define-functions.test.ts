@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
@@ -97,13 +97,13 @@ async function expectRoundTrips(columns: Typed[], seed: number): Promise<void> {
   await using database = await open(
     Object.fromEntries(columns.map(({ type }, at) => [`f${at}`, udf(type, (x: unknown) => x)])),
   )
-  for (const [at, { type, of }] of columns.entries()) {
+  for (const [at, column] of columns.entries()) {
     const differing = await database.rows(
-      `WITH t AS MATERIALIZED (SELECT i, ${of('h')} AS x FROM (SELECT i, hash(i, ${seed}) AS h FROM range(800) r(i)))
+      `WITH t AS MATERIALIZED (SELECT i, ${column.of('h')} AS x FROM (SELECT i, hash(i, ${seed}) AS h FROM range(800) r(i)))
        SELECT x::TEXT, y::TEXT FROM (SELECT x, f${at}(x) AS y FROM range(3000) r(n) JOIN t ON i = n % 800 WHERE hash(n, i) % 9 > 0)
        WHERE x::TEXT IS DISTINCT FROM y::TEXT OR x IS DISTINCT FROM y OR typeof(x) <> typeof(y) LIMIT 3`,
     )
-    expect(differing, type).toEqual([])
+    expect(differing, column.type).toEqual([])
   }
 }
 
