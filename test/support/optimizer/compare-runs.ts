@@ -60,11 +60,19 @@ function mayDisappear({ outcome }: Observation, optimized: Run): boolean {
   )
 }
 
+/** A value that cannot be shuffled fails no job once its field is pruned. The runs then go separate ways too. */
+function isAboutPrunedField({ outcome }: Observation, { plans }: Run): boolean {
+  const [, field] = /^VALUE_REFUSED: an element's \[1\]\.(\w+)/.exec(outcome) ?? []
+  const shuffles = plans.flatMap(plan => plan.nodes).filter(({ op }) => op === 'shuffle')
+  return field !== undefined && shuffles.some(({ pruning }) => pruning?.fields?.includes(field) === false)
+}
+
 function firstDifference(plain: Run, optimized: Run): string | undefined {
   for (const [index, expected] of plain.observations.entries()) {
     const actual = optimized.observations[index]
     if (actual === undefined) return `action ${index + 1} did not run`
-    if (actual.outcome !== expected.outcome && mayDisappear(expected, optimized)) return undefined
+    const isExcused = mayDisappear(expected, optimized) || isAboutPrunedField(expected, optimized)
+    if (actual.outcome !== expected.outcome && isExcused) return undefined
     if (actual.outcome !== expected.outcome)
       return `action ${index + 1} differs ${excerpts(expected.outcome, actual.outcome)}`
     if (actual.accumulated !== expected.accumulated)

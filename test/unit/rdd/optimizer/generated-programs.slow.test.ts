@@ -18,6 +18,11 @@ test('further generated programs, on other data, agree with their unoptimized ru
   expect(share('throws')).toBeLessThan(0.1)
 })
 
+test('an error about a field that the shuffle no longer carries is no difference', async () => {
+  const share = await checkPrograms(154_863_477, 1)
+  expect([share('prunes a shuffle'), share('throws')]).toEqual([1, 1])
+})
+
 test('the generated programs catch every error that is planted in the optimizer', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [MAIN], { timeout: 220_000 })
   const results: unknown[] = stdout
