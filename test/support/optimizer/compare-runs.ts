@@ -56,7 +56,9 @@ function mayDisappear({ outcome }: Observation, optimized: Run): boolean {
   const skipsRows = traits['filters row groups'] || traits['skips files']
   return (
     skipsRows &&
-    /^TASK_FAILED: TypeError: Cannot read properties of \w+ \(reading '(length|getTime)'/.test(outcome)
+    /^TASK_FAILED: TypeError: Cannot read properties of (?:null|undefined \(reading '(?:length|getTime)')/.test(
+      outcome,
+    )
   )
 }
 

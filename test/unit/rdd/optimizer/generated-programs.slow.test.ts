@@ -23,6 +23,11 @@ test('an error about a field that the shuffle no longer carries is no difference
   expect([share('prunes a shuffle'), share('throws')]).toEqual([1, 1])
 })
 
+test('an error about a null in a skipped row is no difference', async () => {
+  const share = await checkPrograms(186_725, 1)
+  expect(share('filters row groups', 'skips files')).toBe(1)
+})
+
 test('the generated programs catch every error that is planted in the optimizer', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [MAIN], { timeout: 220_000 })
   const results: unknown[] = stdout
