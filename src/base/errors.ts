@@ -113,6 +113,10 @@ export interface ErrorDetails {
   RESUME_REFUSED: { job: string; reason: string; path?: string }
   /** The attempt of a submitted program is over, and another may have begun. */
   RUN_FENCED: { run: string; attempt: number }
+  CHECKPOINT_HELD: { checkpoint: string }
+  CHECKPOINT_INVALID: { checkpoint: string }
+  /** `path`: the file or table that a loop cannot go on with. */
+  SOURCE_CHANGED: { checkpoint: string; path: string }
   ALREADY_COMMITTED: { path: string; winner: string }
   SYNTAX_ERROR: { file: string; line?: number; reason: string }
   COMMAND_FAILED: { command: string; reason: string }

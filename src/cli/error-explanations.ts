@@ -346,6 +346,18 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'Let the process exit.',
     'No.',
   ),
+  CHECKPOINT_HELD: explain(
+    'Another loop holds the checkpoint, or this program was cut off and has lost it.',
+    'Stop the holder that `shoal streams` shows, or choose another name.',
+  ),
+  CHECKPOINT_INVALID: explain(
+    'The checkpoint is damaged, or does not fit its source or the tables that it writes.',
+    'Restore checkpoint and tables from one backup, or remove the checkpoint and start again.',
+  ),
+  SOURCE_CHANGED: explain(
+    'A file or table has changed so that `newFiles` or `tableChanges` cannot process it exactly once.',
+    'Follow the remedy in the message.',
+  ),
   ALREADY_COMMITTED: explain('Another job has already committed this output path.', 'Choose another path.'),
   SYNTAX_ERROR: explain(
     'A job file, REPL input or notebook cell is not valid TypeScript.',

@@ -190,7 +190,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       api: 'data-frame execute frame-actions frame-reader local-datasets query-engine sql-context table table-registry text-table udf',
     },
-    { frame: '*' },
+    { frame: '*', streams: '*' },
     {
       statements:
         'run-script select/frame-columns select/query-run select/saved-formats select/sql-options select/sql-query session',

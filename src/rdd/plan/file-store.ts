@@ -26,6 +26,14 @@ export interface FileStore {
   rename(from: string, to: string, options?: PlaceOptions): Promise<void>
   /** Moves a file or a whole directory to the trash. @returns false if it was not there */
   remove(path: string, options?: AbortOptions & { skipTrash?: boolean }): Promise<boolean>
+  /**
+   * Waits until something below a directory may have changed. The directory need not exist.
+   * @param since The result of an earlier call. Without it, the call returns at once.
+   * @returns a token for the directory's present state
+   */
+  watch?(directory: string, since: string | undefined, options?: AbortOptions): Promise<string>
+  /** Whether the program that got this path from `newResultPath` has died or is cut off. Waits until that is known. */
+  hasSessionEnded?(path: string, options?: AbortOptions): Promise<boolean>
   /** What was removed, and where it is now; oldest first. */
   trash?(options?: AbortOptions): Promise<{ path: string; trashPath: string }[]>
 }

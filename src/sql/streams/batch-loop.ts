@@ -1,0 +1,50 @@
+import { invalid } from '../../rdd/lineage/arguments.ts'
+import type { WriteContext } from '../delta/write/transaction.ts'
+import { BatchWrites, checkTables } from './batch-writes.ts'
+import type { Batch, StreamOptions } from './batch.ts'
+import type { Step } from './checkpoint-record.ts'
+import { HeldCheckpoint } from './held-checkpoint.ts'
+import type { StreamSource } from './source.ts'
+
+export type BatchLimits = Required<Pick<StreamOptions, 'maxFiles' | 'maxBytes'>>
+
+/** @throws PLAN_INVALID */
+export function limitsOf({ maxFiles = 1_000, maxBytes = 2 ** 30 }: StreamOptions): BatchLimits {
+  for (const [name, value] of Object.entries({ maxFiles, maxBytes }))
+    if (!Number.isSafeInteger(value) || value < 1) throw invalid(`${name} is a whole number from 1 on`)
+  return { maxFiles, maxBytes }
+}
+
+/**
+ * Yields the batches of a source. Each is recorded before it is yielded, and is done when the caller asks for the next.
+ * A `break` or an error in the caller's loop ends the generator at its `yield`, so that batch stays unfinished.
+ */
+export async function* batchLoop<Content extends object>(
+  context: Omit<WriteContext, 'signal'>,
+  source: StreamSource<Content>,
+  { checkpoint: name, follow = false, signal }: StreamOptions,
+): AsyncGenerator<Content & Batch, void, undefined> {
+  if (typeof follow !== 'boolean') throw invalid('follow is true or false')
+  await using checkpoint = new HeldCheckpoint(context.files, name, source.origin)
+  await checkpoint.acquire({ signal })
+  await checkTables({ ...context, signal }, checkpoint)
+  const { state } = checkpoint
+
+  async function* process(step: Step, isReplay: boolean): AsyncGenerator<Content & Batch, void, undefined> {
+    signal?.throwIfAborted()
+    if (step.isBatch && !isReplay) await checkpoint.write(() => state.next({ unfinished: step }))
+    using opened = step.isBatch ? await source.open(step, state, { signal, isReplay }) : undefined
+    using writes = new BatchWrites(checkpoint, isReplay)
+    if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
+    const written = writes.finish()
+    await checkpoint.write(() => state.done(step, written, Date.now()))
+  }
+
+  for (;;) {
+    const steps = await source.scan(state, { signal })
+    if (state.head.unfinished !== undefined) yield* process(state.head.unfinished, true)
+    for await (const step of steps) yield* process(step, false)
+    if (!follow) return
+    await source.changed({ signal })
+  }
+}
