@@ -380,10 +380,10 @@ export class DiskBlockStore implements BlockStore {
     return blockDataPath(this.#disk.directory, blockId)
   }
 
-  /** Aborts the writes in progress, which leave nothing behind. */
+  /** Aborts the writes in progress, which leave nothing behind, and waits for renames, which the next store must see. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'writing a block: the peer is stopping' }))
-    await Promise.allSettled(this.#writing)
+    await Promise.allSettled([...this.#writing, ...this.#locks.values()])
     await this.#packs.close()
   }
 
@@ -401,6 +401,7 @@ export class DiskBlockStore implements BlockStore {
 
   /** Serializes the renames of one block. */
   async #withLock(blockId: BlockId, action: () => Promise<void>): Promise<void> {
+    this.#closing.signal.throwIfAborted()
     const turn = (this.#locks.get(blockId) ?? Promise.resolve()).then(action)
     const settled = turn.catch(() => undefined)
     this.#locks.set(blockId, settled)

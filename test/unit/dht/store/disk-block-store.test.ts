@@ -260,6 +260,21 @@ describe('disk block store', () => {
     expect((await collect(store.read(blockId))).equals(bytes)).toBe(true)
   })
 
+  it.each(['quarantine', 'delete'] as const)(
+    'leaves its directory alone after it is closed during a %s',
+    async change => {
+      const faulty = new FaultyFs()
+      const store = await open({ fs: faulty })
+      for (const each of [blockId, other]) await store.write(each, chunked(sample(10), 10))
+      const changing = store[change](blockId)
+      await store[Symbol.asyncDispose]()
+      faulty.calls.length = 0
+      await expect(store[change](other)).rejects.toMatchObject({ code: 'CANCELLED' })
+      expect(await changing).toBe(true)
+      expect(faulty.calls).toEqual([])
+    },
+  )
+
   it('cancels writes in progress when it is closed', async () => {
     const store = await open()
     const silent = async function* (): AsyncGenerator<Uint8Array> {
