@@ -65,7 +65,7 @@ export class HeldCheckpoint implements AsyncDisposable {
         await this.#store(sequence, record, options)
       } catch (error) {
         if (hasCode(error, 'ALREADY_EXISTS')) continue
-        throw error
+        throw hasCode(error, 'NOT_FOUND') ? this.#lost() : error
       }
       // The number may have been free only because another holder has used and compacted it.
       if ((await sequencesOf(files, name, options)).at(-1) !== sequence) continue
