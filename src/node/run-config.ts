@@ -32,8 +32,12 @@ export const RUN_LIMITS = {
   openMax: 500,
   /** Ended runs that the mesh remembers, with their output. */
   historyMax: 200,
-  /** Restarts of a run whose peer was lost. */
+  /** Restarts in a row of a run that is interrupted and makes no progress. */
   restartsMax: 10,
+  /** An attempt of an unscheduled run that lasts this long ends a row of interruptions. */
+  steadyMs: 600_000,
+  /** The latest attempts that a run keeps, with their output. A run of 0.4.0 could have this many. */
+  attemptsMax: 21,
   /** The largest `--retries`. */
   retriesMax: 10,
   /** The pause before the first retry. It doubles for each further one. */

@@ -71,17 +71,18 @@ export async function printOutput(piece: RunOutput, json: boolean): Promise<void
 
 /** The waits and restarts of a run, up to the start of attempt `upTo`. */
 function newsOf(run: ListedRun, nameOf: (peer: string) => string, upTo = Infinity): string[] {
-  const { attempts } = run.submitted
+  const { attempts, earlierAttempts = 0 } = run.submitted
+  const latest = earlierAttempts + attempts.length
   const isWaiting = statusOf(run) === 'waiting'
-  const lines = attempts.slice(0, upTo).flatMap(({ peer, end }, at) => {
-    const attempt = `attempt ${at + 1} of run ${run.jobId}`
-    const start = at === 0 ? [] : [`${attempt} starts from the top, on ${nameOf(peer)}`]
-    if (end === undefined || at + 1 === upTo || (at + 1 === attempts.length && !isWaiting)) return start
+  const lines = attempts.slice(0, Math.max(0, upTo - earlierAttempts)).flatMap(({ peer, end }, at) => {
+    const number = earlierAttempts + at + 1
+    const attempt = `attempt ${number} of run ${run.jobId}`
+    const start = number === 1 ? [] : [`${attempt} starts from the top, on ${nameOf(peer)}`]
+    if (end === undefined || number === upTo || (number === latest && !isWaiting)) return start
     const ending = end.outcome === 'lost' ? 'was interrupted' : 'failed'
     return [...start, `${attempt} ${ending}${end.reason === undefined ? '' : `: ${end.reason}`}`]
   })
-  if (isWaiting && upTo > attempts.length)
-    lines.push(`run ${run.jobId} waits to start attempt ${attempts.length + 1}`)
+  if (isWaiting && upTo > latest) lines.push(`run ${run.jobId} waits to start attempt ${latest + 1}`)
   return lines
 }
 

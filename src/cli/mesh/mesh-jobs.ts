@@ -135,8 +135,8 @@ function detachedNote(
 function runNote({ submitted, startedBy }: Pick<JobListing, 'submitted' | 'startedBy'>): string {
   if (startedBy !== undefined) return colors.dim(` (attempt ${startedBy.attempt} of run ${startedBy.runId})`)
   if (submitted === undefined) return ''
-  const { length } = submitted.attempts
+  const attempt = (submitted.earlierAttempts ?? 0) + submitted.attempts.length
   return colors.dim(
-    ` (${submitted.isScheduled ? 'scheduled ' : ''}run${length > 1 ? `, attempt ${length}` : ''})`,
+    ` (${submitted.isScheduled ? 'scheduled ' : ''}run${attempt > 1 ? `, attempt ${attempt}` : ''})`,
   )
 }

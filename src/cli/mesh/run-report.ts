@@ -69,7 +69,7 @@ export function describeRun(run: RunDetails, nameOf: (peer: string) => string, n
 
 function attemptTable({ submitted }: ListedRun, nameOf: (peer: string) => string, nowMs: number): string {
   const rows = submitted.attempts.map(({ peer, startedMs, end }, at) => [
-    String(at + 1),
+    String((submitted.earlierAttempts ?? 0) + at + 1),
     nameOf(peer),
     STATUS_COLORS[end?.outcome ?? 'running'](end?.outcome ?? 'running'),
     humanTime(startedMs),

@@ -23,6 +23,7 @@ import type { MembersView } from '../status/members-view.ts'
 import { REPORT } from '../config.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
+import { PROGRESS_SINCE } from '../log/runs/runs.machine.ts'
 import { meshVersion } from '../messages/log-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
 import { VersionMonitor, type KnownVersion } from './version-monitor.ts'
@@ -115,7 +116,7 @@ export class LeaderRole {
             ),
         detached: {
           ...detachedPorts(meshLog, files, log.child({ part: 'detached' })),
-          runs: runPorts(this.#parts),
+          runs: runPorts(this.#parts, this.#versions),
         },
         deliver,
         answers,
@@ -231,8 +232,10 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
 }
 
 /** Connects that driver with the runs and schedules in the log. */
-function runPorts({ meshLog, members, transport }: LeaderRoleParts): NonNullable<DetachedPorts['runs']> {
+function runPorts(parts: LeaderRoleParts, versions: VersionMonitor): NonNullable<DetachedPorts['runs']> {
+  const { meshLog, members, membership, transport } = parts
   const { state } = meshLog
+  const recordOf = (peer: string) => state.members.member(asPeerId(peer))
   // The leader has enough to do, and its loss should not also restart programs.
   const leaderLast = (a: PeerId, b: PeerId): number =>
     Number(a === transport.self) - Number(b === transport.self)
@@ -247,7 +250,13 @@ function runPorts({ meshLog, members, transport }: LeaderRoleParts): NonNullable
           .executors()
           .filter(peer => state.members.member(peer)?.draining !== true)
           .sort(leaderLast),
-      isUp: peer => state.members.member(asPeerId(peer))?.state === 'up',
+      isUp: peer => recordOf(peer)?.state === 'up',
+      hasStopped: peer =>
+        state.version.number >= PROGRESS_SINCE &&
+        (membership.member(asPeerId(peer))?.stopped === true || recordOf(peer)?.state === 'left'),
+      isOutdated: peer =>
+        state.version.number < MESH_VERSION &&
+        versions.status().outdated.includes(recordOf(peer)?.name ?? ''),
       newRunId,
     }),
     propose: (command, options) => meshLog.proposeRuns(command, options),

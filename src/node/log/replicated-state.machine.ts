@@ -37,7 +37,7 @@ export class ReplicatedState {
   readonly jobs = new Jobs()
   readonly version = new MeshVersion()
   readonly invitations = new Invitations()
-  readonly runs = new Runs()
+  readonly runs = new Runs(this.version)
   #namespace: Namespace
 
   constructor(options: { slotCount?: number } = {}) {
@@ -62,10 +62,13 @@ export class ReplicatedState {
       switch (command.part) {
         case 'gossip':
           return this.members.apply(command.command, context)
-        case 'dht':
-          return isSlotCommand(command.command)
-            ? this.slots.apply(command.command, context)
-            : this.namespace.apply(command.command, context)
+        case 'dht': {
+          if (isSlotCommand(command.command)) return this.slots.apply(command.command, context)
+          const result = this.namespace.apply(command.command, context)
+          if (result.ok && command.command.type === 'rename')
+            this.runs.noteRename(writerOf(command), command.command)
+          return result
+        }
         case 'rdd':
           return this.jobs.apply(command.command, context)
         case 'mesh':

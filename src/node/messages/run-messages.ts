@@ -62,6 +62,8 @@ export const runDetails = documented({
   scheduledMs: z.number(),
   /** The attempts, oldest first. A run is waiting while its status is `running` and all of these have ended. */
   attempts: z.array(attempt),
+  /** How many attempts came before those in `attempts`, which holds the latest 21. Absent if none. */
+  earlierAttempts: z.int().positive().exactOptional(),
 })
 /** What distinguishes a run from a job in the job list. */
 export interface RunDetails extends z.infer<typeof runDetails> {}
@@ -74,6 +76,12 @@ export const runRecord = runDetails.extend({
   startedMs: z.number(),
   endedMs: z.number().exactOptional(),
   reason: z.string().exactOptional(),
+  /** The ends that count against the limits of restarts and retries. While it is absent, all do. */
+  counted: z.object({ lost: z.int(), failed: z.int() }).exactOptional(),
+  /** The latest attempt whose peer was stopped on purpose. */
+  excusedAttempt: z.int().exactOptional(),
+  /** Where the run staged its latest record of a checkpoint. Each loop has its own path. */
+  stagedPath: z.string().exactOptional(),
 })
 export type RunRecord = z.infer<typeof runRecord>
 

@@ -4,7 +4,7 @@ import { sleep, toWire, withDeadline, type ErrorCode, type Logger } from '../../
 import type { FileClient } from '../../../dht/index.ts'
 import { runVariables } from '../../run-identity.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
-import { openAttempt } from '../../log/runs/run-state.ts'
+import { attemptNumber, countOutcomes, openAttempt } from '../../log/runs/run-state.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'
 import { type AttemptEnd, type RunRecord } from '../../messages/run-messages.ts'
 import type { BundleCache } from '../../packages/bundle-cache.ts'
@@ -12,13 +12,14 @@ import { decryptVariables } from '../encrypted-variables.ts'
 import { RUN_LIMITS, RUNS } from '../../run-config.ts'
 import { OutputWriter } from './output-writer.ts'
 import { runProgramProcess } from './program-process.ts'
+import { removeEarlierOutput } from './run-output.ts'
 import { loadProgram } from './stored-program.ts'
 
 export interface ProgramHostParts {
   self: string
   meshId: string
   meshLog: Pick<MeshLog, 'state' | 'onApplied' | 'onRestored' | 'proposeRuns'>
-  files: Pick<FileClient, 'get' | 'put' | 'rm'>
+  files: Pick<FileClient, 'get' | 'ls' | 'put' | 'rm'>
   bundles: Pick<BundleCache, 'acquireCopy'>
   /** How a program on this machine connects to this peer. */
   location(): { address: string; keyFile: string }
@@ -59,12 +60,12 @@ export class ProgramHost {
     if (this.#stopped.signal.aborted) return
     const { meshLog, self } = this.#parts
     const own = meshLog.state.runs.list().filter(run => openAttempt(run)?.peer === self)
-    const current = new Map(own.map(run => [`${run.jobId} ${run.attempts.length}`, run]))
+    const current = new Map(own.map(run => [`${run.jobId} ${attemptNumber(run)}`, run]))
     for (const [key, { over }] of this.#attempts) if (!current.has(key)) over.abort()
     for (const [key, run] of current) {
       if (this.#attempts.has(key)) continue
       const over = new AbortController()
-      const finished = this.#host(run, run.attempts.length, over.signal).finally(() =>
+      const finished = this.#host(run, attemptNumber(run), over.signal).finally(() =>
         this.#attempts.delete(key),
       )
       this.#attempts.set(key, { over, finished })
@@ -83,7 +84,8 @@ export class ProgramHost {
         const { code, message } = toWire(error)
         const outcome = PERMANENT.includes(code) ? 'failed' : 'lost'
         // Otherwise all restarts are used up before the holders of its files are back.
-        if (outcome === 'lost') await sleep(RUN_LIMITS.retryMs * attempt, { signal }).catch(() => undefined)
+        const pauseMs = RUN_LIMITS.retryMs * (countOutcomes(run, 'lost') + 1)
+        if (outcome === 'lost') await sleep(pauseMs, { signal }).catch(() => undefined)
         return { outcome, reason: `it could not start: ${message}` } satisfies AttemptEnd
       })
       end.reason &&= end.reason.slice(0, RUN_LIMITS.reasonMax)
@@ -106,6 +108,7 @@ export class ProgramHost {
     const stopped = this.#stopped.signal
     const signal = AbortSignal.any([over, stopped])
     using reading = withDeadline('reading a submitted program', RUNS.requestTimeoutMs, signal)
+    await removeEarlierOutput(run, files, reading)
     const { file, args, packages, named, timeoutMs, runtimeEnv } = await loadProgram(files, program, {
       signal: reading,
     })

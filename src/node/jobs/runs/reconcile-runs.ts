@@ -1,6 +1,6 @@
 import { detachedDirectory } from '../../../rdd/index.ts'
 import { attemptOf } from '../../run-identity.ts'
-import { loadOf, openAttempt, openRunOf, startsAtMs } from '../../log/runs/run-state.ts'
+import { attemptNumber, loadOf, openAttempt, openRunOf, startsAtMs } from '../../log/runs/run-state.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'
 import { type RunRecord, type ScheduleRecord } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
@@ -18,6 +18,10 @@ export interface RunsView {
   candidates(): string[]
   /** False once the log says that the peer is down or has left. */
   isUp(peer: string): boolean
+  /** Whether the peer was stopped or removed on purpose. False until all peers can apply an `excuse`. */
+  hasStopped(peer: string): boolean
+  /** Whether a rolling upgrade has yet to reach the peer. */
+  isOutdated(peer: string): boolean
   newRunId(): string
 }
 
@@ -79,11 +83,13 @@ function dueRuns(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
 }
 
 function lostAttempts(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
-  return open.flatMap(run => {
-    const peer = openAttempt(run)?.peer
+  return open.flatMap((run): RunsCommand | [] => {
+    const [peer, jobId, attempt] = [openAttempt(run)?.peer, run.jobId, attemptNumber(run)]
+    if (peer !== undefined && view.hasStopped(peer) && run.excusedAttempt !== attempt)
+      return { type: 'excuse', jobId, attempt }
     if (peer === undefined || view.isUp(peer)) return []
     const end = { outcome: 'lost', reason: 'its peer went down' } as const
-    return { type: 'end', jobId: run.jobId, attempt: run.attempts.length, end }
+    return { type: 'end', jobId, attempt, end }
   })
 }
 
@@ -96,22 +102,23 @@ function nextAttempt(view: RunsView, open: readonly RunRecord[]): RunsCommand[] 
   const load = loadOf(open)
   const runsOn = (peer: string): number => load.get(peer) ?? 0
   const triesOn = (peer: string): number => run.attempts.filter(attempt => attempt.peer === peer).length
+  const outdated = (peer: string): number => Number(view.isOutdated(peer))
   const [peer] = view
     .candidates()
     .filter(each => runsOn(each) < RUN_LIMITS.perPeerMax)
-    .sort((a, b) => triesOn(a) - triesOn(b) || runsOn(a) - runsOn(b))
+    .sort((a, b) => outdated(a) - outdated(b) || triesOn(a) - triesOn(b) || runsOn(a) - runsOn(b))
   return peer === undefined
     ? []
-    : [{ type: 'assign', jobId: run.jobId, attempt: run.attempts.length + 1, peer }]
+    : [{ type: 'assign', jobId: run.jobId, attempt: attemptNumber(run) + 1, peer }]
 }
 
 /** The detached jobs of a run's last attempt outlive it, as they outlive any program, unless it was cut off. */
 function cancellationOf(jobId: string, runs: readonly RunRecord[]): RunEffect[] {
   const owner = attemptOf(jobId)
   const run = owner && runs.find(each => each.jobId === owner.runId)
-  const outcome = owner && run?.attempts[owner.attempt - 1]?.end?.outcome
+  const outcome = owner && run?.attempts[owner.attempt - 1 - (run.earlierAttempts ?? 0)]?.end?.outcome
   if (owner === undefined || run === undefined || outcome === undefined) return []
-  const isLast = run.status !== 'running' && run.attempts.length === owner.attempt
+  const isLast = run.status !== 'running' && attemptNumber(run) === owner.attempt
   if (isLast && (outcome === 'done' || outcome === 'failed')) return []
   return [{ type: 'cancel-job', jobId, reason: `attempt ${owner.attempt} of run ${run.jobId} is over` }]
 }

@@ -64,9 +64,16 @@ export function withRuns(jobs: readonly JobListing[], runs: readonly RunRecord[]
     const startedBy = attemptOf(job.jobId)
     return startedBy === undefined ? job : { ...job, startedBy }
   })
-  for (const { program, isScheduled, scheduledMs, attempts, ...job } of runs) {
+  for (const { program, isScheduled, scheduledMs, attempts, earlierAttempts, ...rest } of runs) {
+    const { counted: _counted, excusedAttempt: _excused, stagedPath: _staged, ...job } = rest
     const peer = attempts.at(-1)?.peer ?? ''
-    const run = { program: listed(program), isScheduled, scheduledMs, attempts }
+    const run = {
+      program: listed(program),
+      isScheduled,
+      scheduledMs,
+      attempts,
+      ...(earlierAttempts && { earlierAttempts }),
+    }
     const at = all.findLastIndex(({ startedMs }) => startedMs <= job.startedMs)
     all.splice(at + 1, 0, { ...job, requester: peer, relay: peer, submitted: run })
   }

@@ -1,18 +1,24 @@
-import { type AttemptEnd, type RunRecord } from '../../messages/run-messages.ts'
+import { type RunRecord } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
 
 /** What follows from the record of a run. */
 
 type Attempt = RunRecord['attempts'][number]
 
-/** The attempt that a peer runs, or is about to. Its number is `run.attempts.length`. */
+/** The number of the latest attempt; 0 before the first. */
+export function attemptNumber(run: Pick<RunRecord, 'attempts' | 'earlierAttempts'>): number {
+  return (run.earlierAttempts ?? 0) + run.attempts.length
+}
+
+/** The attempt that a peer runs, or is about to. */
 export function openAttempt({ attempts }: Pick<RunRecord, 'attempts'>): Attempt | undefined {
   const last = attempts.at(-1)
   return last?.end === undefined ? last : undefined
 }
 
-export function countOutcomes({ attempts }: RunRecord, outcome: AttemptEnd['outcome']): number {
-  return attempts.filter(({ end }) => end?.outcome === outcome).length
+/** The interruptions or failures that count against the run's limit. */
+export function countOutcomes({ attempts, counted }: RunRecord, outcome: 'lost' | 'failed'): number {
+  return counted?.[outcome] ?? attempts.filter(({ end }) => end?.outcome === outcome).length
 }
 
 /** The earliest time of the next attempt; undefined unless the run waits. */

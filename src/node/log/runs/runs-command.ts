@@ -36,6 +36,8 @@ export const runsCommand = z.discriminatedUnion('type', [
   attempt.extend({ type: z.literal('assign'), peer: z.string().max(128) }),
   /** From that peer, before it starts the program. A second token shows that the peer has restarted. */
   attempt.extend({ type: z.literal('begin'), token: z.string().max(64) }),
+  /** From the leader: that peer was stopped on purpose, so the loss of the attempt does not count. */
+  attempt.extend({ type: z.literal('excuse') }),
   attempt.extend({ type: z.literal('end'), end: attemptEnd }),
 ])
 export type RunsCommand = z.infer<typeof runsCommand>

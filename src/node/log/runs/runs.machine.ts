@@ -17,19 +17,30 @@ import {
   type ScheduleRecord,
 } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
-import { countOutcomes, loadOf, openAttempt, openRunOf, startsAtMs } from './run-state.ts'
+import { attemptNumber, countOutcomes, loadOf, openAttempt, openRunOf, startsAtMs } from './run-state.ts'
 import type { CommandOf, RunsCommand } from './runs-command.ts'
 
 export type RunsResult = { ok: true } | { ok: false; error: WireError }
 
 const stored = z.object({ runs: z.array(runRecord), schedules: z.array(scheduleRecord) })
 
+/** The mesh version from which progress counts. Until then, every peer must reach the state that one of 0.4.0 does. */
+export const PROGRESS_SINCE = 4
+/** Loops such as `mesh.newFiles` rename their records into this directory. */
+const CHECKPOINTS = '/tables/.checkpoints/'
+
+type Counted = NonNullable<RunRecord['counted']>
 type NewRun = Pick<RunRecord, 'jobId' | 'name' | 'program' | 'isScheduled' | 'scheduledMs'>
 
 /** The runs and schedules of submitted programs. The leader and the peers act on this state alone. */
 export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #runs = new Map<string, RunRecord>()
   #schedules = new Map<string, ScheduleRecord>()
+  readonly #version: { readonly number: number }
+
+  constructor(version: { readonly number: number }) {
+    this.#version = version
+  }
 
   apply(command: RunsCommand, { timeMs }: ApplyContext): RunsResult {
     const refusal = this.#apply(command, timeMs)
@@ -55,9 +66,16 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     if (owner === undefined) return undefined
     const { runId, attempt } = owner
     const run = this.#runs.get(runId)
-    return run?.attempts.length === attempt && openAttempt(run) !== undefined
-      ? undefined
-      : fenced(runId, attempt)
+    const isOpen = run !== undefined && attemptNumber(run) === attempt && openAttempt(run) !== undefined
+    return isOpen ? undefined : fenced(runId, attempt)
+  }
+
+  /** A run makes progress when it advances a checkpoint. The first record of a loop only acquires it. */
+  noteRename(writer: string | undefined, { from, to }: { from: string; to: string }): void {
+    const run = this.#runs.get(attemptOf(writer ?? '')?.runId ?? '')
+    if (run === undefined || !to.startsWith(CHECKPOINTS) || this.#version.number < PROGRESS_SINCE) return
+    if (run.stagedPath === from) run.counted = { lost: 0, failed: 0 }
+    run.stagedPath = from
   }
 
   #apply(command: RunsCommand, timeMs: number): ShoalError | undefined {
@@ -71,6 +89,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
       case 'assign':
         return this.#assign(command, timeMs)
       case 'begin':
+      case 'excuse':
       case 'end':
         return this.#report(command, timeMs)
       case 'remove':
@@ -144,19 +163,22 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
 
   #assign({ jobId, attempt, peer }: CommandOf<'assign'>, timeMs: number): ShoalError | undefined {
     const run = this.#runs.get(jobId)
-    if (run === undefined || startsAtMs(run) === undefined || attempt !== run.attempts.length + 1)
+    if (run === undefined || startsAtMs(run) === undefined || attempt !== attemptNumber(run) + 1)
       return undefined
     if ((loadOf(this.#runs.values()).get(peer) ?? 0) >= RUN_LIMITS.perPeerMax)
       return tooMany('runs on a peer', RUN_LIMITS.perPeerMax, 'wait for them')
     run.attempts.push({ peer, startedMs: timeMs })
+    if (run.attempts.length > RUN_LIMITS.attemptsMax) run.attempts.shift()
+    if (attempt > run.attempts.length) run.earlierAttempts = attempt - run.attempts.length
     return undefined
   }
 
-  #report(command: CommandOf<'begin' | 'end'>, timeMs: number): ShoalError | undefined {
+  #report(command: CommandOf<'begin' | 'excuse' | 'end'>, timeMs: number): ShoalError | undefined {
     const run = this.#runs.get(command.jobId)
-    const open = run?.attempts.length === command.attempt ? openAttempt(run) : undefined
+    const open = run && attemptNumber(run) === command.attempt ? openAttempt(run) : undefined
     if (run === undefined || open === undefined) return fenced(command.jobId, command.attempt)
     if (command.type === 'end') this.#endAttempt(run, command.end, timeMs)
+    else if (command.type === 'excuse') run.excusedAttempt = command.attempt
     else if ((open.token ??= command.token) !== command.token) {
       this.#endAttempt(run, { outcome: 'lost', reason: 'its peer restarted' }, timeMs)
       return fenced(command.jobId, command.attempt)
@@ -167,9 +189,11 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   /** Ends the open attempt, if there is one, and the run unless it gets another. */
   #endAttempt(run: RunRecord, end: AttemptEnd, timeMs: number): void {
     const open = openAttempt(run)
-    if (open !== undefined) open.end = { ...end, atMs: timeMs }
     const { outcome, reason } = end
-    const times = countOutcomes(run, outcome)
+    if (open !== undefined && this.#version.number >= PROGRESS_SINCE)
+      run.counted = countedAfter(run, outcome, timeMs - open.startedMs)
+    if (open !== undefined) open.end = { ...end, atMs: timeMs }
+    const times = countOutcomes(run, outcome === 'lost' ? 'lost' : 'failed')
     if (outcome === 'lost' && times <= RUN_LIMITS.restartsMax) return
     if (outcome === 'failed' && times <= run.program.retries) return
     run.status = outcome === 'lost' ? 'failed' : outcome
@@ -205,7 +229,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   }
 
   assertInvariants(): void {
-    const { openMax, historyMax, perPeerMax, restartsMax, schedulesMax } = RUN_LIMITS
+    const { openMax, historyMax, perPeerMax, attemptsMax, schedulesMax } = RUN_LIMITS
     const open = this.list().filter(({ status }) => status === 'running')
     invariant(open.length <= openMax && this.#runs.size - open.length <= historyMax, 'runs are bounded')
     invariant(this.#schedules.size <= schedulesMax, 'schedules are bounded')
@@ -213,14 +237,24 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     const scheduled = open.filter(({ isScheduled }) => isScheduled).map(({ name }) => name)
     invariant(new Set(scheduled).size === scheduled.length, 'the runs of a schedule do not overlap')
     for (const run of this.#runs.values()) {
-      const { jobId, status, attempts, program } = run
+      const { jobId, status, attempts } = run
       const ended = status === 'running' ? attempts.slice(0, -1) : attempts
       invariant(
         ended.every(({ end }) => end !== undefined),
         `${jobId} has an open attempt that is not current`,
       )
-      invariant(attempts.length <= 1 + restartsMax + program.retries, `${jobId} has too many attempts`)
+      invariant(attempts.length <= attemptsMax, `${jobId} has too many attempts`)
     }
+  }
+}
+
+/** A scheduled run gains nothing by lasting long, because it is meant to end and blocks later ones. */
+function countedAfter(run: RunRecord, outcome: AttemptEnd['outcome'], lastedMs: number): Counted {
+  const isSteady = !run.isScheduled && lastedMs >= RUN_LIMITS.steadyMs
+  const isBlamed = outcome === 'lost' && run.excusedAttempt !== attemptNumber(run)
+  return {
+    lost: (isSteady ? 0 : countOutcomes(run, 'lost')) + Number(isBlamed),
+    failed: countOutcomes(run, 'failed') + Number(outcome === 'failed'),
   }
 }
 

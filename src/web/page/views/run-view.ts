@@ -41,16 +41,16 @@ export function RunView({ run, details, ...props }: ViewProps & { run: ListedJob
       reason !== undefined && el('p.note.query-reason', { class: status === 'failed' ? 'bad' : '' }, reason),
       run.status === 'running' && cancelButton({ id: jobId, name, kind: 'run' }, props),
     ),
-    attempts.length > 0 && panel({ title: 'Attempts', explain: EXPLAIN }, attemptTable(attempts, props)),
+    attempts.length > 0 && panel({ title: 'Attempts', explain: EXPLAIN }, attemptTable(details, props)),
     h(RunOutputPanel, { runId: jobId }),
     jobs.length > 0 && panel({ title: 'Its jobs' }, jobTable(jobs.toReversed(), nowMs, 'whole')),
   ]
 }
 
-function attemptTable(attempts: Details['attempts'], { mesh, nowMs }: ViewProps): Child {
+function attemptTable({ attempts, earlierAttempts = 0 }: Details, { mesh, nowMs }: ViewProps): Child {
   const nameOf = namesOf(mesh)
   return table(
-    attempts.map((attempt, at) => ({ ...attempt, number: at + 1 })),
+    attempts.map((attempt, at) => ({ ...attempt, number: earlierAttempts + at + 1 })),
     [
       [
         'Attempt',

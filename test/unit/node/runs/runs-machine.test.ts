@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { pack, unpack } from '../../../../src/base/index.ts'
 import { directoriesOf, reconcileRuns } from '../../../../src/node/jobs/runs/reconcile-runs.ts'
-import { openAttempt } from '../../../../src/node/log/runs/run-state.ts'
+import { attemptNumber, openAttempt } from '../../../../src/node/log/runs/run-state.ts'
 import { runsCommand } from '../../../../src/node/log/runs/runs-command.ts'
 import { Runs } from '../../../../src/node/log/runs/runs.machine.ts'
 import { RUN_LIMITS } from '../../../../src/node/run-config.ts'
@@ -12,7 +12,10 @@ const EVERY_MINUTE = { cron: '* * * * *', timeZone: 'UTC' }
 
 /** The replicated state, the leader's view of it, and simulated peers. */
 class World {
-  runs = new Runs()
+  version = { number: 4 }
+  runs = new Runs(this.version)
+  stopped = new Set()
+  outdated = new Set()
   nowMs = 0
   up = new Set(['a', 'b'])
   jobs: string[] = []
@@ -31,7 +34,11 @@ class World {
     const { nowMs, jobs } = this
     const [runs, schedules] = [this.runs.list(), this.runs.schedules()]
     const peers = { candidates: () => [...this.up], isUp: peer => this.up.has(peer) }
-    return { nowMs, runs, schedules, jobs, ...peers, newRunId: this.newId }
+    const upgrade = {
+      hasStopped: peer => this.stopped.has(peer),
+      isOutdated: peer => this.outdated.has(peer),
+    }
+    return { nowMs, runs, schedules, jobs, ...peers, ...upgrade, newRunId: this.newId }
   }
 
   proposals = () => reconcileRuns(this.view()).flatMap(effect => effect.command ?? [])
@@ -53,8 +60,13 @@ class World {
     this.apply({ type: 'schedule', name: 's', program: this.program(), ...times, nextMs })
   }
 
-  end({ jobId, attempts }, outcome) {
-    this.apply({ type: 'end', jobId, attempt: attempts.length, end: { outcome, reason: 'why' } })
+  end(run, outcome) {
+    this.apply({
+      type: 'end',
+      jobId: run.jobId,
+      attempt: attemptNumber(run),
+      end: { outcome, reason: 'why' },
+    })
     this.settle()
   }
 
@@ -83,6 +95,90 @@ test('a lost run restarts on another peer a bounded number of times, and only it
   while (run.status === 'running') world.end(run, 'lost')
   expect(run).toMatchObject({ status: 'failed', reason: 'it was interrupted 11 times; the last time, why' })
   expect(world.runs.fence('1f0c9a2b3d4e/1')).toBeUndefined()
+})
+
+/** Stores the records of a loop in the latest attempt. Its first one acquires the checkpoint. */
+function storeRecords(world, run, count, to = '/tables/.checkpoints/c/1') {
+  const writer = idOf(run, attemptNumber(run))
+  for (let n = 0; n < count; n++) world.runs.noteRename(writer, { from: `/.results/${writer}/record`, to })
+}
+
+test('a run that advances a checkpoint outlives any number of interruptions and failures, in bounded state', () => {
+  const world = new World()
+  const run = world.submit({ retries: 1 })
+  for (let n = 1; n < 2_000; n++) {
+    storeRecords(world, run, 2)
+    world.end(run, n % 2 === 0 ? 'lost' : 'failed')
+    world.nowMs += RUN_LIMITS.retryMs
+    world.settle()
+  }
+  expect(run).toMatchObject({ status: 'running', earlierAttempts: 2_000 - RUN_LIMITS.attemptsMax })
+  world.runs.restore(unpack(pack(world.runs.snapshot())))
+  expect(world.runs.list()).toEqual([run])
+  const codes = [RUN_LIMITS.attemptsMax, 1_999, 2_000].map(n => world.runs.fence(idOf(run, n))?.code)
+  expect(codes).toEqual(['RUN_FENCED', 'RUN_FENCED', undefined])
+  world.jobs = [idOf(run, 1_999), idOf(run, 2_000)]
+  expect(reconcileRuns(world.view()).map(({ jobId }) => jobId)).toEqual([idOf(run, 1_999)])
+})
+
+const lastLong = world => (world.nowMs += RUN_LIMITS.steadyMs)
+
+test.each([
+  ['only acquires its checkpoint', 4, (world, run) => storeRecords(world, run, 1), 11],
+  ['renames other files', 4, (world, run) => storeRecords(world, run, 2, '/tables/t/1'), 11],
+  ['lasts long', 4, lastLong, 30],
+  ['lasts long beside peers of 0.4.0', 3, lastLong, 11],
+  ['advances a checkpoint beside peers of 0.4.0', 3, (world, run) => storeRecords(world, run, 2), 11],
+])('the limit of interruptions for a run that %s', (_, version, work, attempts) => {
+  const world = new World()
+  world.version.number = version
+  const run = world.submit()
+  while (run.status === 'running' && attemptNumber(run) < 30) {
+    work(world, run)
+    world.end(run, 'lost')
+  }
+  expect(attemptNumber(run)).toBe(attempts)
+  expect('counted' in run || 'stagedPath' in run).toBe(version === 4)
+})
+
+test('lasting long renews neither the retries of a run nor the restarts of a scheduled one', () => {
+  const world = new World()
+  world.schedule()
+  world.at(1)
+  world.apply({ type: 'pause', name: 's' })
+  const [scheduled, failing] = [world.runs.list()[0], world.submit({ retries: 2 })]
+  for (let n = 1; n <= 11; n++) {
+    world.at(n * 60)
+    world.end(scheduled, 'lost')
+    world.end(failing, 'failed')
+  }
+  expect([scheduled.status, failing.status, attemptNumber(failing)]).toEqual(['failed', 'failed', 3])
+})
+
+test('planned stops do not count, whether the peer is marked down or restarts first', () => {
+  const world = new World()
+  const run = world.submit()
+  for (let attempt = 1; attempt <= 64; attempt++) {
+    const { peer } = openAttempt(run)
+    const begin = token => world.apply({ type: 'begin', jobId: run.jobId, attempt, token })
+    begin('before')
+    world.stopped.add(peer)
+    if (attempt % 2 === 0) world.up.delete(peer)
+    world.settle()
+    world.stopped.delete(peer)
+    world.up.add(peer)
+    begin('after')
+    world.settle()
+  }
+  expect([run.status, attemptNumber(run), run.counted.lost]).toEqual(['running', 65, 0])
+})
+
+test('during an upgrade, a run prefers a peer that is upgraded to one that it has not tried', () => {
+  const world = new World()
+  world.outdated.add('a')
+  const run = world.submit()
+  world.end(run, 'lost')
+  expect(run.attempts.map(({ peer }) => peer)).toEqual(['b', 'b'])
 })
 
 test('an attempt is marked lost if its peer begins it again with a new token, as after a restart', () => {
