@@ -203,7 +203,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { duckdb: '*' },
   ],
   'src/sql/delta': [
-    { write: 'delta-types table-layout table-write transaction vacuum writer-features' },
+    {
+      write: 'delta-types save-warnings table-layout table-write transaction txn-call vacuum writer-features',
+    },
     { commit: 'commit conflicts log-markers staged-write' },
     { read: 'data-files delta-path parquet-source partition-values small-files statistics vacuumed-files' },
     { log: 'actions deletion-vectors history log-files schema snapshot table-files table-log' },

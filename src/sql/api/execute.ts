@@ -1,4 +1,5 @@
 import { atCaller } from '../../rdd/call-site.ts'
+import { withTxn } from '../delta/write/txn-call.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
   QueryHost,
@@ -25,7 +26,7 @@ export interface StatementResult<Row extends object = Record<string, unknown>> e
   table?: Table<Row>
 }
 
-/** The options of `execute`: those of `sql` except `columns`, those of actions, `mergeSchema` and two callbacks. */
+/** The options of `execute`: those of `sql` except `columns`, those of actions, `mergeSchema`, a `txn` and two callbacks. */
 export interface ExecuteOptions<Row extends object = Record<string, unknown>>
   extends Omit<SqlOptions, 'columns'>, ActionOptions {
   /**
@@ -34,6 +35,13 @@ export interface ExecuteOptions<Row extends object = Record<string, unknown>>
    * @default false
    */
   mergeSchema?: boolean
+  /** The name of the application that `txnVersion` belongs to. */
+  txnAppId?: string
+  /**
+   * As in `saveAsTable`: a statement that writes rows records it, even if none changes, and is skipped if its table has
+   * this number or a higher one. The script may write each table once, and cannot drop, rename or restore one.
+   */
+  txnVersion?: number
   /** Called with the `command` of every statement before any runs. If it throws, none runs. */
   onStart?: (commands: readonly StatementCommand[]) => unknown
   /**
@@ -60,7 +68,7 @@ export async function execute<Row extends object>(
     throw sqlInvalid(
       `execute() takes the text of statements, as in execute('insert into t values ($1)', { values: [1] })`,
     )
-  const { onStart, onResult, mergeSchema = false, ...options } = given
+  const { onStart, onResult, mergeSchema = false, txnAppId, txnVersion, ...options } = given
   if (typeof mergeSchema !== 'boolean') throw sqlInvalid('mergeSchema is true or false')
   const { signal, name, taskTimeoutMs, speculation, optimize, tags, ...sqlOptions } = options
   const action: ActionOptions = {
@@ -74,16 +82,19 @@ export async function execute<Row extends object>(
   const scope = registry.scope(text, sqlOptions)
   let last: StatementResult<Row> | undefined
   try {
-    const { runScript } = await import('./query-engine.ts')
-    await runScript<HostedQuery<Row>>(text, scope.options, {
-      ...queryHost<Row>(environment, scope, action),
-      mergeSchema,
-      onStart: commands => onStart?.(commands),
-      onResult: async (report, rows, isLast) => {
-        last = { ...report, ...(rows && { table: rows.table }) }
-        if (onResult !== undefined) await onResult(last)
-        else if (!isLast) await rows?.drain()
-      },
+    await withTxn('execute', { txnAppId, txnVersion }, async call => {
+      const { runScript } = await import('./query-engine.ts')
+      await runScript<HostedQuery<Row>>(text, scope.options, {
+        ...queryHost<Row>(environment, scope, action),
+        ...call,
+        mergeSchema,
+        onStart: commands => onStart?.(commands),
+        onResult: async (report, rows, isLast) => {
+          last = { ...report, ...(rows && { table: rows.table }) }
+          if (onResult !== undefined) await onResult(last)
+          else if (!isLast) await rows?.drain()
+        },
+      })
     })
   } catch (error) {
     throw atCaller(error)

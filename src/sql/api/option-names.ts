@@ -56,6 +56,8 @@ const OWN_OPTIONS = {
       tables: true,
       functions: true,
       mergeSchema: true,
+      txnAppId: true,
+      txnVersion: true,
       onStart: true,
       onResult: true,
     },

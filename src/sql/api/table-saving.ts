@@ -1,6 +1,7 @@
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
+import { withTxn } from '../delta/write/txn-call.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -99,32 +100,40 @@ export async function saveAsTable(
   name: string,
   open: RowsOpener,
   given: TableSaveOptions = {},
-  timeZone = 'UTC',
+  timeZone?: () => Promise<string | undefined>,
 ): Promise<SavedTable> {
   const { overwrite: _overwrite, partitionBy, replaceWhere, values, ...rest } = given
   const options = { name: 'saveAsTable', ...rest }
   if (typeof name !== 'string')
     throw invalid(`saveAsTable() takes the name of a table, as in saveAsTable('sales')`)
-  const [mode, txn] = [tableModeOf(given), txnOf(given)]
+  const mode = tableModeOf(given)
   const names = partitionBy === undefined ? undefined : [partitionBy].flat()
   if (names?.some(each => typeof each !== 'string'))
     throw invalid(`saveAsTable(): partitionBy is a list of column names, such as ['year', 'month']`)
   if (typeof (given.mergeSchema ?? false) !== 'boolean')
     throw invalid('saveAsTable(): mergeSchema is true or false')
   const labels = environment.runner.labels(options)
-  const { rowReplacer, writablePath } = await import('./query-engine.ts')
-  const write: TableWrite = { mode, partitionBy: names, txn }
-  const hostOf = queryHosts.get(environment)!
-  if (replaceWhere !== undefined && mode === 'overwrite')
-    write.replaceWhere = rowReplacer(
-      replaceWhere,
-      hostOf(replaceWhere, timeZone, options),
-      values && { values },
+  return await withTxn('saveAsTable', given, async ({ txn, guard }) => {
+    const { rowReplacer, writablePath } = await import('./query-engine.ts')
+    // These options say what is to happen to whatever the table holds by then.
+    const isRerun =
+      txn !== undefined || given.mergeSchema === true || (replaceWhere !== undefined && mode === 'overwrite')
+    const write: TableWrite = { mode, partitionBy: names, txn, isRerun }
+    const hostOf = queryHosts.get(environment)!
+    if (replaceWhere !== undefined && mode === 'overwrite')
+      write.replaceWhere = rowReplacer(
+        replaceWhere,
+        hostOf(replaceWhere, (await timeZone?.()) ?? 'UTC', options),
+        values && { values },
+      )
+    else if (replaceWhere !== undefined)
+      environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
+    const path = await writablePath(environment.files, name, { signal: options.signal })
+    const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
+    return await guard(context, path, () =>
+      writeToTable(environment, path, open, { ...options, ...write }, labels),
     )
-  else if (replaceWhere !== undefined)
-    environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
-  const path = await writablePath(environment.files, name, { signal: options.signal })
-  return await writeToTable(environment, path, open, { ...options, ...write }, labels)
+  })
 }
 
 function tableModeOf(options: TableSaveOptions): TableWrite['mode'] {
@@ -139,19 +148,6 @@ function tableModeOf(options: TableSaveOptions): TableWrite['mode'] {
   if (mode === 'overwritePartitions')
     throw invalid('saveAsTable(): replaceWhere and an overwrite of partitions exclude each other')
   return mode
-}
-
-function txnOf({ txnAppId: appId, txnVersion: version }: TableSaveOptions): TableWrite['txn'] {
-  if (appId === undefined && version === undefined) return undefined
-  if (
-    typeof appId !== 'string' ||
-    appId === '' ||
-    version === undefined ||
-    !Number.isSafeInteger(version) ||
-    version < 0
-  )
-    throw invalid('saveAsTable(): pass both txnAppId, a name, and txnVersion, a whole number from 0 on')
-  return { appId, version }
 }
 
 export async function writeToTable(

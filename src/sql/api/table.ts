@@ -256,9 +256,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
     // Only `replaceWhere` needs the time zone, and the query of a DataFrame may run jobs before it is known.
-    const query =
-      options?.replaceWhere === undefined ? undefined : await this.#query.get({ signal: options.signal })
-    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, query?.timeZone)
+    const timeZone = async () => (await this.#query.get({ signal: options?.signal })).timeZone
+    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, timeZone)
   }
 
   /**

@@ -1,5 +1,6 @@
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { checkDeclared } from '../delta/write/delta-types.ts'
+import { isRepeated } from '../delta/write/table-write.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import { parseSqlType } from '../duckdb/sql-types.ts'
 import { checkName, findStored, storeView, viewPath, writablePath } from '../sources/catalog/catalog.ts'
@@ -107,15 +108,23 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
     )
   const query = hasQuery ? renamedQuery(script, cursor.query(), names) : emptyQuery(script, columns!)
   const notNull = columns?.filter(({ isNotNull }) => isNotNull).map(({ name }) => name) ?? []
+  // IF NOT EXISTS takes effect once by itself, so it leaves the `txn` to a write that follows it.
+  const takesTxn = mode !== 'ignore'
   return {
     command: 'CREATE TABLE',
     query,
+    writes: takesTxn ? target.path : undefined,
+    unrepeatable:
+      takesTxn && !hasQuery ? 'a CREATE TABLE that has neither IF NOT EXISTS nor a query' : undefined,
     run: async session => {
       const { files, signal } = session
       const { name, fields } = target
       const path = await writablePath(files, name, { signal })
       const left = { ...fields, message: `the table ${name} exists already, and was left as it is` }
-      if (mode !== 'overwrite' && (await loadSnapshot(files, path, { signal })) !== undefined) {
+      const txn = takesTxn ? session.txn : undefined
+      const table = mode === 'overwrite' && !txn ? undefined : await loadSnapshot(files, path, { signal })
+      if (table !== undefined && (await isRepeated(session, table, txn))) return target.skipped(table.version)
+      if (table !== undefined && mode !== 'overwrite') {
         if (mode === 'ignore') return left
         throw target.exists('table', path)
       }
@@ -123,9 +132,9 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
         const given = await rows.columns()
         if (!hasQuery) for (const column of given) checkDeclared(parseSqlType(column.type), column.name)
         const partitionBy = spelledAs(given, partitions)
-        return await rows.write(path, { mode, partitionBy, notNull })
+        return await rows.write(path, { mode, partitionBy, notNull, txn })
       })
-      if (written.skipped) return left
+      if (written.skipped) return takesTxn ? target.skipped(written.version) : left
       const { version, rowCount } = written
       const done = `${version === 0 ? 'created' : 'replaced'} the table ${name}`
       return {

@@ -1,6 +1,7 @@
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
 import { duckTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
+import { isRepeated } from '../delta/write/table-write.ts'
 import { isDay } from '../duckdb/instants.ts'
 import { folded, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
@@ -47,8 +48,10 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
   return {
     command: 'INSERT',
     query: queryWith([]),
+    writes: target.path,
     run: async session => {
       const snapshot = await target.snapshot(session)
+      if (await isRepeated(session, snapshot, session.txn)) return target.skipped(snapshot.version)
       const query = queryWith(isByName ? [] : castsOf(script, rows, typesOf(snapshot, names)))
       const fields = names?.flatMap(name => fieldNamed(snapshot.fields, name) ?? []) ?? snapshot.fields
       const columns = { names: names ?? fields.map(({ name }) => name), isListed: names !== undefined }
@@ -62,13 +65,15 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
           mustExist: true,
           match: byName ? 'name' : (names ?? 'position'),
           mergeSchema: byName && session.mergeSchema,
+          txn: session.txn,
         })
         if (warning !== undefined) session.warn(warning)
         return written
       }
-      const { version, rowCount } = await withTargetTypes(session, query, { fields }, typed =>
+      const { version, rowCount, skipped } = await withTargetTypes(session, query, { fields }, typed =>
         session.withQuery(typed, insert),
       )
+      if (skipped) return target.skipped(version)
       const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`
       return { ...target.fields, version, rowCount, message }
     },

@@ -37,7 +37,7 @@ export function parseRenameTable(cursor: Cursor, target: Target): ParsedStatemen
       message: `renamed the table ${target.name} to ${renamed.name}${advice}`,
     }
   }
-  return { command: 'ALTER TABLE', run }
+  return { command: 'ALTER TABLE', unrepeatable: 'RENAME TO', run }
 }
 
 /** The end of a message that lists the views whose text names a table and, if given, one of these columns. */

@@ -17,6 +17,9 @@ import { Script } from './script.ts'
 import type { Binding } from './select/pins.ts'
 import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
 
+/** A second run would change more, and no table records that there was a first. */
+const UNREPEATABLE: readonly StatementCommand[] = ['DROP TABLE', 'RESTORE', 'COPY']
+
 /** The context of a query within a script. */
 export interface QueryOrigin extends Binding {
   /** The text of the statement that it is part of. @default the query's own */
@@ -89,12 +92,17 @@ class ScriptRun<Query extends ScriptQuery> {
       await this.#inStatement(index, async () =>
         statements.push(parseStatement(new Cursor(this.#script, tokens))),
       )
+    if (this.session.txn !== undefined) this.#checkRepeatable(statements)
     if (this.#hasSeveral) await this.#checkQueries(statements)
     await listener.onStart(statements.map(({ command }) => command))
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const { rows, values, ...report } = await withReruns(() => statement.run(this.session), this.session)
+        const [{ session }, { writes }] = [this, statement]
+        const run = () => withReruns(() => statement.run(session), session)
+        const { rows, values, ...report } = await (writes && session.guard
+          ? session.guard(session, writes, run)
+          : run())
         const bound =
           rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
         await listener.onResult(
@@ -103,6 +111,25 @@ class ScriptRun<Query extends ScriptQuery> {
           index === statements.length - 1,
         )
       })
+  }
+
+  /** With a `txn`, a script must have its effect once, however often it runs. @throws SQL_REFUSED */
+  #checkRepeatable(statements: readonly ParsedStatement[]): void {
+    const written = new Set<string>()
+    for (const [index, { command, writes, unrepeatable }] of statements.entries()) {
+      const refused = (reason: string) =>
+        this.#script.refused(this.#script.statements[index]![0]!.start, reason)
+      if (unrepeatable !== undefined || UNREPEATABLE.includes(command))
+        throw refused(
+          `txnVersion cannot keep ${unrepeatable ?? command} from running twice: run it in a call without txnAppId`,
+        )
+      if (writes === undefined) continue
+      if (written.has(writes))
+        throw refused(
+          `a table takes one write for each txnVersion, and this is the second to ${writes}: combine them, as with MERGE or UNION ALL`,
+        )
+      written.add(writes)
+    }
   }
 
   /** Checks only the syntax, because the tables may not exist yet. */

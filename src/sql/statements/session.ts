@@ -1,6 +1,7 @@
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
 import type { Transaction, WriteContext } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
+import type { TxnCall } from '../delta/write/txn-call.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
 import type { Column, TableVersion } from '../../rdd/plan/fragment.ts'
@@ -51,6 +52,8 @@ export interface StatementReport {
   }
   /** The table's version after the write. */
   version?: number
+  /** True if nothing was written, because the table has the `txnVersion`. Otherwise absent. */
+  skipped?: boolean
 }
 
 /** A query of a script, with the actions that statements run on it. */
@@ -80,7 +83,7 @@ export interface DatasetShape {
 }
 
 /** The context in which statements run. */
-export interface Session extends WriteContext {
+export interface Session extends WriteContext, Partial<TxnCall> {
   meshOnly: boolean
   /** MERGE, and INSERT by name, add the columns that the table lacks. */
   mergeSchema?: boolean
@@ -105,6 +108,10 @@ export interface ParsedStatement {
   query?: EditedText
   /** A query with its expressions, for checks of their syntax if it has no `query`. */
   syntax?: EditedText
+  /** The path of the table whose rows it writes. It records the session's `txn` there, or is skipped. */
+  writes?: string | undefined
+  /** Names a form of its command that no `txn` can keep from running twice. */
+  unrepeatable?: string | undefined
   /** Runs again if it fails with WRITE_CONFLICT. */
   run(session: Session): Promise<Outcome>
 }

@@ -6,7 +6,7 @@ import { located, withPosition } from '../parser/source-text.ts'
 import { isSign } from '../parser/tokens.ts'
 import type { Cursor } from './cursor.ts'
 import type { Script } from './script.ts'
-import type { Session } from './session.ts'
+import type { Outcome, Session } from './session.ts'
 
 /** The table or view that a statement creates, changes or drops. */
 export class Target {
@@ -39,6 +39,12 @@ export class Target {
   /** The target's fields in a `StatementReport`. */
   get fields(): { name?: string; path: string } {
     return this.isPath ? { path: this.path } : { name: this.name, path: this.path }
+  }
+
+  /** The outcome of a write whose `txn` this version of the table has. */
+  skipped(version: number): Outcome {
+    const message = `skipped the write to ${this.name}, which has this txnVersion or a higher one (version ${version})`
+    return { ...this.fields, version, rowCount: 0, skipped: true, message }
   }
 
   invalid(reason: string): ShoalError {

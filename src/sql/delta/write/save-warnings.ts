@@ -96,7 +96,7 @@ export async function skipWarning(
 }
 
 /** Searches the log backwards for a commit that has discarded the rows of `txn`. The record outlives them. */
-async function undoingVersion(
+export async function undoingVersion(
   files: FileResolver,
   { path, version: latest }: Snapshot,
   txn: Txn,

@@ -33,6 +33,8 @@ export interface TableWrite {
   mergeSchema?: boolean | undefined
   /** The write is skipped if the table has this version of the application, or a later one. */
   txn?: Txn | undefined
+  /** Starts again after a conflict. A statement does that as a whole instead. */
+  isRerun?: boolean
   /** Limits an overwrite to some rows. It is called once the new ones are written. */
   replaceWhere?: ((transaction: Transaction, tables: ReplacedTables) => Promise<Replaced>) | undefined
 }
@@ -57,26 +59,31 @@ export async function writeRows(
   open: () => Promise<TableRows>,
 ): Promise<SavedTable> {
   const path = posix.resolve('/', given)
-  const { txn } = write
   const options = { signal: context.signal }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
   const attempt = async (): Promise<SavedTable> => {
     const base = await existingTable(context.files, path, write, options)
-    const isRepeated = txn && (base?.transactions.get(txn.appId)?.version ?? -1) >= txn.version
-    if (base !== undefined && (write.mode === 'ignore' || isRepeated)) {
-      const warning = isRepeated && (await skipWarning(context.files, base, txn, options))
-      if (warning) context.warn(warning)
+    if (base !== undefined && ((await isRepeated(context, base, write.txn)) || write.mode === 'ignore'))
       return { version: base.version, rowCount: 0, skipped: true }
-    }
     checkMode(path, base, write)
     rows ??= stack.use(await open())
     // A writer that loses the race to create the table retries against the existing one.
     return (await writeOnce(context, path, base, write, rows)) ?? (await attempt())
   }
-  // These options say what is to happen to whatever the table holds by then.
-  const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
-  return await (isRerun ? withReruns(attempt, context) : attempt())
+  return await (write.isRerun ? withReruns(attempt, context) : attempt())
+}
+
+/** Whether a write is to be skipped, because the table has its `txn`. It warns unless that is a plain repetition. */
+export async function isRepeated(
+  { files, signal, warn }: WriteContext,
+  table: Snapshot,
+  txn: Txn | undefined,
+): Promise<boolean> {
+  if (txn === undefined || (table.transactions.get(txn.appId)?.version ?? -1) < txn.version) return false
+  const warning = await skipWarning(files, table, txn, { signal })
+  if (warning !== undefined) warn(warning)
+  return true
 }
 
 async function existingTable(

@@ -1,6 +1,7 @@
 import { fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
+import { isRepeated } from '../../delta/write/table-write.ts'
 import { Transaction } from '../../delta/write/transaction.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
@@ -31,6 +32,7 @@ interface Bound {
 export class RowChangeStatement implements ParsedStatement {
   readonly command: (typeof ROW_CHANGES)[number]
   readonly syntax: NonNullable<ParsedStatement['syntax']>
+  readonly writes: string
   readonly #target: Target
   readonly #alias: string
   readonly #prefix: string
@@ -49,6 +51,7 @@ export class RowChangeStatement implements ParsedStatement {
     if (command === 'TRUNCATE') cursor.accept('table')
     else if (command !== 'UPDATE') cursor.expect(command === 'MERGE' ? 'into' : 'from')
     this.#target = new Target(cursor)
+    this.writes = this.#target.path
     if (command === 'TRUNCATE') cursor.end()
     const hasAlias =
       cursor.accept('as') || (cursor.next && !isWord(cursor.next, 'set', 'using', 'where', 'returning'))
@@ -68,6 +71,8 @@ export class RowChangeStatement implements ParsedStatement {
   async run(session: Session): Promise<Outcome> {
     const target = this.#target
     const snapshot = await target.snapshot(session)
+    const { txn } = session
+    if (await isRepeated(session, snapshot, txn)) return target.skipped(snapshot.version)
     using transaction = new Transaction(session, snapshot.path, snapshot)
     const run = new ChangeRun(session, transaction, this.#clauses.start)
     const { change, schema, warnings } =
@@ -86,12 +91,13 @@ export class RowChangeStatement implements ParsedStatement {
       (change.join !== undefined && change.clauses.some(({ side }) => side === 'target'))
     const rowCount = counts.updated + counts.deleted + counts.inserted
     const version =
-      rowCount === 0
+      rowCount === 0 && txn === undefined
         ? snapshot.version
         : (await transaction.commit({
             operation: this.command,
             metrics: metricsOf(this.command, counts),
-            schema,
+            ...(rowCount > 0 && { schema }),
+            txn,
             removes,
             dependsOn: changed => readsAll || run.selectsAny(change, { ...changed, fields }),
           }))!
