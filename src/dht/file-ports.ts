@@ -39,6 +39,8 @@ export interface FileServicePorts {
   /** Resolves when the local replicated state holds everything that was acknowledged anywhere before this call. */
   readBarrier(options?: AbortOptions): Promise<void>
   namespace(): NamespaceView
+  /** Calls the listener after each entry that is applied here, and after a snapshot is installed. */
+  onStateChange(listener: () => void): void
   slots(): SlotView
   /** The members as placement sees them, dead or alive. */
   peers(): readonly RingPeer[]

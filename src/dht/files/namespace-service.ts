@@ -1,4 +1,6 @@
-import type { PeerId, Transport } from '../../base/index.ts'
+import { randomUUID } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
+import { ShoalError, withDeadline, type PeerId, type Transport } from '../../base/index.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { replicationStatus, type ReplicationHealth } from '../messages/block-messages.ts'
 import { fileLocate, fileLocateSmall, type PartitionPlace } from '../messages/file-messages.ts'
@@ -11,11 +13,15 @@ import {
   namespaceRm,
   namespaceStat,
   namespaceUsage,
+  namespaceWatch,
 } from '../messages/namespace-messages.ts'
 import type { SessionSeq } from '../namespace/namespace-commands.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { AdminService } from './admin-service.ts'
 import { handleRead } from './reads.ts'
+
+/** After `holdMs` a client asks again, which fails at a peer that is cut off. Beyond the bound, clients get BUSY and poll. */
+const WATCHES = { holdMs: 10_000, waitingMax: 256 } as const
 
 /** Serves the metadata operations on files and directories. */
 export class NamespaceService {
@@ -67,6 +73,17 @@ export class NamespaceService {
     })
     handleRead(transport, this.#ports, namespaceStat, (namespace, { head }) => namespace.stat(head.path))
     handleRead(transport, this.#ports, namespaceUsage, (namespace, { head }) => namespace.usage(head.path))
+    const changes = new EventEmitter().setMaxListeners(0)
+    this.#ports.onStateChange(() => changes.emit('change'))
+    handleRead(transport, this.#ports, namespaceWatch, async (_, { head: { path, since }, signal }) => {
+      const current = (): string => this.#ports.namespace().revisionOf(path, randomUUID)
+      if (current() === since && changes.listenerCount('change') >= WATCHES.waitingMax)
+        throw new ShoalError('BUSY', { what: 'watches', limit: WATCHES.waitingMax })
+      using held = withDeadline('a watch', WATCHES.holdMs, signal)
+      while (current() === since && !held.aborted)
+        await once(changes, 'change', { signal: held }).catch(() => {})
+      return { revision: current() }
+    })
     transport.handle(replicationStatus, ({ head }) => replicationHealth(this.#ports, head.worstMax))
     handleRead(transport, this.#ports, fileLocate, (namespace, { head }) => {
       const { path, startAt = 0, limit = PAGE_MAX } = head

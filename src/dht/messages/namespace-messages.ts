@@ -64,6 +64,14 @@ export const namespaceStat = message({
   reply: fileStatus.extend({ asOf }),
 })
 
+/** A long poll. It is answered when the revision differs from `since`, or else after some seconds. Since 0.5.0. */
+export const namespaceWatch = message({
+  name: 'dht.namespace.watch',
+  from: 'everyone',
+  request: z.object({ path, since: z.string().optional(), consistency }),
+  reply: z.object({ revision: z.string(), asOf }),
+})
+
 export const namespaceMv = message({
   name: 'dht.namespace.mv',
   from: 'everyone',

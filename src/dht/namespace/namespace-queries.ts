@@ -4,6 +4,7 @@ import { FILE_DEFAULTS } from '../config.ts'
 import { pageOf } from './tree/sorted-name-cache.ts'
 import { entriesOf, lookUp } from './tree/lookup.ts'
 import {
+  ancestors,
   idOf,
   isNative,
   sumsOf,
@@ -59,6 +60,18 @@ export class NamespaceQueries implements NamespaceView {
     } catch {
       return false
     }
+  }
+
+  revisionOf(path: string, newId: () => string): string {
+    const names = pathNames(path)
+    // The content of a snapshot never changes.
+    if (names.includes(SNAPSHOT_NAME)) return `${this.exists(path)} ${this.#state.snapshots.lastSeq}`
+    const node = this.#state.tree.tryFind(names)
+    const directory = node?.kind === 'file' ? node.parent : node
+    if (directory === undefined) return 'missing'
+    // A listing finds nothing while an ancestor is moved away, so its return is a change too.
+    const linkedAt = ancestors(directory).reduce((last, above) => Math.max(last, above.linkedAt), 0)
+    return `${(directory.revision ??= newId())} ${linkedAt}`
   }
 
   list(

@@ -7,8 +7,8 @@ const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANC
 export interface FailoverOptions extends AbortOptions {
   /** @default FAILOVER.triesMax */
   triesMax?: number
-  /** An additional error code to retry on. */
-  alsoRetryOn?: ErrorCode
+  /** Additional error codes to retry on. */
+  alsoRetryOn?: ErrorCode | readonly ErrorCode[]
 }
 
 /**
@@ -16,7 +16,7 @@ export interface FailoverOptions extends AbortOptions {
  */
 export async function withFailover<T>(
   request: () => Promise<T>,
-  { signal, triesMax = FAILOVER.triesMax, alsoRetryOn }: FailoverOptions,
+  { signal, triesMax = FAILOVER.triesMax, alsoRetryOn = [] }: FailoverOptions,
 ): Promise<T> {
   let backoff: Backoff | undefined
   for (let tries = 1; ; tries++) {
@@ -24,9 +24,7 @@ export async function withFailover<T>(
       return await request()
     } catch (error) {
       signal?.throwIfAborted()
-      const isRetryable =
-        PEER_GONE.some(code => hasCode(error, code)) ||
-        (alsoRetryOn !== undefined && hasCode(error, alsoRetryOn))
+      const isRetryable = [PEER_GONE, alsoRetryOn].flat().some(code => hasCode(error, code))
       if (tries >= triesMax || !isRetryable) throw error
       backoff ??= new Backoff({ minMs: FAILOVER.retryMs * slowdown(), maxMs: FAILOVER.retryMaxMs })
       await backoff.wait({ signal })

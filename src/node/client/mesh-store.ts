@@ -1,17 +1,28 @@
 import { posix } from 'node:path'
-import { collect, type AbortOptions } from '../../base/index.ts'
-import type { FileClient } from '../../dht/client.ts'
-import type { FileStore, PlaceOptions, StoreEntry } from '../../rdd/client.ts'
+import { collect, hasCode, sleep, type AbortOptions } from '../../base/index.ts'
+import { namespaceWatch, type FileClient } from '../../dht/client.ts'
+import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from '../../rdd/client.ts'
+import { withFailover } from '../access/failover.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
+import { SESSION_FILES } from '../config.ts'
 import { unlessMissing } from '../files/tree.ts'
 
 /** Files are read into memory. */
 const FILE_BYTES_MAX = 256 * 2 ** 20
+/** A peer answers a watch well within `timeoutMs`. One of 0.4.0 cannot, so a pause stands in. */
+const WAITS = { timeoutMs: 20_000, fallbackMs: 3_000, sessionPollMs: 250 } as const
 
 export class MeshStore implements FileStore {
+  /** Ends the calls that wait. */
+  readonly closed = new AbortController()
   readonly #files: FileClient
+  readonly #access: MeshAccess
+  readonly #session: string
 
-  constructor(files: FileClient) {
+  constructor(files: FileClient, access: MeshAccess, session: string) {
     this.#files = files
+    this.#access = access
+    this.#session = session
   }
 
   async list(directory: string, { signal }: AbortOptions = {}): Promise<StoreEntry[]> {
@@ -44,7 +55,40 @@ export class MeshStore implements FileStore {
     return (await unlessMissing(this.#files.rm(path, { ...options, recursive: true }))) !== undefined
   }
 
+  async watch(path: string, since: string | undefined, options: AbortOptions = {}): Promise<string> {
+    const signal = AbortSignal.any([this.closed.signal, options.signal ?? []].flat())
+    const limits = { signal, timeoutMs: WAITS.timeoutMs }
+    const poll = () => this.#access.callAttached(namespaceWatch, { path, since }, limits)
+    const alsoRetryOn = ['NO_QUORUM', 'TIMEOUT', 'BUSY', 'DISK_FULL'] as const
+    for (;;) {
+      const reply = await withFailover(poll, { signal, triesMax: Infinity, alsoRetryOn }).catch(unlessOld)
+      if (reply === undefined && since !== undefined) await sleep(WAITS.fallbackMs, { signal })
+      if (reply === undefined || reply.head.revision !== since) return reply?.head.revision ?? 'unknown'
+    }
+  }
+
+  async hasSessionEnded(path: string, { signal }: AbortOptions = {}): Promise<boolean> {
+    const { folder, sweepsMin, sweepEveryMs } = SESSION_FILES
+    const [session = ''] = posix.relative(folder, path).split('/')
+    if (session === this.#session) return false
+    // With a leader of 0.4.0, the only sign is that the sweeper removes the session's directory by then.
+    const untilMs = performance.now() + (sweepsMin + 1) * sweepEveryMs
+    const ask = () => this.#access.callLeader(checkSession, { session }, { signal }).catch(unlessOld)
+    const first = await ask()
+    for (let status = first; status?.hasEnded !== true; status = await ask()) {
+      if (!(await unlessMissing(this.#files.stat(`${folder}/${session}`, { signal })))) break
+      const hasRenewed = status?.renewedMs !== undefined && status.renewedMs !== first?.renewedMs
+      if (hasRenewed || performance.now() >= untilMs) return false
+      await sleep(WAITS.sessionPollMs, { signal })
+    }
+    return true
+  }
+
   async trash(options: AbortOptions = {}): Promise<{ path: string; trashPath: string }[]> {
     return await this.#files.trash(options)
   }
+}
+
+function unlessOld(error: unknown): undefined {
+  if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
 }

@@ -1,4 +1,4 @@
-import { toWire, withDeadline, type AbortOptions, type Logger } from '../../base/index.ts'
+import { ShoalError, toWire, withDeadline, type AbortOptions, type Logger } from '../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkOptionsOf,
@@ -71,6 +71,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   readonly #control: MeshControl
   readonly #client: JobClient
   readonly #sessionFiles: SessionFiles
+  readonly #store: MeshFiles['store']
   readonly #log: Logger
   readonly #detached: DetachedClient
   readonly #onWarning: (text: string) => void
@@ -126,6 +127,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     this.#control = control
     this.#client = client
     this.#sessionFiles = sessionFiles
+    this.#store = files.store
     this.#detached = detached
     this.#log = log
     let collected: Promise<void> | undefined
@@ -320,8 +322,9 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     return this.#client.onEvent(listener)
   }
 
-  /** Rejects running jobs with JOB_CANCELLED. @internal */
+  /** Rejects running jobs with JOB_CANCELLED, and ends the waits of loops. @internal */
   async closeJobs(): Promise<void> {
+    this.#store.closed.abort(new ShoalError('CANCELLED', { what: 'a loop' }, 'the mesh was closed'))
     await Promise.all([this.#client.close(), this.#removeCheckpoints()])
   }
 

@@ -58,6 +58,10 @@ export function filePorts(parts: {
       }
     },
     namespace: () => state.namespace,
+    onStateChange(listener) {
+      meshLog.onApplied(listener)
+      meshLog.onRestored(listener)
+    },
     slots: () => state.slots,
     peers: () => members.placed().filter(member => member.state !== 'left'),
     isAlive: peer => members.isAlive(peer),

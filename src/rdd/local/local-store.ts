@@ -2,7 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { posix } from 'node:path'
 import { invalidPath, ShoalError } from '../../base/errors.ts'
 import { alreadyExists, isADirectory, notADirectory, notFound } from '../../base/path-errors.ts'
+import { sleep, type AbortOptions } from '../../base/time/deadline.ts'
 import type { FileStore, PlaceOptions, StoreEntry } from '../plan/file-store.ts'
+
+const WATCH_POLL_MS = 5
 
 interface Version {
   fileId: string
@@ -21,10 +24,19 @@ interface Status extends Partial<Version> {
 /** Contents by path, each with the version that it got when it was first stored. */
 export class VersionedContents extends Map<string, Uint8Array> {
   readonly #versions = new WeakMap<Uint8Array, Version>()
+  /** The number of writes so far. */
+  writes = 0
+  isClosed = false
 
   override set(path: string, content: Uint8Array, fileId = randomBytes(16).toString('hex')): this {
     if (!this.#versions.has(content)) this.#versions.set(content, { fileId, modifiedMs: Date.now() })
+    this.writes++
     return super.set(path, content)
+  }
+
+  override clear(): void {
+    this.isClosed = true
+    super.clear()
   }
 
   versionOf(content: Uint8Array): Version {
@@ -65,6 +77,15 @@ export class LocalStore implements FileStore {
 
   async read(path: string): Promise<Uint8Array | undefined> {
     return this.#contents.get(path)
+  }
+
+  /** Any change wakes it, also one elsewhere. A removal changes the size. */
+  async watch(_path: string, since: string | undefined, options: AbortOptions = {}): Promise<string> {
+    for (; !this.#contents.isClosed; await sleep(WATCH_POLL_MS, options)) {
+      const revision = `${this.#contents.writes} ${this.#contents.size}`
+      if (revision !== since) return revision
+    }
+    throw new ShoalError('CANCELLED', { what: 'a loop' }, 'the mesh was closed')
   }
 
   /** @throws NOT_FOUND, NOT_A_DIRECTORY */

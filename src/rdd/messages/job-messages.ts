@@ -76,6 +76,14 @@ export const renewLease = message({
   reply: z.object({ unknown: z.array(z.string()) }),
 })
 
+/** Asks about another program's session. `renewedMs` is its last renewal with this leader, by its clock. Since 0.5.0. */
+export const checkSession = message({
+  name: 'rdd.session.check',
+  from: 'everyone',
+  request: z.object({ session: z.string() }),
+  reply: z.object({ hasEnded: z.boolean(), renewedMs: z.number().optional() }),
+})
+
 /** Drops cached partitions. Best effort: any that remain are dropped when the session ends. */
 export const unpersist = message({
   name: 'rdd.cache.unpersist',

@@ -31,7 +31,7 @@ export interface FileStore {
    * @param since The result of an earlier call. Without it, the call returns at once.
    * @returns a token for the directory's present state
    */
-  watch?(directory: string, since: string | undefined, options?: AbortOptions): Promise<string>
+  watch(directory: string, since: string | undefined, options?: AbortOptions): Promise<string>
   /** Whether the program that got this path from `newResultPath` has died or is cut off. Waits until that is known. */
   hasSessionEnded?(path: string, options?: AbortOptions): Promise<boolean>
   /** What was removed, and where it is now; oldest first. */

@@ -208,6 +208,7 @@ export class DhtMesh implements AsyncDisposable {
       },
       readBarrier: async () => this.#needQuorum(),
       namespace: () => this.namespace,
+      onStateChange: listener => void this.listeners.push(listener),
       slots: () => this.slots,
       peers: () => this.ring(),
       isAlive: peer => !this.#dead.has(peer),

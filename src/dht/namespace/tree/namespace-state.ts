@@ -173,6 +173,7 @@ export class NamespaceState {
     for (const above of ancestors(parent)) {
       addSums(above.sums, before, -1)
       addSums(above.sums, after)
+      above.revision = undefined
     }
     return changed
   }

@@ -13,6 +13,7 @@ export class NamespaceTree {
   readonly root: DirectoryNode = newDirectory('', 0)
   readonly #snapshots: Snapshots
   readonly #order = new SortedNameCache()
+  #links = 0
 
   constructor(snapshots: Snapshots) {
     this.#snapshots = snapshots
@@ -113,11 +114,13 @@ export class NamespaceTree {
     this.#order.added(parent, node.name)
     parent.modifiedMs = timeMs
     node.parent = parent
+    if (node.kind === 'directory') node.linkedAt = ++this.#links
     const sums = sumsOf(node)
     let reachBytes = node.kind === 'directory' ? node.reachBytes : 0
     let { name } = node
     for (let above: DirectoryNode | undefined = parent; above !== undefined; above = above.parent) {
       addSums(above.sums, sums)
+      above.revision = undefined
       reachBytes += utf8Bytes(name) + 1
       above.reachBytes = Math.max(above.reachBytes, reachBytes)
       name = above.name
@@ -134,7 +137,10 @@ export class NamespaceTree {
     parent.modifiedMs = timeMs
     node.parent = undefined
     const sums = sumsOf(node)
-    for (const above of ancestors(parent)) addSums(above.sums, sums, -1)
+    for (const above of ancestors(parent)) {
+      addSums(above.sums, sums, -1)
+      above.revision = undefined
+    }
     return inSnapshot
   }
 

@@ -70,6 +70,10 @@ export interface DirectoryNode {
   versions: DirectoryVersion[] | undefined
   /** No snapshot up to this one needs a new version: the directory, or its last version, was made after it. */
   savedSeq: number
+  /** Set when a watch reads it, and cleared by every change below. Like `linkedAt`, it is neither stored nor replicated. */
+  revision: string | undefined
+  /** A sequence number of the last time that the directory was put into a parent. */
+  linkedAt: number
 }
 
 export type TreeNode = FileNode | DirectoryNode
@@ -128,6 +132,8 @@ export function newDirectory(name: string, modifiedMs: number, savedSeq = 0): Di
     pins: undefined,
     versions: undefined,
     savedSeq,
+    revision: undefined,
+    linkedAt: 0,
   }
 }
 

@@ -6,6 +6,7 @@ import {
   moveRequester,
   NAME_MAX,
   REASON_MAX,
+  SCHEDULER,
   Scheduler,
   type Inventory,
   type JobChange,
@@ -67,6 +68,8 @@ export class JobLeader {
   readonly #recorder: JobRecorder
   readonly #packages: PackageCheck
   readonly #timers: LeaderTimers
+  readonly #beganMs: number
+  readonly #renewedMs = new Map<string, number>()
   /** Runs until the next batch of log entries and of commands to executors is sent. */
   #batchTimer: NodeJS.Timeout | undefined
   #stopped = false
@@ -79,6 +82,7 @@ export class JobLeader {
       onTick: () => this.#tick(),
       onWake: () => this.step({ type: 'woken' }),
     })
+    this.#beganMs = this.#timers.nowMs()
     this.#orphans = new Set(ports.listedAsRunning())
     this.#recorder = new JobRecorder(ports)
     this.#packages = new PackageCheck(ports)
@@ -233,12 +237,19 @@ export class JobLeader {
 
   /** Renews the lease of a session. @returns those of its jobs that this leader does not know */
   renew(session: string, jobs: string[], begun: number): string[] {
+    this.#renewedMs.set(session, this.#timers.nowMs())
     this.step({ type: 'lease-renewed', session, jobs, begun })
     return jobs.filter(jobId => !this.#scheduler.hasJob(jobId))
   }
 
   knowsSession(session: string): boolean {
     return this.#scheduler.hasSession(session)
+  }
+
+  /** A session that this leader does not know has a whole lease from the start of the term to renew. */
+  sessionStatus(session: string): { hasEnded: boolean; renewedMs: number | undefined } {
+    const isOverdue = this.#timers.nowMs() - this.#beganMs >= SCHEDULER.leaseMs * slowdown()
+    return { hasEnded: isOverdue && !this.knowsSession(session), renewedMs: this.#renewedMs.get(session) }
   }
 
   list(): { jobId: string; name: string; progress: JobProgress }[] {
@@ -356,6 +367,7 @@ export class JobLeader {
         this.#forget(effect.peers, effect.jobId)
         break
       case 'forget-session':
+        this.#renewedMs.delete(effect.session)
         this.cache.dropSession(effect.session)
         backend.send(forgetSession, { term, session: effect.session }, effect.peers)
         break

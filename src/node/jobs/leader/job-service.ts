@@ -11,6 +11,7 @@ import {
 import {
   cancelJob,
   checkProgram,
+  checkSession,
   closeJob,
   dropBroadcast,
   dropCached,
@@ -126,6 +127,10 @@ export class JobService {
     transport.handle(renewLease, ({ head: { session, jobs, begun } }) => ({
       unknown: this.#required().renew(session, jobs, begun),
     }))
+    transport.handle(checkSession, ({ head: { session } }) => {
+      const status = this.#required().sessionStatus(session)
+      return this.#fence(session) === undefined ? status : { hasEnded: true }
+    })
     transport.handle(dropBroadcast, ({ head }) => {
       const { backend, term } = this.#required()
       backend.send(forgetBroadcast, { term, ...head })

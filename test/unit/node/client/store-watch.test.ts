@@ -1,0 +1,139 @@
+import { setImmediate } from 'node:timers/promises'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { ShoalError } from '../../../../src/base/index.ts'
+import { namespaceWatch } from '../../../../src/dht/client.ts'
+import { MeshStore } from '../../../../src/node/client/mesh-store.ts'
+import { createLocal } from '../../../../src/node/local/create-local.ts'
+import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
+
+afterEach(() => void vi.useRealTimers())
+
+async function onMesh() {
+  const mesh = await DhtMesh.start(['alice'])
+  const [fs, { call }] = [mesh.client('alice'), mesh.port('alice')]
+  const store = new MeshStore(fs, { callAttached: call }, 'own')
+  const close = async () => store.closed.abort(new Error('the mesh was closed'))
+  return {
+    mesh,
+    call,
+    fs,
+    store,
+    close,
+    [Symbol.asyncDispose]: () => close().then(() => mesh[Symbol.asyncDispose]()),
+  }
+}
+
+async function inMemory() {
+  const local = createLocal()
+  const close = () => local.close()
+  return { fs: local.fs, store: local.files.store, close, [Symbol.asyncDispose]: close }
+}
+
+/** Lets the messages of the in-memory network arrive. */
+async function isPending(promise: Promise<unknown>): Promise<boolean> {
+  let pending = true
+  void promise.catch(() => {}).then(() => (pending = false))
+  for (let turn = 0; turn < 20; turn++) await setImmediate()
+  return pending
+}
+
+describe.each([
+  ['the mesh', onMesh],
+  ['a local context', inMemory],
+])('a watch of %s', (_name, open) => {
+  test('wakes for each change below its directory', async () => {
+    await using context = await open()
+    const { fs, store } = context
+    const changes = [
+      () => fs.put('/a/in/deep/f', 'one\n', { parents: true }),
+      () => fs.append('/a/in/deep/f', 'two\n'),
+      () => fs.put('/a/in/deep/f', 'ONE\nTWO\n', { overwrite: true }),
+      () => fs.rename('/a/in/deep/f', '/a/in/deep/g'),
+      () => fs.rename('/a', '/b'),
+      () => fs.rename('/b', '/a'),
+      () => fs.rm('/a', { recursive: true }),
+    ]
+    for (const [at, change] of changes.entries()) {
+      const before = await store.watch('/a/in', undefined)
+      const waiting = store.watch('/a/in', before)
+      expect(await isPending(waiting), `before change ${at}`).toBe(true)
+      await change()
+      expect(await waiting).not.toBe(before)
+    }
+  })
+
+  test('returns at once if an ancestor was moved away and back since the token', async () => {
+    await using context = await open()
+    const { fs, store } = context
+    await fs.put('/a/in/f', '', { parents: true })
+    const before = await store.watch('/a/in', undefined)
+    await fs.rename('/a', '/b')
+    await fs.rename('/b', '/a')
+    expect(await store.watch('/a/in', before)).not.toBe(before)
+  })
+
+  test('wakes when the path is a file that grows', async () => {
+    await using context = await open()
+    const { fs, store } = context
+    await fs.put('/f', 'one\n')
+    const before = await store.watch('/f', undefined)
+    const waiting = store.watch('/f', before)
+    await fs.append('/f', 'two\n')
+    expect(await waiting).not.toBe(before)
+  })
+
+  test('ends with its signal, and when the context is closed', async () => {
+    await using context = await open()
+    const { store } = context
+    const [since, controller] = [await store.watch('/in', undefined), new AbortController()]
+    const [aborted, closed] = [store.watch('/in', since, controller), store.watch('/in', since)]
+    expect(await isPending(aborted)).toBe(true)
+    controller.abort(new Error('enough'))
+    await expect(aborted).rejects.toThrow('enough')
+    await Promise.all([expect(closed).rejects.toThrow('mesh was closed'), context.close()])
+  })
+})
+
+describe('a watch of the mesh', () => {
+  test('is not woken by a repair or a change elsewhere, but by the installation of a snapshot', async () => {
+    await using context = await onMesh()
+    const { mesh, fs, store } = context
+    await fs.put('/in/f', 'one', { parents: true })
+    const waiting = store.watch('/in', await store.watch('/in', undefined))
+    await fs.put('/inbox/f', 'one', { parents: true })
+    const [{ blockId }] = mesh.namespace.blocksOf('/in/f')
+    const { id } = await mesh.join('bob')
+    expect(mesh.apply({ type: 'report-holders', blocks: [{ blockId, add: [id] }] })).toMatchObject({
+      changed: 1,
+    })
+    expect(await isPending(waiting)).toBe(true)
+    mesh.namespace.restore(mesh.namespace.snapshot())
+    for (const listener of mesh.listeners) listener()
+    expect(await isPending(waiting)).toBe(false)
+  })
+
+  test('is refused as BUSY beyond the bound, while other requests are served', async () => {
+    await using context = await onMesh()
+    const { call, fs, store } = context
+    const head = { path: '/in', since: await store.watch('/in', undefined) }
+    const polls = Array.from({ length: 256 }, () => call(namespaceWatch, head))
+    await expect(call(namespaceWatch, head)).rejects.toMatchObject({ code: 'BUSY' })
+    await fs.mkdir('/in')
+    await Promise.all(polls)
+  })
+
+  test('outlasts elections and restarts, and pauses instead at a peer of 0.4.0', async () => {
+    vi.useFakeTimers()
+    const failures = ['NO_QUORUM', 'CONNECTION_LOST', ...Array(50).fill('UNREACHABLE')]
+    const callAttached = async () =>
+      Promise.reject(new ShoalError(failures.shift() ?? 'UNKNOWN_MESSAGE', {}, ''))
+    const store = new MeshStore({}, { callAttached }, 'own')
+    const first = store.watch('/in', undefined)
+    await vi.runAllTimersAsync()
+    const startMs = Date.now()
+    const second = store.watch('/in', await first)
+    await vi.runAllTimersAsync()
+    await second
+    expect([failures.length, Date.now() - startMs]).toEqual([0, 3_000])
+  })
+})
