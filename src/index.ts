@@ -46,7 +46,9 @@ export type {
 } from './rdd/index.ts'
 export type {
   ExecuteOptions,
+  FileBatch,
   LocalOptions,
+  NewFilesOptions,
   SqlOptions,
   StatementResult,
   TableOptions,

@@ -30,6 +30,16 @@ export function hiddenFrom(pattern: string): (path: string) => boolean {
   return path => !namesHidden && path.split('/').slice(fixed).some(isHidden)
 }
 
+/** Separates the literal directory that a pattern begins with from the rest. A plain path has no rest. */
+export function splitPattern(pattern: string): { directory: string; rest: string } {
+  const names = pattern.split('/')
+  const rest = names.some(isPattern) ? names.splice(names.findIndex(isPattern)) : []
+  return {
+    directory: unescapeGlob(`${names.join('/')}/`).replace(/(?<=[^:/])\/+$/, ''),
+    rest: rest.join('/'),
+  }
+}
+
 /** The pattern that matches only this path. */
 export function escapeGlob(path: string): string {
   return path.replaceAll(/[\\*?[\]{}]/g, '\\$&')

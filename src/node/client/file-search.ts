@@ -89,27 +89,36 @@ export function serveFindFiles(
   })
 }
 
-/**
- * Expands a directory to the files below it, sorted by name and without hidden ones (`_…`, `.…`), and a pattern to its
- * distinct matches.
- */
 export async function search(
   client: FileClient,
   given: Search,
   options: SearchOptions,
 ): Promise<SearchResult> {
-  const { onProgress, ...read } = options
-  const { path } = given
+  return await describe(client, await visibleFiles(client, given.path, options), given, options)
+}
+
+/**
+ * Expands a directory to the files below it, sorted by name and without hidden ones (`_…`, `.…`), and a pattern to its
+ * distinct matches.
+ */
+export async function visibleFiles(
+  client: Pick<FileClient, 'ls' | 'stat'>,
+  path: string,
+  { onProgress, ...read }: SearchOptions,
+): Promise<FileEntry[]> {
   const entries = new Map<string, FileEntry>()
   const isOut = isPattern(path) ? hiddenFrom(path) : () => false
   for (const entry of await expandPattern(client, path, read)) {
     if (isOut(entry.path)) continue
-    for await (const file of entry.type === 'file' ? [entry] : visibleBelow(client, entry.path, read)) {
-      entries.set(file.path, file)
-      onProgress?.()
-    }
+    if (entry.type === 'file') entries.set(entry.path, entry)
+    // A pattern that ends so has matched all descendants.
+    else if (!/\/\*\*(?:\/\*)?$/.test(path))
+      for await (const file of visibleBelow(client, entry.path, read)) {
+        entries.set(file.path, file)
+        onProgress?.()
+      }
   }
-  return await describe(client, [...entries.values()], given, options)
+  return [...entries.values()]
 }
 
 /** Finds each file's version, blocks and compression. */
@@ -225,7 +234,7 @@ async function sampleOf(
 
 /** Yields the files below a directory in name order, skipping hidden files and directories (`_…`, `.…`). */
 export async function* visibleBelow(
-  files: FileClient,
+  files: Pick<FileClient, 'ls'>,
   path: string,
   options: ReadOptions,
 ): AsyncGenerator<FileEntry, void> {

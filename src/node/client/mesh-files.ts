@@ -26,7 +26,7 @@ import {
 } from '../../rdd/client.ts'
 import { PEER, SESSION_FILES } from '../config.ts'
 import { unescapeGlob } from '../../base/glob.ts'
-import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.ts'
+import { isLocalPath, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
 import { refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
@@ -35,12 +35,15 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
 import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshFile } from './file-search.ts'
 import { MeshStore } from './mesh-store.ts'
+import { meshVersions } from './mesh-versions.ts'
 
 type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
 
 /** Resolves the input files of datasets, and stages and commits their output. */
 export class MeshFiles implements FileResolver {
   readonly store: MeshStore
+  readonly versionsOf = async (path: string) =>
+    isLocalPath(path) ? localVersions : meshVersions(this.#files)
   readonly #files: FileClient
   readonly #access: MeshAccess
   readonly #session: string
@@ -65,7 +68,7 @@ export class MeshFiles implements FileResolver {
   ) {
     this.#holdEveryMs = holdEveryMs
     this.#files = files
-    this.store = new MeshStore(files)
+    this.store = new MeshStore(files, access, session)
     this.#access = access
     this.#finder = new FileFinder(files, access)
     this.#session = session

@@ -29,10 +29,18 @@ export async function checksumOf(
     onBytes?.(sizeBytes)
     return { path, algorithm: 'SHA-256', value: only.sha256, sizeBytes }
   }
+  const value = await sha256Of(files.get(path, { ...reading, fileId, end: sizeBytes }), onBytes)
+  return { path, algorithm: 'SHA-256', value, sizeBytes }
+}
+
+export async function sha256Of(
+  chunks: AsyncIterable<Uint8Array>,
+  onBytes?: (bytes: number) => void,
+): Promise<string> {
   const hash = createHash('sha256')
-  for await (const chunk of files.get(path, { ...reading, fileId, end: sizeBytes })) {
+  for await (const chunk of chunks) {
     hash.update(chunk)
     onBytes?.(chunk.length)
   }
-  return { path, algorithm: 'SHA-256', value: hash.digest('hex'), sizeBytes }
+  return hash.digest('hex')
 }

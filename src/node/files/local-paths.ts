@@ -1,15 +1,19 @@
 import { existsSync } from 'node:fs'
 import { glob, readdir, stat } from 'node:fs/promises'
 import { isAbsolute, join, resolve, sep } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
-import { hiddenFrom, isHidden, isPattern, unescapeGlob } from '../../base/glob.ts'
-import { localFailure } from './local-file.ts'
+import { hiddenFrom, isHidden, isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
+import type { FileVersions } from '../../rdd/client.ts'
+import { sha256Of } from './checksum.ts'
+import { localFailure, readLocal } from './local-file.ts'
 
 /** One version of a local file. */
 export interface LocalVersion {
   /** Absolute. */
   path: string
   sizeBytes: number
+  modifiedMs: number
   /** Changes whenever the content may have changed. */
   version: string
 }
@@ -24,12 +28,31 @@ export function isLocalPath(path: string): boolean {
  * (`_…`, `.…`) in directories are skipped.
  * @throws LOCAL_FILE
  */
-export async function localFiles(path: string): Promise<LocalVersion[]> {
+export async function localFiles(path: string, mayBeMissing = false): Promise<LocalVersion[]> {
   const pattern = onThisMachine(path)
   const named = isPattern(pattern) ? await matching(pattern) : [resolve(unescapeGlob(pattern))]
-  if (named.length === 0) throw refused(path, 'nothing here matches it')
-  const files = await Promise.all(named.map(each => filesAt(each)))
+  if (named.length === 0 && !mayBeMissing) throw refused(path, 'nothing here matches it')
+  const files = await Promise.all(named.map(each => filesAt(each, mayBeMissing)))
   return [...new Map(files.flat().map(file => [file.path, file])).values()]
+}
+
+/** A file is read once for its digest, and again only if its version changes. */
+export const localVersions: FileVersions = {
+  async list(pattern) {
+    const files = await localFiles(pattern, true)
+    return files.map(file => ({ ...file, path: pathToFileURL(file.path).href, stamp: file.version }))
+  },
+  identify: (files, { signal }) =>
+    Array.fromAsync(files, async ({ path, stamp, digest }) => {
+      const [now] = await filesAt(fileURLToPath(path), true)
+      if (now?.path !== fileURLToPath(path)) return undefined
+      if (digest === undefined || now.version !== stamp)
+        digest = (await sha256Of((await readLocal(now.path)).bytes, () => signal?.throwIfAborted())).slice(
+          0,
+          32,
+        )
+      return { path, sizeBytes: now.sizeBytes, stamp: now.version, digest }
+    }),
 }
 
 /** The first names in the directory of a `file:` path, sorted. None if it cannot be listed. */
@@ -85,26 +108,35 @@ export function onThisMachine(path: string): string {
 
 async function matching(pattern: string): Promise<string[]> {
   const found: string[] = []
-  for await (const path of glob(pattern)) found.push(resolve(path))
+  // Node's patterns have no escapes, so the literal directory is passed apart.
+  const { directory, rest } = splitPattern(isAbsolute(pattern) ? pattern : `./${pattern}`)
+  for await (const path of glob(rest, { cwd: directory })) found.push(resolve(directory, path))
   const isOut = hiddenFrom(resolve(pattern).replaceAll(sep, '/'))
   return found.filter(path => !isOut(path.replaceAll(sep, '/'))).sort()
 }
 
 /** @param above The ancestor directories, to detect symlink cycles. */
-async function filesAt(path: string, above: readonly string[] = []): Promise<LocalVersion[]> {
+async function filesAt(
+  path: string,
+  mayBeMissing = false,
+  above: readonly string[] = [],
+): Promise<LocalVersion[]> {
   try {
     const found = await stat(path)
     if (found.isFile()) {
       const version = `${found.dev}.${found.ino} ${found.size} ${found.mtimeMs}`
-      return [{ path, sizeBytes: found.size, version }]
+      return [{ path, sizeBytes: found.size, modifiedMs: found.mtimeMs, version }]
     }
     if (!found.isDirectory()) throw new Error('it is neither a file nor a directory')
     const directory = `${found.dev}.${found.ino}`
     if (above.includes(directory)) return []
     const names = (await readdir(path)).filter(name => !isHidden(name)).sort()
-    const files = await Promise.all(names.map(name => filesAt(join(path, name), [...above, directory])))
+    const files = await Promise.all(
+      names.map(name => filesAt(join(path, name), mayBeMissing, [...above, directory])),
+    )
     return files.flat()
   } catch (error) {
+    if (mayBeMissing && error instanceof Error && 'code' in error && error.code === 'ENOENT') return []
     throw localFailure(path, 'read', error)
   }
 }

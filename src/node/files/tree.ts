@@ -1,6 +1,12 @@
 import { ignoring, ShoalError } from '../../base/index.ts'
-import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
-import { escapeGlob, isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../base/glob.ts'
+import {
+  normalisePath,
+  pathNames,
+  type FileClient,
+  type FileEntry,
+  type ReadOptions,
+} from '../../dht/client.ts'
+import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../base/glob.ts'
 
 type Reader = Pick<FileClient, 'ls' | 'stat'>
 
@@ -15,53 +21,39 @@ export async function expandPattern(
 ): Promise<FileEntry[]> {
   if (!isPattern(pattern)) return [await files.stat(unescapeGlob(pattern), options)]
   const found = new Map<string, FileEntry>()
-  for (const expansion of expandBraces(pattern)) {
-    for await (const entry of matches(files, expansion, options)) found.set(entry.path, entry)
-  }
+  for (const expansion of expandBraces(pattern))
+    await addMatches({ files, options, found }, '/', pathNames(expansion))
   if (found.size === 0) throw new ShoalError('NOT_FOUND', { path: pattern }, `nothing matches ${pattern}`)
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-async function* matches(files: Reader, pattern: string, options: ReadOptions): AsyncGenerator<FileEntry> {
-  const names = pathNames(pattern)
-  const first = names.findIndex(isPattern)
-  if (first === -1) {
-    const entry = await unlessMissing(files.stat(unescapeGlob(pattern), options))
-    if (entry !== undefined) yield entry
-    return
-  }
-  const directory = unescapeGlob(`/${names.slice(0, first).join('/')}`)
-  if (names[first] === '**') {
-    yield* matchesBelow(files, directory, names.slice(first + 1), options)
-    return
-  }
-  const fits = nameMatcher(names[first]!)
-  const rest = names.slice(first + 1)
-  const status = await unlessMissing(files.stat(directory, options))
-  if (status?.type !== 'directory') return
-  for (const entry of (await unlessMissing(files.ls(directory, options))) ?? []) {
-    if (!fits(entry.name)) continue
-    if (rest.length === 0) yield entry
-    else if (entry.type === 'directory')
-      yield* matches(files, `${escapeGlob(entry.path)}/${rest.join('/')}`, options)
-  }
-}
-
-/** `**` matches zero or more directories. At the end of a pattern it matches all descendants. */
-async function* matchesBelow(
-  files: Reader,
+/**
+ * Adds the matches of a pattern's segments below a directory. `**` matches zero or more directories, and at the end of
+ * a pattern all descendants. @param listed The directory's entries, if the caller has them.
+ */
+async function addMatches(
+  search: { files: Reader; options: ReadOptions; found: Map<string, FileEntry> },
   directory: string,
-  rest: readonly string[],
-  options: ReadOptions,
-): AsyncGenerator<FileEntry> {
-  const status = await unlessMissing(files.stat(directory, options))
-  if (status?.type !== 'directory') return
-  const below = (path: string): AsyncGenerator<FileEntry> =>
-    matches(files, `${escapeGlob(path)}/${rest.join('/')}`, options)
-  if (rest.length > 0) yield* below(directory)
-  for await (const entry of walkTree(files, directory, options)) {
-    if (rest.length === 0) yield entry
-    else if (entry.type === 'directory') yield* below(entry.path)
+  [name, ...rest]: readonly string[],
+  listed?: readonly FileEntry[],
+): Promise<void> {
+  const { files, options, found } = search
+  if (name === undefined) {
+    const entry = await unlessMissing(files.stat(directory, options))
+    if (entry !== undefined) found.set(entry.path, entry)
+    return
+  }
+  if (!isPattern(name))
+    return await addMatches(search, normalisePath(`${directory}/${unescapeGlob(name)}`), rest)
+  const [fits, isDeep] = [nameMatcher(name), name === '**']
+  const entries = listed ?? (await unlessMissing(files.ls(directory, options))) ?? []
+  if (isDeep && rest.length > 0) await addMatches(search, directory, rest, entries)
+  for (const entry of entries) {
+    // `ls` of a file gives the file itself.
+    if (entry.path === directory || !(isDeep || fits(entry.name))) continue
+    if (rest.length === 0) found.set(entry.path, entry)
+    if (entry.type === 'directory' && (isDeep || rest.length > 0))
+      await addMatches(search, entry.path, isDeep ? [name, ...rest] : rest)
   }
 }
 

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { pathToFileURL } from 'node:url'
 import type { AbortOptions } from '../../base/index.ts'
-import { LocalFiles, type FoundFile, type ListOptions } from '../../rdd/index.ts'
+import { LocalFiles, type FileVersions, type FoundFile, type ListOptions } from '../../rdd/index.ts'
 import { localFailure } from '../files/local-file.ts'
-import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local-paths.ts'
+import { isLocalPath, localFiles, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
 
 /** Adds `file:` paths to the files in memory. They are read whole when they are resolved, where a mesh uploads them. */
 export class MachineFiles extends LocalFiles {
@@ -19,6 +19,10 @@ export class MachineFiles extends LocalFiles {
   override async namesIn(directory: string, limit: number, options: ListOptions = {}): Promise<string[]> {
     if (isLocalPath(directory)) return await localNames(directory, limit, options.startAfter)
     return await super.namesIn(directory, limit, options)
+  }
+
+  override async versionsOf(pattern: string): Promise<FileVersions> {
+    return isLocalPath(pattern) ? localVersions : await super.versionsOf(pattern)
   }
 
   async #load(pattern: string, signal: AbortSignal | undefined): Promise<FoundFile[]> {

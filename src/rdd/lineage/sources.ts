@@ -192,7 +192,7 @@ function files(
 }
 
 /** Splits a string at commas, except those in braces, in URLs or after a backslash. */
-function pathList(operator: string, path: Paths): string[] {
+export function pathList(operator: string, path: Paths): string[] {
   const paths =
     typeof path === 'string'
       ? (path.match(/https?:\/\/(?:[^,]|,(?!\w+:\/\/))*|(?:\\[^]|\{(?:\\[^]|[^}\\])*\}|[^,\\])+/g) ?? [])

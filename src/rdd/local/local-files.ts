@@ -17,6 +17,7 @@ import type {
   CheckOptions,
   CommitOptions,
   FileResolver,
+  FileVersions,
   ListOptions,
   OutputPart,
   StagedOutput,
@@ -96,6 +97,20 @@ export class LocalFiles implements FileResolver {
   async namesIn(directory: string, limit: number, { startAfter = '' }: ListOptions = {}): Promise<string[]> {
     const names = (await this.store.list(directory)).map(({ name }) => name)
     return names.filter(name => name > startAfter).slice(0, limit)
+  }
+
+  async versionsOf(_pattern: string): Promise<FileVersions> {
+    const versionOf = (path: string) => {
+      const content = this.read(path)
+      const { fileId: stamp, modifiedMs } = this.#contents.versionOf(content)
+      return { path, sizeBytes: content.length, stamp, modifiedMs }
+    }
+    const identified = (path: string) => ({ ...versionOf(path), digest: fileIdOf(path, this.read(path)) })
+    return {
+      list: async pattern => this.#visible(pattern).map(versionOf),
+      identify: async files =>
+        files.map(({ path }) => (this.#contents.has(path) ? identified(path) : undefined)),
+    }
   }
 
   async *readStored({ blocks }: StoredFile, start: number, end: number): AsyncGenerator<Uint8Array, void> {

@@ -151,6 +151,26 @@ export interface SmallReadOptions extends AbortOptions {
   end?: number
 }
 
+export interface FileVersion {
+  /** Literal. That of a `file:` file is its URL. */
+  path: string
+  sizeBytes: number
+  /** It or the size changes whenever the content may have changed. */
+  stamp: string
+  /** Identifies the content. */
+  digest?: string
+}
+
+export type ListedFile = FileVersion & { modifiedMs: number }
+
+/** Tells which files are new or have changed, without resolving them. */
+export interface FileVersions {
+  /** The files that a reader of the pattern would read, in any order. None if nothing matches. */
+  list(pattern: string, options: AbortOptions): Promise<ListedFile[]>
+  /** Each file as it is now. Undefined if it is gone, or if it came without a digest and its save is unfinished. */
+  identify(files: FileVersion[], options: AbortOptions): Promise<(Required<FileVersion> | undefined)[]>
+}
+
 export interface FileResolver {
   /** Files that it has found are valid only for resolvers with the same scope. @default all resolvers of this process */
   readonly cacheScope?: object | undefined
@@ -166,6 +186,8 @@ export interface FileResolver {
   ): Promise<TextSplit[]>
   /** The files themselves, in the same order. Throws NOT_FOUND. */
   resolveFiles(paths: readonly string[], options?: ResolveOptions): Promise<FoundFile[]>
+  /** For the files of this pattern. */
+  versionsOf(pattern: string): Promise<FileVersions>
   /** The first names in a directory, hidden ones included; none if there is no such directory. */
   namesIn?(directory: string, limit: number, options?: ListOptions): Promise<string[]>
   /** Reads bytes [start, end) of a resolved file in this process. */

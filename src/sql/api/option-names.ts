@@ -42,6 +42,7 @@ const QUERY = {
   dates: true,
   asText: true,
 } satisfies OptionNames<Omit<QueryOptions, 'values' | 'columns'>>
+const STREAM = { ...ABORT, checkpoint: true, follow: true, maxFiles: true, maxBytes: true } as const
 
 const OWN_OPTIONS = {
   parquet: [1, PARQUET],
@@ -62,6 +63,7 @@ const OWN_OPTIONS = {
       onResult: true,
     },
   ],
+  newFiles: [1, { ...STREAM, onChange: true, skipChanged: true }],
   storedTables: [0, ABORT],
   registerTable: [2, {}],
 } as const

@@ -7,6 +7,7 @@ import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../frame/stored-tables.ts'
+import type { FileBatch, NewFilesOptions } from '../streams/new-files.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
 import { FrameReader, toFrame } from './frame-reader.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
@@ -148,6 +149,21 @@ export class SqlContext extends DatasetContext {
     options: ExecuteOptions<NoInfer<Result>> = {},
   ): Promise<StatementResult<Result>> {
     return await execute<Result>(this.#environment, this.#tables, text, options)
+  }
+
+  /**
+   * Yields the files of a pattern that the checkpoint has not processed, in batches. A batch is done when the loop asks
+   * for the next. Until then it comes again with the same `txn`, so each table takes it once. It runs no job.
+   * @example
+   * await mesh.fs.put('/new-1.jsonl', '{"n":1}\n')
+   * for await (const batch of mesh.newFiles('/new-*.jsonl', { checkpoint: 'load-new' }))
+   *   await mesh.jsonLines(batch.paths).saveAsTable('new_rows', { mode: 'append', ...batch.txn })
+   * await mesh.table('new_rows').count() // → 1
+   */
+  async *newFiles(pattern: string, options: NewFilesOptions): AsyncGenerator<FileBatch, void, undefined> {
+    const { batchLoop, newFiles } = await import('./query-engine.ts')
+    const { files, onWarning: warn } = this.#environment
+    yield* batchLoop({ files, warn }, await newFiles(this.#environment, pattern, { ...options }), options)
   }
 
   /**

@@ -20,6 +20,10 @@ export class RemoteFiles implements FileResolver {
   readonly commitOutput: FileResolver['commitOutput'] = (...given) => this.#inner.commitOutput(...given)
   readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
     this.#inner.holdOutput?.(...given) ?? new DisposableStack()
+  readonly versionsOf: FileResolver['versionsOf'] = async path =>
+    isRemotePath(path) ? (await import('./s3-versions.ts')).s3Versions : await this.#inner.versionsOf(path)
+  /** Each runs after every resolution, also a failed one, and its error takes precedence. */
+  readonly guards = new Set<(paths: ReadonlySet<string>, options: AbortOptions) => Promise<unknown>>()
   readonly #inner: FileResolver
   #remote: RemoteResolver | undefined
 
@@ -44,7 +48,7 @@ export class RemoteFiles implements FileResolver {
       paths,
       some => this.#inner.resolveText(some, minPartitions, options),
       (resolver, some) => resolver.text(some, minPartitions, options.isWhole === true, options),
-    )
+    ).finally(() => this.#guard(paths, options))
   }
 
   async resolveFiles(paths: readonly string[], options: ResolveOptions = {}): Promise<FoundFile[]> {
@@ -52,7 +56,7 @@ export class RemoteFiles implements FileResolver {
       paths,
       some => this.#inner.resolveFiles(some, options),
       (resolver, some) => resolver.files(some, options),
-    )
+    ).finally(() => this.#guard(paths, options))
   }
 
   async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {
@@ -91,6 +95,10 @@ export class RemoteFiles implements FileResolver {
   /** Adds what the tasks of a plan need to read its remote objects. @param isStored For a detached job: no secrets. */
   async withAccess(plan: Plan, isStored: boolean, options: AbortOptions): Promise<Plan> {
     return (await this.#remote?.withAccess(plan, isStored, options)) ?? plan
+  }
+
+  async #guard(paths: readonly string[], { signal }: AbortOptions): Promise<void> {
+    for (const guard of this.guards) await guard(new Set(paths), { signal })
   }
 
   async #loaded(): Promise<RemoteResolver> {

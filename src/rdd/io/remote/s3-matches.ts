@@ -19,7 +19,7 @@ export interface Match extends S3Object {
 }
 
 /** In the order of a directory tree, each once, hidden ones included. @throws NOT_FOUND, REMOTE_FILE, INVALID_PATH */
-export async function matchesOf(bucket: Bucket, key: string): Promise<Match[]> {
+export async function matchesOf(bucket: Bucket, key: string, mayBeMissing = false): Promise<Match[]> {
   const path = bucket.pathOf(key)
   const found = new Map<string, Match>()
   const add = (matches: readonly Match[]): void => {
@@ -30,7 +30,7 @@ export async function matchesOf(bucket: Bucket, key: string): Promise<Match[]> {
     if (isPattern(spelling)) await walk(bucket, spelling.replace(/\/$/, '').split('/'), add)
     else add(await exactly(bucket, unescapeGlob(spelling)))
   }
-  if (found.size === 0)
+  if (found.size === 0 && !mayBeMissing)
     throw new ShoalError(
       'NOT_FOUND',
       { path },

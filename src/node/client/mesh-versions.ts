@@ -1,0 +1,61 @@
+import { hash } from 'node:crypto'
+import { ignoring, inParallel, type AbortOptions } from '../../base/index.ts'
+import { FileClient, type Located } from '../../dht/client.ts'
+import type { FileVersion, FileVersions } from '../../rdd/client.ts'
+import { sha256Of } from '../files/checksum.ts'
+import { isInternalPath } from '../files/internal-paths.ts'
+import { unlessMissing } from '../files/tree.ts'
+import { FIND_CONCURRENCY, visibleFiles } from './file-search.ts'
+
+/** A stamp is the file's id. Unfinished writes are not in the namespace. */
+export function meshVersions(client: FileClient): FileVersions {
+  return {
+    async list(pattern, options) {
+      // A directory that is removed during the walk must not hide the others.
+      const ls = async (path: string) => (await unlessMissing(client.ls(path, options))) ?? []
+      const found = await unlessMissing(
+        visibleFiles({ ls, stat: client.stat.bind(client) }, pattern, options),
+      )
+      return (found ?? [])
+        .filter(
+          ({ path }) => !path.startsWith('/.') || !(path.startsWith('/.trash/') || isInternalPath(path)),
+        )
+        .map(({ path, sizeBytes, modifiedMs, fileId }) => ({ path, sizeBytes, modifiedMs, stamp: fileId! }))
+    },
+    async identify(files, options) {
+      const paths = files.map(({ path }) => path)
+      const small = await FileClient.locateSmall(client, paths, options)
+      const found: (Required<FileVersion> | undefined)[] = []
+      await inParallel(files.entries(), FIND_CONCURRENCY, options.signal, async ([index, file]) => {
+        const isGone = ignoring('NOT_FOUND', 'NOT_A_DIRECTORY', 'IS_A_DIRECTORY')
+        const now = small.get(file.path) ?? (await client.locate(file.path, options).catch(isGone))
+        const digest = now && (await digestOf(client, now, file, options))
+        if (digest) found[index] = { path: file.path, sizeBytes: now.sizeBytes, stamp: now.fileId, digest }
+      })
+      return found
+    },
+  }
+}
+
+/**
+ * A hash of the blocks' hashes, which the log has, and then the blocks' sizes. A file that may be the known one in
+ * other blocks is read, and hashed along the known boundaries.
+ */
+async function digestOf(
+  client: FileClient,
+  { fileId, sizeBytes, partitions }: Located,
+  { path, ...known }: FileVersion,
+  options: AbortOptions,
+): Promise<string> {
+  if (known.digest !== undefined && known.stamp === fileId && known.sizeBytes === sizeBytes)
+    return known.digest
+  const knownSizes = known.sizeBytes === sizeBytes ? known.digest?.split(' ').slice(1).map(Number) : undefined
+  const sizes = knownSizes ?? partitions.map(({ bytes }) => bytes)
+  let [start, hashes] = [0, '']
+  for (const [index, bytes] of sizes.entries()) {
+    const [block, range] = [partitions[index], { start, end: (start += bytes) }]
+    const isStored = block?.offset === range.start && block.bytes === bytes
+    hashes += isStored ? block.sha256 : await sha256Of(client.get(path, { ...options, fileId, ...range }))
+  }
+  return [hash('sha256', hashes, 'base64url').slice(0, 22), ...sizes].join(' ')
+}

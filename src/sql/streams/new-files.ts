@@ -1,0 +1,211 @@
+import { posix } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { ShoalError } from '../../base/errors.ts'
+import { escapeGlob, splitPattern } from '../../base/glob.ts'
+import { sleep, type AbortOptions } from '../../base/time/deadline.ts'
+import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import { invalid } from '../../rdd/lineage/arguments.ts'
+import { pathList } from '../../rdd/lineage/sources.ts'
+import type { FileResolver, FileVersion, ListedFile } from '../../rdd/plan/job-runner.ts'
+import { isS3Path, shownPath } from '../../rdd/plan/remote-access.ts'
+import { limitsOf, type BatchLimits } from './batch-loop.ts'
+import type { Batch, StreamOptions } from './batch.ts'
+import { CHECKPOINTS, type ProcessedFile, type Step } from './checkpoint-record.ts'
+import type { Progress, StreamSource } from './source.ts'
+
+/** The options of `newFiles`. */
+export interface NewFilesOptions extends StreamOptions {
+  /** For a processed file that has grown or was replaced. `reload` yields all of it again. @default 'fail' */
+  onChange?: 'fail' | 'reload' | 'ignore'
+  /** A repeated batch leaves out its files that are gone or have changed, with a warning. @default false */
+  skipChanged?: boolean
+}
+
+/** A batch of `newFiles`. */
+export interface FileBatch extends Batch {
+  /** For any reader. They are escaped, so each matches only its file. */
+  readonly paths: string[]
+  /** The same files with their literal paths, oldest first. */
+  readonly files: { path: string; sizeBytes: number }[]
+}
+
+/** The holder keeps all processed files in memory. */
+const PROCESSED_MAX = 1_000_000
+/** A `file:` file counts as complete when it has not changed for this long. */
+const SETTLE_MS = 1_000
+/** The least pause between two polls, also as a multiple of the listing's duration. */
+const POLL = { minMs: 1_000, factor: 20 }
+
+/** The files of a pattern that a checkpoint has not processed. @throws PLAN_INVALID */
+export async function newFiles(
+  { files: resolver, onWarning: warn }: Pick<DatasetEnvironment, 'files' | 'onWarning'>,
+  given: string,
+  settings: NewFilesOptions,
+): Promise<StreamSource<Omit<FileBatch, 'txn'>>> {
+  const { checkpoint, follow, onChange = 'fail', skipChanged = false } = settings
+  if (!['fail', 'reload', 'ignore'].includes(onChange))
+    throw invalid(`onChange is 'fail', 'reload' or 'ignore'`)
+  if (typeof skipChanged !== 'boolean') throw invalid('skipChanged is true or false')
+  const [pattern, limits] = [absolutePattern(given), limitsOf(settings)]
+  const [versions, { directory }] = [await resolver.versionsOf(pattern), splitPattern(pattern)]
+  let token: string | undefined
+  let [listingMs, lastLeft] = [0, '']
+
+  async function* steps(
+    listed: ListedFile[],
+    progress: Progress,
+    options: AbortOptions,
+  ): AsyncGenerator<Step> {
+    const { fresh, touched } = unprocessed(listed, progress)
+    const known = onChange === 'ignore' ? [] : touched.map(({ path }) => progress.files.get(path)!)
+    const restored: ProcessedFile[] = []
+    for (const [index, now] of (await versions.identify(known, options)).entries()) {
+      if (now === undefined) continue
+      if (now.digest === known[index]!.digest) restored.push(now)
+      else if (onChange === 'reload') fresh.push(touched[index]!)
+      else
+        throw changed(
+          now,
+          `${now.path} has changed since it was processed: pass onChange: 'reload' to process all of it again, or 'ignore'`,
+        )
+    }
+    let remaining = fresh.length
+    if (restored.length > 0) yield { isBatch: false, files: restored, size: 0, remaining }
+    for (const batch of batchesOf(fresh, limits)) {
+      remaining -= batch.length
+      if (progress.files.size + batch.length > PROCESSED_MAX) {
+        const message = `the checkpoint ${checkpoint} cannot hold more than ${PROCESSED_MAX} files: move the processed ones out of ${pattern}, and go on with a new checkpoint`
+        throw new ShoalError('CHECKPOINT_INVALID', { checkpoint }, message)
+      }
+      const settleMs = Math.min(SETTLE_MS, batch.at(-1)!.modifiedMs + SETTLE_MS - Date.now())
+      if (settleMs > 0 && pattern.startsWith('file:')) await sleep(settleMs, options)
+      const found = await versions.identify(batch, options)
+      const files = batch.flatMap((file, index) => (isSame(file, found[index]) ? found[index]! : []))
+      const left = namesOf(batch.filter((file, index) => !isSame(file, found[index])))
+      if (left !== '' && left !== lastLeft)
+        warn(
+          `newFiles() leaves out for now what is gone, is being written or awaits _SUCCESS: ${(lastLeft = left)}`,
+        )
+      if (files.length > 0) yield { isBatch: true, files, size: files.length, remaining }
+    }
+  }
+
+  /** The files that still have the recorded content. @throws SOURCE_CHANGED unless the others may be skipped */
+  async function intact(
+    files: ProcessedFile[],
+    maySkip: boolean,
+    options: AbortOptions,
+  ): Promise<ProcessedFile[]> {
+    const found = await versions.identify(files, options)
+    const { same = [], lost } = Object.groupBy(files, (file, index) =>
+      found[index]?.digest === file.digest ? 'same' : 'lost',
+    )
+    if (lost === undefined) return same
+    const what = `files of the unfinished batch that are gone or have changed: ${namesOf(lost)}`
+    if (!maySkip)
+      throw changed(lost[0]!, `cannot read ${what}. Put them back, or run again with skipChanged: true`)
+    warn(`the checkpoint ${checkpoint} skips ${what}`)
+    return same
+  }
+
+  function changed({ path }: FileVersion, reason: string): ShoalError {
+    return new ShoalError('SOURCE_CHANGED', { checkpoint, path }, `checkpoint ${checkpoint}: ${reason}`)
+  }
+
+  return {
+    origin: { kind: 'files', name: pattern },
+    async scan(progress, options) {
+      // The token comes first, so that a file that arrives during the listing ends the next wait.
+      if (follow && directory.startsWith('/'))
+        token = await resolver.store.watch?.(directory, undefined, options)
+      const startMs = performance.now()
+      const listed = await versions.list(pattern, options)
+      listingMs = performance.now() - startMs
+      if (listed.length === 0 && !follow && !directory.endsWith('/')) {
+        const names = await resolver.namesIn(posix.dirname(directory), Infinity, options)
+        if (!names.includes(posix.basename(directory)))
+          warn(`newFiles() finds no ${directory}, so it has no files`)
+      }
+      return steps(listed, progress, options)
+    },
+    async open({ files: recorded = [] }, _progress, { isReplay, signal }) {
+      const files = isReplay ? await intact(recorded, skipChanged, { signal }) : recorded
+      if (files.length === 0) return undefined
+      const guard = (paths: ReadonlySet<string>, options: AbortOptions) => {
+        const read = files.filter(({ path }) => paths.has(path) || paths.has(patternOf(path)))
+        return intact(read, false, options)
+      }
+      resolver.guards.add(guard)
+      const content = {
+        paths: files.map(({ path }) => patternOf(path)),
+        files: files.map(({ path, sizeBytes }) => ({ path, sizeBytes })),
+      }
+      return { content, [Symbol.dispose]: () => resolver.guards.delete(guard) }
+    },
+    async changed(options) {
+      if (token === undefined) await sleep(Math.max(POLL.minMs, POLL.factor * listingMs), options)
+      else await resolver.store.watch?.(directory, token, options)
+    },
+  }
+}
+
+/** Counts the files that a checkpoint has not processed, those of an unfinished batch included. */
+export async function waitingFiles(
+  files: FileResolver,
+  progress: Progress,
+  options: AbortOptions,
+): Promise<number> {
+  const { name } = progress.head.source
+  return unprocessed(await (await files.versionsOf(name)).list(name, options), progress).fresh.length
+}
+
+/** The new files, and the processed ones that may have changed. An empty file is not new until it has content. */
+function unprocessed(listed: ListedFile[], { files }: Progress): Record<'fresh' | 'touched', ListedFile[]> {
+  const others = listed.filter(
+    file => !isSame(file, files.get(file.path)) && !file.path.startsWith(`${CHECKPOINTS}/`),
+  )
+  const fresh = others.filter(({ path, sizeBytes }) => !files.has(path) && sizeBytes > 0)
+  return { fresh, touched: others.filter(({ path }) => files.has(path)) }
+}
+
+function isSame(a: FileVersion, b: FileVersion | undefined): boolean {
+  return a.stamp === b?.stamp && a.sizeBytes === b.sizeBytes
+}
+
+/** Oldest first, and then by name. */
+function* batchesOf(all: ListedFile[], { maxFiles, maxBytes }: BatchLimits): Generator<ListedFile[]> {
+  const files = all.toSorted((a, b) => a.modifiedMs - b.modifiedMs || (a.path < b.path ? -1 : 1))
+  for (let start = 0, end = 1; start < files.length; start = end++) {
+    let bytes = files[start]!.sizeBytes
+    while (end < files.length && end - start < maxFiles && (bytes += files[end]!.sizeBytes) <= maxBytes) end++
+    yield files.slice(start, end)
+  }
+}
+
+/** A `file:` pattern is made absolute, so that in another working directory it is another source. */
+function absolutePattern(pattern: string): string {
+  if (typeof pattern !== 'string' || pathList('newFiles', pattern).length > 1)
+    throw invalid('newFiles() takes one pattern: write alternatives as {a,b}, and a comma in a name as \\,')
+  if (/^[/{]/.test(pattern) || (isS3Path(pattern) && shownPath(pattern) === pattern)) return pattern
+  if (!/^file:/i.test(pattern))
+    throw invalid(
+      `newFiles() cannot list ${shownPath(pattern)}: it takes /PATH, s3://BUCKET/KEY or file:PATH`,
+    )
+  if (process.env['SHOAL_RUN_ID'] !== undefined)
+    throw invalid(
+      `a submitted program may change its machine, so it cannot follow ${pattern}: use the mesh or S3`,
+    )
+  const url = pattern.replaceAll(/[?#\\]/g, encodeURIComponent)
+  const path = /^file:\/\//i.test(pattern) ? fileURLToPath(url) : pattern.slice('file:'.length)
+  return `file:${posix.resolve(escapeGlob(process.cwd()), path)}`
+}
+
+/** The pattern that matches only this file, also where commas separate paths. */
+function patternOf(path: string): string {
+  return escapeGlob(path.startsWith('file:') ? `file:${fileURLToPath(path)}` : path).replaceAll(',', '\\,')
+}
+
+function namesOf(files: readonly FileVersion[]): string {
+  const names = files.slice(0, 10).map(({ path }) => path)
+  return names.join(', ') + (files.length > names.length ? ` and ${files.length - names.length} more` : '')
+}
