@@ -8,12 +8,19 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
 const PRUNING_AND_FUNCTIONS_SINCE = 4
 
-/** Pruning and the functions of queries have no plan version, because older clients must decode a stored plan to resume its job. */
+/** Pruning, `filename` and the functions of queries have no plan version, because older clients must decode a stored plan to resume its job. */
 export function meshVersionFor({ version, nodes }: Plan): number {
   // `wholeFor` is only displayed, so older peers may ignore it.
   const isPruned = nodes.some(({ pruning = {} }) => Object.keys(pruning).some(key => key !== 'wholeFor'))
   const hasFunctions = nodes.some(node => node.op === 'fragment' && node.fragment.settings.functions)
-  return isPruned || hasFunctions ? PRUNING_AND_FUNCTIONS_SINCE : PLANS_SINCE[version]
+  return isPruned || hasFunctions || nodes.some(addsFilename)
+    ? PRUNING_AND_FUNCTIONS_SINCE
+    : PLANS_SINCE[version]
+}
+
+function addsFilename(node: Plan['nodes'][number]): boolean {
+  if (node.op === 'textFile') return node.json?.filename !== undefined
+  return node.op === 'files' && node.read.kind === 'builtin' && Boolean(Object(node.read.args?.[0]).filename)
 }
 
 /** `hasFallback`: the caller has a plan for older peers, so it gets TOO_OLD at once instead of waiting. */
@@ -74,10 +81,10 @@ function tooOld({ version, outdated, silent }: VersionStatus, needed: number): S
       : silent.length > 0
         ? `no answer came from ${silent.join(', ')}`
         : 'upgrade the older ones (`shoal report` shows their versions)'
-  // A pruned plan has a fallback, so users see this version only for functions.
+  // A pruned plan has a fallback, so users see this version only for these.
   const [jobs, meanwhile] =
     needed === PRUNING_AND_FUNCTIONS_SINCE
-      ? ['queries that call a udf', 'call the function in map()']
+      ? ['RDDs with { filename } and queries that call a udf', 'use sql() or map() instead']
       : ['jobs of this Shoal', 'run jobs with the Shoal that the oldest peer has']
   return new ShoalError(
     'TOO_OLD',

@@ -2,7 +2,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { TolerantText } from '../../plan/plan.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
 import type { Block } from '../../task/blocks/block.ts'
-import { folderColumns } from '../../io/formats/folder-columns.ts'
+import { pathColumns } from '../../io/formats/folder-columns.ts'
 import { jsonOfLine, jsonOfLines } from '../../io/formats/json-line.ts'
 import { isRecord } from '../../io/formats/schema/row-schema.ts'
 import type { TaskContext } from '../task-context.ts'
@@ -17,15 +17,16 @@ export function jsonOfBlocks(
   drops: PieceDrops | undefined,
 ): (block: Block) => unknown[] {
   const dropping = jsonOfLines(json, drops)
-  const ofFolders = json.folderColumns === true ? folderColumns(path) : {}
-  const hasFolders = Object.keys(ofFolders).length > 0
+  const { added, check } = pathColumns(path, json)
+  const option = json.filename === undefined ? 'folderColumns' : 'filename'
   return block => {
     const rows = json.isStrict === true ? strictRows(task, json, block) : dropping(block.text)
-    if (!hasFolders) return rows
+    if (added === undefined) return rows
     for (const row of rows) {
       if (!isRecord(row))
-        throw badContent(path, 'a line is not a JSON object, so { folderColumns } cannot add to it')
-      Object.assign(row, ofFolders)
+        throw badContent(path, `a line is not a JSON object, so { ${option} } cannot add to it`)
+      check(name => Object.hasOwn(row, name))
+      Object.assign(row, added)
     }
     return rows
   }

@@ -1,3 +1,4 @@
+import { badContent } from '../../../base/content/bad-content.ts'
 import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/output-layout.ts'
 import { numberText } from './json-text.ts'
 
@@ -25,6 +26,23 @@ export function folderColumns(path: string, isSql = false): Record<string, strin
     columns[unescapeFolder(folder.slice(0, at))] = isNull ? null : unescapeFolder(value)
   }
   return columns
+}
+
+/** The columns that the options add from a file's path, and a check that the file's own columns leave room for them. */
+export function pathColumns(path: string, options: { folderColumns?: boolean; filename?: boolean | string }) {
+  const name = options.filename === true ? 'filename' : options.filename || undefined
+  const folders = options.folderColumns === true ? folderColumns(path) : {}
+  const check = (hasColumn: (name: string) => boolean): void => {
+    if (name === undefined || !(hasColumn(name) || Object.hasOwn(folders, name))) return
+    throw badContent(path, `it has a column "${name}" of its own: name another, as in { filename: 'path' }`)
+  }
+  const added = name === undefined ? folders : { ...folders, [name]: path }
+  return { added: Object.keys(added).length > 0 ? added : undefined, check }
+}
+
+export function filenameFault({ filename = false }: { filename?: unknown }): string | undefined {
+  const isName = typeof filename === 'string' && filename !== '' && filename !== '__proto__'
+  return isName || typeof filename === 'boolean' ? undefined : 'filename is true, or the name of a column'
 }
 
 /** The folder of the rows that have this `folderValue` in a column. @throws TypeError when its name is too long */

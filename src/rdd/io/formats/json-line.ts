@@ -38,6 +38,8 @@ export interface JsonOptions {
    * @default false
    */
   folderColumns?: boolean
+  /** Adds the path of each row's file, under this name or `filename`, as in SQL. @default false */
+  filename?: boolean | string
 }
 
 type Reviver = (key: string, value: unknown, context?: { source?: string }) => unknown

@@ -10,7 +10,8 @@ afterEach(() => void vi.useRealTimers())
 
 async function onMesh() {
   const mesh = await DhtMesh.start(['alice'])
-  const [fs, { call }] = [mesh.client('alice'), mesh.port('alice')]
+  const [fs, port] = [mesh.client('alice'), mesh.port('alice')]
+  const call = port.call.bind(port)
   const store = new MeshStore(fs, { callAttached: call }, 'own')
   const close = async () => store.closed.abort(new Error('the mesh was closed'))
   return {

@@ -1,5 +1,6 @@
 import type { TextDecodingOptions } from '../../../../base/content/text-bytes.ts'
 import type { BadRecordOptions } from '../bad-record-options.ts'
+import { filenameFault } from '../folder-columns.ts'
 import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 
@@ -41,6 +42,8 @@ export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecor
    * @default false
    */
   folderColumns?: boolean
+  /** Adds the path of each row's file, under this name or `filename`, as in SQL. Rows must be objects. @default false */
+  filename?: boolean | string
   /**
    * The types of the columns, by name or by position. `true` infers numbers, booleans and dates from the first 256 KiB
    * of a file, like Spark's `inferSchema`; `007` and integers beyond 2^53 remain strings. With types, an empty value is
@@ -94,8 +97,9 @@ export function csvOptionsFault(options: CsvOptions): string | undefined {
   for (const [name, character] of Object.entries({ delimiter, escape, ...(quote !== '' && { quote }) }))
     if (character !== undefined && (character.length !== 1 || character.charCodeAt(0) > 0x7f))
       return `${name} is one ASCII character, not ${JSON.stringify(character)}`
-  if (options.folderColumns === true && options.header !== true && options.columns === undefined)
-    return 'folderColumns needs names of columns: header: true, or columns'
+  const adding = (['folderColumns', 'filename'] as const).find(name => options[name])
+  if (adding !== undefined && options.header !== true && options.columns === undefined)
+    return `${adding} needs names of columns: header: true, or columns`
   for (const [name, count] of Object.entries({ skip, skipFooter }))
     if (!Number.isInteger(count) || count < 0 || count > SKIPPED_MAX)
       return `${name} is a whole number from 0 to ${SKIPPED_MAX}, not ${JSON.stringify(count)}`
@@ -108,7 +112,7 @@ export function csvOptionsFault(options: CsvOptions): string | undefined {
   )
   if (unknown !== undefined) return `a type is one of ${CSV_TYPES.join(', ')}, not ${JSON.stringify(unknown)}`
   const fault = dateFormat === undefined ? undefined : dateFormatFault(dateFormat)
-  return fault === undefined ? undefined : `dateFormat: ${fault}`
+  return fault === undefined ? filenameFault(options) : `dateFormat: ${fault}`
 }
 
 /** Skipped lines and rows are held in memory. */

@@ -9,7 +9,7 @@ import { CsvRecords, MULTI_LINE_CHARS_MAX, RecordCrossesRange, type CsvRecord } 
 import { CsvRows } from './csv-rows.ts'
 import { isEmpty } from './csv-shape.ts'
 import type { FileInput, FileReader } from '../file-input.ts'
-import { folderColumns } from '../folder-columns.ts'
+import { pathColumns } from '../folder-columns.ts'
 
 /** The batch size in `dropMalformed` mode. */
 const BATCH_ROWS = 2_048
@@ -39,13 +39,9 @@ export function csvReader(options: CsvOptions, common: CommonTypes = []): FileRe
     const head = isHeadNeeded ? await text.head(common) : headOf('', false, options, common)
     const warn = ([topic, message]: CsvWarning): void => input.warn(topic, message)
     if (input.start === 0) head.warnings().forEach(warn)
-    const maker = new CsvRows(
-      head,
-      options,
-      options.folderColumns === true ? folderColumns(input.path) : undefined,
-      warn,
-      input.pruning?.fields,
-    )
+    const { added, check } = pathColumns(input.path, options)
+    check(name => head.names?.includes(name) === true)
+    const maker = new CsvRows(head, options, added, warn, input.pruning?.fields)
     const isLast = input.end === input.sizeBytes && input.isTruncated !== true
     const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0 }
     const isFooterWhole = yield* isDropping(options) ? wellFormedRows(reading, options) : allRows(reading)
