@@ -2,6 +2,7 @@ import { flushCompileCache } from 'node:module'
 import pino from 'pino'
 import { hasCode, pinSlowdown, toWire } from '../../../src/base/index.ts'
 import { createPeer, type Peer } from '../../../src/node/index.ts'
+import { SCHEDULER } from '../../../src/rdd/config.ts'
 import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
 import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
 
@@ -9,11 +10,12 @@ import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
  * A peer process for tests. It takes its settings from the first argument, logs to stderr and reports over IPC. It
  * exits when its parent exits or is killed.
  */
-const { meshKeyHex, logLevel, clockOffsetMs, slowdown, ...options } = JSON.parse(
+const { meshKeyHex, logLevel, clockOffsetMs, slowdown, sessionLeaseMs, ...options } = JSON.parse(
   process.argv[2] ?? '{}',
 ) as PeerSettings
 
 pinSlowdown(slowdown)
+Object.assign(SCHEDULER, { leaseMs: sessionLeaseMs ?? SCHEDULER.leaseMs })
 enableFaultInjection()
 setClock(clockOffsetMs ?? 0)
 

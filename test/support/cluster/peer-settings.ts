@@ -12,6 +12,8 @@ export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'mesh
   clockOffsetMs?: number
   /** A fixed result for `slowdown()`. @default measured */
   slowdown?: number
+  /** The lease of sessions. Clients must use the same. @default SCHEDULER.leaseMs */
+  sessionLeaseMs?: number
 }
 
 /** A message from a peer process to its parent. */

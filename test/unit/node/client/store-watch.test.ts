@@ -138,3 +138,42 @@ describe('a watch of the mesh', () => {
     expect([failures.length, Date.now() - startMs]).toEqual([0, 3_000])
   })
 })
+
+describe('whether a session has ended', () => {
+  /** The leader gives the answers in turn, and then repeats the last. */
+  async function ask(answers: object[], { session = 'other', sweptAtMs = Infinity } = {}) {
+    vi.useFakeTimers()
+    const startMs = Date.now()
+    const callLeader = async () => {
+      const answer = answers.length > 1 ? answers.shift() : answers[0]
+      if (answer instanceof Error) throw answer
+      return answer
+    }
+    const stat = async path => {
+      if (Date.now() - startMs >= sweptAtMs) throw new ShoalError('NOT_FOUND', { path })
+      return {}
+    }
+    const result = new MeshStore({ stat }, { callLeader }, 'own').hasSessionEnded(
+      `/.sessions/${session}/result-0`,
+    )
+    await vi.runAllTimersAsync()
+    return [await result, Date.now() - startMs]
+  }
+
+  test('is known at once for the own session, and for one that the leader has ended', async () => {
+    expect(await ask([], { session: 'own' })).toEqual([false, 0])
+    expect(await ask([{ hasEnded: true }])).toEqual([true, 0])
+  })
+
+  test('counts only a renewal after the question as a sign of life', async () => {
+    const earlier = { hasEnded: false, renewedMs: 1 }
+    expect(await ask([earlier, earlier, { hasEnded: false }, { hasEnded: true }])).toEqual([true, 750])
+    expect(await ask([earlier, { hasEnded: false, renewedMs: 2 }])).toEqual([false, 250])
+  })
+
+  test('is left to the sweeper by a leader of 0.4.0', async () => {
+    const unknown = new ShoalError('UNKNOWN_MESSAGE', { type: '' })
+    expect(await ask([unknown], { sweptAtMs: 100_000 })).toEqual([true, 100_000])
+    expect(await ask([unknown])).toEqual([false, 120_000])
+  })
+})

@@ -150,6 +150,18 @@ test('a job of an earlier leader is not cancelled if its requester returns in ti
   await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start']), WAIT)
 })
 
+test('a session has ended when its lease expires, or when a new leader has not heard of it for a whole lease', async () => {
+  const hasEnded = () => ['unknown', 'known'].map(session => leader.sessionStatus(session).hasEnded)
+  leader.start()
+  await pass(SCHEDULER.leaseMs / 2)
+  leader.renew('known', [], 0)
+  expect([...hasEnded(), leader.sessionStatus('known').renewedMs]).toEqual([false, false, nowMs])
+  await pass(SCHEDULER.leaseMs / 2)
+  expect(hasEnded()).toEqual([true, false])
+  await pass(SCHEDULER.leaseMs)
+  expect(leader.sessionStatus('known')).toEqual({ hasEnded: true, renewedMs: undefined })
+})
+
 /** An executor that reports its inventory and records its commands. */
 function executor(
   name: string,
