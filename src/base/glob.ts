@@ -34,10 +34,8 @@ export function hiddenFrom(pattern: string): (path: string) => boolean {
 export function splitPattern(pattern: string): { directory: string; rest: string } {
   const names = pattern.split('/')
   const rest = names.some(isPattern) ? names.splice(names.findIndex(isPattern)) : []
-  return {
-    directory: unescapeGlob(`${names.join('/')}/`).replace(/(?<=[^:/])\/+$/, ''),
-    rest: rest.join('/'),
-  }
+  const directory = unescapeGlob(`${names.join('/')}/`).replace(/(?<=[^:/])\/+$/, '')
+  return { directory, rest: rest.join('/') }
 }
 
 /** The pattern that matches only this path. */

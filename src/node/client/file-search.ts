@@ -77,7 +77,9 @@ export function serveFindFiles(
   })
   transport.handle(findFiles, async ({ head, signal, onProgress }) => {
     await readBarrier({ signal })
-    const { version, files, samples } = await search(own, head, { signal, onProgress, consistency: 'stale' })
+    const options = { signal, onProgress, consistency: 'stale' } as const
+    const entries = await visibleFiles(own, head.path, options)
+    const { version, files, samples } = await describe(own, entries, head, options)
     const listed = files.map((file, index) => ({
       ...file,
       headBytes: samples[index]?.head.length ?? 0,
@@ -87,14 +89,6 @@ export function serveFindFiles(
     const bytes = Buffer.concat([list, ...samples.flatMap(each => (each ? [each.head, each.tail] : []))])
     return { head: { version, listBytes: list.length }, body: bodyOf(bytes) }
   })
-}
-
-export async function search(
-  client: FileClient,
-  given: Search,
-  options: SearchOptions,
-): Promise<SearchResult> {
-  return await describe(client, await visibleFiles(client, given.path, options), given, options)
 }
 
 /**
@@ -109,14 +103,12 @@ export async function visibleFiles(
   const entries = new Map<string, FileEntry>()
   const isOut = isPattern(path) ? hiddenFrom(path) : () => false
   for (const entry of await expandPattern(client, path, read)) {
-    if (isOut(entry.path)) continue
-    if (entry.type === 'file') entries.set(entry.path, entry)
-    // A pattern that ends so has matched all descendants.
-    else if (!/\/\*\*(?:\/\*)?$/.test(path))
-      for await (const file of visibleBelow(client, entry.path, read)) {
-        entries.set(file.path, file)
-        onProgress?.()
-      }
+    // A pattern that ends in `**` has matched all descendants already.
+    if (isOut(entry.path) || (entry.type !== 'file' && /\/\*\*(?:\/\*)?$/.test(path))) continue
+    for await (const file of entry.type === 'file' ? [entry] : visibleBelow(client, entry.path, read)) {
+      entries.set(file.path, file)
+      onProgress?.()
+    }
   }
   return [...entries.values()]
 }

@@ -13,13 +13,9 @@ export function meshVersions(client: FileClient): FileVersions {
     async list(pattern, options) {
       // A directory that is removed during the walk must not hide the others.
       const ls = async (path: string) => (await unlessMissing(client.ls(path, options))) ?? []
-      const found = await unlessMissing(
-        visibleFiles({ ls, stat: client.stat.bind(client) }, pattern, options),
-      )
-      return (found ?? [])
-        .filter(
-          ({ path }) => !path.startsWith('/.') || !(path.startsWith('/.trash/') || isInternalPath(path)),
-        )
+      const found = unlessMissing(visibleFiles({ ls, stat: client.stat.bind(client) }, pattern, options))
+      return ((await found) ?? [])
+        .filter(({ path }) => !path.startsWith('/.trash/') && !(path[1] === '.' && isInternalPath(path)))
         .map(({ path, sizeBytes, modifiedMs, fileId }) => ({ path, sizeBytes, modifiedMs, stamp: fileId! }))
     },
     async identify(files, options) {
@@ -47,10 +43,9 @@ async function digestOf(
   { path, ...known }: FileVersion,
   options: AbortOptions,
 ): Promise<string> {
-  if (known.digest !== undefined && known.stamp === fileId && known.sizeBytes === sizeBytes)
-    return known.digest
-  const knownSizes = known.sizeBytes === sizeBytes ? known.digest?.split(' ').slice(1).map(Number) : undefined
-  const sizes = knownSizes ?? partitions.map(({ bytes }) => bytes)
+  const digest = known.sizeBytes === sizeBytes ? known.digest : undefined
+  if (digest !== undefined && known.stamp === fileId) return digest
+  const sizes = digest?.split(' ').slice(1).map(Number) ?? partitions.map(({ bytes }) => bytes)
   let [start, hashes] = [0, '']
   for (const [index, bytes] of sizes.entries()) {
     const [block, range] = [partitions[index], { start, end: (start += bytes) }]

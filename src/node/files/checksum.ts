@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { FileClient, ReadOptions } from '../../dht/index.ts'
 
+type OnBytes = (bytes: number) => void
+
 /** The result of `fs.checksum`. */
 export interface FileChecksum {
   /** The path of the file. */
@@ -20,7 +22,7 @@ export interface FileChecksum {
 export async function checksumOf(
   files: Pick<FileClient, 'locate' | 'get'>,
   path: string,
-  options: ReadOptions & { onBytes?: (bytes: number) => void } = {},
+  options: ReadOptions & { onBytes?: OnBytes } = {},
 ): Promise<FileChecksum> {
   const { onBytes, ...reading } = options
   const { fileId, sizeBytes, partitions } = await files.locate(path, reading)
@@ -33,10 +35,7 @@ export async function checksumOf(
   return { path, algorithm: 'SHA-256', value, sizeBytes }
 }
 
-export async function sha256Of(
-  chunks: AsyncIterable<Uint8Array>,
-  onBytes?: (bytes: number) => void,
-): Promise<string> {
+export async function sha256Of(chunks: AsyncIterable<Uint8Array>, onBytes?: OnBytes): Promise<string> {
   const hash = createHash('sha256')
   for await (const chunk of chunks) {
     hash.update(chunk)

@@ -46,12 +46,10 @@ export const localVersions: FileVersions = {
     Array.fromAsync(files, async ({ path, stamp, digest }) => {
       const [now] = await filesAt(fileURLToPath(path), true)
       if (now?.path !== fileURLToPath(path)) return undefined
-      if (digest === undefined || now.version !== stamp)
-        digest = (await sha256Of((await readLocal(now.path)).bytes, () => signal?.throwIfAborted())).slice(
-          0,
-          32,
-        )
-      return { path, sizeBytes: now.sizeBytes, stamp: now.version, digest }
+      const version = { path, sizeBytes: now.sizeBytes, stamp: now.version }
+      if (digest !== undefined && now.version === stamp) return { ...version, digest }
+      const sha256 = await sha256Of((await readLocal(now.path)).bytes, () => signal?.throwIfAborted())
+      return { ...version, digest: sha256.slice(0, 32) }
     }),
 }
 
@@ -116,11 +114,7 @@ async function matching(pattern: string): Promise<string[]> {
 }
 
 /** @param above The ancestor directories, to detect symlink cycles. */
-async function filesAt(
-  path: string,
-  mayBeMissing = false,
-  above: readonly string[] = [],
-): Promise<LocalVersion[]> {
+async function filesAt(path: string, mayBeMissing = false, above: string[] = []): Promise<LocalVersion[]> {
   try {
     const found = await stat(path)
     if (found.isFile()) {
@@ -131,10 +125,8 @@ async function filesAt(
     const directory = `${found.dev}.${found.ino}`
     if (above.includes(directory)) return []
     const names = (await readdir(path)).filter(name => !isHidden(name)).sort()
-    const files = await Promise.all(
-      names.map(name => filesAt(join(path, name), mayBeMissing, [...above, directory])),
-    )
-    return files.flat()
+    const below = names.map(name => filesAt(join(path, name), mayBeMissing, [...above, directory]))
+    return (await Promise.all(below)).flat()
   } catch (error) {
     if (mayBeMissing && error instanceof Error && 'code' in error && error.code === 'ENOENT') return []
     throw localFailure(path, 'read', error)

@@ -1,11 +1,5 @@
 import { ignoring, ShoalError } from '../../base/index.ts'
-import {
-  normalisePath,
-  pathNames,
-  type FileClient,
-  type FileEntry,
-  type ReadOptions,
-} from '../../dht/client.ts'
+import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
 import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../base/glob.ts'
 
 type Reader = Pick<FileClient, 'ls' | 'stat'>
@@ -21,40 +15,30 @@ export async function expandPattern(
 ): Promise<FileEntry[]> {
   if (!isPattern(pattern)) return [await files.stat(unescapeGlob(pattern), options)]
   const found = new Map<string, FileEntry>()
-  for (const expansion of expandBraces(pattern))
-    await addMatches({ files, options, found }, '/', pathNames(expansion))
+
+  /** `**` matches zero or more directories, and at the end of a pattern all descendants. It lists each once. */
+  async function match(directory: string, [name, ...rest]: string[], listed?: FileEntry[]): Promise<void> {
+    if (name === undefined) {
+      const entry = await unlessMissing(files.stat(directory || '/', options))
+      if (entry !== undefined) found.set(entry.path, entry)
+      return
+    }
+    if (!isPattern(name)) return await match(`${directory}/${unescapeGlob(name)}`, rest)
+    const [fits, isDeep] = [nameMatcher(name), name === '**']
+    const entries = listed ?? (await unlessMissing(files.ls(directory || '/', options))) ?? []
+    if (isDeep && rest.length > 0) await match(directory, rest, entries)
+    for (const entry of entries) {
+      // `ls` of a file gives the file itself.
+      if (entry.path === directory || !(isDeep || fits(entry.name))) continue
+      if (rest.length === 0) found.set(entry.path, entry)
+      if (entry.type === 'directory' && (isDeep || rest.length > 0))
+        await match(entry.path, isDeep ? [name, ...rest] : rest)
+    }
+  }
+
+  for (const expansion of expandBraces(pattern)) await match('', pathNames(expansion))
   if (found.size === 0) throw new ShoalError('NOT_FOUND', { path: pattern }, `nothing matches ${pattern}`)
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1))
-}
-
-/**
- * Adds the matches of a pattern's segments below a directory. `**` matches zero or more directories, and at the end of
- * a pattern all descendants. @param listed The directory's entries, if the caller has them.
- */
-async function addMatches(
-  search: { files: Reader; options: ReadOptions; found: Map<string, FileEntry> },
-  directory: string,
-  [name, ...rest]: readonly string[],
-  listed?: readonly FileEntry[],
-): Promise<void> {
-  const { files, options, found } = search
-  if (name === undefined) {
-    const entry = await unlessMissing(files.stat(directory, options))
-    if (entry !== undefined) found.set(entry.path, entry)
-    return
-  }
-  if (!isPattern(name))
-    return await addMatches(search, normalisePath(`${directory}/${unescapeGlob(name)}`), rest)
-  const [fits, isDeep] = [nameMatcher(name), name === '**']
-  const entries = listed ?? (await unlessMissing(files.ls(directory, options))) ?? []
-  if (isDeep && rest.length > 0) await addMatches(search, directory, rest, entries)
-  for (const entry of entries) {
-    // `ls` of a file gives the file itself.
-    if (entry.path === directory || !(isDeep || fits(entry.name))) continue
-    if (rest.length === 0) found.set(entry.path, entry)
-    if (entry.type === 'directory' && (isDeep || rest.length > 0))
-      await addMatches(search, entry.path, isDeep ? [name, ...rest] : rest)
-  }
 }
 
 /** Resolves with undefined if the path does not exist. */

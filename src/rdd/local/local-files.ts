@@ -101,9 +101,8 @@ export class LocalFiles implements FileResolver {
 
   async versionsOf(_pattern: string): Promise<FileVersions> {
     const versionOf = (path: string) => {
-      const content = this.read(path)
-      const { fileId: stamp, modifiedMs } = this.#contents.versionOf(content)
-      return { path, sizeBytes: content.length, stamp, modifiedMs }
+      const { fileId: stamp, modifiedMs } = this.#contents.versionOf(this.read(path))
+      return { path, sizeBytes: this.read(path).length, stamp, modifiedMs }
     }
     const identified = (path: string) => ({ ...versionOf(path), digest: fileIdOf(path, this.read(path)) })
     return {

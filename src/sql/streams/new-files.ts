@@ -35,6 +35,9 @@ const PROCESSED_MAX = 1_000_000
 const SETTLE_MS = 1_000
 /** The least pause between two polls, also as a multiple of the listing's duration. */
 const POLL = { minMs: 1_000, factor: 20 }
+const CHANGED_SINCE = `has changed since it was processed: pass onChange: 'reload' to process all of it again, or 'ignore'`
+const HOW_TO_SKIP = 'Put them back, or run again with skipChanged: true'
+const LEAVES_OUT = 'leaves out for now what is gone, is being written or awaits _SUCCESS'
 
 /** The files of a pattern that a checkpoint has not processed. @throws PLAN_INVALID */
 export async function newFiles(
@@ -42,32 +45,23 @@ export async function newFiles(
   given: string,
   settings: NewFilesOptions,
 ): Promise<StreamSource<Omit<FileBatch, 'txn'>>> {
-  const { checkpoint, follow, onChange = 'fail', skipChanged = false } = settings
-  if (!['fail', 'reload', 'ignore'].includes(onChange))
-    throw invalid(`onChange is 'fail', 'reload' or 'ignore'`)
+  const { checkpoint, follow, signal, onChange = 'fail', skipChanged = false } = settings
+  if (!['fail', 'reload', 'ignore'].includes(onChange)) throw invalid('onChange is fail, reload or ignore')
   if (typeof skipChanged !== 'boolean') throw invalid('skipChanged is true or false')
   const [pattern, limits] = [absolutePattern(given), limitsOf(settings)]
   const [versions, { directory }] = [await resolver.versionsOf(pattern), splitPattern(pattern)]
   let token: string | undefined
   let [listingMs, lastLeft] = [0, '']
 
-  async function* steps(
-    listed: ListedFile[],
-    progress: Progress,
-    options: AbortOptions,
-  ): AsyncGenerator<Step> {
+  async function* steps(listed: ListedFile[], progress: Progress): AsyncGenerator<Step> {
     const { fresh, touched } = unprocessed(listed, progress)
     const known = onChange === 'ignore' ? [] : touched.map(({ path }) => progress.files.get(path)!)
     const restored: ProcessedFile[] = []
-    for (const [index, now] of (await versions.identify(known, options)).entries()) {
+    for (const [index, now] of (await versions.identify(known, { signal })).entries()) {
       if (now === undefined) continue
       if (now.digest === known[index]!.digest) restored.push(now)
-      else if (onChange === 'reload') fresh.push(touched[index]!)
-      else
-        throw changed(
-          now,
-          `${now.path} has changed since it was processed: pass onChange: 'reload' to process all of it again, or 'ignore'`,
-        )
+      else if (onChange === 'fail') throw changed(now, `${now.path} ${CHANGED_SINCE}`)
+      else if (now.sizeBytes > 0) fresh.push(touched[index]!)
     }
     let remaining = fresh.length
     if (restored.length > 0) yield { isBatch: false, files: restored, size: 0, remaining }
@@ -78,34 +72,24 @@ export async function newFiles(
         throw new ShoalError('CHECKPOINT_INVALID', { checkpoint }, message)
       }
       const settleMs = Math.min(SETTLE_MS, batch.at(-1)!.modifiedMs + SETTLE_MS - Date.now())
-      if (settleMs > 0 && pattern.startsWith('file:')) await sleep(settleMs, options)
-      const found = await versions.identify(batch, options)
+      if (settleMs > 0 && pattern.startsWith('file:')) await sleep(settleMs, { signal })
+      const found = await versions.identify(batch, { signal })
       const files = batch.flatMap((file, index) => (isSame(file, found[index]) ? found[index]! : []))
       const left = namesOf(batch.filter((file, index) => !isSame(file, found[index])))
-      if (left !== '' && left !== lastLeft)
-        warn(
-          `newFiles() leaves out for now what is gone, is being written or awaits _SUCCESS: ${(lastLeft = left)}`,
-        )
+      if (left !== '' && left !== lastLeft) warn(`newFiles() ${LEAVES_OUT}: ${left}`)
+      lastLeft = left || lastLeft
       if (files.length > 0) yield { isBatch: true, files, size: files.length, remaining }
     }
   }
 
   /** The files that still have the recorded content. @throws SOURCE_CHANGED unless the others may be skipped */
-  async function intact(
-    files: ProcessedFile[],
-    maySkip: boolean,
-    options: AbortOptions,
-  ): Promise<ProcessedFile[]> {
+  async function intact(files: ProcessedFile[], options: AbortOptions, maySkip = false) {
     const found = await versions.identify(files, options)
-    const { same = [], lost } = Object.groupBy(files, (file, index) =>
-      found[index]?.digest === file.digest ? 'same' : 'lost',
-    )
-    if (lost === undefined) return same
+    const lost = files.filter(({ digest }, index) => found[index]?.digest !== digest)
     const what = `files of the unfinished batch that are gone or have changed: ${namesOf(lost)}`
-    if (!maySkip)
-      throw changed(lost[0]!, `cannot read ${what}. Put them back, or run again with skipChanged: true`)
-    warn(`the checkpoint ${checkpoint} skips ${what}`)
-    return same
+    if (lost[0] && !maySkip) throw changed(lost[0], `cannot read ${what}. ${HOW_TO_SKIP}`)
+    if (lost[0]) warn(`the checkpoint ${checkpoint} skips ${what}`)
+    return files.filter(({ digest }, index) => found[index]?.digest === digest)
   }
 
   function changed({ path }: FileVersion, reason: string): ShoalError {
@@ -121,19 +105,18 @@ export async function newFiles(
       const startMs = performance.now()
       const listed = await versions.list(pattern, options)
       listingMs = performance.now() - startMs
-      if (listed.length === 0 && !follow && !directory.endsWith('/')) {
-        const names = await resolver.namesIn(posix.dirname(directory), Infinity, options)
-        if (!names.includes(posix.basename(directory)))
-          warn(`newFiles() finds no ${directory}, so it has no files`)
-      }
-      return steps(listed, progress, options)
+      const [, parent, name] = /^(\/|.*[^/]\/)([^/]+)$/s.exec(directory) ?? []
+      const names = parent && !follow && listed.length === 0 && resolver.namesIn(parent, Infinity, options)
+      if (names && !(await names).includes(name!))
+        warn(`newFiles() finds no ${directory}, so it has no files`)
+      return steps(listed, progress)
     },
-    async open({ files: recorded = [] }, _progress, { isReplay, signal }) {
-      const files = isReplay ? await intact(recorded, skipChanged, { signal }) : recorded
+    async open({ files: recorded = [] }, _progress, { isReplay }) {
+      const files = isReplay ? await intact(recorded, { signal }, skipChanged) : recorded
       if (files.length === 0) return undefined
       const guard = (paths: ReadonlySet<string>, options: AbortOptions) => {
         const read = files.filter(({ path }) => paths.has(path) || paths.has(patternOf(path)))
-        return intact(read, false, options)
+        return intact(read, options)
       }
       resolver.guards.add(guard)
       const content = {
@@ -150,21 +133,16 @@ export async function newFiles(
 }
 
 /** Counts the files that a checkpoint has not processed, those of an unfinished batch included. */
-export async function waitingFiles(
-  files: FileResolver,
-  progress: Progress,
-  options: AbortOptions,
-): Promise<number> {
-  const { name } = progress.head.source
-  return unprocessed(await (await files.versionsOf(name)).list(name, options), progress).fresh.length
+export async function waitingFiles(files: FileResolver, done: Progress, how: AbortOptions): Promise<number> {
+  const { name } = done.head.source
+  return unprocessed(await (await files.versionsOf(name)).list(name, how), done).fresh.length
 }
 
 /** The new files, and the processed ones that may have changed. An empty file is not new until it has content. */
 function unprocessed(listed: ListedFile[], { files }: Progress): Record<'fresh' | 'touched', ListedFile[]> {
-  const others = listed.filter(
-    file => !isSame(file, files.get(file.path)) && !file.path.startsWith(`${CHECKPOINTS}/`),
-  )
-  const fresh = others.filter(({ path, sizeBytes }) => !files.has(path) && sizeBytes > 0)
+  const others = listed.filter(file => !isSame(file, files.get(file.path)))
+  const isData = ({ path, sizeBytes }: ListedFile) => sizeBytes > 0 && !path.startsWith(`${CHECKPOINTS}/`)
+  const fresh = others.filter(file => !files.has(file.path) && isData(file))
   return { fresh, touched: others.filter(({ path }) => files.has(path)) }
 }
 
@@ -188,16 +166,12 @@ function absolutePattern(pattern: string): string {
     throw invalid('newFiles() takes one pattern: write alternatives as {a,b}, and a comma in a name as \\,')
   if (/^[/{]/.test(pattern) || (isS3Path(pattern) && shownPath(pattern) === pattern)) return pattern
   if (!/^file:/i.test(pattern))
-    throw invalid(
-      `newFiles() cannot list ${shownPath(pattern)}: it takes /PATH, s3://BUCKET/KEY or file:PATH`,
-    )
+    throw invalid(`newFiles() cannot list ${shownPath(pattern)}: it takes /PATH, s3:// or file:`)
   if (process.env['SHOAL_RUN_ID'] !== undefined)
-    throw invalid(
-      `a submitted program may change its machine, so it cannot follow ${pattern}: use the mesh or S3`,
-    )
+    throw invalid(`a submitted program may move to a machine without ${pattern}: use the mesh or S3`)
   const url = pattern.replaceAll(/[?#\\]/g, encodeURIComponent)
   const path = /^file:\/\//i.test(pattern) ? fileURLToPath(url) : pattern.slice('file:'.length)
-  return `file:${posix.resolve(escapeGlob(process.cwd()), path)}`
+  return `file:${posix.join(path.startsWith('/') ? '/' : escapeGlob(process.cwd()), path)}`
 }
 
 /** The pattern that matches only this file, also where commas separate paths. */

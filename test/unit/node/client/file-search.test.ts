@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { FileClient } from '../../../../src/dht/index.ts'
 import { LOCATE_SMALL_MAX } from '../../../../src/dht/messages/file-messages.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
-import { search } from '../../../../src/node/client/file-search.ts'
+import { describe, visibleFiles } from '../../../../src/node/client/file-search.ts'
 
 const EMPTY_FILES = LOCATE_SMALL_MAX
 const GZIP = gzipSync('some text\n')
@@ -28,7 +28,8 @@ async function find(undividedBlocks: number) {
       return await port.call(type, head, options)
     },
   })
-  const { files } = await search(client, { path: '/in', undividedBlocks, isSampled: false }, {})
+  const entries = await visibleFiles(client, '/in', {})
+  const { files } = await describe(client, entries, { undividedBlocks, isSampled: false }, {})
   return { files, requests }
 }
 
