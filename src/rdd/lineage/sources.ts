@@ -9,6 +9,7 @@ import {
 import { commonTypes } from '../io/formats/csv/csv-files.ts'
 import { csvOptionsFault, isInferring, type CsvOptions } from '../io/formats/csv/csv-options.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
+import { filenameFault } from '../io/formats/folder-columns.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
 import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
 import type { FileLayout } from '../plan/inputs/file-layout.ts'
@@ -96,14 +97,18 @@ export function jsonLines(
   least: number,
 ): Lineage {
   const label = 'jsonLines'
-  const { decimals, folderColumns = false } = options
+  const { decimals, folderColumns = false, filename = false } = options
+  const fault = filenameFault(options)
+  if (fault !== undefined) throw invalid(`${label}(): ${fault}`)
   if (decimals !== undefined && !['number', 'string'].includes(decimals))
     throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
   const omitsFolderColumns = options.folderColumns === undefined
   const lines = { ...textFile(path, options, least, label), omitsFolderColumns }
   // Only the source knows the file and line of a record, so it parses them itself.
   const json = decimals === undefined ? {} : { decimals }
-  if (folderColumns) return { ...lines, json: { ...json, folderColumns, isStrict: !isDropping(options) } }
+  const added = { ...(folderColumns && { folderColumns }), ...(filename !== false && { filename }) }
+  if (folderColumns || filename)
+    return { ...lines, json: { ...json, ...added, isStrict: !isDropping(options) } }
   if (isDropping(options)) return { ...lines, json }
   const fn = decimals === undefined ? builtin('jsonOfLine') : builtin('jsonOfLine', [], [{ decimals }])
   const parse = { op: 'flatMap', fn } as const
