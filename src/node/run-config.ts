@@ -22,6 +22,8 @@ export const RUNS = {
   retryMs: 1_000,
   /** Missed due times that are counted at once. */
   missedMax: 100,
+  /** Due times in one backfill. */
+  backfillMax: 1_000,
 } as const
 
 /** Limits of runs and schedules. They decide the outcome of log entries, so a change needs a new version of the mesh. */

@@ -11,7 +11,7 @@ import { ScheduleBackup } from './jobs/runs/schedule-backup.ts'
 import { submitProgram, type Submission } from './jobs/runs/submit-program.ts'
 
 export { withNamedVariables } from './client/connect.ts'
-export { nextStoredDueMs } from './jobs/runs/due-times.ts'
+export { nextStoredDueMs, pastDueTimes } from './jobs/runs/due-times.ts'
 
 export interface Submitter extends MeshControl {
   /** @returns the id of the run; undefined for a schedule */

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import type { TriggerFlags } from '../mesh/schedules.ts'
 import { settingsOf, several, shared } from '../settings.ts'
 import type { ImportFlags } from '../submit/back-up-schedules.ts'
 
@@ -44,10 +45,13 @@ function triggerCommand(): Command {
     )
     .argument('<name>', 'name of the schedule')
     .option('--wait', "print the run's output until it ends, and exit with its exit code")
+    .option('--at <time>', 'run a past due time, or those of a date, and wait: 2027-01-04T03:00 in its zone')
+    .option('--from <time>', 'run the due times from this date or time in order, until one fails')
+    .option('--to <time>', 'the last date or time for --from')
   return shared(command, 'shoal schedule trigger nightly --wait').action(
-    async (name: string, { wait = false }: { wait?: boolean }, self: Command) => {
+    async (name: string, flags: TriggerFlags, self: Command) => {
       const { triggerSchedule } = await import('../mesh/schedules.ts')
-      await triggerSchedule(name, wait, settingsOf(self))
+      await triggerSchedule(name, flags, settingsOf(self))
     },
   )
 }

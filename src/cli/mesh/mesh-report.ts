@@ -1,7 +1,7 @@
+import { byName } from '../../base/units.ts'
 import type { MeshReport, PeerStatus, PeerVitals } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import {
-  byName,
   describeLeader,
   health,
   resourcesOf,

@@ -13,6 +13,7 @@ import {
   type PeerStatus,
   type PeerVitals,
   type HealthWarning,
+  type Schedule,
 } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import { diskTotals } from '../disks.ts'
@@ -23,9 +24,8 @@ import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { loadSummary, notableMembers, overloadLines, shortened } from './status-summary.ts'
 import { watch } from './watch.ts'
 
-export { byName }
-
 type MemberStatus = PeerStatus['members'][number]
+type StatusReport = MeshReport & { schedules?: Schedule[] }
 
 export interface StatusOptions {
   /** Refresh interval in seconds, or true for the default. */
@@ -40,16 +40,14 @@ export interface StatusOptions {
 export async function showStatus(options: StatusOptions, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const describe = options.all === true ? describeAll : describeReport
-    if (options.watch !== undefined) {
-      await watch(async () => await mesh.report({ signal }), describe, options.watch, {
-        json: settings.json,
-        signal,
-      })
-      return
+    const read = async (): Promise<StatusReport> => {
+      const report = await mesh.report({ signal })
+      return settings.json ? report : { ...report, schedules: await mesh.schedules({ signal }) }
     }
-    const report = await mesh.report({ signal })
-    if (settings.json) printJson(statusJson(report))
-    else print(describe(report))
+    if (options.watch !== undefined)
+      await watch(read, describe, options.watch, { json: settings.json, signal })
+    else if (settings.json) printJson(statusJson(await read()))
+    else print(describe(await read()))
   })
 }
 
@@ -78,11 +76,11 @@ export async function showLeader(settings: Settings): Promise<void> {
   })
 }
 
-export function describeReport(report: MeshReport): string {
+export function describeReport(report: StatusReport): string {
   return report.status.members.length > LISTED_PEERS_MAX ? describeLarge(report) : describeAll(report)
 }
 
-function describeAll(report: MeshReport): string {
+function describeAll(report: StatusReport): string {
   return [
     ...describeLeader(report),
     '',
@@ -92,6 +90,7 @@ function describeAll(report: MeshReport): string {
     ...slowLinks(report),
     ...localProcesses(report),
     ...webUi(report),
+    ...failedSchedules(report),
     ...healthWarningLines(report),
     '',
     seenBy(report.status),
@@ -99,7 +98,7 @@ function describeAll(report: MeshReport): string {
 }
 
 /** Problems come first, and the length does not depend on the number of peers. */
-function describeLarge(report: MeshReport): string {
+function describeLarge(report: StatusReport): string {
   const { status } = report
   const present = status.members.filter(({ state }) => state !== 'left')
   const unwell = [...Map.groupBy(present, health)].filter(([state]) => state !== 'up')
@@ -111,6 +110,7 @@ function describeLarge(report: MeshReport): string {
       ([state, of]) => `${counted(of.length, 'peer')} ${state}: ${someNames(of.map(({ name }) => name))}`,
     ),
     ...overloadLines(report),
+    ...failedSchedules(report),
     ...shortened(warnings.map(colored)),
     ...slowLinks(report),
   ]
@@ -131,6 +131,11 @@ function describeLarge(report: MeshReport): string {
     '',
     seenBy(status),
   ].join('\n')
+}
+
+function failedSchedules({ schedules = [] }: StatusReport): string[] {
+  const names = schedules.flatMap(({ name, last }) => (last?.status === 'failed' ? [name] : []))
+  return names.length === 0 ? [] : [colors.red(`the last run of ${someNames(names)} failed (shoal schedule)`)]
 }
 
 function webUi({ status, peers }: MeshReport): string[] {

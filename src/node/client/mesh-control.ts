@@ -202,10 +202,11 @@ export class MeshControl implements AsyncDisposable {
     await this.#ask(changeRuns, { type: change, name }, options)
   }
 
-  async triggerSchedule(name: string, options: AbortOptions = {}): Promise<string> {
+  async triggerSchedule(name: string, options: AbortOptions & { at?: Date } = {}): Promise<string> {
     await this.#requireSchedule(name, options)
-    const jobId = newRunId()
-    await this.#ask(changeRuns, { type: 'trigger', name, jobId }, options)
+    const [jobId, dueMs] = [newRunId(), options.at?.getTime()]
+    const change = dueMs === undefined ? { type: 'trigger' as const } : { type: 'backfill' as const, dueMs }
+    await this.#ask(changeRuns, { ...change, name, jobId }, options)
     return jobId
   }
 

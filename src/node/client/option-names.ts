@@ -116,7 +116,7 @@ export const CONTROL_OPTIONS = {
   runOutput: [1, { ...ABORT, follow: true }],
   schedules: [0, ABORT],
   changeSchedule: [2, ABORT],
-  triggerSchedule: [1, ABORT],
+  triggerSchedule: [1, { ...ABORT, at: true }],
   cachedDatasets: [0, ABORT],
   jobEvents: [1, { ...ABORT, follow: true }],
   jobHistory: [1, ABORT],

@@ -12,7 +12,7 @@ export const MESH_VERSION = 4
 export const MESH_VERSION_MIN = 3
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'runs.excuse': 4 }
+const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'runs.excuse': 4, 'runs.backfill': 4 }
 
 export interface VersionCommand {
   type: 'raise-version'

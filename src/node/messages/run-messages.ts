@@ -68,14 +68,19 @@ export const runDetails = documented({
 /** What distinguishes a run from a job in the job list. */
 export interface RunDetails extends z.infer<typeof runDetails> {}
 
-export const runRecord = runDetails.extend({
+export const runAsJob = z.object({
   jobId: runId,
   name: runName,
-  program,
   status: z.enum(['running', 'done', 'failed', 'cancelled']),
   startedMs: z.number(),
   endedMs: z.number().exactOptional(),
   reason: z.string().exactOptional(),
+})
+
+export const runRecord = runDetails.extend(runAsJob.shape).extend({
+  program,
+  /** Set if it was triggered for a past due time. */
+  isBackfill: z.boolean().exactOptional(),
   /** The ends that count against the limits of restarts and retries. While it is absent, all do. */
   counted: z.object({ lost: z.int(), failed: z.int() }).exactOptional(),
   /** The latest attempt whose peer was stopped on purpose. */
@@ -100,7 +105,7 @@ export const scheduleRecord = documented({
   program,
   /** The next due time, in epoch milliseconds. It is in the past while the previous run continues, and absent if paused. */
   nextMs: z.number().exactOptional(),
-  /** Its latest run that has ended. */
+  /** Its latest run that has ended. A backfill replaces it only by succeeding for the same due time. */
   last: documented({
     /** The id of the run. */
     jobId: runId,
@@ -118,7 +123,7 @@ export const scheduleRecord = documented({
 })
 export type ScheduleRecord = z.infer<typeof scheduleRecord>
 
-const listedSchedule = documented({
+export const listedSchedule = documented({
   ...scheduleRecord.shape,
   /** The submitted program. */
   program: listedProgram,
@@ -147,6 +152,7 @@ export const listVariables = message({
 export const submitRun = z.object({ type: z.literal('submit'), jobId: runId, name: runName, program })
 export const cancelRun = z.object({ type: z.literal('cancel'), jobId: runId, reason: runReason })
 export const triggerSchedule = z.object({ type: z.literal('trigger'), name: runName, jobId: runId })
+export const backfillSchedule = triggerSchedule.extend({ type: z.literal('backfill'), dueMs: z.int() })
 export const setSchedule = timetable.extend({ type: z.literal('schedule'), name: runName, program })
 
 /** Any peer proposes the change to the log, and replies once it is committed. All changes may be repeated. */
@@ -157,6 +163,7 @@ export const changeRuns = message({
     submitRun,
     cancelRun,
     triggerSchedule,
+    backfillSchedule,
     setSchedule,
     z.object({ type: z.enum(['pause', 'resume', 'remove']), name: runName }),
   ]),

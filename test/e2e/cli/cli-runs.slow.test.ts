@@ -100,6 +100,36 @@ test('a schedule is paused, triggered, resumed and removed, and its run is cance
   expect((await mesh.run('schedule', 'pause', 'yearly')).stderr).toContain('there is no schedule')
 })
 
+test('a backfill runs past due times in order, stops at a failure, and writes each time once', async () => {
+  writeFileSync(
+    join(cwd, 'visits.mjs'),
+    `import { existsSync } from 'node:fs'
+    export default async mesh => {
+      const time = process.env.SHOAL_RUN_SCHEDULED_AT
+      const txn = { txnAppId: 'visits ' + time, txnVersion: 0 }
+      const { skipped } = await mesh.parallelize([{ time }]).saveAsTable('visits', { mode: 'append', ...txn })
+      console.log(time, skipped)
+      if (existsSync(${JSON.stringify(GATE)})) process.exitCode = 3
+    }`,
+  )
+  const times = ['--schedule', '0 3 29 2 *', '--time-zone', 'Europe/Berlin']
+  await mesh.run('submit', 'visits.mjs', '--name', 'visits', ...times)
+  onTestFinished(async () => void (await mesh.run('schedule', 'remove', 'visits')))
+  const trigger = (...args: string[]) => shoal(['schedule', 'trigger', 'visits', ...args], { cwd })
+  closeGate()
+  await trigger('--wait')
+  const failed = await trigger('--from', '2020-01-01', '--to', '2024-02-29')
+  expect(failed).toMatchObject({ code: 3, stdout: '2020-02-29T02:00:00.000Z false\n' })
+
+  rmSync(GATE)
+  const rest = /to continue: shoal schedule trigger visits (.+)/.exec(failed.stderr)![1]!
+  expect(await trigger(...rest.split(' '))).toMatchObject({
+    code: 0,
+    stdout: '2020-02-29T02:00:00.000Z true\n2024-02-29T02:00:00.000Z false\n',
+  })
+  expect((await mesh.run('status')).stdout).toContain('the last run of visits failed')
+})
+
 test('--follow continues through a restart of the whole mesh', async () => {
   closeGate()
   const id = await submit('0')

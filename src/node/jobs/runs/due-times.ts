@@ -1,4 +1,5 @@
-import { Cron, CronPattern } from 'croner'
+import { Cron, CronDate, CronPattern } from 'croner'
+import { z } from 'zod'
 import { invalidOption } from '../../../base/index.ts'
 import type { Timetable } from '../../messages/run-messages.ts'
 import { RUNS } from '../../run-config.ts'
@@ -47,6 +48,31 @@ export function dueTimes(timetable: Timetable, firstMs: number, nowMs: number): 
     else highMs = middleMs
   }
   return { dueMs, missed, nextMs: Math.min(after(nowMs), Number.MAX_SAFE_INTEGER) }
+}
+
+/** The due times of a backfill, from the date or time `from` to `to`, both included. @throws CONFIG_INVALID */
+export function pastDueTimes(timetable: Timetable, from: string, to: string, nowMs: number): number[] {
+  const [after, { timeZone }] = [finderFor(timetable), timetable]
+  const [fromMs, toMs] = [parseTime(from, '00:00:00', timeZone), parseTime(to, '23:59:59', timeZone)]
+  if (parseTime(to, '00:00:00', timeZone) > nowMs) throw invalidOption(to, 'it is in the future')
+  if (fromMs > toMs) throw invalidOption('--from', 'it is later than --to')
+  const times: number[] = []
+  for (let dueMs = after(fromMs - 1); dueMs <= Math.min(toMs, nowMs); dueMs = after(dueMs))
+    if (times.push(dueMs) > RUNS.backfillMax)
+      throw invalidOption('--from', `a backfill has at most ${RUNS.backfillMax} due times: split the range`)
+  if (times.length > 0) return times
+  const { dueMs, nextMs } = dueTimes(timetable, after(0), fromMs)
+  const nearest = [dueMs, nextMs].map(ms => new Date(ms).toLocaleString('sv', { timeZone })).join(' and ')
+  throw invalidOption(from, `no run was due then; the nearest due times are ${nearest} in ${timeZone}`)
+}
+
+/** A date alone gets `timeOfDay`, and a time without an offset is in the zone. */
+function parseTime(text: string, timeOfDay: string, timeZone: string): number {
+  const iso = /[T ]/.test(text) ? text.replace(' ', 'T') : `${text}T${timeOfDay}`
+  const local = iso.replace(/(Z|[+-]([01]\d|2[0-3]):[0-5]\d)$/, '')
+  if (z.iso.datetime({ local: true }).safeParse(local).success && local > '1980')
+    return local === iso ? new CronDate(iso, timeZone).getTime() : Date.parse(iso)
+  throw invalidOption(text, 'write a date or a time, such as 2027-01-04 or 2027-01-04T03:00')
 }
 
 function finderFor({ cron, timeZone }: Timetable): (afterMs: number) => number {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { sleep, toWire, withDeadline, type ErrorCode, type Logger } from '../../../base/index.ts'
+import { ignoring, sleep, toWire, withDeadline, type ErrorCode, type Logger } from '../../../base/index.ts'
 import type { FileClient } from '../../../dht/index.ts'
 import { runVariables } from '../../run-identity.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
@@ -12,7 +12,7 @@ import { decryptVariables } from '../encrypted-variables.ts'
 import { RUN_LIMITS, RUNS } from '../../run-config.ts'
 import { OutputWriter } from './output-writer.ts'
 import { runProgramProcess } from './program-process.ts'
-import { removeEarlierOutput } from './run-output.ts'
+import { segmentsOf } from './run-output.ts'
 import { loadProgram } from './stored-program.ts'
 
 export interface ProgramHostParts {
@@ -104,11 +104,14 @@ export class ProgramHost {
     over: AbortSignal,
   ): Promise<AttemptEnd> {
     const { files, bundles, meshId } = this.#parts
-    const { jobId: id, program, scheduledMs } = run
+    const { jobId: id, program, scheduledMs, earlierAttempts = 0 } = run
     const stopped = this.#stopped.signal
     const signal = AbortSignal.any([over, stopped])
     using reading = withDeadline('reading a submitted program', RUNS.requestTimeoutMs, signal)
-    await removeEarlierOutput(run, files, reading)
+    // The output of an attempt goes when the run no longer lists it.
+    for (const segment of earlierAttempts === 0 ? [] : await segmentsOf(id, files, reading))
+      if (segment.attempt <= earlierAttempts)
+        await files.rm(segment.path, { skipTrash: true, signal: reading }).catch(ignoring('NOT_FOUND'))
     const { file, args, packages, named, timeoutMs, runtimeEnv } = await loadProgram(files, program, {
       signal: reading,
     })

@@ -101,18 +101,7 @@ export async function* readRunOutput(
   }
 }
 
-/** Removes the output of the attempts that a run no longer lists. */
-export async function removeEarlierOutput(
-  { jobId, earlierAttempts = 0 }: { jobId: string; earlierAttempts?: number },
-  files: Pick<FileClient, 'ls' | 'rm'>,
-  signal: AbortSignal,
-): Promise<void> {
-  for (const { attempt, path } of earlierAttempts === 0 ? [] : await segmentsOf(jobId, files, signal))
-    if (attempt <= earlierAttempts)
-      await files.rm(path, { skipTrash: true, signal }).catch(ignoring('NOT_FOUND'))
-}
-
-async function segmentsOf(
+export async function segmentsOf(
   jobId: string,
   files: Pick<FileClient, 'ls'>,
   signal: AbortSignal | undefined,

@@ -7,16 +7,18 @@ import type { RunsCommand } from '../../log/runs/runs-command.ts'
 import type { JobListing } from '../../messages/log-messages.ts'
 import {
   changeRuns,
+  listedSchedule,
   listSchedules,
   listVariables,
+  runAsJob,
+  runDetails,
   unknownSchedule,
-  type Program,
   type RunChange,
   type RunRecord,
   type ScheduleRecord,
 } from '../../messages/run-messages.ts'
 import { decryptVariables } from '../encrypted-variables.ts'
-import { nextStoredDueMs } from './due-times.ts'
+import { nextStoredDueMs, pastDueTimes } from './due-times.ts'
 
 /** Serves the requests of clients about runs and schedules. @param catchUp Waits briefly for the latest log entries. */
 export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () => Promise<void>): void {
@@ -26,7 +28,7 @@ export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () =>
     const all = runs.list()
     const schedules = runs.schedules().map(schedule => {
       const running = openRunOf(schedule.name, all)?.jobId
-      return { ...schedule, program: listed(schedule.program), ...(running !== undefined && { running }) }
+      return listedSchedule.parse({ ...schedule, ...(running !== undefined && { running }) })
     })
     return { schedules: schedules.sort((a, b) => byName(a.name, b.name)) }
   })
@@ -45,6 +47,10 @@ export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () =>
   /** Due times follow the clock of a peer, not that of the client. */
   function commandFor(change: RunChange): RunsCommand {
     if (change.type === 'schedule') return { ...change, nextMs: nextStoredDueMs(change, Date.now()) }
+    if (change.type === 'backfill') {
+      const time = new Date(change.dueMs).toISOString()
+      pastDueTimes(scheduleNamed(change.name), time, time, Date.now())
+    }
     if ('jobId' in change) return change
     const { type, name } = change
     if (type !== 'resume') return { type, name }
@@ -64,22 +70,10 @@ export function withRuns(jobs: readonly JobListing[], runs: readonly RunRecord[]
     const startedBy = attemptOf(job.jobId)
     return startedBy === undefined ? job : { ...job, startedBy }
   })
-  for (const { program, isScheduled, scheduledMs, attempts, earlierAttempts, ...rest } of runs) {
-    const { counted: _counted, excusedAttempt: _excused, stagedPath: _staged, ...job } = rest
-    const peer = attempts.at(-1)?.peer ?? ''
-    const run = {
-      program: listed(program),
-      isScheduled,
-      scheduledMs,
-      attempts,
-      ...(earlierAttempts && { earlierAttempts }),
-    }
-    const at = all.findLastIndex(({ startedMs }) => startedMs <= job.startedMs)
-    all.splice(at + 1, 0, { ...job, requester: peer, relay: peer, submitted: run })
+  for (const run of runs) {
+    const peer = run.attempts.at(-1)?.peer ?? ''
+    const job = { ...runAsJob.parse(run), requester: peer, relay: peer, submitted: runDetails.parse(run) }
+    all.splice(all.findLastIndex(({ startedMs }) => startedMs <= run.startedMs) + 1, 0, job)
   }
   return all
-}
-
-function listed({ variablesKey: _key, ...program }: Program): Omit<Program, 'variablesKey'> {
-  return program
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import {
   attemptEnd,
+  backfillSchedule,
   cancelRun,
   runId,
   runName,
@@ -19,6 +20,7 @@ export const runsCommand = z.discriminatedUnion('type', [
   submitRun,
   cancelRun,
   triggerSchedule,
+  backfillSchedule,
   setSchedule.extend({ nextMs: z.number() }),
   z.object({ type: z.enum(['pause', 'remove']), name: runName }),
   z.object({ type: z.literal('resume'), name: runName, nextMs: z.number() }),

@@ -29,8 +29,7 @@ export const PROGRESS_SINCE = 4
 /** Loops such as `mesh.newFiles` rename their records into this directory. */
 const CHECKPOINTS = '/tables/.checkpoints/'
 
-type Counted = NonNullable<RunRecord['counted']>
-type NewRun = Pick<RunRecord, 'jobId' | 'name' | 'program' | 'isScheduled' | 'scheduledMs'>
+type NewRun = Pick<RunRecord, 'jobId' | 'name' | 'program' | 'isScheduled' | 'scheduledMs' | 'isBackfill'>
 
 /** The runs and schedules of submitted programs. The leader and the peers act on this state alone. */
 export class Runs implements SubMachine<RunsCommand, RunsResult> {
@@ -95,10 +94,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
       case 'remove':
         this.#schedules.delete(command.name)
         return undefined
-      case 'pause':
-      case 'resume':
-      case 'trigger':
-      case 'due':
+      default:
         return this.#changeSchedule(command, timeMs)
     }
   }
@@ -132,7 +128,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   }
 
   #changeSchedule(
-    command: CommandOf<'pause' | 'remove' | 'resume' | 'trigger' | 'due'>,
+    command: CommandOf<'pause' | 'remove' | 'resume' | 'trigger' | 'backfill' | 'due'>,
     timeMs: number,
   ): ShoalError | undefined {
     const schedule = this.#schedules.get(command.name)
@@ -144,8 +140,12 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     const { name, program } = schedule
     const open = openRunOf(name, this.list())
     if (open !== undefined) return overlap(open)
-    const scheduledMs = command.type === 'due' ? command.dueMs : timeMs
-    const refusal = this.#add({ jobId: command.jobId, name, program, isScheduled: true, scheduledMs }, timeMs)
+    const isBackfill = command.type === 'backfill'
+    if (isBackfill && (schedule.nextMs ?? Infinity) <= timeMs)
+      return new ShoalError('ALREADY_EXISTS', { path: name }, `${name} is due, and that run goes first`)
+    const scheduledMs = command.type === 'trigger' ? timeMs : command.dueMs
+    const run = { jobId: command.jobId, name, program, isScheduled: true, scheduledMs }
+    const refusal = this.#add(isBackfill ? { ...run, isBackfill } : run, timeMs)
     if (refusal === undefined && command.type === 'due') {
       schedule.nextMs = command.nextMs
       schedule.missed += command.missed
@@ -190,8 +190,13 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #endAttempt(run: RunRecord, end: AttemptEnd, timeMs: number): void {
     const open = openAttempt(run)
     const { outcome, reason } = end
-    if (open !== undefined && this.#version.number >= PROGRESS_SINCE)
-      run.counted = countedAfter(run, outcome, timeMs - open.startedMs)
+    if (open !== undefined && this.#version.number >= PROGRESS_SINCE) {
+      // A scheduled run gains nothing by lasting long, because it is meant to end and blocks later ones.
+      const isSteady = !run.isScheduled && timeMs - open.startedMs >= RUN_LIMITS.steadyMs
+      run.counted = { lost: isSteady ? 0 : countOutcomes(run, 'lost'), failed: countOutcomes(run, 'failed') }
+      if (outcome === 'failed') run.counted.failed += 1
+      if (outcome === 'lost' && run.excusedAttempt !== attemptNumber(run)) run.counted.lost += 1
+    }
     if (open !== undefined) open.end = { ...end, atMs: timeMs }
     const times = countOutcomes(run, outcome === 'lost' ? 'lost' : 'failed')
     if (outcome === 'lost' && times <= RUN_LIMITS.restartsMax) return
@@ -201,8 +206,11 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     if (reason !== undefined)
       run.reason = outcome === 'lost' ? `it was interrupted ${times} times; the last time, ${reason}` : reason
     const schedule = run.isScheduled ? this.#schedules.get(run.name) : undefined
-    if (schedule !== undefined) schedule.last = { jobId: run.jobId, status: run.status, endedMs: timeMs }
-    if (schedule !== undefined && outcome === 'done') schedule.succeededMs = timeMs
+    const redoesLast = this.get(schedule?.last?.jobId ?? '')?.scheduledMs === run.scheduledMs
+    if (schedule !== undefined && (run.isBackfill !== true || (redoesLast && outcome === 'done'))) {
+      schedule.last = { jobId: run.jobId, status: run.status, endedMs: timeMs }
+      if (outcome === 'done') schedule.succeededMs = timeMs
+    }
     this.#forgetOne()
   }
 
@@ -245,16 +253,6 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
       )
       invariant(attempts.length <= attemptsMax, `${jobId} has too many attempts`)
     }
-  }
-}
-
-/** A scheduled run gains nothing by lasting long, because it is meant to end and blocks later ones. */
-function countedAfter(run: RunRecord, outcome: AttemptEnd['outcome'], lastedMs: number): Counted {
-  const isSteady = !run.isScheduled && lastedMs >= RUN_LIMITS.steadyMs
-  const isBlamed = outcome === 'lost' && run.excusedAttempt !== attemptNumber(run)
-  return {
-    lost: (isSteady ? 0 : countOutcomes(run, 'lost')) + Number(isBlamed),
-    failed: countOutcomes(run, 'failed') + Number(outcome === 'failed'),
   }
 }
 

@@ -25,10 +25,10 @@ test('a spawn that fails with EMFILE rejects, and causes no unhandled error', as
   await expect(ended).rejects.toThrow('spawn EMFILE')
 })
 
-test('an attempt whose files are unavailable is reported lost only after a backoff', async () => {
+test('an attempt removes the output of forgotten ones, and backs off by the interruptions in a row', async () => {
   vi.useFakeTimers()
   const attempts = [{ peer: 'other', end: { outcome: 'lost' } }, { peer: 'self' }]
-  const run = { jobId: '1f0c9a2b3d4e/0', program: { id: '2f0c9a2b3d4e/0' }, attempts }
+  const run = { jobId: '1f0c9a2b3d4e/0', program: { id: '2f0c9a2b3d4e/0' }, attempts, earlierAttempts: 98 }
   const proposed = []
   const meshLog = {
     state: { runs: { list: () => [run] } },
@@ -37,6 +37,8 @@ test('an attempt whose files are unavailable is reported lost only after a backo
     proposeRuns: async command => ({ ok: proposed.push(command) > 0 }),
   }
   const files = {
+    ls: async () => ['97-0', '98-3', '99-0', 'program'].map(name => ({ name, path: name })),
+    rm: vi.fn(async () => {}),
     get: () => ReadableStream.from([Promise.reject(new ShoalError('NO_QUORUM', {}, 'no leader'))]),
   }
   const host = new ProgramHost({ self: 'self', meshLog, files, log: silentLogger })
@@ -45,5 +47,6 @@ test('an attempt whose files are unavailable is reported lost only after a backo
   expect(proposed).toMatchObject([{ type: 'begin' }])
   await vi.advanceTimersByTimeAsync(1)
   expect(proposed[1].end).toEqual({ outcome: 'lost', reason: 'it could not start: no leader' })
+  expect(files.rm.mock.calls.map(([path]) => path)).toEqual(['97-0', '98-3'])
   await host.stop()
 })

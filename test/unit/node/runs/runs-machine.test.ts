@@ -228,6 +228,39 @@ test('runs of a schedule do not overlap, and only the latest missed time is caug
   expect(world.runs.schedules()).toMatchObject([{ missed: 2, nextMs: 5 * MINUTE, last: { status: 'done' } }])
 })
 
+test('a backfill waits for the regular run that is due, and does not overlap another', () => {
+  const world = new World()
+  world.at(10)
+  world.schedule()
+  const backfill = minute =>
+    world.apply({ type: 'backfill', name: 's', jobId: world.newId(), dueMs: minute * MINUTE })
+  expect([backfill(1), backfill(2)]).toEqual(['ok', 'ALREADY_EXISTS'])
+  world.at(11)
+  world.apply({ type: 'cancel', jobId: world.runs.list()[0].jobId, reason: '' })
+  expect(backfill(2)).toBe('ALREADY_EXISTS')
+  world.settle()
+  expect(world.runs.list().map(({ scheduledMs }) => scheduledMs / MINUTE)).toEqual([1, 11])
+  expect(world.runs.schedules()[0].missed).toBe(0)
+})
+
+test('only a successful backfill of the same time replaces a failed last run', () => {
+  const world = new World()
+  world.at(10)
+  world.schedule()
+  world.at(11)
+  world.end(world.runs.list()[0], 'failed')
+  const afterBackfill = (minute, outcome) => {
+    world.apply({ type: 'backfill', name: 's', jobId: world.newId(), dueMs: minute * MINUTE })
+    world.settle()
+    world.end(world.runs.list().at(-1), outcome)
+    const [{ last, succeededMs }] = world.runs.schedules()
+    return [last.status, succeededMs]
+  }
+  expect(afterBackfill(5, 'done')).toEqual(['failed', undefined])
+  expect(afterBackfill(11, 'cancelled')).toEqual(['failed', undefined])
+  expect(afterBackfill(11, 'done')).toEqual(['done', 11 * MINUTE])
+})
+
 test("replacing a schedule's program preserves its pause and due time, and the old program while it runs", () => {
   const world = new World()
   world.schedule()
