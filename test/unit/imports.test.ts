@@ -204,7 +204,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/delta': [
     {
-      write: 'delta-types save-warnings table-layout table-write transaction txn-call vacuum writer-features',
+      write:
+        'delta-types save-warnings table-layout table-write transaction vacuum write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
     { read: 'data-files delta-path parquet-source partition-values small-files statistics vacuumed-files' },

@@ -1,5 +1,5 @@
 import { atCaller } from '../../rdd/call-site.ts'
-import { withTxn } from '../delta/write/txn-call.ts'
+import { withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
   QueryHost,
@@ -26,22 +26,15 @@ export interface StatementResult<Row extends object = Record<string, unknown>> e
   table?: Table<Row>
 }
 
-/** The options of `execute`: those of `sql` except `columns`, those of actions, `mergeSchema`, a `txn` and two callbacks. */
+/** The options of `execute`: those of `sql` except `columns`, those of actions, and those below. */
 export interface ExecuteOptions<Row extends object = Record<string, unknown>>
-  extends Omit<SqlOptions, 'columns'>, ActionOptions {
+  extends Omit<SqlOptions, 'columns'>, ActionOptions, TxnOptions {
   /**
    * MERGE, and INSERT by name, add the columns and struct fields of their source that the table lacks, as an append
    * with this option does.
    * @default false
    */
   mergeSchema?: boolean
-  /** The name of the application that `txnVersion` belongs to. */
-  txnAppId?: string
-  /**
-   * As in `saveAsTable`: a statement that writes rows records it, even if none changes, and is skipped if its table has
-   * this number or a higher one. The script may write each table once, and cannot drop, rename or restore one.
-   */
-  txnVersion?: number
   /** Called with the `command` of every statement before any runs. If it throws, none runs. */
   onStart?: (commands: readonly StatementCommand[]) => unknown
   /**
@@ -68,7 +61,7 @@ export async function execute<Row extends object>(
     throw sqlInvalid(
       `execute() takes the text of statements, as in execute('insert into t values ($1)', { values: [1] })`,
     )
-  const { onStart, onResult, mergeSchema = false, txnAppId, txnVersion, ...options } = given
+  const { onStart, onResult, mergeSchema = false, txnAppId: _id, txnVersion: _version, ...options } = given
   if (typeof mergeSchema !== 'boolean') throw sqlInvalid('mergeSchema is true or false')
   const { signal, name, taskTimeoutMs, speculation, optimize, tags, ...sqlOptions } = options
   const action: ActionOptions = {
@@ -82,11 +75,11 @@ export async function execute<Row extends object>(
   const scope = registry.scope(text, sqlOptions)
   let last: StatementResult<Row> | undefined
   try {
-    await withTxn('execute', { txnAppId, txnVersion }, async call => {
+    await withTxn('execute', given, async txn => {
       const { runScript } = await import('./query-engine.ts')
       await runScript<HostedQuery<Row>>(text, scope.options, {
         ...queryHost<Row>(environment, scope, action),
-        ...call,
+        txn,
         mergeSchema,
         onStart: commands => onStart?.(commands),
         onResult: async (report, rows, isLast) => {
@@ -119,7 +112,7 @@ export function queryHost<Row extends object>(
         return rows.columns
       },
       explain: analyze => table.explain({ ...action, analyze }),
-      write: (path, how) => writeTable(table, path, { ...action, ...how }),
+      write: (path, how) => writeTable(table, path, { ...action, ...how, isStatement: true }),
       stage: async (transaction, schema, match) => {
         using rows = await tableRows(environment, rowsOf(table), action)
         return await transaction.write(rows, schema, match)

@@ -1,7 +1,7 @@
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
-import { withTxn } from '../delta/write/txn-call.ts'
+import { withTxn } from '../delta/write/write-txn.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -113,12 +113,13 @@ export async function saveAsTable(
   if (typeof (given.mergeSchema ?? false) !== 'boolean')
     throw invalid('saveAsTable(): mergeSchema is true or false')
   const labels = environment.runner.labels(options)
-  return await withTxn('saveAsTable', given, async ({ txn, guard }) => {
+  return await withTxn('saveAsTable', given, async txn => {
+    if (mode === 'ignore' && txn?.admit !== undefined)
+      throw invalid(
+        `saveAsTable(): mode: 'ignore' would drop every batch once the table exists: use 'append'`,
+      )
     const { rowReplacer, writablePath } = await import('./query-engine.ts')
-    // These options say what is to happen to whatever the table holds by then.
-    const isRerun =
-      txn !== undefined || given.mergeSchema === true || (replaceWhere !== undefined && mode === 'overwrite')
-    const write: TableWrite = { mode, partitionBy: names, txn, isRerun }
+    const write: TableWrite = { mode, partitionBy: names, txn }
     const hostOf = queryHosts.get(environment)!
     if (replaceWhere !== undefined && mode === 'overwrite')
       write.replaceWhere = rowReplacer(
@@ -129,10 +130,7 @@ export async function saveAsTable(
     else if (replaceWhere !== undefined)
       environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
     const path = await writablePath(environment.files, name, { signal: options.signal })
-    const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
-    return await guard(context, path, () =>
-      writeToTable(environment, path, open, { ...options, ...write }, labels),
-    )
+    return await writeToTable(environment, path, open, { ...options, ...write }, labels)
   })
 }
 

@@ -114,8 +114,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
     command: 'CREATE TABLE',
     query,
     writes: takesTxn ? target.path : undefined,
-    unrepeatable:
-      takesTxn && !hasQuery ? 'a CREATE TABLE that has neither IF NOT EXISTS nor a query' : undefined,
+    unrepeatable: takesTxn && !hasQuery ? 'CREATE TABLE without IF NOT EXISTS or a query' : undefined,
     run: async session => {
       const { files, signal } = session
       const { name, fields } = target
@@ -123,7 +122,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
       const left = { ...fields, message: `the table ${name} exists already, and was left as it is` }
       const txn = takesTxn ? session.txn : undefined
       const table = mode === 'overwrite' && !txn ? undefined : await loadSnapshot(files, path, { signal })
-      if (table !== undefined && (await isRepeated(session, table, txn))) return target.skipped(table.version)
+      if (await isRepeated(session, path, table, txn)) return target.skipped(table!.version)
       if (table !== undefined && mode !== 'overwrite') {
         if (mode === 'ignore') return left
         throw target.exists('table', path)

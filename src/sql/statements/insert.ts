@@ -50,8 +50,9 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
     query: queryWith([]),
     writes: target.path,
     run: async session => {
+      const { txn } = session
       const snapshot = await target.snapshot(session)
-      if (await isRepeated(session, snapshot, session.txn)) return target.skipped(snapshot.version)
+      if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
       const query = queryWith(isByName ? [] : castsOf(script, rows, typesOf(snapshot, names)))
       const fields = names?.flatMap(name => fieldNamed(snapshot.fields, name) ?? []) ?? snapshot.fields
       const columns = { names: names ?? fields.map(({ name }) => name), isListed: names !== undefined }
@@ -65,7 +66,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
           mustExist: true,
           match: byName ? 'name' : (names ?? 'position'),
           mergeSchema: byName && session.mergeSchema,
-          txn: session.txn,
+          txn,
         })
         if (warning !== undefined) session.warn(warning)
         return written

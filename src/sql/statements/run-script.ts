@@ -17,9 +17,6 @@ import { Script } from './script.ts'
 import type { Binding } from './select/pins.ts'
 import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
 
-/** A second run would change more, and no table records that there was a first. */
-const UNREPEATABLE: readonly StatementCommand[] = ['DROP TABLE', 'RESTORE', 'COPY']
-
 /** The context of a query within a script. */
 export interface QueryOrigin extends Binding {
   /** The text of the statement that it is part of. @default the query's own */
@@ -98,11 +95,7 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const [{ session }, { writes }] = [this, statement]
-        const run = () => withReruns(() => statement.run(session), session)
-        const { rows, values, ...report } = await (writes && session.guard
-          ? session.guard(session, writes, run)
-          : run())
+        const { rows, values, ...report } = await withReruns(() => statement.run(this.session), this.session)
         const bound =
           rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
         await listener.onResult(
@@ -115,20 +108,14 @@ class ScriptRun<Query extends ScriptQuery> {
 
   /** With a `txn`, a script must have its effect once, however often it runs. @throws SQL_REFUSED */
   #checkRepeatable(statements: readonly ParsedStatement[]): void {
-    const written = new Set<string>()
     for (const [index, { command, writes, unrepeatable }] of statements.entries()) {
-      const refused = (reason: string) =>
-        this.#script.refused(this.#script.statements[index]![0]!.start, reason)
-      if (unrepeatable !== undefined || UNREPEATABLE.includes(command))
-        throw refused(
-          `txnVersion cannot keep ${unrepeatable ?? command} from running twice: run it in a call without txnAppId`,
-        )
-      if (writes === undefined) continue
-      if (written.has(writes))
-        throw refused(
-          `a table takes one write for each txnVersion, and this is the second to ${writes}: combine them, as with MERGE or UNION ALL`,
-        )
-      written.add(writes)
+      const { start } = this.#script.statements[index]![0]!
+      if (unrepeatable !== undefined || ['DROP TABLE', 'RESTORE', 'COPY'].includes(command)) {
+        const reason = `txnVersion cannot keep ${unrepeatable ?? command} from running twice`
+        throw this.#script.refused(start, `${reason}: run it in a call without txnAppId`)
+      }
+      if (writes !== undefined && statements.findIndex(other => other.writes === writes) < index)
+        throw this.#script.refused(start, `${writes} takes only one write for each txnVersion: combine them`)
     }
   }
 

@@ -1,7 +1,7 @@
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
 import type { Transaction, WriteContext } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
-import type { TxnCall } from '../delta/write/txn-call.ts'
+import type { WriteTxn } from '../delta/write/write-txn.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
 import type { Column, TableVersion } from '../../rdd/plan/fragment.ts'
@@ -83,7 +83,8 @@ export interface DatasetShape {
 }
 
 /** The context in which statements run. */
-export interface Session extends WriteContext, Partial<TxnCall> {
+export interface Session extends WriteContext {
+  txn?: WriteTxn | undefined
   meshOnly: boolean
   /** MERGE, and INSERT by name, add the columns that the table lacks. */
   mergeSchema?: boolean

@@ -70,7 +70,9 @@ export function commitActions(change: Change, { id, base, adds, readsTable }: Wr
   return [
     { commitInfo },
     ...metadataActions(change, base, timestamp),
-    ...(txn === undefined ? [] : [{ txn: { ...txn, lastUpdated: timestamp } }]),
+    ...(txn === undefined
+      ? []
+      : [{ txn: { appId: txn.appId, version: txn.version, lastUpdated: timestamp } }]),
     ...removes.map(({ path, partitionValues, size, deletionVector }) => ({
       remove: { path, ...removal, partitionValues, size, deletionVector },
     })),

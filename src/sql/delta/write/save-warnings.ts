@@ -86,8 +86,8 @@ export async function skipWarning(
   options: AbortOptions,
 ): Promise<string | undefined> {
   const recorded = table.transactions.get(appId)!
-  const skipped = `the save to ${table.path} with txnAppId ${JSON.stringify(appId)} and txnVersion ${version} was skipped`
-  const remedy = 'to save these rows, pass a higher txnVersion or another txnAppId'
+  const skipped = `the write to ${table.path} with txnAppId ${JSON.stringify(appId)} and txnVersion ${version} was skipped`
+  const remedy = 'to write these rows, pass a higher txnVersion or another txnAppId'
   if (version < recorded.version)
     return `${skipped}, because the table has recorded ${recorded.version}: ${remedy}`
   const undoing = await undoingVersion(files, table, recorded, options)

@@ -5,7 +5,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import type { Add, Txn } from '../log/actions.ts'
+import type { Add } from '../log/actions.ts'
 import { fieldNamed } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
@@ -14,6 +14,7 @@ import { partitionKey } from './partition-values.ts'
 import { overwriteWarning, skipWarning } from './save-warnings.ts'
 import { mergedSchema, newSchema, schemaOf, type ColumnMatch, type TableSchema } from './table-layout.ts'
 import { Transaction, type TableRows, type WriteContext } from './transaction.ts'
+import type { WriteTxn } from './write-txn.ts'
 import { checkWritable } from './writer-features.ts'
 import type { SavedTable, TableMode } from '../../../rdd/dataset/table-sink.ts'
 
@@ -32,9 +33,9 @@ export interface TableWrite {
   /** Keeps the table's columns, and adds the columns and struct fields that it lacks. */
   mergeSchema?: boolean | undefined
   /** The write is skipped if the table has this version of the application, or a later one. */
-  txn?: Txn | undefined
-  /** Starts again after a conflict. A statement does that as a whole instead. */
-  isRerun?: boolean
+  txn?: WriteTxn | undefined
+  /** A statement starts again as a whole after a conflict. */
+  isStatement?: boolean
   /** Limits an overwrite to some rows. It is called once the new ones are written. */
   replaceWhere?: ((transaction: Transaction, tables: ReplacedTables) => Promise<Replaced>) | undefined
 }
@@ -59,29 +60,34 @@ export async function writeRows(
   open: () => Promise<TableRows>,
 ): Promise<SavedTable> {
   const path = posix.resolve('/', given)
+  const { txn } = write
   const options = { signal: context.signal }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
   const attempt = async (): Promise<SavedTable> => {
     const base = await existingTable(context.files, path, write, options)
-    if (base !== undefined && ((await isRepeated(context, base, write.txn)) || write.mode === 'ignore'))
-      return { version: base.version, rowCount: 0, skipped: true }
+    if ((await isRepeated(context, path, base, txn)) || (base !== undefined && write.mode === 'ignore'))
+      return { version: base!.version, rowCount: 0, skipped: true }
     checkMode(path, base, write)
     rows ??= stack.use(await open())
     // A writer that loses the race to create the table retries against the existing one.
     return (await writeOnce(context, path, base, write, rows)) ?? (await attempt())
   }
-  return await (write.isRerun ? withReruns(attempt, context) : attempt())
+  // These options say what is to happen to whatever the table holds by then.
+  const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
+  return await (isRerun && !write.isStatement ? withReruns(attempt, context) : attempt())
 }
 
-/** Whether a write is to be skipped, because the table has its `txn`. It warns unless that is a plain repetition. */
+/** Each attempt of a write asks whether its base has the `txn`. If one arrives later, the commit conflicts. */
 export async function isRepeated(
   { files, signal, warn }: WriteContext,
-  table: Snapshot,
-  txn: Txn | undefined,
+  path: string,
+  base: Snapshot | undefined,
+  txn: WriteTxn | undefined,
 ): Promise<boolean> {
-  if (txn === undefined || (table.transactions.get(txn.appId)?.version ?? -1) < txn.version) return false
-  const warning = await skipWarning(files, table, txn, { signal })
+  await txn?.admit?.(path, base, signal)
+  if (!txn || !base || (base.transactions.get(txn.appId)?.version ?? -1) < txn.version) return false
+  const warning = await skipWarning(files, base, txn, { signal })
   if (warning !== undefined) warn(warning)
   return true
 }

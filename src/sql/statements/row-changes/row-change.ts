@@ -69,10 +69,9 @@ export class RowChangeStatement implements ParsedStatement {
   }
 
   async run(session: Session): Promise<Outcome> {
-    const target = this.#target
+    const [target, { txn }] = [this.#target, session]
     const snapshot = await target.snapshot(session)
-    const { txn } = session
-    if (await isRepeated(session, snapshot, txn)) return target.skipped(snapshot.version)
+    if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
     using transaction = new Transaction(session, snapshot.path, snapshot)
     const run = new ChangeRun(session, transaction, this.#clauses.start)
     const { change, schema, warnings } =

@@ -85,10 +85,10 @@ test.each([
   ['restore u to version as of 0', /RESTORE/],
   [`copy t to '/out'`, /COPY/],
   ['alter table t rename to u', /RENAME TO/],
-  ['create or replace table u (id int)', /neither IF NOT EXISTS nor a query/],
-  ['create table u (id int)', /neither IF NOT EXISTS nor a query/],
-  ['delete from T', /second to \/tables\/t/],
-  [`insert into '/tables//t/' values (1)`, /second to \/tables\/t/],
+  ['create or replace table u (id int)', /without IF NOT EXISTS or a query/],
+  ['create table u (id int)', /without IF NOT EXISTS or a query/],
+  ['delete from T', /tables\/t takes only one write/],
+  [`insert into '/tables//t/' values (1)`, /tables\/t takes only one write/],
 ])('with a txn, %s is refused before any statement runs', async (statement, message) => {
   await expect(mesh.execute(`create table t as select 1 as id; ${statement}`, txn(0))).rejects.toMatchObject({
     code: 'SQL_REFUSED',

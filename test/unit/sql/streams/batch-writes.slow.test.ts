@@ -1,0 +1,235 @@
+import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import { openBatches } from '../../../../src/sql/delta/write/write-txn.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import { batchLoop } from '../../../../src/sql/streams/batch-loop.ts'
+import { CHECKPOINTS } from '../../../../src/sql/streams/checkpoint-record.ts'
+import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
+import { HeldCheckpoint } from '../../../../src/sql/streams/held-checkpoint.ts'
+
+const warnings: string[] = []
+const warn = (warning: string) => warnings.push(warning)
+const mesh = createLocal({ onWarning: warn })
+const { files } = mesh
+const { store } = files
+const origin = { kind: 'files', name: '/in' } as const
+const CHECKPOINT = `${CHECKPOINTS}/load`
+
+afterAll(() => mesh[Symbol.asyncDispose]())
+afterEach(() => {
+  vi.restoreAllMocks()
+  files.clear()
+  expect(warnings.splice(0)).toEqual([])
+  expect(openBatches.size).toBe(0)
+})
+
+/** Runs the body for the batches below `end` that are not done. */
+async function runUntil(end: number, body: (txn) => unknown): Promise<void> {
+  async function* steps(progress) {
+    while (progress.head.batch < end) yield { isBatch: true, size: 1, remaining: 0 }
+  }
+  const source = {
+    origin,
+    scan: async progress => steps(progress),
+    open: async () => ({ content: {}, [Symbol.dispose]() {} }),
+    changed: async () => {},
+  }
+  for await (const { txn } of batchLoop({ files, warn }, source, { checkpoint: 'load' })) await body(txn)
+}
+
+/** Leaves the last batch below `end` unfinished, after its body has run. */
+async function crashAt(end: number, body: (txn) => unknown): Promise<void> {
+  const crashing = runUntil(end, async txn => {
+    await body(txn)
+    if (txn.txnVersion === end - 1) throw new Error('crashed')
+  })
+  await expect(crashing).rejects.toThrow('crashed')
+}
+
+const save = (txn, table = 't') =>
+  mesh.sql(`select ${txn.txnVersion} as n`).saveAsTable(table, { mode: 'append', ...txn })
+const rowsOf = async (table = 't') => (await mesh.sql(`from ${table} order by n`).collect()).map(({ n }) => n)
+const knownTables = async () => (await loadCheckpoint(files, 'load', {}))!.head.tables
+const invalid = (message: RegExp) => ({ code: 'CHECKPOINT_INVALID', message: expect.stringMatching(message) })
+
+/** Copies a directory. @returns a function that restores it */
+async function backUp(directory: string): Promise<() => Promise<void>> {
+  const contents = new Map<string, Uint8Array>()
+  const visit = async (path: string) => {
+    const entries = await store.list(path)
+    for (const { name } of entries) await visit(`${path}/${name}`)
+    const content = entries.length === 0 ? await store.read(path) : undefined
+    if (content !== undefined) contents.set(path, content)
+  }
+  await visit(directory)
+  return async () => {
+    await store.remove(directory)
+    for (const [path, content] of contents) await store.put(path, content, { parents: true })
+  }
+}
+
+describe('the writes of a batch', () => {
+  it('reach each table once, wherever the body was interrupted', async () => {
+    const add = txn =>
+      mesh.execute('create table if not exists u as select 0 as n; update u set n = n + 1', txn)
+    await crashAt(1, save)
+    await crashAt(2, txn => Promise.all([save(txn), add(txn)]))
+    await runUntil(3, txn => Promise.all([save(txn), add(txn)]))
+    expect([await rowsOf('t'), await rowsOf('u')]).toEqual([[0, 1, 2], [3]])
+  })
+
+  it('fail at the second to a table, also in the replay that skips the first', async () => {
+    const body = async txn => [await save(txn), await mesh.execute(`delete from '/tables/t'`, txn)]
+    for (let run = 0; run < 2; run++) await expect(runUntil(1, body)).rejects.toThrow('/tables/t twice')
+    expect(await rowsOf()).toEqual([0])
+  })
+
+  it('fail at the second to a table if both run at once', () =>
+    runUntil(1, async txn => {
+      const results = await Promise.allSettled([save(txn), save(txn)])
+      expect(results.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected'])
+      await expect(save(txn)).rejects.toThrow('twice')
+    }))
+
+  it('may repeat a script that failed, whose committed statements are skipped', async () => {
+    const script = 'create or replace table t as select 1 as n; insert into u values (2)'
+    await runUntil(1, async txn => {
+      await expect(mesh.execute(script, txn)).rejects.toThrow('no table u')
+      await mesh.execute('create table u (n int)')
+      const skipped: unknown[] = []
+      await mesh.execute(script, { ...txn, onResult: result => skipped.push(result.skipped) })
+      expect(skipped).toEqual([true, undefined])
+    })
+  })
+
+  it('may repeat a save whose outcome is unknown', async () => {
+    const rename = store.rename.bind(store)
+    await runUntil(1, async txn => {
+      vi.spyOn(store, 'rename').mockImplementation(async (from, to, options) => {
+        await rename(from, to, options)
+        if (to !== '/tables/t') return
+        for (const method of ['read', 'remove'] as const)
+          vi.spyOn(store, method).mockRejectedValue(new Error('cut off'))
+        throw new ShoalError('NOT_FOUND', { path: from }, 'the reply was lost')
+      })
+      await expect(save(txn)).rejects.toMatchObject({ code: 'UNKNOWN_OUTCOME' })
+      vi.restoreAllMocks()
+      expect(await save(txn)).toMatchObject({ skipped: true })
+    })
+    expect(await rowsOf()).toEqual([0])
+  })
+
+  it.each([
+    ['an RDD', txn => mesh.parallelize([{ n: 1 }]).saveAsTable('t', txn)],
+    [
+      'a query',
+      txn => mesh.sql('select 1 n').saveAsTable('t', { mode: 'overwrite', replaceWhere: 'n = 1', ...txn }),
+    ],
+    ['a statement', txn => mesh.execute('create table t as select 1 n', txn)],
+  ])('leave it unfinished if the write of %s is not awaited', async (_, write) => {
+    let writing
+    await expect(runUntil(1, txn => void (writing = write(txn).catch(() => {})))).rejects.toThrow(
+      'await each',
+    )
+    await writing
+    await runUntil(1, write)
+    expect(await rowsOf()).toEqual([1])
+  })
+
+  it(`refuse another txnVersion, and mode: 'ignore'`, () =>
+    runUntil(1, async txn => {
+      await expect(save({ ...txn, txnVersion: 1 })).rejects.toThrow('pass its own txn')
+      const ignoring = mesh.sql('select 1').saveAsTable('t', { mode: 'ignore', ...txn })
+      await expect(ignoring).rejects.toThrow('would drop every batch')
+    }))
+
+  it('tell a holder that was cut off so, instead of blaming the checkpoint', async () => {
+    const run = runUntil(1, async txn => {
+      const batch = openBatches.get(txn.txnAppId)!
+      await store.remove((await loadCheckpoint(files, 'load', {}))!.head.lease)
+      await runUntil(2, save)
+      // The successor would run in another process.
+      openBatches.set(txn.txnAppId, batch)
+      await save(txn)
+    })
+    await expect(run).rejects.toMatchObject({ code: 'CHECKPOINT_HELD' })
+  })
+
+  it('make the checkpoint forget only the tables that were written longest ago', async () => {
+    const old = Array.from({ length: 100 }, (_, at) => ({ path: `/tables/old${at}` }))
+    await runUntil(1, save)
+    {
+      await using held = new HeldCheckpoint(files, 'load', origin)
+      await held.acquire({})
+      await held.write(state => state.next({ tables: [...old, ...state.head.tables] }))
+    }
+    await crashAt(2, txn => save(txn, 'old99'))
+    await runUntil(2, async txn => [await save(txn, 'u'), await save(txn, 'old99')])
+    const known = await knownTables()
+    expect(known).toHaveLength(100)
+    expect(known.filter(({ batch }) => batch !== undefined).map(({ path }) => path)).toEqual(
+      ['old99', 'u', 't'].map(name => `/tables/${name}`),
+    )
+  })
+})
+
+describe('a loop fails on every run', () => {
+  it.each([
+    ['has written', save],
+    ['has not written yet', () => {}],
+  ])('with an older checkpoint that %s the table', async (_, first) => {
+    await runUntil(1, first)
+    const restore = await backUp(CHECKPOINT)
+    await runUntil(2, save)
+    await restore()
+    for (let run = 0; run < 2; run++)
+      await expect(runUntil(2, save)).rejects.toMatchObject(invalid(/t has a batch 1 .*streams remove load/))
+  })
+
+  it('with an older table', async () => {
+    await runUntil(1, save)
+    const restore = await backUp('/tables/t')
+    await runUntil(2, save)
+    await restore()
+    for (let run = 0; run < 2; run++)
+      await expect(runUntil(2, save)).rejects.toMatchObject(invalid(/t lacks batch 1 .*one backup/))
+  })
+
+  it('once a table with its next batch has been restored while it ran', async () => {
+    await runUntil(1, save)
+    const restoreBoth = await backUp('/tables')
+    await runUntil(2, save)
+    const restoreTable = await backUp('/tables/t')
+    await restoreBoth()
+    for (let run = 0; run < 2; run++)
+      await expect(runUntil(2, txn => restoreTable().then(() => save(txn)))).rejects.toMatchObject(
+        invalid(/has a batch 1/),
+      )
+  })
+})
+
+describe('between two runs', () => {
+  it.each([
+    ['drop table t', 't', [2]],
+    ['drop table t; create table t (n int)', 't', [2]],
+    ['truncate t', 't', [2]],
+    ['create or replace table t (n int)', 't', [2]],
+    ['restore t to version as of 0', 't', [0, 2]],
+    ['alter table t rename to u', 'u', [0, 1, 2]],
+  ])('%s causes one warning, and the loop goes on', async (statement, table, rows) => {
+    await runUntil(2, save)
+    await mesh.execute(statement)
+    for (const end of [2, 2, 3, 3]) await runUntil(end, txn => save(txn, table))
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/^\/tables\/t .* lacks earlier batches/)])
+    expect(await rowsOf(table)).toEqual(rows)
+  })
+
+  it('a table that is renamed during a batch has to get its name back', async () => {
+    await crashAt(1, save)
+    await mesh.execute('alter table t rename to u')
+    await expect(runUntil(1, txn => save(txn, 'u'))).rejects.toMatchObject(invalid(/rename it back/))
+    await mesh.execute('alter table u rename to t')
+    await runUntil(2, save)
+    expect(await rowsOf()).toEqual([0, 1])
+  })
+})
