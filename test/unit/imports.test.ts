@@ -193,7 +193,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { frame: '*', streams: '*' },
     {
       statements:
-        'run-script select/frame-columns select/query-run select/saved-formats select/sql-options select/sql-query session',
+        'run-script select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
     },
     { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
     { sources: '*' },
@@ -208,7 +208,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'delta-types save-warnings table-layout table-write transaction vacuum write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
-    { read: 'data-files delta-path parquet-source partition-values small-files statistics vacuumed-files' },
+    {
+      read: 'commits data-files delta-path parquet-source partition-values small-files statistics vacuumed-files',
+    },
     { log: 'actions deletion-vectors history log-files schema snapshot table-files table-log' },
   ],
   'src/sql/duckdb': [

@@ -64,6 +64,7 @@ const OWN_OPTIONS = {
     },
   ],
   newFiles: [1, { ...STREAM, onChange: true, skipChanged: true }],
+  tableChanges: [1, STREAM],
   storedTables: [0, ABORT],
   registerTable: [2, {}],
 } as const

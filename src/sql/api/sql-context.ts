@@ -6,12 +6,15 @@ import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
+import type { UntypedRow } from '../frame/row-types.ts'
 import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../frame/stored-tables.ts'
 import type { FileBatch, NewFilesOptions } from '../streams/new-files.ts'
+import type { Batch, StreamOptions } from '../streams/batch.ts'
+import type { DataFrame } from './data-frame.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
 import { FrameReader, toFrame } from './frame-reader.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
-import type { DeclaredRow, Preview } from './query-engine.ts'
+import type { DeclaredRow, Preview, QueryOrigin } from './query-engine.ts'
 import {
   TableRegistry,
   type SqlOptions,
@@ -27,11 +30,18 @@ declare module '../../rdd/dataset/context.ts' {
   interface ExtendedContext extends SqlContext {}
 }
 
+type Changes<Row extends object> = AsyncIterable<ChangeBatch<Row>>
 type AnyColumns = NonNullable<SqlOptions['columns']>
 
 export interface SqlContextOptions extends DatasetOptions {
   /** Returns the number of workers of each peer, by which queries are partitioned. @default one worker */
   workers?: WorkersOf
+}
+
+/** A batch of `tableChanges`. */
+export interface ChangeBatch<Row extends object = UntypedRow> extends Batch {
+  /** The changed rows, of which there is at least one. An update is a delete and an insert. */
+  readonly rows: DataFrame<Row & { _change_type: 'insert' | 'delete'; _commit_version: bigint }>
 }
 
 /** Adds SQL queries and tables to the context of RDDs, as Spark's SparkSession does to SparkContext. */
@@ -149,6 +159,29 @@ export class SqlContext extends DatasetContext {
     options: ExecuteOptions<NoInfer<Result>> = {},
   ): Promise<StatementResult<Result>> {
     return await execute<Result>(this.#environment, this.#tables, text, options)
+  }
+
+  /** Yields the changes of a table whose columns {@link StoredTables} declares. */
+  tableChanges<Name extends keyof StoredTables>(
+    table: StoredName<Name>,
+    options: StreamOptions,
+  ): Changes<StoredRow<Name>>
+  /**
+   * Yields a stored table's content as inserts, and then the rows that its commits insert and delete, in batches. The
+   * checkpoint records the progress. A batch shuffles only for commits that both add and remove files.
+   * @example
+   * await mesh.execute('create table changed_shops as select 1 as id')
+   * for await (const batch of mesh.tableChanges('changed_shops', { checkpoint: 'shops' }))
+   *   await batch.rows.saveAsTable('shop_history', { mode: 'append', ...batch.txn })
+   * await mesh.table('shop_history').count() // → 1
+   */
+  tableChanges<Row extends object = UntypedRow>(table: string, options: StreamOptions): Changes<Row>
+  async *tableChanges(table: string, options: StreamOptions): Changes<object> {
+    const { tableChanges } = await import('./query-engine.ts')
+    const { files, onWarning: warn } = this.#environment
+    const frameOf = (sql: string, origin: QueryOrigin): ChangeBatch<object>['rows'] =>
+      toFrame(this.#tables.context, this.#tables.scope(sql, {}).query(sql, {}, origin))
+    yield* tableChanges({ files, warn, frameOf }, table, options)
   }
 
   /**

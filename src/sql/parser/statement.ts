@@ -12,8 +12,10 @@ import { isFrom, nodesIn, type Query } from './tree.ts'
 /** A call such as `read_csv('/a.csv', header = true)`. Its arguments are SQL. */
 export interface ReaderCall {
   name: string
-  format: Scan['format'] | 'xlsx' | 'delta'
+  format: Scan['format'] | 'xlsx' | 'delta' | 'changes'
   paths: string
+  /** The first and last version of `table_changes`. */
+  versions: string[]
   options: Map<string, string>
 }
 
@@ -44,6 +46,7 @@ const READERS = new Map<string, ReaderCall['format']>([
   ['read_ndjson_auto', 'json'],
   ['read_xlsx', 'xlsx'],
   ['delta_scan', 'delta'],
+  ['table_changes', 'changes'],
 ])
 /** Table functions that read nothing but their arguments. */
 const PURE = new Set(['range', 'generate_series', 'unnest', 'repeat', 'repeat_row', 'json_each', 'json_tree'])
@@ -161,6 +164,7 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
     if (format === undefined) continue
     const { items, close } = argumentsAt(tokens, index + 1)
     const [paths, ...named] = items
+    const versions = format === 'changes' ? named.splice(0).map(textOf) : []
     if (paths === undefined || !named.every(item => isSign(item[1], '=', ':=', '=>')))
       throw sqlInvalid(
         `${name}() takes a path or a list of paths, and then options such as union_by_name = true`,
@@ -169,7 +173,7 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
       throw sqlInvalid(`the arguments of ${name}() are constants or parameters, not queries`)
     const options = new Map(named.map(item => [folded(item[0]!.value), textOf(item.slice(2))]))
     const key = `${name}(…)${readers.size === 0 ? '' : readers.size + 1}`
-    readers.set(key, { name, format, paths: textOf(paths), options })
+    readers.set(key, { name, format, paths: textOf(paths), versions, options })
     at = tokens[close]!.end
     edits.push({ start, end: at, text: identifier(key) })
   }
@@ -195,6 +199,6 @@ async function checkCalls(text: string, sql: string, tree: Query | undefined, bi
   if (refused === undefined) return
   throw sqlRefused(
     `${refused}() is not available: a query reads the mesh, and nothing of the machine that runs it. ` +
-      `The table functions are read_parquet, read_csv, read_json, read_xlsx, ${[...PURE].join(', ')}`,
+      `The table functions are read_parquet, read_csv, read_json, read_xlsx, table_changes, ${[...PURE].join(', ')}`,
   )
 }

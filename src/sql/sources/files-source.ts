@@ -4,6 +4,7 @@ import { badContent } from '../../base/content/bad-content.ts'
 import { unescapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
 import { tableOrFiles } from '../delta/read/delta-path.ts'
 import { adviseCompaction } from '../delta/read/small-files.ts'
 import type { Database } from '../duckdb/database.ts'
@@ -38,6 +39,8 @@ export interface NamedFiles {
   atMs?: number | undefined
   /** Reader options, as SQL. */
   options?: ReadonlyMap<string, string>
+  /** Makes the source of a Delta table, in place of its rows. */
+  sourceOf?: (table: Snapshot) => Promise<TableSource>
 }
 
 export interface TableLookup extends AbortOptions {
@@ -82,6 +85,7 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
       ? await tableOrFiles(resolver, paths, choice, resolve)
       : await resolve()
   if (!Array.isArray(found)) {
+    if (named.sourceOf !== undefined) return await named.sourceOf(found)
     if (isLatest) adviseCompaction(resolver, found, lookup.warn)
     return await deltaSource({ snapshot: found, isLatest, resolver }, options, lookup)
   }

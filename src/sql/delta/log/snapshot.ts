@@ -19,7 +19,7 @@ export interface Snapshot {
   metadata: Metadata
   fields: Field[]
   mapping?: ColumnMapping | undefined
-  /** Keyed by decoded path, relative to the table. */
+  /** Keyed by decoded path, relative to the table. A table of changes, which repeats files, appends NUL and a number. */
   files: ReadonlyMap<string, Add>
   /** Keyed by `logicalFileKey`: a path has one for each deletion vector that it had, even while it is live. */
   tombstones: ReadonlyMap<string, Remove>
@@ -78,7 +78,7 @@ export class LogReplay {
     if (metadata === undefined) throw badContent(path, 'its Delta log has no metaData action')
     const { fields, mapping } = metadata === base?.metadata ? base : mappedFields(path, metadata)
     checkMetadata(path, metadata, fields)
-    for (const file of this.#added) {
+    for (const file of this.#added.splice(0)) {
       const add = this.#files.get(file)
       if (add !== undefined) checkFile(path, file, add)
     }

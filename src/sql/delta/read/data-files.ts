@@ -41,11 +41,10 @@ export function dataFilesOf(snapshot: Snapshot): readonly DataFile[] {
   const known = listed.get(snapshot.files)
   if (known !== undefined) return known
   const readers = partitionFields(snapshot).map(field => valueReader(snapshot.path, field))
-  const files = Array.from(snapshot.files, ([path, add]) => ({
-    path,
-    add,
-    values: readers.map(read => read(path, add)),
-  })).sort((a, b) => a.add.modificationTime - b.add.modificationTime || (a.path < b.path ? -1 : 1))
+  const files = Array.from(snapshot.files, ([key, add]) => {
+    const path = key.replace(/\0\d+$/, '')
+    return { path, add, values: readers.map(read => read(path, add)) }
+  }).sort((a, b) => a.add.modificationTime - b.add.modificationTime || (a.path < b.path ? -1 : 1))
   listed.set(snapshot.files, files)
   return files
 }

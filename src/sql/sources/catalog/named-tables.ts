@@ -4,11 +4,12 @@ import { folded } from '../../duckdb/sql-text.ts'
 import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remote-access.ts'
 import { findStored, tablePath, viewSql } from './catalog.ts'
 import { listingSql, storedNames, type ListedName } from './listing.ts'
+import { changesSince, changesSource, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import { withPosition } from '../../parser/source-text.ts'
-import { LISTINGS, type Statement } from '../../parser/statement.ts'
+import { LISTINGS, type ReaderCall, type Statement } from '../../parser/statement.ts'
 import {
   defaultAlias,
   candidateTables,
@@ -24,7 +25,8 @@ import { View } from './views.ts'
 /** Paths of the mesh, datasets and other queries, by folded name. */
 export type TableNames = ReadonlyMap<string, string | TableSource>
 
-type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'>
+/** With `since`, the changes from that version on are read. */
+type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'> & { since?: number | undefined }
 
 /** Views that one view may expand to, and how deeply they may nest. */
 const VIEWS = { countMax: 1_000, depthMax: 32 } as const
@@ -38,7 +40,7 @@ export interface SharedLookup {
   /** Keyed by paths and options, so that all references read the same version of a table. */
   files: Map<string, TableSource>
   /** Tables that a statement names itself, such as some files of a version. */
-  tables: Map<string, (lookup: TableLookup) => Promise<TableSource>>
+  tables: Map<string, (lookup: TableLookup, viewOf: ViewOf) => Promise<TableSource>>
 }
 
 /** Resolves the table names of a query. Each is resolved once, so all actions read the same file versions. */
@@ -119,16 +121,17 @@ export class NamedTables {
     const { resolver, database, signal } = lookup
     if (LISTINGS.has(given)) return await this.#listing(LISTINGS.get(given)!, lookup)
     const pinned = this.#shared.tables.get(given)
-    if (pinned !== undefined) return await pinned(lookup)
+    if (pinned !== undefined) return await pinned(lookup, this.#viewOf)
     const at = statement.versions.get(given)
-    const name = at?.name ?? given
-    const version = at && (await versionOf(at, lookup))
+    const call = statement.readers.get(at?.name ?? given)
+    const changes = call?.format === 'changes' ? await changesOf(call, at, lookup) : undefined
+    const name = changes?.name ?? at?.name ?? given
+    const version = changes ?? (at && (await versionOf(at, lookup)))
     const registered = this.#names.get(folded(name))
     if (registered !== undefined && this.#views.length > 0)
       throw sqlRefused(`a view is stored for all connections, so it cannot read the registered name ${name}`)
     if (typeof registered === 'string') return await this.#files({ paths: [registered], ...version }, lookup)
-    const call = statement.readers.get(name)
-    if (call !== undefined) {
+    if (call !== undefined && call.format !== 'changes') {
       const paths = (await database.rows(`SELECT ${call.paths}`))[0]!.flat()
       if (paths.length === 0 || !paths.every(path => typeof path === 'string'))
         throw sqlInvalid(`${call.name}() takes a path or a list of paths, not ${call.paths}`)
@@ -144,7 +147,7 @@ export class NamedTables {
     }
     const source = registered ?? (await this.#stored(name, version, lookup))
     if (source === undefined) throw noTable(name, await this.#listed({ resolver, signal }))
-    if (at !== undefined && (source === registered || source instanceof View))
+    if (version !== undefined && (source === registered || (source instanceof View && source.name === name)))
       throw sqlInvalid(`${name} is not a stored table, so it has no versions`)
     return source
   }
@@ -174,7 +177,10 @@ export class NamedTables {
     return new View(name, sql, tables, this.#shared.queryOf(sql, tables))
   }
 
-  async #files(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
+  readonly #viewOf: ViewOf = (sql, tables) =>
+    this.#view('table_changes(…)', sql, new NamedTables(new Map(Object.entries(tables)), this.#shared))
+
+  async #files({ since, ...named }: NamedFiles & VersionChoice, lookup: TableLookup): Promise<TableSource> {
     const { meshOnly, files } = this.#shared
     const { paths, format, options = [], version, atMs } = named
     for (const path of paths) {
@@ -182,7 +188,10 @@ export class NamedTables {
       if (this.#views.length > 0 && isLocal(path))
         throw sqlRefused(`a view is stored for all machines, so it cannot read the local file ${path}`)
     }
-    const key = JSON.stringify([paths, format, [...options], version, atMs])
+    const key = JSON.stringify([paths, format, [...options], version, atMs, since])
+    if (since !== undefined)
+      named.sourceOf = async table =>
+        changesSource(await changesSince(since, table, lookup), lookup, this.#viewOf)
     try {
       return firstOf(files, key, files.get(key) ?? (await filesSource(named, lookup)))
     } catch (error) {
@@ -219,6 +228,14 @@ export class NamedTables {
 function firstOf(found: Map<string, TableSource>, key: string, source: TableSource): TableSource {
   if (!found.has(key)) found.set(key, source)
   return found.get(key)!
+}
+
+async function changesOf({ paths, versions }: ReaderCall, at: unknown, lookup: TableLookup) {
+  const [name] = (await lookup.database.rows(`SELECT ${paths}`))[0]!
+  if (typeof name !== 'string' || ![1, 2].includes(versions.length) || at !== undefined)
+    throw sqlInvalid(`table_changes() takes a table, a first and perhaps a last version, as in ('t', 3, 5)`)
+  const [from, to] = await Promise.all(versions.map(sql => versionOf({ name, sql, isTime: false }, lookup)))
+  return { name, format: 'delta', since: from!.version, version: to?.version } as const
 }
 
 async function versionOf({ sql, isTime }: TableVersion, { database }: TableLookup): Promise<VersionChoice> {
