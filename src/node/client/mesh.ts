@@ -262,10 +262,10 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   ): Promise<void> => this.#control.changeSchedule(name, change, options)
 
   /**
-   * Starts a run of a schedule now, even if it is paused, and returns the id of the run.
-   * @throws NOT_FOUND, or ALREADY_EXISTS while the schedule has a run
+   * Starts a run of a schedule now, even if it is paused, and returns its id. With `at`, it runs that past due time.
+   * @throws NOT_FOUND, CONFIG_INVALID unless `at` was due, or ALREADY_EXISTS while the schedule has a run
    */
-  readonly triggerSchedule = (name: string, options?: AbortOptions): Promise<string> =>
+  readonly triggerSchedule = (name: string, options?: AbortOptions & { at?: Date }): Promise<string> =>
     this.#control.triggerSchedule(name, options)
 
   /** Lists the 100 largest cached datasets of all programs, with their sizes and peers. */

@@ -122,7 +122,7 @@ test('a backfill runs past due times in order, stops at a failure, and writes ea
   expect(failed).toMatchObject({ code: 3, stdout: '2020-02-29T02:00:00.000Z false\n' })
 
   rmSync(GATE)
-  const rest = /to continue: shoal schedule trigger visits (.+)/.exec(failed.stderr)![1]!
+  const rest = /to continue: shoal schedule trigger 'visits' (.+)/.exec(failed.stderr)![1]!
   expect(await trigger(...rest.split(' '))).toMatchObject({
     code: 0,
     stdout: '2020-02-29T02:00:00.000Z true\n2024-02-29T02:00:00.000Z false\n',

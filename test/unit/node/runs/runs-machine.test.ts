@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { pack, unpack } from '../../../../src/base/index.ts'
 import { directoriesOf, reconcileRuns } from '../../../../src/node/jobs/runs/reconcile-runs.ts'
+import { ReplicatedState } from '../../../../src/node/log/replicated-state.machine.ts'
 import { attemptNumber, openAttempt } from '../../../../src/node/log/runs/run-state.ts'
 import { runsCommand } from '../../../../src/node/log/runs/runs-command.ts'
 import { Runs } from '../../../../src/node/log/runs/runs.machine.ts'
@@ -119,6 +120,31 @@ test('a run that advances a checkpoint outlives any number of interruptions and 
   expect(codes).toEqual(['RUN_FENCED', 'RUN_FENCED', undefined])
   world.jobs = [idOf(run, 1_999), idOf(run, 2_000)]
   expect(reconcileRuns(world.view()).map(({ jobId }) => jobId)).toEqual([idOf(run, 1_999)])
+})
+
+test('the log takes the renames of an attempt into a checkpoint as progress', () => {
+  const [state, world] = [new ReplicatedState(), new World()]
+  world.runs = state.runs
+  let index = 0
+  const apply = (part, command) =>
+    expect(state.apply({ part, command }, { timeMs: 0, index: ++index, term: 1 }).ok).toBe(true)
+  apply('mesh', { type: 'raise-version', version: 4, program: '0.5.0' })
+  const run = world.submit()
+  world.end(run, 'lost')
+  apply('dht', { type: 'mkdir', path: '/tables/.checkpoints/c', parents: true })
+  const counts = [1, 2].map(seq => {
+    apply('dht', { type: 'mkdir', path: '/staged', parents: false })
+    const session = { clientId: idOf(run, 2), seq }
+    apply('dht', {
+      type: 'rename',
+      from: '/staged',
+      to: `/tables/.checkpoints/c/${seq}`,
+      overwrite: false,
+      session,
+    })
+    return run.counted.lost
+  })
+  expect(counts).toEqual([1, 0])
 })
 
 const lastLong = world => (world.nowMs += RUN_LIMITS.steadyMs)
