@@ -127,7 +127,7 @@ describe('the writes of a batch', () => {
     ],
     ['a statement', txn => mesh.execute('create table t as select 1 n', txn)],
   ])('leave it unfinished if the write of %s is not awaited', async (_, write) => {
-    let writing
+    let writing = Promise.resolve()
     await expect(runUntil(1, txn => void (writing = write(txn).catch(() => {})))).rejects.toThrow(
       'await each',
     )
