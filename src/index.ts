@@ -24,6 +24,7 @@ export type {
   RunOutput,
   RunOutputOptions,
   Schedule,
+  StreamStatus,
 } from './node/index.ts'
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
 export { createLocal } from './node/local/create-local.ts'

@@ -25,6 +25,7 @@ import { peerCommand } from './commands/peer.ts'
 import { replCommand, runCommand } from './commands/run.ts'
 import { scheduleCommand } from './commands/schedule.ts'
 import { sqlCommand, typesCommand } from './commands/sql.ts'
+import { streamsCommand } from './commands/streams.ts'
 import { submitCommand } from './commands/submit.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
@@ -108,6 +109,7 @@ export function program(): Command {
     'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand(), scheduleCommand()],
     'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],
     'Administer:': [
+      streamsCommand(),
       drainCommand(),
       forgetCommand(),
       weighCommand(),

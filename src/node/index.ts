@@ -8,7 +8,7 @@
 export { viewJob } from '../rdd/client.ts'
 export { previewOf } from '../sql/client.ts'
 export type { JobEvent, JobView } from '../rdd/client.ts'
-export type { Preview } from '../sql/client.ts'
+export type { Preview, StreamStatus } from '../sql/client.ts'
 export { currentRun, type Run } from './run-identity.ts'
 export type { RunOutput, RunOutputOptions } from './jobs/runs/run-output.ts'
 export type { Schedule } from './messages/run-messages.ts'

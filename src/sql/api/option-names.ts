@@ -66,6 +66,8 @@ const OWN_OPTIONS = {
   newFiles: [1, { ...STREAM, onChange: true, skipChanged: true }],
   tableChanges: [1, STREAM],
   storedTables: [0, ABORT],
+  streams: [0, ABORT],
+  removeStream: [1, ABORT],
   registerTable: [2, {}],
 } as const
 

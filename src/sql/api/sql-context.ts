@@ -11,6 +11,7 @@ import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../fram
 import type { FileBatch, NewFilesOptions } from '../streams/new-files.ts'
 import type { Batch, StreamOptions } from '../streams/batch.ts'
 import type { DataFrame } from './data-frame.ts'
+import type { StreamStatus } from '../streams/list-streams.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
 import { FrameReader, toFrame } from './frame-reader.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
@@ -218,6 +219,18 @@ export class SqlContext extends DatasetContext {
   > {
     const { storedNames } = await import('./query-engine.ts')
     return await storedNames(this.#environment.files, options)
+  }
+
+  /** Lists the checkpoints of `newFiles` and `tableChanges`, as `shoal streams` does. It runs no job. */
+  async streams(options: AbortOptions = {}): Promise<StreamStatus[]> {
+    const { listStreams } = await import('../streams/list-streams.ts')
+    return await listStreams(this.#environment.files, options)
+  }
+
+  /** Moves a checkpoint to the trash. @throws NOT_FOUND, CHECKPOINT_HELD while a live program holds it */
+  async removeStream(name: string, options: AbortOptions = {}): Promise<void> {
+    const { removeStream } = await import('../streams/list-streams.ts')
+    await removeStream(this.#environment.files, name, options)
   }
 
   /**

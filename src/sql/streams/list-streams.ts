@@ -1,0 +1,69 @@
+import { ignoring, ShoalError, toWire } from '../../base/errors.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import { shownPath } from '../../rdd/plan/remote-access.ts'
+import { CHECKPOINTS, decodeRecord, recordName, type CheckpointHead } from './checkpoint-record.ts'
+import { checkpointPath, holderOf, loadCheckpoint, revokeLease, sequencesOf } from './checkpoint-store.ts'
+import { waitingFiles } from './new-files.ts'
+import { waitingVersions } from './waiting-versions.ts'
+
+/** A checkpoint of `newFiles` or `tableChanges`. */
+export interface StreamStatus {
+  /** The name of the checkpoint. */
+  name: string
+  /** The pattern of its files, or the path of its table. */
+  source?: string
+  /** The live program that holds it: `run ID`, or `process PID on HOST`. */
+  holder?: string
+  /** The `txnVersion` of the last finished batch, and its time. */
+  lastBatch?: { number: number; doneMs: number }
+  /** What is not processed yet. For a source outside the mesh it is not current, but as of the last batch. */
+  backlog?: { count: number; unit: 'file' | 'version'; isCurrent: boolean }
+  /** Why fields are missing: the checkpoint is damaged, or its source cannot be read. */
+  error?: string
+}
+
+/** Sorted by name. One checkpoint is in memory at a time. */
+export async function listStreams(files: FileResolver, options: AbortOptions): Promise<StreamStatus[]> {
+  const addHolder = async (stream: StreamStatus, head: CheckpointHead): Promise<void> => {
+    const holder = await holderOf(files, stream.name, head, options)
+    if (holder === undefined || (await files.store.hasSessionEnded?.(head.lease, options))) return
+    stream.holder = holder.run === undefined ? `process ${holder.pid} on ${holder.host}` : `run ${holder.run}`
+  }
+  const entries = await files.store.list(CHECKPOINTS, options)
+  const streams = entries.filter(entry => entry.isDirectory).map(({ name }): StreamStatus => ({ name }))
+  const holders: Promise<void>[] = []
+  for (const stream of streams) {
+    const fail = (error: unknown): void => void (stream.error = toWire(error).message)
+    const state = await loadCheckpoint(files, stream.name, options).catch(fail)
+    if (state === undefined) continue
+    const { source, batch, doneMs, unfinished, remaining } = state.head
+    stream.source = shownPath(source.name)
+    if (doneMs !== undefined) stream.lastBatch = { number: batch - 1, doneMs }
+    // Each check waits for the next renewal of a session, so they run together.
+    holders.push(addHolder(stream, state.head).catch(fail))
+    // The name comes from a stored file, so it must not direct this process to its own disk or to S3.
+    const isCurrent = source.name.startsWith('/')
+    const unit = source.kind === 'files' ? 'file' : 'version'
+    const recorded = unfinished === undefined ? remaining : unfinished.size + unfinished.remaining
+    const countWaiting = (): Promise<number> =>
+      unit === 'file' ? waitingFiles(files, state, options) : waitingVersions(files, state.head, options)
+    const count = isCurrent ? await countWaiting().catch(fail) : recorded
+    if (count !== undefined) stream.backlog = { count, unit, isCurrent }
+  }
+  await Promise.all(holders)
+  options.signal?.throwIfAborted()
+  return streams
+}
+
+/** @throws NOT_FOUND, CHECKPOINT_HELD */
+export async function removeStream(files: FileResolver, name: string, options: AbortOptions): Promise<void> {
+  const path = checkpointPath(name)
+  // The latest record names the holder, also if an earlier one is damaged.
+  const latest = (await sequencesOf(files, name, options)).at(-1) ?? 0
+  const content = await files.store.read(`${path}/${recordName(latest)}`, options)
+  const record = content && (await decodeRecord(name, content).catch(ignoring('CHECKPOINT_INVALID')))
+  if (record !== undefined) await revokeLease(files, name, record.head, options)
+  if (await files.store.remove(path, options)) return
+  throw new ShoalError('NOT_FOUND', { path }, `there is no checkpoint ${name}: \`shoal streams\` lists them`)
+}
