@@ -71,3 +71,23 @@ groups:
         annotations:
           summary: '{{ $labels.schedule }} skipped a due time in the last hour.'
           action: Only the latest due time is made up. Submit the program for the earlier ones, if they matter.
+
+      # Only the leader reports streams, so the ranges bridge an election. A loop that runs on a schedule has a backlog
+      # between its runs: raise the 900 seconds above its period.
+      - alert: ShoalStreamStalled
+        expr: >-
+          max by (job, checkpoint) (max_over_time(shoal_stream_backlog[2m])) > 0
+          and time() - max by (job, checkpoint) (max_over_time(shoal_stream_last_batch_time_seconds[2m])) > 900
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.checkpoint }} has a backlog of {{ $value }}, and finishes no batch.'
+          action: '`shoal streams` shows the holder. Read its output, or start the program if there is none.'
+
+      - alert: ShoalStreamUnreadable
+        expr: max by (job, checkpoint) (shoal_stream_backlog) < 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The checkpoint {{ $labels.checkpoint }} is damaged, or its source cannot be read.
+          action: '`shoal streams` gives the reason.'

@@ -22,6 +22,7 @@ import type { Route, RouteParts } from './route.ts'
 import { Router } from './router.ts'
 import { QueryPool } from './sql/query-pool.ts'
 import { sqlRoutes, type SqlParts } from './sql/sql-routes.ts'
+import { StreamCache } from './stream-cache.ts'
 import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
 
 export interface HttpServerOptions {
@@ -168,11 +169,12 @@ async function listen(server: Server, host: string, port: number): Promise<boole
 }
 
 export function allRoutes(parts: RouteParts & SqlParts): Route[] {
+  const streams = new StreamCache()
   return [
     ...healthRoutes(parts),
-    ...metricsRoutes(parts),
+    ...metricsRoutes(parts, streams),
     ...webHdfsRoutes(parts),
-    ...apiRoutes(parts),
+    ...apiRoutes(parts, streams),
     ...sqlRoutes(parts),
     ...previewRoutes(parts),
     ...pageRoutes(),

@@ -30,6 +30,12 @@ export async function metricsPage(): Promise<string> {
       names: Object.keys(COLLECTED_SERIES.runs),
     },
     {
+      heading: 'Streams',
+      intro:
+        'These describe the checkpoints of `shoal streams`, and only the leader reports them. A scrape starts a refresh in the background, whose result later scrapes get. Refreshes use under 1 % of a core, so with very many files the values may be minutes old.',
+      names: Object.keys(COLLECTED_SERIES.streams),
+    },
+    {
       heading: 'Files and traffic',
       intro:
         'A request is counted by the peer that serves it, whether it comes from a program, a WebHDFS client or another peer.',
@@ -53,8 +59,8 @@ export async function metricsPage(): Promise<string> {
   return blocks(
     '# Metrics',
     'Every peer serves these at `/metrics`, in the Prometheus text format. Counters start at 0 when the peer starts. ' +
-      'No label identifies a file, a job or a client, so cardinality does not grow with use. Only schedules have ' +
-      'series of their own.',
+      'No label identifies a file, a job or a client, so cardinality does not grow with use. Only schedules and ' +
+      'checkpoints have series of their own.',
     ...areas.flatMap(({ heading, intro, names }) => [
       `## ${heading}`,
       intro,

@@ -1,12 +1,13 @@
 import { json, type Route, type RouteParts, type RequestContext } from '../route.ts'
-import type { ApiResponses } from './api-types.ts'
+import type { StreamCache } from '../stream-cache.ts'
+import type { ApiResponses, StreamStatus } from './api-types.ts'
 import { fileRoutes } from './file-routes.ts'
 import { jobRoutes } from './job-routes.ts'
 import { liveStream } from './live-stream.ts'
 import { meshState, MeshPoller, placementOf } from './mesh-poller.ts'
 
 /** The JSON API of the web UI. Most routes read this peer's local state, and so work without a leader. */
-export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>): Route[] {
+export function apiRoutes({ mesh, ticket }: RouteParts, streams: StreamCache): Route[] {
   const poller = new MeshPoller(mesh)
   return [
     route('mesh', 'The output of `shoal status --json`, with its warnings in `worries`.', ({ signal }) =>
@@ -25,6 +26,9 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
     ),
     route('jobs', 'The output of `shoal jobs --json`.', ({ signal }) => mesh.jobs({ signal })),
     route('schedules', 'The output of `shoal schedule --json`.', ({ signal }) => mesh.schedules({ signal })),
+    route('streams', 'The output of `shoal streams --json`, cached. Needs a leader.', async context =>
+      (await streams.read(mesh)).map(stream => (context.isRestricted ? redacted(stream) : stream)),
+    ),
     ...fileRoutes(mesh),
     ...jobRoutes(mesh),
     {
@@ -41,6 +45,12 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
       }),
     },
   ]
+}
+
+/** A holder's process is named in a session's files, which need the full token. An error may quote them. */
+function redacted({ holder, error, ...rest }: StreamStatus): StreamStatus {
+  const shown = holder && { holder: holder.startsWith('run ') ? holder : 'a process' }
+  return { ...rest, ...shown, ...(error && { error: 'it cannot be read; `shoal streams` shows why' }) }
 }
 
 function route<Path extends keyof ApiResponses>(

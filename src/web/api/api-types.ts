@@ -8,7 +8,7 @@ import type {
   HealthWarning,
   Schedule,
 } from '../../node/control.ts'
-import type { CachedDataset, MeshHistory, Placement } from '../../node/index.ts'
+import type { CachedDataset, MeshHistory, Placement, StreamStatus } from '../../node/index.ts'
 
 /** Response types of `/api/v1`. The browser code imports nothing else from this folder. */
 
@@ -46,7 +46,7 @@ export interface ListedJob extends JobListing {
   outline?: JobOutline
 }
 
-export type { Preview } from '../../node/index.ts'
+export type { Preview, StreamStatus } from '../../node/index.ts'
 
 /** `csv` includes TSV. `parts`: a directory that a job has saved in one of the other formats. */
 export type TableFormat = 'csv' | 'jsonl' | 'json' | 'parquet' | 'xlsx' | 'delta' | 'parts'
@@ -90,6 +90,7 @@ export interface ApiResponses {
   placement: Placement
   jobs: JobListing[]
   schedules: Schedule[]
+  streams: StreamStatus[]
   cached: CachedDataset[]
   files: Listing
   'files/locate': Located

@@ -1,20 +1,22 @@
 import { statusOf } from '../../node/control.ts'
-import type { MeterReading, PeerStatus } from '../../node/index.ts'
+import type { MeterReading, PeerStatus, StreamStatus } from '../../node/index.ts'
+
+export type Reading = MeterReading & { streams: readonly StreamStatus[] }
 
 /** A metric that is collected at scrape time. It is a counter if its name ends in `_total`, and otherwise a gauge. */
 export type CollectedSeries = { help: string } & (
-  | { read: (reading: MeterReading) => number | boolean }
-  | { label: string; read: (reading: MeterReading) => Readonly<Record<string, number>> }
+  | { read: (reading: Reading) => number | boolean }
+  | { label: string; read: (reading: Reading) => Readonly<Record<string, number>> }
 )
 
-function one(help: string, read: (reading: MeterReading) => number | boolean): CollectedSeries {
+function one(help: string, read: (reading: Reading) => number | boolean): CollectedSeries {
   return { help, read }
 }
 
 function by(
   label: string,
   help: string,
-  read: (reading: MeterReading) => Readonly<Record<string, number>>,
+  read: (reading: Reading) => Readonly<Record<string, number>>,
 ): CollectedSeries {
   return { help, label, read }
 }
@@ -26,6 +28,10 @@ function bySchedule(
   return by('schedule', help, ({ schedules }) =>
     Object.fromEntries(schedules.map(each => [each.name, read(each)])),
   )
+}
+
+function byCheckpoint(help: string, read: (stream: StreamStatus) => number): CollectedSeries {
+  return by('checkpoint', help, ({ streams }) => Object.fromEntries(streams.map(s => [s.name, read(s)])))
 }
 
 const PEER = {
@@ -158,6 +164,17 @@ const RUNS = {
   ),
 }
 
+const STREAMS = {
+  shoal_stream_backlog: byCheckpoint(
+    'Files or table versions that are not processed; for a source outside the mesh, as of the last batch. -1 if the checkpoint is damaged or its source cannot be read.',
+    ({ backlog }) => backlog?.count ?? -1,
+  ),
+  shoal_stream_last_batch_time_seconds: byCheckpoint(
+    'Unix time when the last batch was finished, or 0.',
+    ({ lastBatch }) => (lastBatch?.doneMs ?? 0) / 1000,
+  ),
+}
+
 const EXECUTOR = {
   shoal_workers: one('Tasks that this peer can run concurrently.', ({ vitals }) => vitals.workers),
   shoal_worker_restarts_total: one(
@@ -201,7 +218,7 @@ const EXECUTOR = {
   ),
 }
 
-export const COLLECTED_SERIES = { peer: PEER, mesh: MESH, runs: RUNS, executor: EXECUTOR }
+export const COLLECTED_SERIES = { peer: PEER, mesh: MESH, runs: RUNS, streams: STREAMS, executor: EXECUTOR }
 
 /** Uses gossip's liveness too, which detects a failure even while no leader can commit it. */
 function membersByState({ members }: PeerStatus): Record<string, number> {

@@ -1,14 +1,15 @@
 import { Counter, Gauge, Registry } from 'prom-client'
-import { METERS, type MeterReading } from '../../node/index.ts'
+import { METERS } from '../../node/index.ts'
 import { text, type Route, type RouteParts } from '../route.ts'
+import type { StreamCache } from '../stream-cache.ts'
 import { countJobs, countRequests } from './counted-series.ts'
-import { COLLECTED_SERIES } from './collected-series.ts'
+import { COLLECTED_SERIES, type Reading } from './collected-series.ts'
 
 /**
  * `/metrics`, for Prometheus. It reports only local state, so it also works while other peers hang or there is no
  * leader.
  */
-export function metricsRoutes({ mesh }: RouteParts): Route[] {
+export function metricsRoutes({ mesh }: RouteParts, cache: StreamCache): Route[] {
   const meter = METERS.get(mesh)
   const counted = new Registry()
   meter?.watch(countRequests(counted), countJobs(counted))
@@ -20,7 +21,14 @@ export function metricsRoutes({ mesh }: RouteParts): Route[] {
       scope: 'metrics',
       handle: async ({ signal }) => {
         if (meter === undefined) return text('Only a peer has metrics.', 404)
-        const all = Registry.merge([registryOf(await meter.read(signal)), counted])
+        const reading = await meter.read(signal)
+        const isLeader = reading.status.leader === reading.status.peerId
+        // A scrape gets the result of an earlier refresh, so that it never waits for one.
+        if (isLeader) void cache.read(mesh)
+        const all = Registry.merge([
+          registryOf({ ...reading, streams: isLeader ? cache.latest : [] }),
+          counted,
+        ])
         return { headers: { 'content-type': all.contentType }, body: await all.metrics() }
       },
     },
@@ -28,7 +36,7 @@ export function metricsRoutes({ mesh }: RouteParts): Route[] {
 }
 
 /** Each scrape gets its own registry, so that concurrent scrapes do not mix their values. The manual passes no reading. */
-export function registryOf(reading?: MeterReading): Registry {
+export function registryOf(reading?: Reading): Registry {
   const registry = new Registry()
   const registers = [registry]
   const labelNames = ['peer', 'mesh', 'version']

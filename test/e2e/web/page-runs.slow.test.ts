@@ -99,6 +99,20 @@ describe.runIf(hasBrowser)('runs in the web UI', () => {
     await sees(page, 'It has printed nothing.')
   })
 
+  test("checkpoints are listed as text, and only the full token sees the holder's process", async () => {
+    const pattern = `/inbox/${MARKUP.replaceAll('/', '')}*`
+    await ui.mesh.fs.put(pattern.replace('*', '1'), 'a', { parents: true })
+    for await (const _ of ui.mesh.newFiles(pattern, { checkpoint: 'load' })) {
+      const page = await ui.open('jobs')
+      await sees(page, `process ${process.pid} on`)
+      expect(await page.getByRole('region', { name: 'Streams' }).innerText()).toContain(pattern)
+      await expectAccessible(page, 'streams')
+      expect(await (await get('api/v1/streams')).json()).toMatchObject([
+        { name: 'load', holder: 'a process', backlog: { count: 1 } },
+      ])
+    }
+  })
+
   test('metrics report a schedule as overdue while its run is too long, and then as having missed runs', async () => {
     const series = (name: string) => async () =>
       Number(

@@ -11,6 +11,7 @@ import { table, type Column } from '../parts/table.ts'
 import { CachedPanel } from './cached-panel.ts'
 import { cancelButton } from './cancel-button.ts'
 import { SchedulesPanel } from './schedules-panel.ts'
+import { StreamsPanel } from './streams-panel.ts'
 import type { ViewProps } from './view-props.ts'
 
 /** Stage bars wrap around after this many rows. */
@@ -27,6 +28,7 @@ export function JobsView(props: ViewProps): Child {
     // It comes first, because it would be overlooked below 200 jobs.
     h(CachedPanel, { mesh, nowMs }),
     h(SchedulesPanel, { nowMs }),
+    h(StreamsPanel, { nowMs }),
     el('div.panel', jobTable(jobs.toReversed(), nowMs, 'whole', props)),
   ]
 }

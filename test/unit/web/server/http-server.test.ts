@@ -158,7 +158,7 @@ const READ_ROUTES = [
     path => `GET ${path}`,
   ),
   ...['mesh', 'history', 'placement', 'jobs', 'jobs/*', 'cached', 'live'].map(path => `GET /api/v1/${path}`),
-  ...['runs/*', 'schedules', 'files', 'files/locate', 'files/head', 'trash'].map(
+  ...['runs/*', 'schedules', 'streams', 'files', 'files/locate', 'files/head', 'trash'].map(
     path => `GET /api/v1/${path}`,
   ),
   ...['sql', 'tables', 'files/preview'].map(path => `POST /api/v1/${path}`),

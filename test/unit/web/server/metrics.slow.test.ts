@@ -95,6 +95,19 @@ test('jobs and tasks are counted by outcome, and worker restarts are counted', a
       .toBeGreaterThan(0)
 })
 
+test("the leader reports each checkpoint's backlog and last batch, and a damaged checkpoint as -1", async () => {
+  const inbox = uniquePath('inbox')
+  await mesh.fs.put(`${inbox}/a`, 'a', { parents: true })
+  await Array.fromAsync(mesh.newFiles(`${inbox}/*`, { checkpoint: 'load' }))
+  await mesh.fs.put(`${inbox}/b`, 'b')
+  await mesh.fs.put('/tables/.checkpoints/broken/000000000001.jsonl.gz', 'no', { parents: true })
+  await expect.poll(values, { timeout: 30_000 }).toMatchObject({
+    'stream_backlog{checkpoint="load"}': 1,
+    'stream_backlog{checkpoint="broken"}': -1,
+    'stream_last_batch_time_seconds{checkpoint="load"}': expect.closeTo(Date.now() / 1000, -3),
+  })
+})
+
 test('the example alerts and dashboard use only series that are served', async () => {
   const served = new Set((await scrape()).match(/(?<=^# HELP )\w+/gm))
   const used = ['alerts.yml', 'dashboard.json'].flatMap(name => namesIn(`examples/monitoring/${name}`))

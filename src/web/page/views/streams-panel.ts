@@ -1,0 +1,25 @@
+import type { StreamStatus } from '../../api/api-types.ts'
+import { clock, plural } from '../model/format.ts'
+import { el, type Child } from '../parts/el.ts'
+import { panel } from '../parts/frames.ts'
+import { useApi } from '../parts/hooks.ts'
+import { table, type Column } from '../parts/table.ts'
+
+const REFRESH_MS = 2_000
+const EXPLAIN = 'Checkpoints of newFiles and tableChanges. With very many files, the list may be minutes old.'
+
+export function StreamsPanel({ nowMs }: { nowMs: number }): Child {
+  const { answer = [] } = useApi('streams', [], Math.floor(nowMs / REFRESH_MS))
+  const backlogCell = ({ backlog, error }: StreamStatus): Child => [
+    backlog && plural(backlog.count, backlog.unit),
+    el('small', error ?? (backlog?.isCurrent === false && 'as of the last batch')),
+  ]
+  const columns: Column<StreamStatus>[] = [
+    ['Checkpoint', ({ name, source }) => [el('b', name), el('small', source)]],
+    ['Holder', ({ holder = 'none' }) => holder],
+    ['Last batch', ({ lastBatch: last }) => last && `${last.number} at ${clock(last.doneMs, nowMs)}`],
+    ['Backlog', backlogCell],
+  ]
+  const rows = table(answer, columns, { kind: 'jobs schedules', keyOf: ({ name }) => name })
+  return answer.length > 0 && panel({ title: 'Streams', explain: EXPLAIN }, rows)
+}
