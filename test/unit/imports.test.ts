@@ -17,7 +17,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       chaos: 'index',
       node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local run-config shoal-context shorten-error submit files/*',
     },
-    { sql: 'client duckdb/sql-text index parser/tokens worker' },
+    { sql: 'client duckdb/sql-text index parser/tokens streams/checkpoint-record worker' },
     {
       dht: 'client index worker',
       gossip: 'index',

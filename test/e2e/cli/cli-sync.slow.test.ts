@@ -299,3 +299,26 @@ describe.runIf(hasS3)('with S3', () => {
     },
   )
 })
+
+test('a checkpoint is backed up with its table, and `shoal streams` lists and removes it', async () => {
+  const load = async (): Promise<void> => {
+    for await (const batch of mesh.newFiles('/arrivals/*', { checkpoint: 'load' }))
+      await mesh.jsonLines(batch.paths).saveAsTable('loaded', { mode: 'append', ...batch.txn })
+  }
+  await put('/arrivals', { a: '{"n":1}' })
+  await load()
+  expect(await sync('/tables', 'file:tables')).not.toHaveProperty('leftOut')
+  for (const part of ['/tables/loaded', '/arrivals'])
+    expect(await sync(part, `file:part${part}`)).toMatchObject({
+      leftOut: [expect.stringContaining(`the checkpoint load, which uses ${part}`)],
+    })
+
+  expect(await cli.json('streams', 'remove', 'load')).toEqual({ name: 'load', removed: true })
+  await put('/arrivals', { b: '{"n":2}' })
+  await load()
+  expect((await cli.run('fs', 'sync', 'file:tables', '/tables')).stderr).toContain('replaces the checkpoint')
+  await sync('file:tables', '/tables', '--delete')
+  expect((await cli.run('streams')).stdout).toMatch(/^load +- +0 at .* 1 file +\/arrivals\/\*$/m)
+  await load()
+  expect(await numbersIn('/tables/loaded')).toEqual([1, 2])
+})

@@ -35,5 +35,27 @@ test('versions in the target are rolled back from the first one that differs fro
 
 test('a target that has only later versions counts as diverged', () => {
   const { logs } = planSync(listing(commit(0)), listing(checkpoint(20), commit(20)), new Set())
-  expect(logs).toEqual([{ table: 't/', diverged: [commit(20), checkpoint(20)], copies: [commit(0)] }])
+  expect(logs).toMatchObject([{ table: 't/', diverged: [commit(20), checkpoint(20)], copies: [commit(0)] }])
+})
+
+const record = (sequence: number): string => `.checkpoints/c/${String(sequence).padStart(12, '0')}.jsonl.gz`
+
+test("a stream's records are copied in ascending order, and compacted ones are deleted afterwards", () => {
+  const [source, target] = [listing(record(41), record(1), record(40)), listing(record(1), record(2))]
+  expect(planSync(source, target, new Set([record(1)]), '/tables')).toMatchObject({
+    data: [],
+    logs: [{ table: '.checkpoints/c/', isStream: true, diverged: [], copies: [record(40), record(41)] }],
+    extra: { logs: [record(2)] },
+  })
+})
+
+test('a checkpoint that was created again under its name has diverged', () => {
+  const { logs } = planSync(listing(record(1)), listing(record(1), record(7)), new Set(), '/tables')
+  expect(logs).toMatchObject([{ diverged: [record(7), record(1)], copies: [record(1)] }])
+})
+
+test('a file with the name of a record is one only inside a checkpoint', () => {
+  const name = '202601010000.jsonl.gz'
+  expect(planSync(listing(name), listing(), new Set(), '/inbox').data).toEqual([name])
+  expect(planSync(listing(name), listing(), new Set(), '/tables/.checkpoints/c').data).toEqual([])
 })

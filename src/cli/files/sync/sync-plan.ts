@@ -3,10 +3,11 @@ import { posix } from 'node:path'
 /** Everything below a directory, by relative path: the size of a file, or `directory`. */
 export type Listing = Map<string, number | 'directory'>
 
-/** The changes to the log of one Delta table. They are made one at a time, after its data is complete. */
+/** The changes to the log of a Delta table or to a stream's checkpoint. They are made one at a time, after the data. */
 export interface LogPlan {
   /** The table's relative path with a slash at its end, or empty for the root. */
   table: string
+  isStream: boolean
   /** Versions of the target that are not the source's, as after DROP and CREATE. They are deleted first. */
   diverged: string[]
   copies: string[]
@@ -29,16 +30,17 @@ export interface SyncPlan {
 }
 
 const LOG_FILE = /(?<=^|\/)_delta_log\/[^/]+$/
-const COMMIT = /\/\d{20}\.json$/
+const STREAM_RECORD = /\/\.checkpoints\/[^/]+\/\d{12}\.jsonl\.gz$/
+const COMMIT = /\/\d{20}\.json$|\d{12}\.jsonl\.gz$/
 const CHECKPOINT = /^.*\/\d{20}\.checkpoint(?=.*\.(?:parquet|json)$)/
 
-/** @param equal The files that have the same content on both sides. */
-export function planSync(source: Listing, target: Listing, equal: ReadonlySet<string>): SyncPlan {
+/** @param equal The files that have the same content on both sides. @param root The directory in the mesh. */
+export function planSync(source: Listing, target: Listing, equal: ReadonlySet<string>, root = '/'): SyncPlan {
   const conflicts = [...source.keys()].filter(
     name => target.has(name) && (source.get(name) === 'directory') !== (target.get(name) === 'directory'),
   )
   const isObstacle = within(conflicts)
-  const [from, to] = [byKind(source), byKind(target)]
+  const [from, to] = [byKind(source, root), byKind(target, root)]
   const isChanged = (name: string): boolean => !equal.has(name)
   const targetLogs = Map.groupBy(to.logs, tableOf)
   const logs = Array.from(Map.groupBy(from.logs, tableOf), ([table, names]): LogPlan => {
@@ -52,7 +54,8 @@ export function planSync(source: Listing, target: Listing, equal: ReadonlySet<st
     // Readers start at the latest checkpoint. Earlier versions go last, as VACUUM may have removed their data.
     const [start = ''] = CHECKPOINT.exec(names.findLast(name => CHECKPOINT.test(name)) ?? '') ?? []
     const copies = names.filter(name => isChanged(name) || diverged.includes(name))
-    return { table, diverged, copies: copies.sort((a, b) => Number(a < start) - Number(b < start)) }
+    copies.sort((a, b) => Number(a < start) - Number(b < start))
+    return { table, isStream: !LOG_FILE.test(names[0]!), diverged, copies }
   }).filter(({ copies }) => copies.length > 0)
   const rewound = new Set(logs.flatMap(({ diverged }) => diverged))
   const deleted = (isWanted: (name: string) => boolean): Entries => ({
@@ -107,17 +110,18 @@ function within(names: readonly string[]): (name: string) => boolean {
 }
 
 /** Name order is version order within a log, and puts `_last_checkpoint` at its end. */
-function byKind(listing: Listing): Entries {
+function byKind(listing: Listing, root: string): Entries {
+  const isLog = (name: string): boolean => LOG_FILE.test(name) || STREAM_RECORD.test(posix.join(root, name))
   const {
     logs = [],
     data = [],
     directories = [],
   } = Object.groupBy([...listing.keys()].sort(), name =>
-    listing.get(name) === 'directory' ? 'directories' : LOG_FILE.test(name) ? 'logs' : 'data',
+    listing.get(name) === 'directory' ? 'directories' : isLog(name) ? 'logs' : 'data',
   )
   return { logs, data, directories }
 }
 
 function tableOf(logFile: string): string {
-  return logFile.replace(LOG_FILE, '')
+  return logFile.replace(LOG_FILE.test(logFile) ? LOG_FILE : /[^/]+$/, '')
 }

@@ -12,6 +12,7 @@ import { ByteProgress } from '../../terminal/byte-progress.ts'
 import { printJson, printPath } from '../../terminal/terminal.ts'
 import { counted } from '../../terminal/units.ts'
 import { TransferSummary } from '../transfer-summary.ts'
+import { separatedStreams } from './separated-streams.ts'
 import { leftOutBy, matchNames, type MatchedNames } from './sync-names.ts'
 import {
   deletionsOf,
@@ -19,6 +20,7 @@ import {
   withoutDeletions,
   type Entries,
   type Listing,
+  type LogPlan,
   type SyncPlan,
 } from './sync-plan.ts'
 import { localSide, meshSide, type CopyEvents, type OuterSide, type Side } from './sync-sides.ts'
@@ -80,8 +82,9 @@ export async function syncFiles(
     const { sources, targets, renames, refused } = matchNames(from.listing, present, isLeftOut, keyOf)
     const equal = await equalFiles(fs, mesh, outer, sameSized(sources, targets), signal)
     const summary = new TransferSummary(isUpload ? outer.skipped : [], { unchanged: equal.size, deleted: 0 })
-    if (root === '/' && !isUpload) summary.leftOut = NOT_IN_A_COPY_OF_ROOT
-    const plan = permitted(planSync(sources, targets, equal), refused, options, summary)
+    const streams = isUpload ? [] : await Array.fromAsync(separatedStreams(fs, root, isLeftOut, signal))
+    summary.leftOut = root === '/' && !isUpload ? [...NOT_IN_A_COPY_OF_ROOT, ...streams] : streams
+    const plan = permitted(planSync(sources, targets, equal, root), refused, options, summary)
     const copies = [...plan.data, ...plan.logs.flatMap(log => log.copies)]
     if (dryRun) return printPlan(plan, copies, summary, settings)
     const sizeOf = (name: string): number => Number(sources.get(name))
@@ -165,10 +168,10 @@ function permitted(
     summary.fail(path, new ShoalError('ALREADY_EXISTS', { path }, `${path} ${why}`))
   for (const name of plan.conflicts)
     refuse(name, 'is a file on one side and a directory on the other: --delete replaces it')
-  for (const { table } of plan.logs.filter(({ diverged }) => diverged.length > 0))
+  for (const { table, isStream } of plan.logs.filter(({ diverged }) => diverged.length > 0))
     refuse(
-      `${table}_delta_log`,
-      'has versions in the target that the source lacks: --delete replaces the table',
+      isStream ? table || '.' : `${table}_delta_log`,
+      `has versions in the target that the source lacks: --delete replaces the ${isStream ? 'checkpoint' : 'table'}`,
     )
   return withoutDeletions(
     plan,
@@ -213,11 +216,17 @@ async function applyPlan(
     })
   })
   const failed = await copy(data)
-  await inParallel(logs, AT_ONCE, signal, async ({ table, diverged, copies }) => {
+  const copyLog = async ({ table, isStream, diverged, copies }: LogPlan): Promise<void> => {
     if (failed.some(name => name.startsWith(table))) return
-    await remove(diverged, 1)
+    const kept = isStream ? diverged.at(-1) : undefined
+    await remove(isStream ? diverged.slice(0, -1) : diverged, 1)
     for (const name of copies) if ((await copy([name])).length > 0) return
-  })
+    if (kept !== undefined && !copies.includes(kept)) await remove([kept], 1)
+  }
+  // A loop detects a checkpoint that is older or newer than its tables, but takes a missing one for new. So checkpoints
+  // go before tables, and keep a record while they are replaced.
+  const { streams = [], tables = [] } = Object.groupBy(logs, log => (log.isStream ? 'streams' : 'tables'))
+  for (const some of [streams, tables]) await inParallel(some, AT_ONCE, signal, copyLog)
   // A table that was not brought up to date still needs its old files.
   if (!summary.hasFailed) await removeAll(extra)
 }
