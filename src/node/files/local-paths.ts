@@ -4,7 +4,7 @@ import { isAbsolute, join, resolve, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { hiddenFrom, isHidden, isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
-import type { FileVersions } from '../../rdd/client.ts'
+import type { FileVersion, FileVersions } from '../../rdd/client.ts'
 import { sha256Of } from './checksum.ts'
 import { localFailure, readLocal } from './local-file.ts'
 
@@ -42,15 +42,17 @@ export const localVersions: FileVersions = {
     const files = await localFiles(pattern, true)
     return files.map(file => ({ ...file, path: pathToFileURL(file.path).href, stamp: file.version }))
   },
-  identify: (files, { signal }) =>
-    Array.fromAsync(files, async ({ path, stamp, digest }) => {
+  async identify(files, { signal }) {
+    const found: (Required<FileVersion> | undefined)[] = []
+    for (const [index, { path, stamp, digest }] of files.entries()) {
       const [now] = await filesAt(fileURLToPath(path), true)
-      if (now?.path !== fileURLToPath(path)) return undefined
-      const version = { path, sizeBytes: now.sizeBytes, stamp: now.version }
-      if (digest !== undefined && now.version === stamp) return { ...version, digest }
-      const sha256 = await sha256Of((await readLocal(now.path)).bytes, () => signal?.throwIfAborted())
-      return { ...version, digest: sha256.slice(0, 32) }
-    }),
+      if (now?.path !== fileURLToPath(path)) continue
+      const read = async () => sha256Of((await readLocal(now.path)).bytes, () => signal?.throwIfAborted())
+      const current = (now.version === stamp ? digest : undefined) ?? (await read()).slice(0, 32)
+      found[index] = { path, sizeBytes: now.sizeBytes, stamp: now.version, digest: current }
+    }
+    return found
+  },
 }
 
 /** The first names in the directory of a `file:` path, sorted. None if it cannot be listed. */

@@ -21,7 +21,7 @@ function inbox(files: Record<string, string> = {}, pattern = '/in') {
     loop,
     put: (path: string, text: string) => mesh.fs.put(path, text, { parents: true, overwrite: true }),
     drain: (options?: Partial<NewFilesOptions>) => Array.fromAsync(loop(options), pathsOf),
-    async interrupt(): Promise<FileBatch | undefined> {
+    interrupt: async (): Promise<FileBatch | undefined> => {
       for await (const batch of loop()) return batch
       return undefined
     },
