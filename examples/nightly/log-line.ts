@@ -1,6 +1,8 @@
 import { z } from 'zod'
 
 const Request = z.object({
+  /** In UTC, such as `2027-01-04T09:30:00Z`. */
+  time: z.iso.datetime(),
   customerId: z.int32().positive(),
   status: z.int().min(100).max(599),
   bytes: z.int().nonnegative(),

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { createLocal, type ShoalContext } from 'shoal'
-import { daysOf } from './days.ts'
 import { nightly, REPORT, type NightlyOptions } from './pipeline.ts'
 
 const CUSTOMERS = [
@@ -10,8 +9,8 @@ const CUSTOMERS = [
   { id: 2, name: 'Reef, Inc.', plan: 'team' },
 ]
 
-const request = (customerId: number, status: number, bytes: number): string =>
-  `${JSON.stringify({ customerId, status, bytes })}\n`
+const request = (customerId: number, status: number, bytes: number, day = '2027-01-04'): string =>
+  `${JSON.stringify({ time: `${day}T23:59:59Z`, customerId, status, bytes })}\n`
 
 const files = {
   '/logs/2027-01-04/a.jsonl': request(1, 200, 10) + request(2, 503, 5) + '{"customerId":1,"sta\n',
@@ -26,8 +25,6 @@ const ROWS = [
 ]
 
 const options: NightlyOptions = {
-  days: ['2027-01-04'],
-  runId: 'first',
   findCustomers: async ids => CUSTOMERS.filter(({ id }) => ids.includes(id)),
   log: () => {},
 }
@@ -56,26 +53,23 @@ await test('a restart after any step repeats nothing', async () => {
   }
 })
 
-await test('a later run takes in late logs', async () => {
+await test('a later run adds late logs to their days, and loads nothing twice', async () => {
   await using mesh = createLocal({ files })
   await nightly(mesh, options)
-  await mesh.fs.put('/logs/2027-01-04/late.jsonl', request(1, 500, 100))
-  await nightly(mesh, { ...options, runId: 'second' })
+  await mesh.fs.put('/logs/2027-01-04/0-late.jsonl', request(1, 500, 100) + request(1, 200, 4, '2027-01-03'))
+  await nightly(mesh, options)
+  await nightly(mesh, options)
   assert.deepEqual(await reportOf(mesh), [
     HEADER,
+    '2027-01-03,1,Harbour Books,free,1,0,4',
     '2027-01-04,1,Harbour Books,free,3,1,130',
     ...ROWS.slice(1),
   ])
+  assert.equal(await mesh.table('rejected_lines').count(), 2)
 })
 
-await test('a day without requests gives no rows, and one without logs fails', async () => {
+await test('logs without requests give no rows', async () => {
   await using mesh = createLocal({ files: { '/logs/2027-01-04/a.jsonl': '' } })
   await nightly(mesh, options)
   assert.deepEqual(await reportOf(mesh), [HEADER])
-  await assert.rejects(nightly(mesh, { ...options, days: ['2027-01-05'] }), { code: 'NOT_FOUND' })
-})
-
-await test('the default day is the one before the scheduled time', () => {
-  assert.deepEqual(daysOf([], new Date('2027-01-01T02:00Z')), ['2026-12-31'])
-  assert.throws(() => daysOf(['2027-02-30'], new Date()), /expected a day/)
 })

@@ -1,33 +1,28 @@
-import { count, lit, when, type RDD, type ShoalContext } from 'shoal'
+import { count, when, type FileBatch, type RDD, type ShoalContext } from 'shoal'
 import type { Customer } from './database.ts'
 import { parseLine, type LogLine } from './log-line.ts'
 
 export const REPORT = '/reports/usage.csv'
 
 export interface NightlyOptions {
-  /** The folders of `/logs` to load, such as `2027-01-04`. */
-  days: string[]
-  /** The same for all attempts of one run. */
-  runId: string
   /** Is called in tasks. */
   findCustomers: (ids: number[]) => Promise<Customer[]>
   log: (message: string) => void
 }
 
-/** A restarted run begins here again, so every step is idempotent. */
-export async function nightly(mesh: ShoalContext, options: NightlyOptions): Promise<void> {
-  const { days, runId, findCustomers, log } = options
+/** Loads the logs that no earlier run has loaded. A restarted run begins here again, so every step is idempotent. */
+export async function nightly(mesh: ShoalContext, { findCustomers, log }: NightlyOptions): Promise<void> {
   await mesh.execute(`
     create table if not exists usage (
       day date not null, customer_id integer not null, name varchar, plan varchar,
       requests bigint not null, errors bigint not null, bytes bigint not null
     )`)
 
-  for (const day of days) {
-    const lines = mesh.textFile(`/logs/${day}`).map(parseLine)
-    const { rowCount, skipped } = await saveRejected(lines, day, runId)
-    log(`${day}: ${skipped ? 'the rejected lines are saved already' : `rejected ${rowCount} lines`}`)
-    log(`${day}: merged ${await mergeUsage(mesh, usageOf(lines, day, findCustomers))} rows`)
+  // An unfinished batch comes again with the same files and the same `txn`, which each table takes only once.
+  for await (const { paths, txn } of mesh.newFiles('/logs/**/*.jsonl', { checkpoint: 'nightly-logs' })) {
+    const lines = mesh.textFile(paths).map(parseLine)
+    log(`batch ${txn.txnVersion}: rejected ${await saveRejected(lines, txn)} lines`)
+    log(`batch ${txn.txnVersion}: merged ${await addUsage(mesh, usageOf(lines, findCustomers), txn)} rows`)
   }
 
   await mesh.execute('optimize usage')
@@ -39,41 +34,48 @@ export async function nightly(mesh: ShoalContext, options: NightlyOptions): Prom
   log(`exported ${REPORT}`)
 }
 
-/** An append is not idempotent by itself. The table records `txnAppId`, and skips a save that repeats it. */
-async function saveRejected(lines: RDD<LogLine>, day: string, runId: string) {
-  return await lines
-    .flatMap(parsed => ('reason' in parsed ? [{ run: runId, day, ...parsed }] : []))
+async function saveRejected(lines: RDD<LogLine>, txn: FileBatch['txn']): Promise<number> {
+  const { rowCount } = await lines
+    .flatMap(parsed => ('reason' in parsed ? [{ batch: txn.txnVersion, ...parsed }] : []))
     .saveAsTable('rejected_lines', {
       mode: 'append',
-      columns: { run: 'VARCHAR', day: 'DATE', line: 'VARCHAR', reason: 'VARCHAR' },
-      txnAppId: `${runId} ${day}`,
-      txnVersion: 0,
+      columns: { batch: 'INTEGER', line: 'VARCHAR', reason: 'VARCHAR' },
+      ...txn,
     })
+  return rowCount
 }
 
 /** Sums before it joins, so the database is asked once for each customer. An unknown customer has no name or plan. */
-function usageOf(lines: RDD<LogLine>, day: string, findCustomers: NightlyOptions['findCustomers']) {
+function usageOf(lines: RDD<LogLine>, findCustomers: NightlyOptions['findCustomers']) {
   const totals = lines
     .flatMap(parsed => ('request' in parsed ? [parsed.request] : []))
-    .toDF({ columns: { customerId: 'INTEGER', status: 'INTEGER', bytes: 'BIGINT' } })
+    .map(({ time, ...request }) => ({ day: time.slice(0, 10), ...request }))
+    .toDF({ columns: { day: 'DATE', customerId: 'INTEGER', status: 'INTEGER', bytes: 'BIGINT' } })
     .rename({ customerId: 'customer_id' })
-    .groupBy('customer_id')
+    .groupBy('day', 'customer_id')
     .agg(e => ({ requests: count(), errors: when(e.status.ge(500), 1).count(), bytes: e.bytes.sum() }))
   const customers = totals
+    .select('customer_id')
+    .distinct()
     .dropNulls('customer_id')
     .rdd.mapBatches(rows => findCustomers(rows.map(row => row.customer_id)), { batchSize: 500, retries: 3 })
     .toDF({ columns: { id: 'INTEGER', name: 'VARCHAR', plan: 'VARCHAR' } })
     .rename({ id: 'customer_id' })
-  return totals.join(customers, 'customer_id', 'left').withColumns(() => ({ day: lit(day).cast('DATE') }))
+  return totals.join(customers, 'customer_id', 'left')
 }
 
-/** Sets the totals instead of adding to them, so a second merge changes only what late logs have changed. */
-async function mergeUsage(mesh: ShoalContext, totals: ReturnType<typeof usageOf>): Promise<number> {
+/** Adds to the totals, because the logs of one day may come in several batches. `txn` keeps it from adding twice. */
+async function addUsage(
+  mesh: ShoalContext,
+  totals: ReturnType<typeof usageOf>,
+  txn: FileBatch['txn'],
+): Promise<number> {
   const { rowCount = 0 } = await mesh.execute(
     `merge into usage old using totals new using (day, customer_id)
-       when matched and (old.requests, old.errors, old.bytes) <> (new.requests, new.errors, new.bytes) then update set *
+       when matched then update set
+         requests = old.requests + new.requests, errors = old.errors + new.errors, bytes = old.bytes + new.bytes
        when not matched then insert *`,
-    { tables: { totals } },
+    { tables: { totals }, ...txn },
   )
   return rowCount
 }

@@ -1,17 +1,28 @@
 import type { ShoalContext } from 'shoal'
+import { z } from 'zod'
 import { pool } from './database.ts'
-import { daysOf } from './days.ts'
+
+const DAY_MS = 86_400_000
 
 /** Creates three customers in PostgreSQL, and sample logs in the mesh for the given days, by default yesterday. */
 export default async function (mesh: ShoalContext, args: string[]): Promise<void> {
+  const invalid = args.find(arg => !z.iso.date().safeParse(arg).success)
+  if (invalid !== undefined) throw new Error(`expected a day such as 2027-01-04, got "${invalid}"`)
+  const days = args.length > 0 ? args : [new Date(Date.now() - DAY_MS).toISOString().slice(0, 10)]
+
   await pool.query(`
     create table if not exists customers (id integer primary key, name text not null, plan text not null);
     insert into customers values (1, 'Harbour Books', 'free'), (2, 'Nordlicht', 'team'), (3, 'Reef, Inc.', 'team')
       on conflict do nothing`)
 
-  for (const day of daysOf(args, new Date())) {
+  for (const day of days) {
     const lines = Array.from({ length: 1_000 }, (_, i) =>
-      JSON.stringify({ customerId: 1 + (i % 3), status: i % 50 === 0 ? 503 : 200, bytes: (i * 37) % 4_096 }),
+      JSON.stringify({
+        time: `${day}T12:00:00Z`,
+        customerId: 1 + (i % 3),
+        status: i % 50 === 0 ? 503 : 200,
+        bytes: (i * 37) % 4_096,
+      }),
     )
     lines.push('{"customerId":2,"status":"ok","bytes":10}', '{"customerId":1,"sta')
     const path = `/logs/${day}/sample.jsonl`

@@ -4,8 +4,7 @@ import 'shoal'
 declare module 'shoal' {
   interface StoredTables {
     rejected_lines: {
-      run: 'VARCHAR'
-      day: 'DATE'
+      batch: 'INTEGER'
       line: 'VARCHAR'
       reason: 'VARCHAR'
     }

@@ -17,6 +17,8 @@ const DAYS = ['2027-01-04', '2027-01-05']
 /** The logs also have requests of ten customers that the database does not know. */
 const CUSTOMERS = 200
 const FILES = 3
+/** A word of each line that examples/nightly prints. */
+const NIGHTLY_STEPS = ['rejected', 'merged', 'optimized', 'exported']
 const EPOCHS = 60
 
 const report = new ChaosRounds()
@@ -59,11 +61,11 @@ async function playNightly(cluster: LocalCluster, postgres: PostgresServer, roun
     {
       folder: folder.path,
       file: 'main.ts',
-      args: DAYS,
+      args: [],
       env: { DATABASE_URL: postgres.url },
-      // Two lines for each day, and one for OPTIMIZE.
-      steps: 2 * DAYS.length + 1,
-      stepOf: lines => lines.length,
+      steps: NIGHTLY_STEPS.length - 1,
+      // An attempt prints nothing about a batch that an earlier one has finished.
+      stepOf: lines => 1 + NIGHTLY_STEPS.findIndex(step => lines.at(-1)?.includes(step)),
     },
     round,
   )
@@ -78,7 +80,7 @@ async function playNightly(cluster: LocalCluster, postgres: PostgresServer, roun
   )
   expect(await text(mesh.fs.get('/reports/usage.csv'))).toBe(csv.join(''))
   const history = await (await mesh.execute('describe history usage')).table!.collect()
-  expect(history.map(({ operation }) => operation)).toEqual(['OPTIMIZE', ...DAYS.map(() => 'MERGE'), 'WRITE'])
+  expect(history.filter(({ operation }) => operation === 'MERGE')).toHaveLength(1)
 }
 
 /** Stores random logs. @returns what the program should make of them */
@@ -92,6 +94,7 @@ async function putLogs(mesh: Mesh, random: Random) {
       const row = { day, customer_id: id, name, plan, requests: below(random, 20), errors: 0, bytes: 0 }
       for (let i = 0; i < row.requests; i++) {
         const request = {
+          time: `${day}T12:00:00Z`,
           customerId: id,
           status: 200 + 100 * below(random, 4),
           bytes: below(random, 2 ** 30),

@@ -28,25 +28,28 @@ describe.runIf(testsPostgres)('with PostgreSQL', () => {
         cwd: cluster().directory,
         env: { ...cluster().env, DATABASE_URL: postgres().url, ...env },
       })
-    const day = '2027-01-04'
-    const output = (merged: number): string =>
-      `${day}: rejected 2 lines\n${day}: merged ${merged} rows\noptimized usage\nexported /reports/usage.csv\n`
+    const [earlier, day] = ['2027-01-03', '2027-01-04']
+    const output = (batch: number): string =>
+      `batch ${batch}: rejected 2 lines\nbatch ${batch}: merged 3 rows\noptimized usage\nexported /reports/usage.csv\n`
 
     expect(await run(['run', 'seed.ts', day])).toMatchObject({ code: 0, stderr: '' })
-    const first = await run(['run', 'main.ts', day], { SHOAL_ENV_VARS: 'DATABASE_URL' })
-    expect([first.code, first.stdout, first.stderr]).toEqual([0, output(3), ''])
+    const first = await run(['run', 'main.ts'], { SHOAL_ENV_VARS: 'DATABASE_URL' })
+    expect([first.code, first.stdout, first.stderr]).toEqual([0, output(0), ''])
     expect(await run(['types', '--check', 'tables.d.ts'])).toMatchObject({ code: 0, stderr: '' })
 
-    const submitted = await run(['submit', 'main.ts', day, '--env', 'DATABASE_URL', '--wait'])
-    expect([submitted.code, submitted.stdout], submitted.stderr).toEqual([0, output(0)])
+    expect(await run(['run', 'seed.ts', earlier])).toMatchObject({ code: 0, stderr: '' })
+    const submitted = await run(['submit', 'main.ts', '--env', 'DATABASE_URL', '--wait'])
+    expect([submitted.code, submitted.stdout], submitted.stderr).toEqual([0, output(1)])
     expect(submitted.stderr).not.toContain('warning')
 
     const mesh = await cluster().connect()
     expect((await text(mesh.fs.get('/reports/usage.csv'))).split('\n')).toEqual([
       'day,customer_id,name,plan,requests,errors,bytes',
-      expect.stringContaining(`${day},1,Harbour Books,free,334,7,`),
-      expect.stringContaining(`${day},2,Nordlicht,team,333,6,`),
-      expect.stringContaining(`${day},3,"Reef, Inc.",team,333,7,`),
+      ...[earlier, day].flatMap(each => [
+        expect.stringContaining(`${each},1,Harbour Books,free,334,7,`),
+        expect.stringContaining(`${each},2,Nordlicht,team,333,6,`),
+        expect.stringContaining(`${each},3,"Reef, Inc.",team,333,7,`),
+      ]),
       '',
     ])
   })
