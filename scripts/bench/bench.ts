@@ -34,6 +34,7 @@ import { functions } from './sql/functions.ts'
 import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { rowChange, tableMaintenance } from './sql/table-changes.ts'
+import { STREAM_PARTS, streams, type StreamsOptions } from './streams/streams.ts'
 import { survival } from './failures/survival.ts'
 import { tables, tablesFirstRun, tablesSurvival, type TablesOptions } from './sql/tables.ts'
 import type { ThroughputOptions } from './throughput/against-release.ts'
@@ -55,6 +56,7 @@ type BenchOptions = MemoryOptions &
   RecordsOptions &
   ScaleOptions &
   SqlMemoryOptions &
+  StreamsOptions &
   TablesOptions &
   ThroughputOptions &
   TpcdsOptions
@@ -95,6 +97,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'small-tables': smallTables,
   'small-jobs': smallJobs,
   'sql-memory': sqlMemory,
+  streams,
   survival,
   'table-maintenance': tableMaintenance,
   tables,
@@ -151,6 +154,20 @@ const program = new Command('npm run bench --')
   .option('--no-restart', 'keeps the engines of records running from job to job')
   .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
+  .addOption(names('--only', 'parts of streams', STREAM_PARTS))
+  .option('--files <count>', 'processed files in streams', wholeNumber('--files', 1, 1e6), 100_000)
+  .option(
+    '--batches <count>',
+    'of streams, rounded up to a multiple of 25',
+    wholeNumber('--batches', 1, 1e6),
+    5_000,
+  )
+  .option(
+    '--idle-seconds <count>',
+    'of the idle loop in streams',
+    wholeNumber('--idle-seconds', 1, 3_600),
+    60,
+  )
   .option('--no-faults', 'kills no peers in scale')
   .option(
     '--no-baseline',
