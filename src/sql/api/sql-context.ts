@@ -197,7 +197,8 @@ export class SqlContext extends DatasetContext {
   async *newFiles(pattern: string, options: NewFilesOptions): AsyncGenerator<FileBatch, void, undefined> {
     const { batchLoop, newFiles } = await import('./query-engine.ts')
     const { files, onWarning: warn } = this.#environment
-    yield* batchLoop({ files, warn }, await newFiles(this.#environment, pattern, { ...options }), options)
+    const given = { ...options }
+    yield* batchLoop({ files, warn }, await newFiles(this.#environment, pattern, given), given)
   }
 
   /**

@@ -35,7 +35,7 @@ const PROCESSED_MAX = 1_000_000
 const SETTLE_MS = 1_000
 /** The least pause between two polls, also as a multiple of the listing's duration. */
 const POLL = { minMs: 1_000, factor: 20 }
-const CHANGED_SINCE = `has changed since it was processed: pass onChange: 'reload' to process all of it again, or 'ignore'`
+const CHANGED_SINCE = `has changed since it was processed or skipped: pass onChange: 'reload' to process all of it again, or 'ignore'`
 const HOW_TO_SKIP = 'Put them back, or run again with skipChanged: true'
 const LEAVES_OUT = 'leaves out for now what is gone, is being written or awaits _SUCCESS'
 

@@ -173,6 +173,10 @@ describe('the pattern', () => {
     expect(warnings).toEqual(['newFiles() finds no /in, so it has no files'])
   })
 
+  test('needs options', async () => {
+    await expect(inbox().mesh.newFiles('/in', undefined!).next()).rejects.toThrow('checkpoint is a name')
+  })
+
   test.each([
     ['https://example.com/a?secret', {}, 'cannot list https://example.com/a:'],
     ['in/*', {}, 'cannot list in/*'],
