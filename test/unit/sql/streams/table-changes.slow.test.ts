@@ -88,7 +88,7 @@ test.each(Array.from({ length: runs(1, 12) }, (_, seed) => seed + 1))(
 
 test('the changes of tables that Spark wrote follow their deletion vectors and column mapping', async () => {
   for (const [path, content] of Object.entries(sparkFiles())) mesh.files.write(path, content)
-  for (const [name, last] of Object.entries({ 'vectors-purged': 3, 'mapping-id': 1 })) {
+  for (const [name, last] of Object.entries({ vectors: 4, 'vectors-purged': 3, 'mapping-id': 1 })) {
     const changes = await mesh.sql('from table_changes($1, 0, $2)', { values: [name, last] }).collect()
     await expectReplay(name, changes, last)
   }
