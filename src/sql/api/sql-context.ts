@@ -177,7 +177,7 @@ export class SqlContext extends DatasetContext {
    * await mesh.table('shop_history').count() // → 1
    */
   tableChanges<Row extends object = UntypedRow>(table: string, options: StreamOptions): Changes<Row>
-  async *tableChanges(table: string, options: StreamOptions): Changes<object> {
+  async *tableChanges(table: string, options: StreamOptions = { checkpoint: '' }): Changes<object> {
     const { tableChanges } = await import('./query-engine.ts')
     const { files, onWarning: warn } = this.#environment
     const frameOf = (sql: string, origin: QueryOrigin): ChangeBatch<object>['rows'] =>

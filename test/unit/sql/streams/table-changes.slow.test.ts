@@ -128,6 +128,7 @@ test('table_changes names what is wrong with its arguments or its table', async 
   }))
     await expect(rows(`from table_changes(${call})`), call).rejects.toThrow(message)
   const own = mesh.tableChanges('own', { checkpoint: 'c' })
+  await expect(Array.fromAsync(mesh.tableChanges('t'))).rejects.toThrow('checkpoint is a name')
   await expect(Array.fromAsync(own)).rejects.toThrow('has a column _change_type of its own')
   await expect(rows(`from table_changes('file:/t', 0)`, { meshOnly: true })).rejects.toThrow(
     'only files of the mesh',
