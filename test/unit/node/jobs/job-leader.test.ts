@@ -3,7 +3,9 @@ import { asPeerId, pack, ShoalError, silentLogger, raceAbort } from '../../../..
 import { JOB_LEADER } from '../../../../src/node/config.ts'
 import { DeferredReplies } from '../../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../../src/node/jobs/leader/job-leader.ts'
+import { JobService } from '../../../../src/node/jobs/leader/job-service.ts'
 import {
+  checkSession,
   dropCached,
   encodePlan,
   forgetJob,
@@ -160,6 +162,19 @@ test('a session has ended when its lease expires, or when a new leader has not h
   expect(hasEnded()).toEqual([true, false])
   await pass(SCHEDULER.leaseMs)
   expect(leader.sessionStatus('known')).toEqual({ hasEnded: true, renewedMs: undefined })
+})
+
+test('the session of a fenced attempt has ended at once, although it holds a lease', async () => {
+  const transport = network.join('service')
+  const fence = id => (id === 'fenced' ? new ShoalError('RUN_FENCED', { run: 'r', attempt: 1 }) : undefined)
+  const service = new JobService({ transport, notLeader: () => ({ term: 3 }), meshVersion: () => 4, fence })
+  service.start()
+  service.lead(leader)
+  for (const session of ['fenced', 'other']) {
+    leader.renew(session, [], 0)
+    const { head } = await transport.call(transport.self, checkSession, { session })
+    expect(head.hasEnded).toBe(session === 'fenced')
+  }
 })
 
 /** An executor that reports its inventory and records its commands. */
