@@ -56,6 +56,6 @@ export type {
   Udf,
   UdfOptions,
 } from './sql/index.ts'
-export type { ChangeBatch, StoredRow, StoredTables } from './sql/index.ts'
+export type { ChangeBatch, StoredRow, StoredTables, StreamOptions } from './sql/index.ts'
 export { formatTaskOutput } from './rdd/index.ts'
 export type { Accumulator, AccumulatorParam, Broadcast, TaskOutput } from './rdd/index.ts'

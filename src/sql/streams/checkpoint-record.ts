@@ -28,13 +28,12 @@ const processedFile = z.object({
 export type ProcessedFile = z.infer<typeof processedFile>
 
 const tablePosition = z.object({
-  tableId: z.string(),
   /** The changes up to this version are processed. */
   version: count,
   /** Only while the table's initial content is processed: the number of its files that are done. */
   doneFiles: count.optional(),
-  /** The table's columns and their types at that version, as the source has encoded them. */
-  columns: z.string().optional(),
+  /** The hash of that version's commit, which differs in a table that was replaced. */
+  digest: z.string().optional(),
 })
 export type TablePosition = z.infer<typeof tablePosition>
 

@@ -53,11 +53,11 @@ export async function* tableChanges<Rows extends { count(options: object): Promi
   }
 
   async function check(position: TablePosition | undefined): Promise<void> {
-    if (position !== undefined && (await digestOf(position.version)) !== position.columns)
+    if (position !== undefined && (await digestOf(position.version)) !== position.digest)
       throw stopped('it was dropped, replaced or restored from a backup, or VACUUM has cleaned its log')
   }
 
-  async function* unitsFrom({ version, doneFiles }: Omit<TablePosition, 'tableId'>, last: number) {
+  async function* unitsFrom({ version, doneFiles }: TablePosition, last: number) {
     if (table?.version !== version)
       table = await loadSnapshot(files, path, { signal, version }).catch(overtaken)
     if (table === undefined) throw stopped('it was dropped')
@@ -76,7 +76,7 @@ export async function* tableChanges<Rows extends { count(options: object): Promi
 
   async function stepOf({ head }: Progress, latest: Snapshot): Promise<Step> {
     const [{ version }, { doneFiles }] = [group.at(-1)!.table, group.at(-1)!]
-    const position = { tableId: latest.metadata.id, version, doneFiles, columns: await digestOf(version) }
+    const position = { version, doneFiles, digest: await digestOf(version) }
     // The table may have been replaced while the loop's body ran.
     await check(head.position)
     const isBatch = hasRows(group) ?? (await rowsOf(group).count({ signal })) > 0

@@ -71,7 +71,7 @@ test('a source outside the mesh is not listed, and its recorded backlog is shown
 
 test('a damaged checkpoint or a dropped table hides no other, and can be removed', async () => {
   await using local = createLocal()
-  const position = { tableId: 'id', version: 0 }
+  const position = { version: 0 }
   await store(local, 'damaged', Buffer.from('no'))
   await store(local, 'dropped', await recordOf({ source: { kind: 'table', name: '/tables/t' }, position }))
   await store(local, 'good', await recordOf({ source: { kind: 'files', name: '/in/*' } }))

@@ -237,3 +237,10 @@ test('only a loop that follows waits for its table, and a signal ends it', async
   stop.abort(new Error('stopped'))
   expect(await ended).toBe(stop.signal.reason)
 })
+
+test('table_changes can still name a CTE or an alias with columns', async () => {
+  expect(await rows('with table_changes(a, "b") as (select 1, 2) from table_changes')).toEqual([
+    { a: 1, b: 2 },
+  ])
+  expect(await rows('from (select 1) table_changes(a)')).toEqual([{ a: 1 }])
+})
