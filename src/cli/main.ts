@@ -107,9 +107,15 @@ export function program(): Command {
     ],
     'Files and queries:': [fsCommand(), sqlCommand(), typesCommand(), replCommand(), notebookCommand()],
     'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand(), scheduleCommand()],
-    'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],
-    'Administer:': [
+    'Monitor:': [
+      statusCommand(),
+      reportCommand(),
+      leaderCommand(),
       streamsCommand(),
+      logsCommand(),
+      openCommand(),
+    ],
+    'Administer:': [
       drainCommand(),
       forgetCommand(),
       weighCommand(),
