@@ -77,10 +77,10 @@ export class HeldCheckpoint implements AsyncDisposable {
   }
 
   /** Stores the next record. No signal interrupts that, so that a finished batch is not repeated. @throws CHECKPOINT_HELD */
-  write(next: (state: CheckpointState) => CheckpointRecord): Promise<void> {
+  write(recordOf: (state: CheckpointState) => CheckpointRecord): Promise<void> {
     return (this.#writes = this.#writes.then(async () => {
       using signal = withDeadline(`writing the checkpoint ${this.name}`, WRITE_TIMEOUT_MS)
-      const [sequence, record] = [this.#state.sequence + 1, next(this.#state)]
+      const [sequence, record] = [this.#state.sequence + 1, recordOf(this.#state)]
       await this.#store(sequence, record, { signal }).catch((error: unknown) => {
         throw hasCode(error, 'NOT_FOUND') || hasCode(error, 'ALREADY_EXISTS') ? this.#lost() : error
       })

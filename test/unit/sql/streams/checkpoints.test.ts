@@ -180,7 +180,8 @@ describe('the holder of a checkpoint', () => {
         }
       }
       await Promise.all([program(), program(), program()])
-      expect([...batches.values()].flat().sort()).toEqual(namesOf(120).sort())
+      const processed = [...batches.values()].flat()
+      expect([processed.length, new Set(processed)]).toEqual([120, new Set(namesOf(120))])
     },
   )
 })

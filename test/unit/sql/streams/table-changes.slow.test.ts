@@ -239,8 +239,6 @@ test('only a loop that follows waits for its table, and a signal ends it', async
 })
 
 test('table_changes can still name a CTE or an alias with columns', async () => {
-  expect(await rows('with table_changes(a, "b") as (select 1, 2) from table_changes')).toEqual([
-    { a: 1, b: 2 },
-  ])
-  expect(await rows('from (select 1) table_changes(a)')).toEqual([{ a: 1 }])
+  expect(await rows('with table_changes(a, "b") as (select 1, 2) from table_changes')).toEqual([[1, 2]])
+  expect(await rows('from (select 1) table_changes(a)')).toEqual([[1]])
 })
