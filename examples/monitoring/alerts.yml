@@ -48,7 +48,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The last run of {{ $labels.schedule }} failed.
-          action: '`shoal schedule` names the run, `shoal job ID` shows why it failed, and `shoal schedule trigger` starts another.'
+          action: '`shoal schedule` names the run, `shoal job ID` shows why it failed, and `shoal schedule trigger --at` repeats it.'
 
       - alert: ShoalRunFailed
         expr: time() - max by (job) (shoal_run_last_failure_time_seconds) < 3600
@@ -70,7 +70,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.schedule }} skipped a due time in the last hour.'
-          action: Only the latest due time is made up. Submit the program for the earlier ones, if they matter.
+          action: Only the latest due time is made up. `shoal schedule trigger --from --to` runs the earlier ones.
 
       # Only the leader reports streams, so the ranges bridge an election. A loop that runs on a schedule has a backlog
       # between its runs: raise the 900 seconds above its period.

@@ -165,7 +165,7 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
     const { items, close } = argumentsAt(tokens, index + 1)
     const [paths, ...named] = items
     // Programs of earlier releases may have this name for a CTE or an alias with a list of columns.
-    const isColumnList = items.flat().every(token => token.kind === 'word' || token.kind === 'name')
+    const isColumnList = items.flat().every(token => /^[\p{L}_"]/u.test(textOf([token])))
     if (format === 'changes' && paths !== undefined && isColumnList) continue
     const versions = format === 'changes' ? named.splice(0).map(textOf) : []
     if (paths === undefined || !named.every(item => isSign(item[1], '=', ':=', '=>')))
