@@ -73,7 +73,9 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   noteRename(writer: string | undefined, { from, to }: { from: string; to: string }): void {
     const run = this.#runs.get(attemptOf(writer ?? '')?.runId ?? '')
     if (run === undefined || !to.startsWith(CHECKPOINTS) || this.#version.number < PROGRESS_SINCE) return
-    if (run.stagedPath === from) run.counted = { lost: 0, failed: 0 }
+    // A scheduled run that finds new work in every attempt, and then fails, must not block later runs for good.
+    const failed = run.isScheduled ? countOutcomes(run, 'failed') : 0
+    if (run.stagedPath === from) run.counted = { lost: 0, failed }
     run.stagedPath = from
   }
 

@@ -122,6 +122,22 @@ test('a run that advances a checkpoint outlives any number of interruptions and 
   expect(reconcileRuns(world.view()).map(({ jobId }) => jobId)).toEqual([idOf(run, 1_999)])
 })
 
+test('advancing a checkpoint renews the restarts of a scheduled run, but not its retries', () => {
+  const world = new World()
+  const times = { ...EVERY_MINUTE, nextMs: MINUTE }
+  world.apply({ type: 'schedule', name: 's', program: world.program(1), ...times })
+  world.at(1)
+  const [run] = world.runs.list()
+  for (const outcome of ['failed', ...Array(20).fill('lost'), 'failed']) {
+    expect(run.status).toBe('running')
+    storeRecords(world, run, 2)
+    world.end(run, outcome)
+    world.nowMs += RUN_LIMITS.retryMs
+    world.settle()
+  }
+  expect(run.status).toBe('failed')
+})
+
 test('the log takes the renames of an attempt into a checkpoint as progress', () => {
   const [state, world] = [new ReplicatedState(), new World()]
   world.runs = state.runs
