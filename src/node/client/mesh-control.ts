@@ -1,4 +1,5 @@
-import { asPeerId, ShoalError, type AbortOptions, type MessageType } from '../../base/index.ts'
+import { hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
+import { asPeerId, type AbortOptions, type MessageType } from '../../base/index.ts'
 import { asOfSchema, type AsOf } from '../../dht/client.ts'
 import {
   cancelJob,
@@ -203,10 +204,16 @@ export class MeshControl implements AsyncDisposable {
   }
 
   async triggerSchedule(name: string, options: AbortOptions & { at?: Date } = {}): Promise<string> {
+    const [jobId, { at }] = [newRunId(), options]
+    if (at !== undefined && !(at instanceof Date && at.getTime() >= 0))
+      throw invalidOption('at', 'pass a valid Date')
     await this.#requireSchedule(name, options)
-    const [jobId, dueMs] = [newRunId(), options.at?.getTime()]
-    const change = dueMs === undefined ? { type: 'trigger' as const } : { type: 'backfill' as const, dueMs }
-    await this.#ask(changeRuns, { ...change, name, jobId }, options)
+    const change = at ? { type: 'backfill' as const, dueMs: at.getTime() } : { type: 'trigger' as const }
+    await this.#ask(changeRuns, { ...change, name, jobId }, options).catch((error: unknown) => {
+      if (at === undefined || !hasCode(error, 'BAD_MESSAGE')) throw error
+      const message = 'a backfill needs Shoal 0.5.0 on all peers: `shoal report` shows their versions'
+      throw new ShoalError('TOO_OLD', { what: 'the mesh', version: 3, needed: 4 }, message)
+    })
     return jobId
   }
 

@@ -67,3 +67,10 @@ test('a rejected drain request is not retried', async () => {
   })
   expect(asked).toHaveLength(1)
 })
+
+test('a backfill names an invalid time, and a peer that is too old to decode it', async () => {
+  const { access } = meshWith(new ShoalError('BAD_MESSAGE', { type: 'change-runs', reason: 'unknown type' }))
+  const mesh = Object.assign(new MeshControl(access), { schedules: async () => [{ name: 's' }] })
+  await expect(mesh.triggerSchedule('s', { at: new Date('yesterday') })).rejects.toThrow('pass a valid Date')
+  await expect(mesh.triggerSchedule('s', { at: new Date() })).rejects.toMatchObject({ code: 'TOO_OLD' })
+})
