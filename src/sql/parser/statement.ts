@@ -155,6 +155,7 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
   const { sql: text } = before
   const tokens = tokensOf(text)
   const textOf = (some: readonly Token[]): string => text.slice(some[0]!.start, some.at(-1)!.end)
+  const isName = (token: Token): boolean => /^[\p{L}_"]/u.test(textOf([token]))
   const readers = new Map<string, ReaderCall>()
   const edits: Edit[] = []
   let at = 0
@@ -165,8 +166,9 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
     const { items, close } = argumentsAt(tokens, index + 1)
     const [paths, ...named] = items
     // Programs of earlier releases may have this name for a CTE or an alias with a list of columns.
-    const isColumnList = items.flat().every(token => /^[\p{L}_"]/u.test(textOf([token])))
-    if (format === 'changes' && paths !== undefined && isColumnList) continue
+    if (format === 'changes' && paths !== undefined && items.flat().every(isName)) continue
+    if (format === 'changes' && (paths ?? []).every(isName))
+      throw sqlInvalid(`table_changes() takes a table in single quotes, and versions, as in ('t', 3, 5)`)
     const versions = format === 'changes' ? named.splice(0).map(textOf) : []
     if (paths === undefined || !named.every(item => isSign(item[1], '=', ':=', '=>')))
       throw sqlInvalid(

@@ -27,7 +27,9 @@ export async function* tableChanges<Rows extends { count(options: object): Promi
   name: string,
   options: StreamOptions,
 ): AsyncGenerator<{ rows: Rows } & Batch, void, undefined> {
-  const [{ files }, { checkpoint, follow, signal }, limits] = [context, options, limitsOf(options)]
+  const { files } = context
+  const { checkpoint, follow, signal } = options
+  const limits = limitsOf(options)
   const path = await writablePath(files, name, { signal })
   const log = `${path}/${LOG_FOLDER}`
   // A mistyped name must not leave a checkpoint that belongs to it.

@@ -45,6 +45,10 @@ const UNCHANGED = `
     mesh.table('events', { dates: 'string' }),
     mesh.table('events', { decimals: 'string' }),
   ]) rowsOf(rows)<Record<string, unknown>>() satisfies true
+  type Change = { _change_type: 'insert' | 'delete'; _commit_version: bigint }
+  for await (const { rows } of mesh.tableChanges<{ a: 1 }>('events', { checkpoint: 'c' }))
+    rowsOf(rows)<{ a: 1 } & Change>() satisfies true
+  for await (const { rows } of mesh.tableChanges(name, { checkpoint: 'c' })) rows.select('any', '_change_type')
   const odd = mesh.parallelize([{ odd: 1 }])
   const objects: RDD<object> = odd
   const tables: Table<object> = mesh.sql<{ odd: 1 }>('')
@@ -125,6 +129,13 @@ test('declared rows have the types of real rows, and appends that fit compile', 
 
     rowsOf(mesh.table('events').toDF().select('id', 'kind'))<{ id: bigint; kind: string | null }>() satisfies true
     rowsOf(mesh.read.table('events', { timeZone: 'UTC' }))<StoredRow<'events'>>() satisfies true
+    for await (const { rows, txn } of mesh.tableChanges('events', { checkpoint: 'c' })) {
+      rowsOf(rows)<StoredRow<'events'> & Change>() satisfies true
+      await rows.drop('_change_type', '_commit_version').saveAsTable('events', { mode: 'append', ...txn })
+      await mesh.execute('', { tables: { changes: rows }, ...txn })
+      // @ts-expect-error
+      await rows.saveAsTable('events', { mode: 'append', ...txn })
+    }
     await mesh.table('stored').saveAsTable('stored', append)
     await mesh.read.table('events').drop('kind').saveAsTable('events', append)
     await mesh.parallelize([{ id: 1, day: '2025-01-02', kind: { as: 'JSON' }, place: {} }]).saveAsTable('events', append)

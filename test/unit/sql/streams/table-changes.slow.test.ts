@@ -118,6 +118,7 @@ test('table_changes names what is wrong with its arguments or its table', async 
   for (const [call, message] of Object.entries({
     [`'t'`]: 'takes a table, a first',
     [`1, 1`]: 'takes a table',
+    [`t, 1`]: 'a table in single quotes',
     [`'v', 0`]: 'v is not a stored table',
     [`'t', -1`]: 'a whole number from 0 on',
     [`'t', 2, 1`]: 'end at version 1, before 2',
