@@ -35,9 +35,9 @@ const PROCESSED_MAX = 1_000_000
 const SETTLE_MS = 1_000
 /** The least pause between two polls, also as a multiple of the listing's duration. */
 const POLL = { minMs: 1_000, factor: 20 }
-const CHANGED_SINCE = `has changed since it was processed or skipped: pass onChange: 'reload' to process all of it again, or 'ignore'`
-const HOW_TO_SKIP = 'Put them back, or run again with skipChanged: true'
-const LEAVES_OUT = 'leaves out for now what is gone, is being written or awaits _SUCCESS'
+const ON_CHANGE_REMEDY = `pass onChange: 'reload' to process all of it again, or 'ignore'`
+const SKIP_REMEDY = 'Put them back, or run again with skipChanged: true'
+const RENAME_REMEDY = 'Rename files only to names outside the pattern, or from hidden ones'
 
 /** The files of a pattern that a checkpoint has not processed. @throws PLAN_INVALID */
 export async function newFiles(
@@ -55,12 +55,16 @@ export async function newFiles(
 
   async function* steps(listed: ListedFile[], progress: Progress): AsyncGenerator<Step> {
     const { fresh, touched } = unprocessed(listed, progress)
+    // In S3, all objects with the same content have the same stamp.
+    const renamed = isS3Path(pattern) ? '' : namesOf(renamedAmong(fresh, progress))
+    if (renamed) warn(`the checkpoint ${checkpoint} takes renamed files again: ${renamed}. ${RENAME_REMEDY}`)
     const known = onChange === 'ignore' ? [] : touched.map(({ path }) => progress.files.get(path)!)
     const restored: ProcessedFile[] = []
     for (const [index, now] of (await versions.identify(known, { signal })).entries()) {
       if (now === undefined) continue
       if (now.digest === known[index]!.digest) restored.push(now)
-      else if (onChange === 'fail') throw changed(now, `${now.path} ${CHANGED_SINCE}`)
+      else if (onChange === 'fail')
+        throw changed(now, `${now.path} has changed since it was processed or skipped: ${ON_CHANGE_REMEDY}`)
       else if (now.sizeBytes > 0) fresh.push(touched[index]!)
     }
     let remaining = fresh.length
@@ -76,7 +80,8 @@ export async function newFiles(
       const found = await versions.identify(batch, { signal })
       const files = batch.flatMap((file, index) => (isSame(file, found[index]) ? found[index]! : []))
       const left = namesOf(batch.filter((file, index) => !isSame(file, found[index])))
-      if (left !== '' && left !== lastLeft) warn(`newFiles() ${LEAVES_OUT}: ${left}`)
+      if (left !== '' && left !== lastLeft)
+        warn(`newFiles() postpones each file that is gone, is being written or awaits _SUCCESS: ${left}`)
       lastLeft = left || lastLeft
       if (files.length > 0) yield { isBatch: true, files, size: files.length, remaining }
     }
@@ -87,7 +92,7 @@ export async function newFiles(
     const found = await versions.identify(files, options)
     const lost = files.filter(({ digest }, index) => found[index]?.digest !== digest)
     const what = `files of the unfinished batch that are gone or have changed: ${namesOf(lost)}`
-    if (lost[0] && !maySkip) throw changed(lost[0], `cannot read ${what}. ${HOW_TO_SKIP}`)
+    if (lost[0] && !maySkip) throw changed(lost[0], `cannot read ${what}. ${SKIP_REMEDY}`)
     if (lost[0]) warn(`the checkpoint ${checkpoint} skips ${what}`)
     return files.filter(({ digest }, index) => found[index]?.digest === digest)
   }
@@ -146,6 +151,14 @@ function unprocessed(listed: ListedFile[], { files }: Progress): Record<'fresh' 
   return { fresh, touched: others.filter(({ path }) => files.has(path)) }
 }
 
+/** The new files that were processed under another name. A rename keeps the stamp. */
+function renamedAmong(fresh: ListedFile[], { files }: Progress): ListedFile[] {
+  if (fresh.length === 0) return []
+  const byStamp = new Map(fresh.map(file => [file.stamp, file]))
+  const found = files.values().map(({ stamp }) => byStamp.get(stamp))
+  return [...new Set(found)].filter(file => file !== undefined)
+}
+
 function isSame(a: FileVersion, b: FileVersion | undefined): boolean {
   return a.stamp === b?.stamp && a.sizeBytes === b.sizeBytes
 }
@@ -167,6 +180,8 @@ function absolutePattern(pattern: string): string {
   if (/^[/{]/.test(pattern) || (isS3Path(pattern) && shownPath(pattern) === pattern)) return pattern
   if (!/^file:/i.test(pattern))
     throw invalid(`newFiles() cannot list ${shownPath(pattern)}: it takes /PATH, s3:// or file:`)
+  if (/^file:\/\/(?!(localhost)?\/)/i.test(pattern))
+    throw invalid(`${pattern} names another machine: write file:///ABSOLUTE or file:RELATIVE`)
   if (process.env['SHOAL_RUN_ID'] !== undefined)
     throw invalid(`a submitted program may move to a machine without ${pattern}: use the mesh or S3`)
   const url = pattern.replaceAll(/[?#\\]/g, encodeURIComponent)

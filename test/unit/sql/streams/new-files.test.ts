@@ -121,6 +121,15 @@ describe('a processed file', () => {
     expect(await drain()).toEqual([])
   })
 
+  test('is new after a rename, with a warning that a copy does not cause', async () => {
+    const { mesh, put, drain, warnings } = inbox({ '/in/a.tmp': '1' })
+    await drain()
+    await mesh.fs.mv('/in/a.tmp', '/in/a')
+    await put('/in/copy', '1')
+    expect(await drain()).toEqual([['/in/a', '/in/copy']])
+    expect(warnings).toEqual([expect.stringContaining('takes renamed files again: /in/a. ')])
+  })
+
   test('may be deleted and restored, which is recorded once', async () => {
     const { mesh, put, drain } = inbox({ '/in/a': '1', '/in/b': '1' })
     const recorded = async () =>
@@ -181,6 +190,7 @@ describe('the pattern', () => {
     ['https://example.com/a?secret', {}, 'cannot list https://example.com/a:'],
     ['in/*', {}, 'cannot list in/*'],
     ['/a,/b', {}, 'takes one pattern'],
+    ['file://in/*', {}, 'names another machine'],
     ['file:in', {}, 'a submitted program'],
     ['/in', { onChange: 'skip' }, 'onChange is'],
     ['/in', { skipChanged: 1 }, 'skipChanged is'],
