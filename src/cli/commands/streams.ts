@@ -12,7 +12,7 @@ export function streamsCommand(): Command {
     const settings = settingsOf(remove)
     await attachedToCompute(settings, (mesh, signal) => mesh.removeStream(name, { signal }))
     if (settings.json) printJson({ name, removed: true })
-    else print(`checkpoint ${name} is in the trash`)
+    else print(`checkpoint ${name} is in the trash; its loop will start over, so empty the tables it writes`)
   })
   const command = new Command('streams').description("List or remove streams' checkpoints, with backlogs.")
   return shared(command.addCommand(remove), 'shoal streams').action(() => showStreams(settingsOf(command)))

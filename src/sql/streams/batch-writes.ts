@@ -30,7 +30,7 @@ export async function checkTables(context: WriteContext, checkpoint: HeldCheckpo
     if (batch === undefined || (txn && !(await undoingVersion(files, table!, txn, { signal })))) continue
     context.warn(
       `${path} was dropped, renamed, emptied, replaced or restored, so it lacks earlier batches of the checkpoint ${checkpoint.name}: ` +
-        `to process them again, drop it and run \`shoal streams remove ${checkpoint.name}\``,
+        `to process them again, empty all tables that the loop writes and run \`shoal streams remove ${checkpoint.name}\``,
     )
     await update(checkpoint, tables => tables.map(each => (each.path === path ? { path } : each)))
   }
@@ -128,6 +128,6 @@ async function checkVersion(
     recorded < batch
       ? `lacks batch ${batch} of the checkpoint ${name}. If an older table was restored`
       : `has a batch ${recorded} that the checkpoint ${name} has not written there. If the table was renamed during that batch, rename it back. If an older checkpoint was restored`
-  const remedy = `restore both from one backup, or drop the table and start again after \`shoal streams remove ${name}\``
+  const remedy = `restore both from one backup, or empty all tables that the loop writes and run \`shoal streams remove ${name}\``
   throw new ShoalError('CHECKPOINT_INVALID', { checkpoint: name }, `${path} ${fault}, ${remedy}`)
 }

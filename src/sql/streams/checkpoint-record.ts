@@ -119,6 +119,6 @@ export function damaged(checkpoint: string, reason: string): ShoalError<'CHECKPO
   return new ShoalError(
     'CHECKPOINT_INVALID',
     { checkpoint },
-    `the checkpoint ${checkpoint} is damaged: ${reason}. Restore it with \`shoal fs sync --delete\`, or start again after \`shoal streams remove ${checkpoint}\``,
+    `the checkpoint ${checkpoint} is damaged: ${reason}. Restore it with \`shoal fs sync --delete\`, or empty all tables that the loop writes and run \`shoal streams remove ${checkpoint}\``,
   )
 }

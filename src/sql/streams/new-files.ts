@@ -93,7 +93,7 @@ export async function newFiles(
     const lost = files.filter(({ digest }, index) => found[index]?.digest !== digest)
     const what = `files of the unfinished batch that are gone or have changed: ${namesOf(lost)}`
     if (lost[0] && !maySkip) throw changed(lost[0], `cannot read ${what}. ${SKIP_REMEDY}`)
-    if (lost[0]) warn(`the checkpoint ${checkpoint} skips ${what}`)
+    if (lost[0]) warn(`the checkpoint ${checkpoint} skips ${what}. They count as processed`)
     return files.filter(({ digest }, index) => found[index]?.digest === digest)
   }
 
@@ -110,9 +110,9 @@ export async function newFiles(
       const startMs = performance.now()
       const listed = await versions.list(pattern, options)
       listingMs = performance.now() - startMs
-      const [, parent, name] = /^(\/|.*[^/]\/)([^/]+)$/s.exec(directory) ?? []
-      const names = parent && !follow && listed.length === 0 && resolver.namesIn(parent, Infinity, options)
-      if (names && !(await names).includes(name!))
+      const [, parent, name = ''] = /^(\/|.*[^/]\/)([^/]+)$/s.exec(directory) ?? []
+      const mayBeTypo = parent !== undefined && !follow && listed.length === 0
+      if (mayBeTypo && !(await resolver.namesIn(parent, Infinity, options)).includes(name))
         warn(`newFiles() finds no ${directory}, so it has no files`)
       return steps(listed, progress)
     },

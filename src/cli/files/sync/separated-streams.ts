@@ -19,6 +19,6 @@ export async function* separatedStreams(fs: FileClient, root: string, skips: IsL
   for (const { name, path } of (await unlessMissing(fs.ls(CHECKPOINTS, { signal }))) ?? []) {
     // A damaged checkpoint must not prevent a backup.
     const used = isTaken(path) ? undefined : (await usedPaths(name, path).catch(() => [])).find(isTaken)
-    if (used) yield `the checkpoint ${name}, which uses ${used}: sync /tables or / to back up both together`
+    if (used) yield `the checkpoint ${name}, which uses ${used}: sync /tables or / to keep it with its tables`
   }
 }

@@ -183,7 +183,9 @@ describe('a loop fails on every run', () => {
     await runUntil(2, save)
     await restore()
     for (let run = 0; run < 2; run++)
-      await expect(runUntil(2, save)).rejects.toMatchObject(invalid(/t has a batch 1 .*streams remove load/))
+      await expect(runUntil(2, save)).rejects.toMatchObject(
+        invalid(/t has a batch 1 .*empty all tables.*streams remove load/),
+      )
   })
 
   it('with an older table', async () => {

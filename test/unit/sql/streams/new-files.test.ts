@@ -168,7 +168,7 @@ describe('a file of an unfinished batch', () => {
     for (const name of moved) await mesh.fs.mv(`/in/${name}`, `/${name}`)
     await expect(drain()).rejects.toThrow(/\/in\/a.*skipChanged/)
     expect(await drain({ skipChanged: true })).toEqual(left)
-    expect(warnings[0]).toMatch(/skips .*\/in\/a/)
+    expect(warnings[0]).toMatch(/skips .*\/in\/a.*count as processed/)
     expect(await drain()).toEqual([])
   })
 })
