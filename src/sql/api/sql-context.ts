@@ -31,7 +31,6 @@ declare module '../../rdd/dataset/context.ts' {
   interface ExtendedContext extends SqlContext {}
 }
 
-type Changes<Row extends object> = AsyncIterable<ChangeBatch<Row>>
 type AnyColumns = NonNullable<SqlOptions['columns']>
 
 export interface SqlContextOptions extends DatasetOptions {
@@ -166,7 +165,7 @@ export class SqlContext extends DatasetContext {
   tableChanges<Name extends keyof StoredTables>(
     table: StoredName<Name>,
     options: StreamOptions,
-  ): Changes<StoredRow<Name>>
+  ): AsyncIterable<ChangeBatch<StoredRow<Name>>>
   /**
    * Yields a stored table's content as inserts, and then the rows that its commits insert and delete, in batches. The
    * checkpoint records the progress. A batch shuffles only for commits that both add and remove files.
@@ -176,8 +175,14 @@ export class SqlContext extends DatasetContext {
    *   await batch.rows.saveAsTable('shop_history', { mode: 'append', ...batch.txn })
    * await mesh.table('shop_history').count() // → 1
    */
-  tableChanges<Row extends object = UntypedRow>(table: string, options: StreamOptions): Changes<Row>
-  async *tableChanges(table: string, options: StreamOptions = { checkpoint: '' }): Changes<object> {
+  tableChanges<Row extends object = UntypedRow>(
+    table: string,
+    options: StreamOptions,
+  ): AsyncIterable<ChangeBatch<Row>>
+  async *tableChanges(
+    table: string,
+    options: StreamOptions = { checkpoint: '' },
+  ): AsyncIterable<ChangeBatch<object>> {
     const { tableChanges } = await import('./query-engine.ts')
     const { files, onWarning: warn } = this.#environment
     const frameOf = (sql: string, origin: QueryOrigin): ChangeBatch<object>['rows'] =>
