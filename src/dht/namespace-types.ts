@@ -1,4 +1,4 @@
-import type { BlockId, FileId, PeerId } from '../base/index.ts'
+import type { BlockId, FileId, PeerId, Revision } from '../base/index.ts'
 import type { BlockReport } from './command-schemas.ts'
 import type { FileFormat, Seam } from './messages/message-fields.ts'
 import type { Usage, FileEntry } from './messages/namespace-messages.ts'
@@ -74,8 +74,8 @@ export interface LeaseStatus {
 export interface NamespaceView {
   stat(path: string): FileEntry
   exists(path: string): boolean
-  /** A token that changes with everything below a directory, or beside a file. @param newId Never repeats a value. */
-  revisionOf(path: string, newId: () => string): string
+  /** Its id changes with everything below a directory, or beside a file. @param newId Never repeats a value. */
+  revisionOf(path: string, since: string | undefined, newId: () => string): Revision
   /** Entries in code-unit order of their names; of a file, the file itself. `startAfter`: a name, exclusive. */
   list(path: string, options?: { startAfter?: string; limit?: number }): FileEntry[]
   /** The partitions of a file in order: all, or those with bytes of a range. */

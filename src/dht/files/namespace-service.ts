@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
-import { ShoalError, withDeadline, type PeerId, type Transport } from '../../base/index.ts'
+import { ShoalError, withDeadline, type PeerId, type Transport, type Revision } from '../../base/index.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { replicationStatus, type ReplicationHealth } from '../messages/block-messages.ts'
 import { fileLocate, fileLocateSmall, type PartitionPlace } from '../messages/file-messages.ts'
@@ -21,7 +21,7 @@ import { AdminService } from './admin-service.ts'
 import { handleRead } from './reads.ts'
 
 /** After `holdMs` a client asks again, which fails at a peer that is cut off. Beyond the bound, clients get BUSY and poll. */
-const WATCHES = { holdMs: 10_000, waitingMax: 256 } as const
+const WATCHES = { holdMs: 10_000, waitingMax: 256, changedMax: 64 } as const
 
 /** Serves the metadata operations on files and directories. */
 export class NamespaceService {
@@ -76,13 +76,14 @@ export class NamespaceService {
     const changes = new EventEmitter().setMaxListeners(0)
     this.#ports.onStateChange(() => changes.emit('change'))
     handleRead(transport, this.#ports, namespaceWatch, async (_, { head: { path, since }, signal }) => {
-      const current = (): string => this.#ports.namespace().revisionOf(path, randomUUID)
-      if (current() === since && changes.listenerCount('change') >= WATCHES.waitingMax)
+      const current = (): Revision => this.#ports.namespace().revisionOf(path, since, randomUUID)
+      if (current().id === since && changes.listenerCount('change') >= WATCHES.waitingMax)
         throw new ShoalError('BUSY', { what: 'watches', limit: WATCHES.waitingMax })
       using held = withDeadline('a watch', WATCHES.holdMs, signal)
-      while (current() === since && !held.aborted)
+      while (current().id === since && !held.aborted)
         await once(changes, 'change', { signal: held }).catch(() => {})
-      return { revision: current() }
+      const { id, changed } = current()
+      return changed === undefined || changed.length > WATCHES.changedMax ? { id } : { id, changed }
     })
     transport.handle(replicationStatus, ({ head }) => replicationHealth(this.#ports, head.worstMax))
     handleRead(transport, this.#ports, fileLocate, (namespace, { head }) => {

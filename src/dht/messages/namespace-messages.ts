@@ -69,7 +69,7 @@ export const namespaceWatch = message({
   name: 'dht.namespace.watch',
   from: 'everyone',
   request: z.object({ path, since: z.string().optional(), consistency }),
-  reply: z.object({ revision: z.string(), asOf }),
+  reply: z.object({ id: z.string(), changed: z.array(path).optional(), asOf }),
 })
 
 export const namespaceMv = message({

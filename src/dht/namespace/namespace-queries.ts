@@ -1,4 +1,4 @@
-import type { BlockId, FileId, PeerId } from '../../base/index.ts'
+import type { BlockId, FileId, PeerId, Revision } from '../../base/index.ts'
 import { appendLeaseOf, parseBlockId, unleasedIndexOf } from '../block-id.ts'
 import { FILE_DEFAULTS } from '../config.ts'
 import { pageOf } from './tree/sorted-name-cache.ts'
@@ -62,16 +62,19 @@ export class NamespaceQueries implements NamespaceView {
     }
   }
 
-  revisionOf(path: string, newId: () => string): string {
+  revisionOf(path: string, since: string | undefined, newId: () => string): Revision {
     const names = pathNames(path)
     // The content of a snapshot never changes.
-    if (names.includes(SNAPSHOT_NAME)) return `${this.exists(path)} ${this.#state.snapshots.lastSeq}`
+    if (names.includes(SNAPSHOT_NAME)) return { id: `${this.exists(path)} ${this.#state.snapshots.lastSeq}` }
     const node = this.#state.tree.tryFind(names)
     const directory = node?.kind === 'file' ? node.parent : node
-    if (directory === undefined) return 'missing'
+    if (directory === undefined) return { id: 'missing' }
     // A listing finds nothing while an ancestor is moved away, so its return is a change too.
     const linkedAt = ancestors(directory).reduce((last, above) => Math.max(last, above.linkedAt), 0)
-    return `${(directory.revision ??= newId())} ${linkedAt}`
+    const { id, paths } = (directory.changes ??= { id: newId(), paths: [] })
+    const prefix = `${id} ${linkedAt} `
+    const changed = since?.startsWith(prefix) ? paths.slice(Number(since.slice(prefix.length))) : undefined
+    return { id: prefix + paths.length, changed }
   }
 
   list(

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { collect, hasCode, sleep, type AbortOptions } from '../../base/index.ts'
+import { collect, hasCode, sleep, type AbortOptions, type Revision } from '../../base/index.ts'
 import { namespaceWatch, type FileClient } from '../../dht/client.ts'
 import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from '../../rdd/client.ts'
 import { withFailover } from '../access/failover.ts'
@@ -55,15 +55,15 @@ export class MeshStore implements FileStore {
     return (await unlessMissing(this.#files.rm(path, { ...options, recursive: true }))) !== undefined
   }
 
-  async watch(path: string, since: string | undefined, options: AbortOptions = {}): Promise<string> {
+  async watch(path: string, since: Revision | undefined, options: AbortOptions = {}): Promise<Revision> {
     const signal = AbortSignal.any([this.closed.signal, options.signal ?? []].flat())
     const limits = { signal, timeoutMs: WAITS.timeoutMs }
-    const poll = () => this.#access.callAttached(namespaceWatch, { path, since }, limits)
+    const poll = () => this.#access.callAttached(namespaceWatch, { path, since: since?.id }, limits)
     const alsoRetryOn = ['NO_QUORUM', 'TIMEOUT', 'BUSY', 'DISK_FULL'] as const
     for (;;) {
       const reply = await withFailover(poll, { signal, triesMax: Infinity, alsoRetryOn }).catch(unlessOld)
       if (reply === undefined && since !== undefined) await sleep(WAITS.fallbackMs, { signal })
-      if (reply === undefined || reply.head.revision !== since) return reply?.head.revision ?? 'unknown'
+      if (reply === undefined || reply.head.id !== since?.id) return reply?.head ?? { id: 'unknown' }
     }
   }
 

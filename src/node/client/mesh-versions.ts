@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
+import { posix } from 'node:path'
 import { ignoring, inParallel, type AbortOptions } from '../../base/index.ts'
-import { FileClient, type Located } from '../../dht/client.ts'
+import { FileClient, normalisePath, type FileEntry, type Located } from '../../dht/client.ts'
 import type { FileVersion, FileVersions } from '../../rdd/client.ts'
 import { sha256Of } from '../files/checksum.ts'
 import { isInternalPath } from '../files/internal-paths.ts'
@@ -10,9 +11,8 @@ import { FIND_CONCURRENCY, visibleFiles } from './file-search.ts'
 /** A stamp is the file's id. Unfinished writes are not in the namespace. */
 export function meshVersions(client: FileClient): FileVersions {
   return {
-    async list(pattern, options) {
-      // A directory that is removed during the walk must not hide the others.
-      const ls = async (path: string) => (await unlessMissing(client.ls(path, options))) ?? []
+    async list(pattern, { changed, ...options }) {
+      const ls = (path: string) => entriesOf(client, normalisePath(path), changed, options)
       const found = unlessMissing(visibleFiles({ ls, stat: client.stat.bind(client) }, pattern, options))
       return ((await found) ?? [])
         .filter(({ path }) => !path.startsWith('/.trash/') && !(path[1] === '.' && isInternalPath(path)))
@@ -31,6 +31,22 @@ export function meshVersions(client: FileClient): FileVersions {
       return found
     },
   }
+}
+
+/** The entries of a directory that lead to a changed path. One that is removed meanwhile must not hide the others. */
+async function entriesOf(
+  client: FileClient,
+  directory: string,
+  changed: readonly string[] | undefined,
+  options: AbortOptions,
+): Promise<FileEntry[]> {
+  const prefix = posix.join(directory, '/')
+  if (changed === undefined || changed.some(path => prefix.startsWith(`${path}/`)))
+    return (await unlessMissing(client.ls(directory, options))) ?? []
+  const below = changed.filter(path => path.startsWith(prefix))
+  const paths = new Set(below.map(path => prefix + path.slice(prefix.length).split('/')[0]))
+  const entries = await Promise.all([...paths].map(path => unlessMissing(client.stat(path, options))))
+  return entries.filter(entry => entry !== undefined)
 }
 
 /**

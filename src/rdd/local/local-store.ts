@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { posix } from 'node:path'
 import { invalidPath, ShoalError } from '../../base/errors.ts'
+import type { Revision } from '../../base/revision.ts'
 import { alreadyExists, isADirectory, notADirectory, notFound } from '../../base/path-errors.ts'
 import { sleep, type AbortOptions } from '../../base/time/deadline.ts'
 import type { FileStore, PlaceOptions, StoreEntry } from '../plan/file-store.ts'
@@ -80,10 +81,10 @@ export class LocalStore implements FileStore {
   }
 
   /** Any change wakes it, also one elsewhere. A removal changes the size. */
-  async watch(_path: string, since: string | undefined, options: AbortOptions = {}): Promise<string> {
+  async watch(_path: string, since: Revision | undefined, options: AbortOptions = {}): Promise<Revision> {
     for (; !this.#contents.isClosed; await sleep(WATCH_POLL_MS, options)) {
-      const revision = `${this.#contents.writes} ${this.#contents.size}`
-      if (revision !== since) return revision
+      const id = `${this.#contents.writes} ${this.#contents.size}`
+      if (id !== since?.id) return { id }
     }
     throw new ShoalError('CANCELLED', { what: 'a loop' }, 'the mesh was closed')
   }

@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { Revision } from '../../base/revision.ts'
 
 export interface StoreEntry {
   name: string
@@ -29,9 +30,8 @@ export interface FileStore {
   /**
    * Waits until something below a directory may have changed. The directory need not exist.
    * @param since The result of an earlier call. Without it, the call returns at once.
-   * @returns a token for the directory's present state
    */
-  watch(directory: string, since: string | undefined, options?: AbortOptions): Promise<string>
+  watch(directory: string, since: Revision | undefined, options?: AbortOptions): Promise<Revision>
   /** Whether the program that got this path from `newResultPath` has died or is cut off. Waits until that is known. */
   hasSessionEnded?(path: string, options?: AbortOptions): Promise<boolean>
   /** What was removed, and where it is now; oldest first. */

@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { Revision } from '../../base/revision.ts'
 import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
 import type { FileStore } from './file-store.ts'
 import type { FoundFile } from './inputs/file-layout.ts'
@@ -165,8 +166,8 @@ export type ListedFile = FileVersion & { modifiedMs: number }
 
 /** Tells which files are new or have changed, without resolving them. */
 export interface FileVersions {
-  /** The files that a reader of the pattern would read, in any order. None if nothing matches. */
-  list(pattern: string, options: AbortOptions): Promise<ListedFile[]>
+  /** The files that a reader of the pattern would read, in any order. None if nothing matches. It may leave out those that are not at or below a `changed` path. */
+  list(pattern: string, options: AbortOptions & Pick<Revision, 'changed'>): Promise<ListedFile[]>
   /** Each file as it is now. Undefined if it is gone, or if it came without a digest and its save is unfinished. */
   identify(files: FileVersion[], options: AbortOptions): Promise<(Required<FileVersion> | undefined)[]>
 }

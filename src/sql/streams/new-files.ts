@@ -50,7 +50,9 @@ export async function newFiles(
   if (typeof skipChanged !== 'boolean') throw invalid('skipChanged is true or false')
   const [pattern, limits] = [absolutePattern(given), limitsOf(settings)]
   const [versions, { directory }] = [await resolver.versionsOf(pattern), splitPattern(pattern)]
-  let token: string | undefined
+  // The revision comes first, so that a file that arrives during a listing ends the next wait.
+  const isWatched = follow === true && directory.startsWith('/')
+  let revision = isWatched ? await resolver.store.watch(directory, undefined, { signal }) : undefined
   let [listingMs, lastLeft] = [0, '']
 
   async function* steps(listed: ListedFile[], progress: Progress): AsyncGenerator<Step> {
@@ -104,11 +106,8 @@ export async function newFiles(
   return {
     origin: { kind: 'files', name: pattern },
     async scan(progress, options) {
-      // The token comes first, so that a file that arrives during the listing ends the next wait.
-      if (follow && directory.startsWith('/'))
-        token = await resolver.store.watch?.(directory, undefined, options)
       const startMs = performance.now()
-      const listed = await versions.list(pattern, options)
+      const listed = await versions.list(pattern, { ...options, changed: revision?.changed })
       listingMs = performance.now() - startMs
       const [, parent, name = ''] = /^(\/|.*[^/]\/)([^/]+)$/s.exec(directory) ?? []
       const mayBeTypo = parent !== undefined && !follow && listed.length === 0
@@ -131,8 +130,8 @@ export async function newFiles(
       return { content, [Symbol.dispose]: () => resolver.guards.delete(guard) }
     },
     async changed(options) {
-      if (token === undefined) await sleep(Math.max(POLL.minMs, POLL.factor * listingMs), options)
-      else await resolver.store.watch?.(directory, token, options)
+      if (revision === undefined) await sleep(Math.max(POLL.minMs, POLL.factor * listingMs), options)
+      else revision = await resolver.store.watch(directory, revision, options)
     },
   }
 }

@@ -35,7 +35,7 @@ export async function* tableChanges<Rows extends { count(options: object): Promi
   // A mistyped name must not leave a checkpoint that belongs to it.
   const needsTable = !follow && (await sequencesOf(files, checkpoint, { signal })).length === 0
   if (needsTable && (await loadSnapshot(files, path, { signal })) === undefined) throw noTable(path)
-  let token = follow ? await files.store.watch(log, undefined, { signal }) : undefined
+  let revision = follow ? await files.store.watch(log, undefined, { signal }) : undefined
   /** The version that was read last, from which the next scan goes on. */
   let table: Snapshot | undefined
   let group: Unit[] = []
@@ -124,7 +124,7 @@ export async function* tableChanges<Rows extends { count(options: object): Promi
       return { content: { rows: rowsOf(group) }, [Symbol.dispose]() {} }
     },
     async changed() {
-      token = await files.store.watch(log, token, { signal })
+      revision = await files.store.watch(log, revision, { signal })
     },
   }
   yield* batchLoop(context, source, options)

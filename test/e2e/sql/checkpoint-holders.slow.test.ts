@@ -36,7 +36,7 @@ test('a waiting loop holds its checkpoint through a restart of the mesh, and los
   expect(await peer.stop()).toBe(0)
   await cluster().heal()
   await mesh.fs.put('/in/a', '', { parents: true })
-  expect(await waiting).not.toBe(before)
+  expect((await waiting).id).not.toBe(before.id)
   await waitFor('the first batch', () => output !== '')
   await expect(countingLoop(mesh).next()).rejects.toThrow(`process ${first.pid} on`)
 

@@ -173,8 +173,8 @@ export class NamespaceState {
     for (const above of ancestors(parent)) {
       addSums(above.sums, before, -1)
       addSums(above.sums, after)
-      above.revision = undefined
     }
+    this.tree.noteChange(changed)
     return changed
   }
 

@@ -7,6 +7,7 @@ import type { Snapshots } from './snapshots.ts'
 
 /** Directories totalled between yields while restoring. */
 const SUMMED_AT_ONCE = 1_000
+const WATCHED_CHANGES_MAX = 500
 
 /** Directories and files by path. Nodes know their parents, so that moving a directory touches nothing below it. */
 export class NamespaceTree {
@@ -115,12 +116,12 @@ export class NamespaceTree {
     parent.modifiedMs = timeMs
     node.parent = parent
     if (node.kind === 'directory') node.linkedAt = ++this.#links
+    this.noteChange(node)
     const sums = sumsOf(node)
     let reachBytes = node.kind === 'directory' ? node.reachBytes : 0
     let { name } = node
     for (let above: DirectoryNode | undefined = parent; above !== undefined; above = above.parent) {
       addSums(above.sums, sums)
-      above.revision = undefined
       reachBytes += utf8Bytes(name) + 1
       above.reachBytes = Math.max(above.reachBytes, reachBytes)
       name = above.name
@@ -132,16 +133,20 @@ export class NamespaceTree {
     const { parent, name } = node
     invariant(parent !== undefined, 'only a node in a directory is unlinked')
     const inSnapshot = this.#snapshots.record(parent, name, node)
+    this.noteChange(node)
     parent.entries.delete(name)
     this.#order.removed(parent, name)
     parent.modifiedMs = timeMs
     node.parent = undefined
     const sums = sumsOf(node)
-    for (const above of ancestors(parent)) {
-      addSums(above.sums, sums, -1)
-      above.revision = undefined
-    }
+    for (const above of ancestors(parent)) addSums(above.sums, sums, -1)
     return inSnapshot
+  }
+
+  /** Tells the watched directories above a node. A full list is dropped, and its watchers then list everything once. */
+  noteChange(node: TreeNode): void {
+    for (let above = node.parent; above !== undefined; above = above.parent)
+      if (above.changes?.paths.push(this.pathOf(node)) === WATCHED_CHANGES_MAX) above.changes = undefined
   }
 
   /** Links a restored node. Subdirectories are totalled later, by `sumUp`. */

@@ -70,8 +70,8 @@ export interface DirectoryNode {
   versions: DirectoryVersion[] | undefined
   /** No snapshot up to this one needs a new version: the directory, or its last version, was made after it. */
   savedSeq: number
-  /** Set when a watch reads it, and cleared by every change below. Like `linkedAt`, it is neither stored nor replicated. */
-  revision: string | undefined
+  /** The paths below it that have changed since a watch began this list. Like `linkedAt`, it is neither stored nor replicated. */
+  changes: { id: string; paths: string[] } | undefined
   /** A sequence number of the last time that the directory was put into a parent. */
   linkedAt: number
 }
@@ -132,7 +132,7 @@ export function newDirectory(name: string, modifiedMs: number, savedSeq = 0): Di
     pins: undefined,
     versions: undefined,
     savedSeq,
-    revision: undefined,
+    changes: undefined,
     linkedAt: 0,
   }
 }

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/index.ts'
 import { namespaceWatch } from '../../../../src/dht/client.ts'
 import { MeshStore } from '../../../../src/node/client/mesh-store.ts'
+import { meshVersions } from '../../../../src/node/client/mesh-versions.ts'
 import { createLocal } from '../../../../src/node/local/create-local.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
@@ -59,7 +60,7 @@ describe.each([
       const waiting = store.watch('/a/in', before)
       expect(await isPending(waiting), `before change ${at}`).toBe(true)
       await change()
-      expect(await waiting).not.toBe(before)
+      expect((await waiting).id).not.toBe(before.id)
     }
   })
 
@@ -70,7 +71,7 @@ describe.each([
     const before = await store.watch('/a/in', undefined)
     await fs.rename('/a', '/b')
     await fs.rename('/b', '/a')
-    expect(await store.watch('/a/in', before)).not.toBe(before)
+    expect((await store.watch('/a/in', before)).id).not.toBe(before.id)
   })
 
   test('wakes when the path is a file that grows', async () => {
@@ -80,7 +81,7 @@ describe.each([
     const before = await store.watch('/f', undefined)
     const waiting = store.watch('/f', before)
     await fs.append('/f', 'two\n')
-    expect(await waiting).not.toBe(before)
+    expect((await waiting).id).not.toBe(before.id)
   })
 
   test('ends with its signal, and when the context is closed', async () => {
@@ -113,10 +114,47 @@ describe('a watch of the mesh', () => {
     expect(await isPending(waiting)).toBe(false)
   })
 
+  test.each(['/in', '/in/', '//in/**/*.txt', '/in/*/*', '/in/{a,b,c}/**'])(
+    'names what has changed, so that a listing of %s finds each new version and little else',
+    async pattern => {
+      await using context = await onMesh()
+      const { fs, store } = context
+      const put = (path: string) => fs.put(path, 'one\n', { parents: true, overwrite: true })
+      const list = async (changed?: string[]) =>
+        (await meshVersions(fs).list(pattern, { changed })).map(file => JSON.stringify(file))
+      for (const path of ['/in/a/old.txt', '/out/deep/x.txt', '/in/_tmp/y.txt']) await put(path)
+      let revision = await store.watch('/in', undefined)
+      for (const change of [
+        () => put('/in/a/new.txt'),
+        () => put('/in/a/new.txt'),
+        () => fs.append('/in/a/new.txt', 'two\n'),
+        () => fs.rename('/out', '/in/b'),
+        () => fs.rename('/in/_tmp', '/in/c'),
+        () => put('/in/ab/z.txt').then(() => fs.rename('/in/ab', '/in/a/moved')),
+        () => put('/in/a/.hidden.txt'),
+        () => fs.rm('/in/b', { recursive: true }),
+      ]) {
+        const before = await list()
+        await change()
+        revision = await store.watch('/in', revision)
+        expect(await list(revision.changed)).toEqual((await list()).filter(file => !before.includes(file)))
+      }
+    },
+  )
+
+  test.each([65, 500])('names no paths after %i changes', async count => {
+    await using context = await onMesh()
+    const { mesh, fs, store } = context
+    await fs.mkdir('/in')
+    const before = await store.watch('/in', undefined)
+    mesh.apply({ type: 'mkdir', path: `/in${'/d'.repeat(count)}`, parents: true })
+    expect((await store.watch('/in', before)).changed).toBeUndefined()
+  })
+
   test('is refused as BUSY beyond the bound, while other requests are served', async () => {
     await using context = await onMesh()
     const { call, fs, store } = context
-    const head = { path: '/in', since: await store.watch('/in', undefined) }
+    const head = { path: '/in', since: (await store.watch('/in', undefined)).id }
     const polls = Array.from({ length: 256 }, () => call(namespaceWatch, head))
     await expect(call(namespaceWatch, head)).rejects.toMatchObject({ code: 'BUSY' })
     await fs.mkdir('/in')
