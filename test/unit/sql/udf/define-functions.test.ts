@@ -6,7 +6,7 @@ import { TRY_PREFIX } from '../../../../src/sql/duckdb/sql-text.ts'
 import { rowsOf } from '../../../../src/sql/execution/row-values.ts'
 import { defineFunctions } from '../../../../src/sql/udf/define-functions.ts'
 import type { UdfDefinition } from '../../../../src/sql/udf/definition.ts'
-import { collectGarbage } from '../../../support/garbage.ts'
+import { stillHeld } from '../../../support/garbage.ts'
 import { runs } from '../../../support/seeds.ts'
 
 const warnings: string[] = []
@@ -280,8 +280,8 @@ test('an idle instance does not keep a function alive, even after an abandoned s
     return new WeakRef(f.fn)
   }
   const reference = await use(udf('DOUBLE', (n: bigint) => Number(n)))
-  await collectGarbage()
-  expect(reference.deref()).toBeUndefined()
+  // V8 holds a hot function until its background thread has optimized it, which takes long on a busy machine.
+  await expect.poll(() => stillHeld([reference]), { timeout: 10_000 }).toBe(0)
 })
 
 test('a database with functions has no background threads, which would call them after it is closed', async () => {
