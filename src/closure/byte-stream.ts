@@ -35,7 +35,7 @@ export class ClosureWriter extends ByteWriter {
   }
 }
 
-/** Never allocates more than the input's length. @throws RangeError for malformed input */
+/** Reads what `ClosureWriter` writes. No length may exceed the input's. @throws RangeError for malformed input */
 export class ClosureReader {
   readonly #bytes: Buffer
   #at = 0

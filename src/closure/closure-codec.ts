@@ -18,14 +18,13 @@ import { packageName } from './packages/package-files.ts'
 import type { SymbolValue } from './value-shape.ts'
 
 /**
- * The binary closure format: a version, the root and the nodes, with each value as a tag and its content. Closures are
- * identified by hash, so the encoding must be canonical: the output of v8.serialize depends on V8's internal
- * representation, and msgpack loses -0 and lone surrogates.
+ * The binary format of closures in plans: a version, the root and the nodes, with each value as a tag and its content.
+ * Closures are identified by hash, so the encoding must be canonical: the output of v8.serialize depends on V8's
+ * internal representation, and msgpack loses -0 and lone surrogates.
  *
  * Version 2 adds views, non-enumerable properties, accessors and trailing links. Closures without these use version 1,
- * because the ids of registered classes in stored rows are hashes of these bytes.
- *
- * Version 3 appends the paths at which the program has its packages.
+ * because the ids of registered classes in stored rows are hashes of these bytes. Version 3 appends *places*: the
+ * folders in which the program has its packages.
  */
 const VERSION = 3
 
@@ -122,7 +121,7 @@ function readPlace(reader: ClosureReader, nodes: readonly Node[]): void {
   else throw new RangeError('a place of no package')
 }
 
-/** Both are joined to the root of a bundle, and must stay below it. */
+/** A worker joins both paths to the directory of the job's shipped packages, which they must not escape. */
 function checkPlace(root: string, file: string): void {
   if (!isAbsolute(root) || `${root}/${file}`.split(/[\\/]/).includes('..'))
     throw new RangeError(`a package in ${root}/${file}`)

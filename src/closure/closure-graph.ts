@@ -22,7 +22,7 @@ export interface CapturedClosure {
   sizeBytes: number
   /** The broadcasts and accumulators that the closure refers to. */
   shared: readonly SharedHandle[]
-  /** The variables that several of its own functions use. */
+  /** The objects and variables whose identity must be preserved when it is deserialized. */
   links?: ClosureLinks | undefined
 }
 
@@ -66,11 +66,11 @@ export interface Property {
   value: Value
   /** The property is not enumerable. */
   hidden?: true
-  /** Present, if only as undefined, when the property is an accessor. */
+  /** Present for every accessor. It is the primitive `undefined` if there is no setter. */
   setter?: Value
 }
 
-/** What any object may have besides its content. */
+/** The prototype and own properties that any kind of object may have. */
 export interface ObjectParts {
   /** Absent if it is the default for this kind of object. */
   proto?: Value

@@ -2,7 +2,13 @@ import { Session, type Debugger, type InspectorNotification, type Runtime } from
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { invariant } from '../base/index.ts'
 
-/** One scope of the chain that a function closes over, innermost first, with the values that its variables had when the function was inspected. */
+/**
+ * Reads what JavaScript hides, through V8's inspector: a function's scopes and location, and the source of loaded
+ * scripts. Capture and module analysis call the functions at the end of this file, which share one session for each
+ * thread. Every call is synchronous, and the debugger is disabled again by the end of a capture.
+ */
+
+/** One scope that a function closes over, with the values that its variables had when it was inspected. */
 export interface ClosureScope {
   /** As V8 names it: "Closure (outer)", "Block", "Module", "Script", "Global"… */
   type: string
@@ -47,7 +53,6 @@ export interface LoadedScript {
   isModule: boolean
 }
 
-/** A stack frame and its scopes. */
 export interface Caller {
   scriptId: string
   scopes: ClosureScope[]
@@ -63,11 +68,7 @@ interface Exchange {
   taken: unknown
 }
 
-/**
- * Inspects functions of this thread through an in-process, synchronous `node:inspector` session. The Runtime domain is
- * never enabled. The Debugger domain is enabled only to read scripts, and at most until a capture ends, because it
- * turns off V8's compilation cache.
- */
+/** Enables the Debugger domain only to read scripts and stacks, because it turns off V8's compilation cache. */
 class FunctionInspector {
   readonly #session = new Session()
   readonly #exchange: Exchange = { given: undefined, taken: undefined }

@@ -6,8 +6,8 @@ import type { ImportedName } from './worker-modules.ts'
 export const topLevels = new Map<string, object>()
 
 /**
- * In the program: the exports of CommonJS modules that a captured function assigns, as tsc compiles `export let`. They are
- * copied as one object, which the functions of a stage share.
+ * In the program: the CommonJS `exports` objects that a captured function assigns to, which is how tsc compiles `export
+ * let`. Each is copied whole, so that the functions of a stage share it.
  */
 export const assignedExports = new Set<object>()
 

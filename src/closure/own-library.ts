@@ -12,10 +12,7 @@ const SOURCES = fileURLToPath(new URL('../', import.meta.url))
 export const LIBRARY_ROOT = join(SOURCES, '..')
 const BIN = join(LIBRARY_ROOT, 'bin', sep)
 
-/**
- * The path of a Shoal module relative to the sources, without extension; `index` for every file that `'shoal'` resolves
- * to.
- */
+/** A Shoal module's path below the sources, without extension; `index` for any file that `'shoal'` resolves to. */
 export function libraryModule(file: string): string | undefined {
   if (file.startsWith(BIN)) return 'index'
   if (!file.startsWith(SOURCES)) return undefined

@@ -1,12 +1,9 @@
 /** A package that closures depend on. */
 export interface PackageDependency {
-  /** The name of the package. */
   name: string
   /** Its version in the program that captured the closure; undefined if it is not installed there. */
   version?: string
-  /**
-   * The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it installed.
-   */
+  /** The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it. */
   root?: string
 }
 

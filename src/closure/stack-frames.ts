@@ -1,8 +1,8 @@
 import type { SourceLocation } from './closure-graph.ts'
 
 /**
- * Compiled code runs at other positions than the user wrote, and so does a cell, which has code inserted into its lines.
- * Stack traces get the original positions.
+ * Rewrites stack traces to the positions that the user wrote. They differ in compiled code, and in notebook and REPL
+ * cells, into whose lines Shoal inserts code.
  */
 
 /** Lines and columns count from 1. */

@@ -41,9 +41,7 @@ export function isRow(value: object): boolean {
   return !Object.values(Object.getOwnPropertyDescriptors(value)).some(({ value }) => isObject(value))
 }
 
-/**
- * Whether a value is a module namespace, or what Vite, tsx or tsc puts in its place.
- */
+/** Whether a value is a module namespace, or what Vite, tsx or tsc puts in its place. */
 export function isNamespace(variable: string, value: unknown): value is object {
   if (!isObject(value)) return false
   if (types.isModuleNamespaceObject(value) || /^__vi(te_ssr)?_import_/.test(variable)) return true

@@ -7,7 +7,7 @@ import type { PackageReference } from './packages/package-exports.ts'
 export type ModuleFormat = 'module' | 'commonjs' | 'vite'
 
 export type ShippedTarget =
-  /** An own module, or a data file in the bundle, by its URL in the program. */
+  /** A module of the program, or a data file sent with it, by its URL in the program. */
   | { kind: 'own'; url: string }
   | { kind: 'package'; name: PackageReference }
   /** A module of Shoal, which the worker has itself. */
@@ -36,7 +36,7 @@ export interface EverywhereStep {
   id: string
   /** "main.ts:3" */
   place: string
-  /** Equal to that of the same call in a module that runs on the worker, so that only one of the two runs. */
+  /** Identifies the call. If a module that runs on the worker repeats it, the function still runs only once. */
   key: string
   closure: Uint8Array
   copies: VariableCopy[]

@@ -29,11 +29,11 @@ import {
 } from './values.ts'
 
 /**
- * Finds out from its source what a function reads of its arguments, and whether it has side effects. The analysis is pure, and
- * errs only on the safe side: whatever it does not understand needs whole values, and counts as a side effect.
+ * Static analysis of a user function: which fields of its arguments it reads, and whether it has side effects. The RDD
+ * optimizer calls `analyze` to prune fields and push down filters. The analysis never runs the function, and is
+ * conservative: code that it does not understand counts as reading whole values and as having side effects.
  */
 
-/** A function to analyse. */
 export type Callable =
   | { kind: 'closure'; bytes: Uint8Array; links: ClosureLinks | undefined }
   /** The function that `source` returns for these arguments. */
@@ -42,7 +42,6 @@ export type Callable =
   | { kind: 'data' }
 
 export interface Assumptions {
-  /** The number of arguments. */
   arity: number
   /** What the arguments may contain. */
   level: Level
@@ -57,9 +56,9 @@ export interface Analysis {
   mutates: boolean
   /** What its result may contain. */
   level: Level
-  /** For a filter: holds for each row that it accepts. Undefined unless its calls can be left out unnoticed. */
+  /** For a filter, a condition that every accepted row satisfies. Undefined if skipping a call could be observed. */
   condition(): { holds: RowCondition | undefined } | undefined
-  /** What it needs of each argument, given what is needed of its result. */
+  /** The parts of each argument that it reads, given the parts of its result that later operators read. */
   demand(result: Need): Demand
 }
 
@@ -69,7 +68,7 @@ export interface Demand {
   createsWideRow: boolean
 }
 
-/** Leaving out fewer fields of a literal saves less than the copy costs. */
+/** With fewer unread fields in an object literal, pruning them saves less than the copy costs. */
 const UNREAD_FIELDS_MIN = 3
 
 export function analyze(callable: Callable, { arity, level, areCapturesConstant }: Assumptions): Analysis {

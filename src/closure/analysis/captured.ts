@@ -19,10 +19,14 @@ import {
   type Values,
 } from './values.ts'
 
-/** The items of larger collections are not told apart. */
+/** In a larger collection of primitives or flat records, one abstract value stands for all items. */
 const ITEMS_MAX = 256
 
-/** Converts a serialized closure, with the helpers and data that it has captured, to abstract values. */
+/**
+ * Converts a serialized closure, with its captured helpers and data, to the abstract values of `values.ts`, on which
+ * `analyze` starts the interpreter. What it cannot model, such as a class instance, becomes UNKNOWN, and every object
+ * that such a value refers to is assumed to change.
+ */
 export class CapturedValues {
   readonly #root: GraphValue
   readonly #interpreter: Interpreter

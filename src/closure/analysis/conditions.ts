@@ -29,8 +29,9 @@ const ARITHMETIC: Partial<Record<string, (left: number, right: number) => number
 const UTC_DATE = /^\d{4}-\d\d-\d\d(?:T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/
 
 /**
- * Derives the condition of a filter from a finished analysis, in which an expression with a single value is known exactly. The
- * filter must have no side effects, and must not change its row.
+ * Derives from a filter's source a condition that every accepted row satisfies. `analyze` uses it after the interpreter
+ * has finished, and only for a filter without side effects, mutations or `throw`. An expression that it cannot
+ * translate allows any row, so the condition never rejects a row that the filter accepts.
  */
 export class Conditions {
   readonly #interpreter: Interpreter
@@ -41,7 +42,7 @@ export class Conditions {
     this.#row = row
   }
 
-  /** Holds whenever the truth of a function's result is `truth`. */
+  /** A condition that holds whenever the call's result, converted to a boolean, equals `truth`. */
   ofCall(frame: Frame, truth: boolean): Condition {
     const { body, generator } = frame.closure.code().syntax
     if (generator) return undefined

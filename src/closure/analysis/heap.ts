@@ -27,21 +27,22 @@ const STEPS_MAX = 80_000
 const SPECIAL_KEYS = new Set<Key>(['__proto__', 'constructor', 'then'])
 
 /**
- * The state of one analysis, and the operations on its values. It guarantees that an input is either followed through every
- * object that holds it, or needed whole.
+ * The abstract memory of one analysis, through which `Interpreter` and `Library` read and write values. An *input* is
+ * an argument of the analysed function, or a part of one. Each input is either tracked through every object that holds
+ * it or marked as read whole, so no read goes unrecorded.
  */
 export class Heap {
   /** Plain data that holds no part of an input, unless that part is needed whole. */
   readonly data: Input = { kind: 'input', children: new Map(), isUntracked: true }
-  /** The same, from `JSON.parse`. */
+  /** Like `data`, but created by `JSON.parse`. */
   readonly parsed: Input = { ...this.data }
   /** The value `undefined`. */
   readonly missing: Constant = { kind: 'constant', value: undefined }
-  /** The level of all inputs and data. */
+  /** What inputs and `data` may contain; see `LEVELS`. */
   level: Level
   /** A second run could give another result, or would repeat a side effect. */
   hasEffects = false
-  /** It changes an input or an object's field, so that a copy in place of an object could be noticed. */
+  /** The function changes an input or an object's field, so replacing an object with a copy could be observed. */
   mutates = false
   /** Whether the current pass has learned anything. */
   hasChanged = false

@@ -33,12 +33,13 @@ import {
 const CALL_DEPTH_MAX = 32
 /** A promise is treated like its value, so any value may have these methods. */
 const PROMISE_METHODS = new Set<Key>(['then', 'catch', 'finally'])
-/** Their parts may run in any order, any number of times. */
+/** Statements whose children are treated as running in any order, any number of times. */
 const CONTROL_FLOW = /^(?:(?:Block|Expression|If|For|While|DoWhile|Try|Empty|Debugger)Statement|SwitchCase)$/
 
 /**
- * Runs functions on abstract values. It ignores the order of statements and takes every branch, so a variable has all values
- * that are ever assigned to it. The caller repeats a run until the heap stops changing.
+ * An abstract interpreter: it runs a function on sets of possible values instead of real ones. It ignores the order of
+ * statements and takes every branch, so a variable holds every value that is ever assigned to it. `analyze` repeats the
+ * run until the heap stops changing, and gives up if unknown syntax makes it throw `Unsupported`.
  */
 export class Interpreter {
   readonly heap: Heap

@@ -12,7 +12,10 @@ import {
   type Values,
 } from './values.ts'
 
-/** Describes JavaScript's standard library to the analysis. Whatever is not listed here counts as unknown code. */
+/**
+ * Models JavaScript's standard library for the `Interpreter`: what each built-in reads, changes and returns. An
+ * unlisted function counts as unknown code, and an unlisted method as reading and changing its whole receiver.
+ */
 
 const GLOBALS =
   /^(?:undefined|NaN|Infinity|Math|Number|String|Boolean|BigInt|Date|RegExp|URL|JSON|Object|Array|Map|Set|Promise|\w*Error|parse(?:Int|Float)|is(?:NaN|Finite)|(?:en|de)codeURI(?:Component)?|structuredClone)$/

@@ -1,6 +1,7 @@
 /**
- * What a program reads of a value. A string means all of it, and names the function that needs it; it is empty for the operator
- * itself. A map has the need of each property that is read. An empty map still needs the value's type and truth.
+ * A *need* is the part of a value that a program reads. A string means the whole value, and names the function that
+ * reads it, or is empty for the operator itself. A map holds the need of each property that is read; an empty map means
+ * that only the value's type and truthiness matter.
  */
 export type Need = string | ReadonlyMap<Key, Need>
 
@@ -10,7 +11,7 @@ export const ANY = Symbol('any')
 export const REORDERED = Symbol('reordered')
 /** Marks an object that is compared by identity. */
 export const COMPARED = Symbol('compared')
-/** Marks an object that would be narrowed, to find out where it comes from. */
+/** Marks an object whose fields the optimizer could prune, so that the analysis reports which function creates it. */
 export const TRACED = Symbol('traced')
 
 export type Key = string | symbol
@@ -80,7 +81,7 @@ export function attributed(need: Need, reader: string): Need {
   return new Map(need.entries().map(([key, part]) => [named(key), attributed(part, reader)]))
 }
 
-/** What needs all fields of a value. */
+/** Names the code that reads all fields of a value, for messages. */
 export function readerOf(need: Need): string {
   if (typeof need === 'string') return need
   const readers = [...need.keys()].flatMap(key => (typeof key === 'symbol' && Symbol.keyFor(key)) || [])

@@ -24,7 +24,7 @@ export interface Input {
   kind: 'input'
   from?: { parent: Input; key: Key }
   children: Map<Key, Input>
-  /** What needs all of it. */
+  /** The label of the first function that reads the whole input; absent if none does. */
   wholeFor?: string
   /** Unknown code has seen it, and may have given it methods. */
   isExposed?: boolean
@@ -41,7 +41,7 @@ export interface Container {
   others: Cell
   /** Inputs whose properties were copied into it. */
   spreads: Cell
-  /** The fields that it has from the start, and whether each replaces that of the spreads. */
+  /** The fields that it is created with, and whether each overrides a field of the same name in `spreads`. */
   initial: Map<string, boolean>
   isCaptured?: boolean
   /** The function reads a property of it by a constant key. */
@@ -88,7 +88,7 @@ export interface Frame {
   sites: Map<AnyNode, Site>
 }
 
-/** What one expression of a frame creates. It is created once, which keeps the number of values finite. */
+/** An allocation site: what one expression of a frame creates. Every pass reuses it, so the values stay finite. */
 export interface Site {
   containers: Map<string, Container>
   calls: Map<Closure, Frame>

@@ -10,7 +10,6 @@ interface Step {
   depth: number
 }
 
-/** A saved position in the traversal. */
 export interface Position {
   step: Step | undefined
   place: SourceLocation | undefined
@@ -19,7 +18,10 @@ export interface Position {
 /** Messages abbreviate longer paths. */
 const SHOWN_STEPS = 12
 
-/** Tracks the current path, the size and the warnings of a capture. Errors show the path to the offending value. */
+/**
+ * Tracks where a capture is in the object graph, how large it has grown, and its warnings. The capturers report every
+ * step and error through it, so that CLOSURE_REFUSED names the path from the function to the offending value.
+ */
 export class CaptureCursor {
   readonly warnings: string[] = []
   sizeBytes = 0
@@ -45,7 +47,6 @@ export class CaptureCursor {
     return this.#step === undefined
   }
 
-  /** Records the location of the root function. */
   begin(location: SourceLocation | undefined): void {
     this.#site.location = location
     this.place = location

@@ -23,7 +23,11 @@ import { SharedHandle } from '../shared-handle.ts'
 import { isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
 import type { PackageDependency } from '../package-dependency.ts'
 
-/** The closure graph under construction, which receives the values that functions refer to. */
+/**
+ * Captures one function or class: its source, its properties, and the current values of its *free variables*, which it
+ * uses but does not declare. `capture.ts` calls `FunctionCapturer` for each function that it reaches, and receives the
+ * values through this interface. A variable that cannot be resolved is refused here, before any task needs it.
+ */
 export interface CaptureGraph {
   /** The fallback for functions whose global object cannot be found. */
   globals: object | undefined
@@ -49,7 +53,6 @@ let functionsSeen = 0
 /** The property in which a function, such as a udf, says why no closure can capture it. */
 const REFUSAL = Symbol.for('shoal.captureRefusal')
 
-/** Captures functions and classes: their source, free variables and properties. */
 export class FunctionCapturer {
   readonly packages: PackageDependency[] = []
   readonly environment: EnvironmentRead[] = []

@@ -14,12 +14,13 @@ import { isEnginePrototype, isNativeText, ownConstructor, textOf } from '../valu
 const packageNames = new WeakMap<Function, PackageReference>()
 
 /**
- * Determines where functions and classes come from. Built-in and package functions are serialized by name, and refused
- * if they have no public one. Instances with #private state are refused too.
+ * Tells the capturers whether a function or class belongs to the user, a package or Node. Only user code is copied; the
+ * rest is serialized by name, and refused if it has no public one. Instances whose state cannot be read, such as
+ * #private fields, are refused too.
  */
 export class CaptureOrigins {
   readonly #cursor: CaptureCursor
-  /** The global objects of other realms seen so far. Their intrinsics have the same names as ours. */
+  /** The global objects of other realms (`node:vm` contexts) seen so far. Their built-ins have the usual names. */
   readonly #realms = new Set<object>()
 
   /** The user functions seen so far, and how many of them have had their scopes indexed. */
@@ -50,10 +51,7 @@ export class CaptureOrigins {
     return isNativeText(textOf(constructor)) ? constructor.name : undefined
   }
 
-  /**
-   * Refuses an instance of a class that cannot be copied whole: a class of Node, of a package, or with #private
-   * state.
-   */
+  /** Refuses an instance with state that cannot be copied: Node's internals, a package's hidden fields, #private. */
   checkClasses(value: object, proto: object, usual: string): void {
     for (let p: object | null = proto; p !== null; p = Object.getPrototypeOf(p) as object | null) {
       const name = this.builtinPrototype(p)

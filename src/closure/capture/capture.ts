@@ -34,6 +34,12 @@ import {
 } from '../value-shape.ts'
 import { packagesInBytes } from '../package-dependency.ts'
 
+/**
+ * *Capturing* converts a function to plain data: its source and, recursively, the current values of the variables that
+ * it uses. `CaptureGroup` calls it for the functions of operators, and `rdd` for registered classes and shared
+ * variables. The graph preserves cycles and shared objects, and what cannot be copied is refused with its path.
+ */
+
 export interface CaptureOptions {
   /** Bytes of text and values. @default 1 MiB */
   maxBytes?: number
@@ -50,8 +56,7 @@ export interface CaptureOptions {
 }
 
 /**
- * Converts a function to plain data: its source and, recursively, the current values of its free variables. Getters
- * that depend on more than data are read once; no other user code runs.
+ * Getters that depend on more than data are read once; no other user code runs.
  * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
  */
 export function capture(fn: Function, options: CaptureOptions = {}): CapturedClosure {
@@ -77,10 +82,7 @@ export interface CaptureFailure {
   functions: readonly Function[]
 }
 
-/**
- * Captures one of several related values, or returns the cause of the failure. `linkClosures` then finds what they
- * share.
- */
+/** Captures one of several related values, or returns why it failed. `linkClosures` then finds what they share. */
 export function tryCapture(
   value: unknown,
   options: CaptureOptions,

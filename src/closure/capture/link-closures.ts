@@ -1,7 +1,7 @@
 import type { ClosureLinks } from '../closure-graph.ts'
 import { sharedVariables, type VariableSite } from './variable-identity.ts'
 
-/** Which objects and variables of the program the nodes of one closure were copied from. */
+/** Records which of the program's objects and variables a closure was copied from, as input for `linkClosures`. */
 export class CaptureTrace {
   /** The node of each object. */
   readonly ids = new Map<object, number>()

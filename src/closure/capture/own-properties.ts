@@ -8,9 +8,7 @@ import { isNativeText, isViewWithProperties, symbolValue, textOf } from '../valu
 
 type Key = string | symbol
 
-/**
- * Skips non-enumerable properties under unique symbols. Reading one requires capturing the symbol, which is refused.
- */
+/** Skips non-enumerable properties under unique symbols: code could read them only by capturing the symbol. */
 export function ownKeys(value: object): Key[] {
   return Reflect.ownKeys(value).filter(
     key =>
@@ -72,7 +70,7 @@ const PURE_GLOBALS = new Set(
 
 /**
  * Whether an accessor is serialized as functions, which requires that they use only `this` and captured data. Any other
- * getter is read once on the requester, because it may use local files, assign a variable or throw.
+ * getter is read once in the program, because it may use local files, assign a variable or throw.
  */
 export function isLiveAccessor(get: Function | undefined, set: Function | undefined): boolean {
   if ((get ?? set) === undefined || !usesOnlyData(get) || !usesOnlyData(set)) return false

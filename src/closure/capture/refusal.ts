@@ -12,8 +12,7 @@ export interface CaptureSite {
 }
 
 /**
- * "job.ts:12: filter(): cannot serialize captured variable "client.socket": it is a Socket; open it inside the
- * function".
+ * Creates an error such as: job.ts:12: filter(): cannot serialize captured variable "client.socket": it is a Socket…
  * @param variable path from the function to the unserializable value; '' for the function itself.
  */
 export function refusal(
@@ -35,7 +34,6 @@ export function refusal(
   )
 }
 
-/** Returns the error with advice appended. */
 export function withAdvice(
   error: ShoalError<'CLOSURE_REFUSED'>,
   advice: string,

@@ -4,8 +4,10 @@ import { ScriptSyntax, type Declaration } from '../syntax/script-syntax.ts'
 import { textOf } from '../value-shape.ts'
 
 /**
- * Determines which captured variables are the same binding. The inspector returns only copies of scopes, so a variable
- * is identified by its declaration, and the activations of a scope by their values and functions.
+ * Determines which captured variables are the same binding, so that `linkClosures` can make functions share them on a
+ * worker too. The inspector returns only copies of scopes, so a variable is identified by its declaration, and each
+ * *activation* (one execution of a scope) by its values and functions. This is a heuristic: it refuses the ambiguous
+ * cases that it detects, but may merge the variables of two calls of one factory.
  */
 
 /** One function's use of a variable that it does not declare. */

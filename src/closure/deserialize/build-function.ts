@@ -31,9 +31,9 @@ interface Built {
 }
 
 /**
- * Compiles a function. Each gets its own script, so that it shares no type feedback, and its original position, for
- * stack traces. A captured variable becomes a `const`, which the optimizer folds, or a `let` if it is assigned or its
- * value is not ready.
+ * Compiles one captured function for the deserializer. Each gets its own script, so that it shares no V8 type feedback
+ * with others, and its original position, for stack traces. A captured variable becomes a `const`, which V8 can fold,
+ * or a `let` if it is assigned or its value is not built yet.
  */
 export function buildFunction(
   node: FunctionNode & { helpers?: ReadonlyMap<string, unknown> },

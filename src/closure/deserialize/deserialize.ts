@@ -21,8 +21,9 @@ import type { SharedPort } from '../shared-handle.ts'
 import { isObject, symbolOf } from '../value-shape.ts'
 
 /**
- * Rebuilds a function from the output of `encodeClosure`, in strict mode and with its own copies of all values.
- * Defining classes evaluates `extends` and computed keys; no other user code runs.
+ * Rebuilds a function from the output of `encodeClosure`; a worker's task runner calls it for the closures of a plan.
+ * The function runs in strict mode on copies of the captured values, with their cycles and sharing preserved. Defining
+ * a class evaluates `extends` and computed keys; no other captured code runs.
  * @throws PACKAGE_MISSING
  * @throws BAD_MESSAGE for malformed input, or a reference that this peer cannot resolve
  */
@@ -39,9 +40,7 @@ export interface DeserializeContext {
   links?: ClosureLinks | undefined
   /** The shared values built so far. This closure adds its own. @default nothing is shared */
   state?: CapturedState
-  /**
-   * A name unique in the thread. Set only if user code never sees the function, so that its source may be optimized.
-   */
+  /** A name unique in the thread. It enables `withQuickParsing`, so set it only if no user code sees the function. */
   step?: string
 }
 
@@ -60,18 +59,14 @@ class Deserializer {
   readonly #nodes: readonly Node[]
   readonly #root: Value
   readonly #context: DeserializeContext
-  /**
-   * Values by node id. An object is added when it is allocated, before it is filled; a function once it is compiled.
-   */
+  /** Values by node id. An object is added before it is filled, and a function once it is compiled. */
   readonly #built = new Map<number, unknown>()
   readonly #inProgress = new Set<number>()
   /** Functions that were needed during their own construction, for example by a subclass or a bound copy. */
   readonly #forced = new Set<number>()
   /** The variables that wait for a value, by the node that is missing. */
   readonly #waiting = new Map<number, Assign[]>()
-  /**
-   * Deferred steps that fill objects, mostly after all functions exist. Recursion could overflow on deeply nested data.
-   */
+  /** Deferred steps that fill objects. Recursion could overflow the stack on deeply nested data. */
   readonly #fills: (() => void)[] = []
 
   /** The variables that several functions share. */

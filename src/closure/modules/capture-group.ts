@@ -41,13 +41,13 @@ const BUNDLE_ADVICE =
   'A bundle is a single entry file: there, use everywhere() in the module that makes the value, and keep packages out of the ' +
   'bundle (esbuild --packages=external)'
 
-/** The sources of functions that have used values from modules. They count as job code, wherever they are defined. */
+/** The sources of functions known to run on workers. Module analysis treats the code inside them as job code. */
 export const jobSources = new Set<string>()
 
 /**
- * Captures related functions, and decides for each value whether to copy or import it. Serializable values are copied.
- * Workers import an unserializable top-level constant from its module, along with the functions, classes and objects
- * that it refers to.
+ * Captures the functions of an operator, an action or an `everywhere` call, and decides for each value whether workers
+ * get a copy or import it. Whatever can be serialized is copied. If a top-level constant cannot, workers run its module
+ * instead, and take from there the functions, classes and objects that it refers to, so each exists only once.
  */
 export class CaptureGroup {
   readonly reach = new Reachability()

@@ -3,8 +3,8 @@ import type { Mention } from '../syntax/mentions.ts'
 import { isObject } from '../value-shape.ts'
 
 /**
- * Workers make their own copy of a constant with hidden state, so the program's changes do not reach them. Any use may be a
- * change, except for those that are recognized here.
+ * A worker creates its own instance of a constant that cannot be copied, so it misses the program's later changes.
+ * `unsentChanges` warns about every use of such a constant, except for the read-only uses that this file recognizes.
  */
 
 /** By convention, these only read, log or close. `query` is not among them, because a database may be in memory. */

@@ -24,7 +24,12 @@ import { shipmentOf } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
 import type { PackageDependency } from '../package-dependency.ts'
 
-/** What the functions of one action need beside their closures. */
+/**
+ * Decides which of the program's modules a worker must run before a job's tasks: those that create a value that cannot
+ * be copied, and those that configure a package that the job uses. `captureJob` does this when an action builds its
+ * plan. Modules run in the program's import order, and entry files never run.
+ */
+
 export interface JobModules {
   workers: WorkerModules
   packages: PackageDependency[]
@@ -79,7 +84,7 @@ class ModulePlanner {
   readonly #group: CaptureGroup
   readonly #closures: readonly TracedClosure[]
   readonly #options: CaptureOptions
-  /** The job's group, and one for each `everywhere` call. */
+  /** The job's `CaptureGroup`, and one for each `everywhere` call. */
   readonly #groups: CaptureGroup[]
   /** The closures of copied variables and `everywhere` calls, whose warnings no operator has reported. */
   readonly #others: TracedClosure[]

@@ -4,7 +4,7 @@ import { originOf } from '../program/origins.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import type { ModuleMention } from './reachability.ts'
 
-/** State that no top-level variable holds: a global, a JSON import, or the exports of a CommonJS module. It is never copied. */
+/** Warns about changes to state that is never copied to workers: globals, JSON imports and CommonJS exports. */
 
 interface Property {
   /** A file, or `globalThis`. */

@@ -12,16 +12,16 @@ export interface ModuleMention {
 }
 
 /**
- * The top-level variables reachable from imported values. An *early* variable is read while a module loads, so the
- * worker's own value applies. A *late* one is read when a function is called, so it gets the program's value.
+ * Finds the top-level variables that are reachable from the values that workers import, so that `CaptureGroup` knows
+ * which of them to copy. An *early* variable is read while its module loads, so the worker's own value applies. A
+ * *late* one is read when a function is called, so it gets the program's value.
  */
 export class Reachability {
   /** Constants that cannot be copied. */
   readonly imported = new Set<TopLevelVariable>()
   readonly copied = new Set<TopLevelVariable>()
-  /** All reachable variables. */
   readonly variables = new Set<TopLevelVariable>()
-  /** The reached constants by their values. Closures name these, so that each exists once on a worker. */
+  /** The reachable constants by value. Closures refer to these by name, so that each exists once on a worker. */
   readonly byValue = new Map<unknown, TopLevelVariable>()
   /** The references in reachable code, and whether each is evaluated at load time. */
   readonly mentions = new Map<Mention, ModuleMention & { isEarly: boolean }>()

@@ -14,7 +14,7 @@ export interface Shipment {
   warnings: string[]
 }
 
-/** A module as workers get it, with the packages and files that it names. */
+/** Prepares a module for sending to workers, and lists the packages and data files that must go with it. */
 export function shipmentOf(module: OwnModule): Shipment {
   const { url, format, syntax } = module
   invariant(format !== 'cell', 'workers run no cell')

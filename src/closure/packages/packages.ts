@@ -35,7 +35,11 @@ const capturedValues = new Map<string, unknown>()
 /** The modules that were preloaded, by file. */
 const namespaces = new Map<string, unknown>()
 
-/** Resolves packages on a peer: from the bundle, or as Node would from one directory. */
+/**
+ * Finds and loads the npm packages that closures refer to. It prefers the *bundle*, the packages that the program sent
+ * with the job, and otherwise searches from one directory as Node would. The executor uses `check` to report a missing
+ * or incompatible package before tasks run, and workers load exports with `named`.
+ */
 export class Packages {
   readonly directory: string
   /** Shipped packages and files are stored under this root, at their absolute paths in the program. */
@@ -43,10 +47,7 @@ export class Packages {
   /** By the program's root. A thread loads a package once, so it reads the manifest once: some have 200 KB. */
   readonly #owned = new Map<string, Found>()
 
-  /**
-   * @param directory Packages are found in its `node_modules`, and in those of the directories above. @default the
-   *   working directory
-   */
+  /** @param directory Where the search of `node_modules` folders starts. @default the working directory */
   constructor(directory = '.', bundleRoot?: string) {
     this.directory = resolve(directory)
     this.bundleRoot = bundleRoot

@@ -5,7 +5,10 @@ import { libraryModule } from '../own-library.ts'
 /** Imports that began before the watch emit no end event. They are assumed to finish within this time. */
 const UNWATCHED_MS = 1_000
 
-/** Tracks whether the program may have loaded new modules, because listing V8's scripts takes tens of milliseconds. */
+/**
+ * Tells `ownModules` whether the program may have loaded new modules, by listening to Node's diagnostics channels.
+ * Otherwise it would list V8's scripts on every call, which takes tens of milliseconds.
+ */
 export class LoadWatch {
   readonly #sinceMs = performance.now()
   readonly #importing = new Set<unknown>()

@@ -2,10 +2,7 @@ import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import type { OwnModule } from './own-modules.ts'
 
-/**
- * A module may name a data set that only the program reads. Larger files are sent only if `runtimeEnv.files` lists
- * them.
- */
+/** Larger files may be data sets that only the program reads, so they are sent only if `runtimeEnv.files` says so. */
 const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 /** Files of environment variables hold secrets. */

@@ -14,7 +14,9 @@ import { LoadWatch } from './load-watch.ts'
 import { resolveInVite, viteModules, vitestFile } from './vitest-modules.ts'
 
 /**
- * The program's own modules: those outside `node_modules`. They are discovered after loading, and never run again here.
+ * Lists the program's *own modules*: the files outside `node_modules` and Shoal, and the *cells* typed into a notebook
+ * or REPL. Module analysis reads their text and resolves their imports through `OwnModule`. They are discovered after
+ * the program has loaded them, and are never run again in it.
  */
 
 /** What a specifier resolves to. */

@@ -24,7 +24,7 @@ const COMMONJS_NAMES = ['exports', 'require', 'module', '__filename', '__dirname
 const LINKED = 'linked'
 
 /**
- * Finds the modules of a program through this process's loader hooks, without running any of them.
+ * Finds the files of a program for `shoal submit`, through this process's loader hooks and without running any module.
  * @throws Node's own errors for wrong syntax, a missing module and a missing export
  */
 export async function programFiles(file: string): Promise<ProgramFiles> {

@@ -22,8 +22,9 @@ import {
 import { viteModules } from './vitest-modules.ts'
 
 /**
- * Maps runtime values to the top-level variables and package imports that hold them. The scope chain of any function
- * exposes its module's variables and imports, with their values.
+ * Maps runtime values to the top-level variables and package imports that hold them, so that capture can refer by name
+ * to a value that it cannot copy. It learns them from the scope chains of functions, which expose their module's
+ * variables. A variable that V8 has optimized away is not found.
  */
 
 interface PackageImport {

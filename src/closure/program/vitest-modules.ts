@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { realPath } from '../packages/package-files.ts'
 import { withSourceMap } from '../source-maps.ts'
 
-/** Vitest's default runner evaluates modules itself, so V8 does not know them as modules. Its worker's state does. */
+/** Vitest evaluates modules itself, so V8 does not list them as modules. They are read from its worker's state. */
 
 interface EvaluatedModule {
   id: string

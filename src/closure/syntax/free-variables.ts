@@ -3,7 +3,11 @@ import { mutationsBy, type Mutation } from './mutations.ts'
 import { scopesOf, type Reference } from './scopes.ts'
 import { childrenOf, memberName } from './simple-syntax.ts'
 
-/** How a function uses a variable that it does not declare. */
+/**
+ * Finds a function's *free variables*, which it uses but does not declare, and records how it uses each. Capture learns
+ * from this which values to copy, and the REPL which names a line refers to. It reads only the syntax tree.
+ */
+
 export interface VariableUse {
   /** The properties that are read by name, as in `lib.tax(x)`. */
   members: Set<string>
@@ -51,10 +55,7 @@ interface Context {
   privates: ReadonlySet<string>
 }
 
-/**
- * Finds the variables that a function, a class or a statement uses and does not declare. What a statement declares at
- * its top level counts as free. The tree must have been parsed with `ranges: true`.
- */
+/** A statement's own top-level declarations count as free. The tree must have been parsed with `ranges: true`. */
 export function freeVariables(root: Expression | Program['body'][number]): FreeVariables {
   const walker = new Walker(root)
   walker.walk(root, { ownThis: false, ownSuper: false, inFunction: false, privates: new Set() })

@@ -15,7 +15,7 @@ import { succeeds } from '../../base/fallbacks.ts'
 import { closureLimits } from '../config.ts'
 import { freeVariables, type FreeVariables } from './free-variables.ts'
 
-/** The analysis of a function's source. It depends only on the text, so it is cached. */
+/** What capture and deserialization need to know from a function's text. It depends on nothing else, so is cached. */
 export interface FunctionSource {
   /** The source. In a class, static state that is serialized as values is blanked out, preserving line breaks. */
   text: string

@@ -4,6 +4,12 @@ import { keyOf, mentionsIn, type Mention, type Range } from './mentions.ts'
 import { childrenOf, memberName } from './simple-syntax.ts'
 import { declareExports, EXPORT_PREFIX, isTscOutput } from './tsc-exports.ts'
 
+/**
+ * `ModuleSyntax` summarizes a module's imports, declarations, exports and references, so that `OwnModule` can trace
+ * names across files. It gives the same view of ES modules, CommonJS and the output of tsc, tsx or Vite. The syntax
+ * tree is not retained.
+ */
+
 /** A value of another module: `path` leads to it from the module's exports. */
 export interface Imported {
   specifier: string
@@ -43,10 +49,6 @@ const LOADERS = /^(require|__vite_ssr_import__|__vite_ssr_dynamic_import__)$/
 /** Compiler helpers that wrap their first argument. */
 const WRAPPERS = /^(__name|__toESM|__importDefault|__importStar)$/
 
-/**
- * The imports, declarations, exports and references of a module: ES, CommonJS, or the output of tsc, tsx or Vite. The syntax
- * tree is not retained.
- */
 export class ModuleSyntax {
   readonly imports = new Map<string, Imported>()
   readonly variables = new Map<string, VariableSyntax>()

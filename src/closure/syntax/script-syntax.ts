@@ -26,7 +26,10 @@ const SCRIPTS_MAX = 16
 
 const parsed = new Map<string, ScriptSyntax | undefined>()
 
-/** The syntax tree of a user script. It identifies declarations, which the inspector's copies of scopes cannot. */
+/**
+ * The syntax tree of a user script. `sharedVariables` asks it where a captured variable is declared, because the
+ * inspector's copies of scopes do not show whether two functions use the same variable.
+ */
 export class ScriptSyntax {
   readonly #program: Program
   readonly #scopes: Scopes

@@ -37,7 +37,7 @@ const TEXT_METHODS: ReadonlySet<string> = new Set(
   ),
 )
 
-/** Recognizes a tokenizer by its source. Undefined unless the match is certain. */
+/** Recognizes a tokenizer by its source, so the engine can substitute a scanner. Undefined unless it is certain. */
 export function tokeniserOf(closure: Uint8Array): Tokeniser | undefined {
   const node = statelessFunction(closure)
   if (node === undefined || !mayCut(node)) return undefined

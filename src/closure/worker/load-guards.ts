@@ -12,7 +12,10 @@ import {
   type ForbiddenEffect,
 } from '../forbidden-effects.ts'
 
-/** Catches accidental side effects of top-level code. It is not a sandbox: add-ons and unawaited work get through. */
+/**
+ * Stops a module's top-level code from writing files, starting processes and the like, which every worker would repeat.
+ * `runModules` loads each module inside `guarded`. It is not a sandbox: add-ons and unawaited work get through.
+ */
 
 export interface ModuleLoad {
   /** The job imports values from the module, so it may open connections. Otherwise it only configures packages. */
@@ -33,7 +36,7 @@ const STRAY_EVENTS = new Set<unknown>(['unhandledRejection', 'uncaughtException'
 
 const loading = new AsyncLocalStorage<ModuleLoad & { isOver: boolean }>()
 
-/** @throws CLOSURE_REFUSED while a top level of the program runs */
+/** @throws CLOSURE_REFUSED if called by the top-level code of a module that `guarded` is loading */
 export function forbid(effect: ForbiddenEffect): void {
   const load = loading.getStore()
   if (load === undefined || load.isOver || (effect === 'sends a request' && load.isNeeded)) return

@@ -18,7 +18,11 @@ const LIBRARY_PARTS = 'shoal.library'
 /** Runs `everywhere` for the own module with this URL in the program. */
 type Everywhere = (url: string, make: () => unknown) => unknown
 
-/** Makes the program's modules importable in this worker, at their paths below the root of the bundle. */
+/**
+ * Makes the program's modules importable in a worker, for `runModules`. Its loader hooks serve the text that the
+ * program sent, and resolve each import to the module or package that it meant in the program. An import of `'shoal'`
+ * gets a variant in which opening a mesh fails while modules load.
+ */
 export class ModuleLoader {
   /** By their URLs in this worker. */
   readonly #modules = new Map<string, ShippedModule>()

@@ -20,7 +20,11 @@ import { guarded } from './load-guards.ts'
 import { ModuleLoader } from './module-loader.ts'
 import { refreshVariable } from './refresh-variable.ts'
 
-/** Runs a program's modules and calls of `everywhere` in this worker, each once. The worker belongs to that program. */
+/**
+ * Prepares a worker for a job: it runs the plan's *steps*, which load a module or package, or call an `everywhere`
+ * function. The task engine calls `runModules` before the job's tasks. A step that has succeeded never runs again, and
+ * its effects remain, so such a worker serves only one program.
+ */
 
 const done = new Set<string>()
 /** Optional steps that have failed, with their warnings. */

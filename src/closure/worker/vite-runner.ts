@@ -5,7 +5,10 @@ import vm from 'node:vm'
 import { isObject } from '../value-shape.ts'
 import type { ShippedModule } from '../worker-modules.ts'
 
-/** Runs modules as Vite has rewritten them for vitest: each is the body of a function that imports by calling others. */
+/**
+ * Runs the modules of a program under vitest for `ModuleLoader`, each at most once. Vite has rewritten each into a
+ * function body that imports and exports by calling helpers, which this class supplies.
+ */
 export class ViteRunner {
   readonly #resolve: (parent: string, specifier: string) => string | undefined
   readonly #find: (url: string) => ShippedModule | undefined
