@@ -23,7 +23,7 @@ import { isObject, symbolOf } from '../value-shape.ts'
 /**
  * Rebuilds a function from the output of `encodeClosure`; a worker's task runner calls it for the closures of a plan.
  * The function runs in strict mode on copies of the captured values, with their cycles and sharing preserved. Defining
- * a class evaluates `extends` and computed keys; no other captured code runs.
+ * a class evaluates its `extends`, computed keys and static #private fields.
  * @throws PACKAGE_MISSING
  * @throws BAD_MESSAGE for malformed input, or a reference that this peer cannot resolve
  */
