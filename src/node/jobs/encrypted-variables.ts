@@ -4,8 +4,8 @@ import { ShoalError } from '../../base/index.ts'
 import type { RuntimeEnv } from '../../rdd/client.ts'
 
 /**
- * The plan of a detached job is a file that HTTP readers can fetch, so its variables are encrypted. The key is in the job's
- * record in the log, which only peers read, and it outlives a rotation of the mesh key.
+ * The plan of a detached job is a file that HTTP readers can fetch, so its variables are encrypted. The key is in the
+ * job's record in the log, which only peers read, and it outlives a rotation of the mesh key.
  */
 
 const CIPHER = 'aes-256-gcm'

@@ -11,7 +11,10 @@ export function earlierProgress({ retried, stages }: JobProgress): EarlierProgre
   return { retried, begun: stages.map(({ done, running }) => done + running) }
 }
 
-/** Counts the tasks that run again because of a change of leader. To the new leader's scheduler they are first attempts. */
+/**
+ * Counts the tasks that run again because the leader changed, which the new scheduler sees as first attempts.
+ * `JobEvents` adds them to the job's retries. The count affects only what is reported.
+ */
 export class RepeatedWork {
   /** Per stage, the number of started tasks whose work was lost. */
   readonly #lost: number[]

@@ -4,11 +4,14 @@ import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
-/** The mesh version that this build's plans need. Any may use features of 0.4.0, whose leader may still be at version 2. */
+/** The mesh version that each plan version needs. Plans of version 2 may use features of 0.4.0, so they need 3. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
 const PRUNING_AND_FUNCTIONS_SINCE = 4
 
-/** Pruning, `filename` and the functions of queries have no plan version, because older clients must decode a stored plan to resume its job. */
+/**
+ * The mesh version that a plan needs. Pruning, `filename` and the functions of queries do not raise the plan's own
+ * version, because older clients must be able to decode a stored plan to resume its job.
+ */
 export function meshVersionFor({ version, nodes }: Plan): number {
   // `wholeFor` is only displayed, so older peers may ignore it.
   const isPruned = nodes.some(({ pruning = {} }) => Object.keys(pruning).some(key => key !== 'wholeFor'))
@@ -27,8 +30,8 @@ function addsFilename(node: Plan['nodes'][number]): boolean {
 type GateOptions = AbortOptions & { hasFallback?: boolean }
 
 /**
- * Holds a plan back until all peers can read it, or names the peers to upgrade. The mesh version only rises, so the gate stops
- * asking once it is high enough.
+ * Holds a plan back during a rolling upgrade until all peers can read it, or fails with the names of those to upgrade.
+ * `JobSubmitter` and `DetachedClient` call it. The mesh version only rises, so it stops asking once that suffices.
  */
 export class VersionGate {
   readonly #access: Pick<MeshAccess, 'callLeader'>
@@ -56,9 +59,8 @@ export class VersionGate {
   }
 
   /**
-   * For a request that every leader refuses while the mesh is too old. The version is asked for only after a refusal, which
-   * spares a program's first job two round trips.
-   * @throws TOO_OLD
+   * Sends a request that every leader refuses while the mesh is too old. It asks for the version only after a refusal,
+   * which spares a program's first job two round trips. @throws TOO_OLD
    */
   async send<T>(needed: number, options: GateOptions, request: () => Promise<T>): Promise<T> {
     if (this.#version >= needed) return await request()

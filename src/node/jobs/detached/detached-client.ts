@@ -46,7 +46,11 @@ import { withStoredRows } from './stored-rows.ts'
 
 type StatusReply = Awaited<ReturnType<DetachedClient['fetchStatus']>>
 
-/** The stateless client of detached jobs. It submits them, and queries the mesh for their status and results. */
+/**
+ * Submits detached jobs, which run on without their program, and fetches their status and results for `Mesh`. It first
+ * stores in the mesh all that a job needs from the program: plan, packages and data. It holds no state about jobs, so
+ * any client can use a job's id later.
+ */
 export class DetachedClient implements Detacher {
   readonly #access: MeshAccess
   readonly #files: FileSystem

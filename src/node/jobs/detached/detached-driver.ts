@@ -37,9 +37,10 @@ import { endOf, reconcileDetached, type DetachedEffect } from './reconcile-detac
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
 /**
- * Acts as the requester of detached jobs on the leader, for one term. It adopts the jobs that the log lists as running,
- * counts durable parts as done, commits outputs and cleans up. All that the next leader needs is in the log and in
- * files. It also performs the effects of runs and schedules.
+ * Stands in for the program of each detached job, as part of one term's `JobLeader`. It *adopts* (schedules) the jobs
+ * that the log lists as running, counts their *parts* (the stored output of each partition) as done, commits the output
+ * and cleans up. A *run* is one execution of a job; resuming starts another. All that the next leader needs is in the
+ * log and in files. It also performs the effects that `reconcileRuns` computes for submitted programs.
  */
 export class DetachedDriver {
   readonly #ports: DetachedPorts

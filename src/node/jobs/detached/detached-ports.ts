@@ -6,7 +6,6 @@ import type { RunsCommand } from '../../log/runs/runs-command.ts'
 import type { RunsResult } from '../../log/runs/runs.machine.ts'
 import type { RunsView } from '../runs/reconcile-runs.ts'
 
-/** What `DetachedDriver` needs from its peer. */
 export interface DetachedPorts {
   jobs(): JobRecord[]
   /** Lists a directory of the mesh from this peer's copy of the log; undefined when there is none. */

@@ -1,7 +1,7 @@
 import { finishedParts, jobIdOf, partsDirectory, runIdOf, type JobRecord } from '../../../rdd/index.ts'
 import type { DetachedPorts } from './detached-ports.ts'
 
-/** Looks up detached jobs, their current runs and their finished parts in this peer's copy of the log. */
+/** Looks up detached jobs and their finished parts for `DetachedDriver`, in this peer's copy of the log. */
 export class DetachedRecords {
   readonly #ports: Pick<DetachedPorts, 'jobs' | 'list'>
 
@@ -17,7 +17,7 @@ export class DetachedRecords {
     return this.#ports.jobs().find(job => job.jobId === jobId && job.detached !== undefined)
   }
 
-  /** Undefined when that run is over. */
+  /** The job whose current run (execution) has this id; undefined once that run is over. */
   jobOf(runId: string): JobRecord | undefined {
     const job = this.recordOf(jobIdOf(runId))
     return job?.status === 'running' && runIdOf(job) === runId ? job : undefined

@@ -8,7 +8,10 @@ interface Work {
   perform(effect: DetachedEffect, signal: StallTimeout): Promise<void>
 }
 
-/** Runs the effects for detached jobs. Each has a timeout, never overlaps itself, and is retried while it is due. */
+/**
+ * Performs the effects that `DetachedDriver` finds due, such as adopting or committing a job. Each has a timeout, never
+ * overlaps itself, and is retried for as long as it is due.
+ */
 export class EffectRunner {
   readonly #work: Work
   readonly #log: Logger
@@ -22,7 +25,6 @@ export class EffectRunner {
     this.#stopped = stopped
   }
 
-  /** Starts every due effect that is not already in flight. */
   startDue(): void {
     if (this.#stopped.aborted) return
     for (const effect of this.#work.due()) void this.#begin(effect)

@@ -29,7 +29,7 @@ export interface DetachedView {
   pendingEnds: ReadonlyMap<string, JobEnd>
   /** The directories below `/.jobs`. */
   directories: readonly { name: string; modifiedMs: number }[]
-  /** The directories that runs and schedules need, and those that they have needed. */
+  /** The directories of submitted programs: those still in use (`claimed`), and those of past runs (`known`). */
   ofRuns?: { claimed: readonly string[]; known: readonly string[] }
   /** True while the job's directory of parts exists. */
   hasParts(job: JobRecord): boolean
@@ -44,19 +44,18 @@ export type DetachedEffect =
   /** Make the output visible. An earlier leader may have done so already. */
   | { type: 'commit'; job: JobRecord; tasks?: number; retried?: number }
   | { type: 'end'; end: JobEnd }
-  /** Forget a run that is over. */
   | { type: 'forget'; runId: string }
   /** The parts of a failed save are gone, so nothing is left to resume. */
   | { type: 'release'; jobId: string }
-  /** Log that the mesh has run until now. */
+  /** Log that the mesh has been up until now, so that downtime does not count towards the TTL of results. */
   | { type: 'age' }
   /** Drop a result that was not fetched, or parts that were not resumed, within the TTL. */
   | { type: 'expire'; jobId: string }
   | { type: 'remove'; directory: string }
 
 /**
- * Computes the effects that are due for detached jobs. It is pure and level-triggered, so it does not matter which
- * leader started an effect or how far it got.
+ * Computes the effects that are due for detached jobs, which `DetachedDriver` then performs. It is pure and depends
+ * only on the current state, so it does not matter which leader started an effect or how far it got.
  */
 export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   const effects: DetachedEffect[] = []
@@ -97,7 +96,7 @@ function ttlOf({ detached }: JobRecord): number {
   return detached?.output.ttlMs ?? 0
 }
 
-/** Once in each term, if possible before the result exists. Then at intervals, because the next term counts only what was logged. */
+/** `age` is due once per term, if possible before a result exists, and then at intervals for the next leader's sake. */
 function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
   if (job.keptUntilMs === undefined)
     return sinceAgedMs === undefined && job.status === 'running' && ttlOf(job) > 0

@@ -1,6 +1,9 @@
 import { jobIdOf, runIdOf, type JobEvent, type JobRecord } from '../../../rdd/index.ts'
 
-/** Joins the events of all runs of a detached job into one history, under the job's id. One for each term. */
+/**
+ * Joins the events of a detached job's runs into one history. The scheduler treats each run (the first execution, or a
+ * resumption) as a separate job, so `JobLeader` passes events through here to give them one id and one sequence.
+ */
 export class RunHistory {
   readonly #jobs = new Map<string, { runId: string; seq: number }>()
 

@@ -40,10 +40,10 @@ const compress = promisify(zstdCompress)
 const decompress = promisify(zstdDecompress)
 
 /**
- * Stores the events of the jobs that this peer has led as JSON lines in `events/<session>-<number>.jsonl`, compressed
- * when a long job ends. A second instance stores the replicas from other leaders. Jobs that end before their first
- * flush share files, as there may be hundreds per second. Writes are asynchronous: a killed peer loses its last events,
- * and a disk failure loses events but fails no job. The oldest files are removed first.
+ * Stores job events on this peer's disk, as JSON lines in `events/<session>-<number>.jsonl`. `JobEvents` appends while
+ * the peer leads, and `serveJobEvents` reads; a second instance stores the replicas from other leaders. Short jobs
+ * share files, as there may be hundreds per second, and the oldest files are removed first. Writes are asynchronous: a
+ * killed peer loses its last events, and a disk failure loses events but fails no job.
  */
 export class EventLog implements AsyncDisposable {
   readonly #directory: string

@@ -13,6 +13,11 @@ import { listJobs, peerStatus, type JobListing } from '../../messages/log-messag
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import type { EventCursor } from './event-log.ts'
 
+/**
+ * Reads a job's events for `mesh.jobEvents` and `mesh.jobHistory`. Each leader stores only the events of its own terms,
+ * so the client asks several peers and merges their answers, in order and without duplicates.
+ */
+
 /** The options of `mesh.jobEvents`. */
 export interface JobEventsOptions extends AbortOptions {
   /** Continues until the job ends, across leader changes. @default false: only the events so far */
@@ -75,7 +80,7 @@ export async function* followJobEvents(
   }
 }
 
-/** Collects events from the leader, the voters, and then other peers, up to `peersMax`. Replicas stand in for a former leader. */
+/** Asks the leader, the voters and then others, up to `peersMax` peers. Replicas stand in for a lost leader. */
 async function gather(
   access: MeshAccess,
   jobId: string,
@@ -121,7 +126,6 @@ function lostEnd(job: JobListing | undefined, last: EventCursor): JobEvent[] {
   return [{ ...stamp, type: 'job-ended', status, ...totals, ...cause }]
 }
 
-/** Sorts and deduplicates the events. */
 function merged(answers: readonly ({ events: JobEvent[] } | undefined)[]): JobEvent[] {
   const all = answers.flatMap(answer => answer?.events ?? []).sort(compareJobEvents)
   return all.filter((event, at) => at === 0 || compareJobEvents(all[at - 1]!, event) !== 0)

@@ -13,8 +13,8 @@ interface EventReplicatorParts {
 }
 
 /**
- * Sends the job events of one term to other peers, so that they outlive the leader. Best effort: no job waits for it,
- * a batch is sent once, and readers report the gaps.
+ * Sends the job events of one term to other peers, so that they outlive the leader. `LeaderRole` feeds it beside the
+ * local `EventLog`. It is best effort: no job waits for it, a batch is sent once, and readers report the gaps.
  */
 export class EventReplicator {
   readonly #parts: EventReplicatorParts
@@ -69,7 +69,7 @@ export class EventReplicator {
   }
 }
 
-/** A program may run hundreds of tiny jobs a second. Of the jobs that began and ended within a round, the latest remain. */
+/** Of the successful jobs that began and ended since the last flush, retains the latest. There may be hundreds. */
 function withoutSurplusJobs(events: JobEvent[]): JobEvent[] {
   const begun = new Set<string>()
   const whole: string[] = []

@@ -43,9 +43,9 @@ export interface ActiveJob extends Partial<QueryReport> {
   sentTo: Set<string>
   locations: SentLocations
   listener: JobListener
-  /** Set for a job that was taken over. */
+  /** Set for a job that began under an earlier leader. */
   repeated?: RepeatedWork
-  /** Set for a detached job: its commands to executors pass through it. */
+  /** Set for a detached job. It holds tasks back until the log has the versions of the shuffles that they read. */
   gate?: ShuffleGate
   /** When a failed save was last resumed. */
   resumedMs?: number | undefined
@@ -59,7 +59,10 @@ export interface ActiveJobsPorts extends Pick<InputLocations, 'holdersOf'> {
   log: Logger
 }
 
-/** The jobs that the scheduler has. Each gets its listener, attached or detached, when it is added. */
+/**
+ * The jobs that `JobLeader` is running, with what the scheduler does not hold: each plan, and the listener for the
+ * job's outcome. A job is *attached* if a program waits for it, and *detached* if `DetachedDriver` does instead.
+ */
 export class ActiveJobs {
   readonly #ports: ActiveJobsPorts & InputLocations & { record(change: JobChange): void }
   readonly #jobs = new Map<string, ActiveJob>()

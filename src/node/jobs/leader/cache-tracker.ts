@@ -20,8 +20,9 @@ export interface CachedRdd extends CacheReport {
 type Description = Pick<CachedDataset, 'label' | 'callSite' | 'partitionsTotal'>
 
 /**
- * Tracks which executors have cached which partitions, and when each SQL exchange was last used. The scheduler places
- * tasks by it; results do not depend on it.
+ * Tracks for `JobLeader` which executors have cached which partitions, by the fingerprint (plan hash) of their RDD.
+ * Tasks are placed by it, so a stale entry costs only time. It also finds the exchanges (shuffles of SQL queries) that
+ * have been idle long enough to be dropped.
  */
 export class CacheTracker {
   /** Fingerprint → partition → peer. */
@@ -68,7 +69,6 @@ export class CacheTracker {
     }
   }
 
-  /** Sets the label under which `list` shows an RDD. */
   describe(fingerprint: string, label: string, details: Omit<Description, 'label'> = {}): void {
     if (this.#labels.size >= LABELS_MAX && !this.#labels.has(fingerprint)) this.#dropIdleLabels()
     this.#labels.set(fingerprint, { label, ...details })

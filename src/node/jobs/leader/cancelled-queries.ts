@@ -1,7 +1,10 @@
 import { ShoalError } from '../../../base/index.ts'
 import { QUERIES } from '../../../rdd/index.ts'
 
-/** No job runs while a requester plans the next step of its query, so a cancellation has to wait for that step. */
+/**
+ * Remembers recently cancelled queries for `JobLeader`. A query is a series of jobs, and none runs while its program
+ * plans the next one. A cancellation in that gap takes effect when the next job is submitted.
+ */
 export class CancelledQueries {
   /** By query id. Beyond `cancelledMax` the oldest is evicted. */
   readonly #reasons = new Map<string, string>()

@@ -13,8 +13,9 @@ interface Held {
 }
 
 /**
- * Defers the reply to a submission while the job may finish at once, and piggybacks the results on it. A small job then
- * costs one round trip. Replies are not acknowledged, so the results stay sealed and are offered once more.
+ * Lets a small job finish in one round trip. `JobLeader` holds back its reply to the submission, and the leader's own
+ * executor adds the results to that reply. Replies are not acknowledged, so the executor retains these results, and
+ * offers them again if the job stays open.
  */
 export class DeferredReplies {
   /** Job → deferred reply. Each is sent at the latest when the scheduler spreads the job to other peers. */

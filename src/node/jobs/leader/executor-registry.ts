@@ -37,7 +37,6 @@ export interface ExecutorRegistryPorts {
   livePeers(): PeerId[]
   /** Members that are not known to be down: the live peers, and those that may soon be. */
   expectedPeers(): { peerId: PeerId; name: string }[]
-  /** The version that the mesh uses. */
   meshVersion(): number
   onJoined(joined: ExecutorJoined, has: Inventory): void
   onGone(peer: PeerId): void
@@ -45,7 +44,11 @@ export interface ExecutorRegistryPorts {
   log: Logger
 }
 
-/** The executors that have sent their inventory in this term, since they last reconnected. */
+/**
+ * Decides for `JobLeader` which peers may get tasks. An executor joins only once it has sent its *inventory*: the tasks
+ * that it runs, and the outputs and cached partitions that it holds. That is how a new leader adopts earlier work. An
+ * executor that was lost must send its inventory again.
+ */
 export class ExecutorRegistry {
   readonly #ports: ExecutorRegistryPorts
   /** Executor → the newest mesh version that it supports. */
@@ -163,7 +166,7 @@ export class ExecutorRegistry {
       const bytes = await raceAbort(collect(body, JOB_LEADER.inventoryBytesMax), signal)
       const has = inventoryBody.parse(unpack(bytes))
       const { workers, resources, meshVersion } = head
-      // An outdated peer that comes back is a member until the log tells it to end. It could not read the plans.
+      // An outdated peer that returns stays a member until the log makes it exit, but could not read the plans.
       if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
       this.#executors.set(peer, meshVersion)
       this.#retries.delete(peer)

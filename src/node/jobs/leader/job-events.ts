@@ -31,7 +31,10 @@ interface JobEventsParts extends JobEventsPorts {
   executors: Pick<ExecutorRegistry, 'has'>
 }
 
-/** Turns the steps of the scheduler into job events, stores them, and delivers them to the listener of each job. */
+/**
+ * Turns the scheduler's steps into the job events that `mesh.jobEvents` and the web UI show. `JobLeader` calls it after
+ * each step. All events go to the event log; each job's listener gets them too, except routine task events.
+ */
 export class JobEvents {
   readonly #parts: JobEventsParts
   readonly #tracer: JobTracer

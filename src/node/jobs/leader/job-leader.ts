@@ -48,8 +48,9 @@ export interface JobLeaderPorts
 type TaskReport = Omit<Extract<SchedulerEvent, { type: 'task-ended' }>, 'type' | 'peer'>
 
 /**
- * Drives the scheduler for one term: feeds it events and performs its effects in order. No state outlives the term. The
- * next leader rebuilds it from the executors' inventories and from the plans that requesters resubmit.
+ * Runs all jobs of the mesh for one Raft term. `JobService` passes it the messages of executors and of requesters (the
+ * programs that called actions). It turns them into events for the pure `Scheduler`, and performs the effects in order.
+ * The next leader rebuilds all this state from what executors report and requesters resubmit.
  */
 export class JobLeader {
   readonly term: number
@@ -140,7 +141,7 @@ export class JobLeader {
     this.#timers.stop()
   }
 
-  /** As `PackageCheck.check`, before a job is submitted. Does nothing for known jobs. */
+  /** Checks that the executors can load a new job's packages. @returns warnings about their versions */
   async checkPackages(job: JobPackages & { jobId: string }): Promise<string[]> {
     if (this.jobs.get(job.jobId) !== undefined) return []
     return await this.#packages.check(Array.from(this.executors, asPeerId), job)
@@ -258,7 +259,7 @@ export class JobLeader {
 
   tasksEnded(peer: PeerId, tasks: readonly TaskReport[], cached: readonly CacheChange[]): void {
     this.cacheChanged(peer, cached)
-    // An attempt may have failed only because the reply to its commit was lost. Then its part file is durable, and counts.
+    // An attempt may have failed only because the reply to its commit was lost. Its part file then counts as done.
     const failed = tasks.filter(({ outcome }) => outcome.type === 'failed' || outcome.type === 'worker-died')
     if (failed.length > 0) this.detached?.countParts(failed.map(({ jobId }) => jobId))
     this.#stepAll(tasks.map(task => ({ type: 'task-ended', peer, ...task })))
@@ -273,7 +274,7 @@ export class JobLeader {
 
   cacheChanged(peer: PeerId, changes: readonly CacheChange[]): void {
     for (const change of changes) this.cache.change(peer, change)
-    // An executor may receive a replica after it forgot the session. The scheduler then has it forget the session again.
+    // A replica may reach an executor after its session has ended. The scheduler then repeats `forget-session`.
     const sessions = new Set(changes.flatMap(({ isGone, session }) => (isGone ? [] : [session])))
     for (const session of sessions) this.step({ type: 'session-found', session, peer })
   }

@@ -41,7 +41,10 @@ export interface AttachedListenerPorts {
   log: Logger
 }
 
-/** Sends events, progress and the end of a job to the client that waits for it, and records the end in the log. */
+/**
+ * Sends a job's events, progress and end to the program that waits for it, and records the end in the log. `JobEvents`
+ * calls it. Only one progress message is in flight, so a slow client skips updates and delays no task.
+ */
 export class AttachedListener implements JobListener {
   readonly #ports: AttachedListenerPorts
   /** True when the requester has been sent progress. Then it is sent the last progress, too. */

@@ -2,7 +2,6 @@ import { slowdown, toWire, type Clock, type Logger } from '../../../base/index.t
 import { JOBS, SCHEDULER, type JobChangeBatch, type JobChange } from '../../../rdd/index.ts'
 
 export interface JobRecorderPorts {
-  /** Writes the changes to the log. Jobs do not depend on it. */
   record(command: JobChangeBatch): Promise<unknown>
   /** The attached jobs that the log lists as running. */
   listedAsRunning(): string[]
@@ -10,7 +9,10 @@ export interface JobRecorderPorts {
   log: Logger
 }
 
-/** Records job starts and ends in the log, for the job list. Detached jobs have their own records. */
+/**
+ * Writes the starts and ends of attached jobs to the log for `JobLeader`, in order and in batches. They serve only the
+ * list in `shoal jobs`, so no job waits for them, and a batch that fails is dropped.
+ */
 export class JobRecorder {
   readonly #ports: JobRecorderPorts
   /** Changes that are not in the log yet. Only one entry is in flight at a time, which preserves their order. */
@@ -23,7 +25,6 @@ export class JobRecorder {
     this.#ports = ports
   }
 
-  /** Adds a change to the next log entry. */
   add(change: JobChange): void {
     this.#changes.push({ change, atMs: this.#ports.clock.nowMs() })
   }

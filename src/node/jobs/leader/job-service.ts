@@ -35,7 +35,10 @@ import {
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { JobLeader } from './job-leader.ts'
 
-/** Handles the requests for the job leader. On other peers it fails with NOT_LEADER and a leader hint. */
+/**
+ * Receives the job messages of clients and executors, and passes them to the current term's `JobLeader`, which
+ * `LeaderRole` sets. Every peer has one. While the peer does not lead, requests fail with NOT_LEADER and a hint.
+ */
 export class JobService {
   readonly #transport: Transport
   readonly #notLeader: () => { leader?: PeerId; term: number }

@@ -73,7 +73,6 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
 /** A peer is preferred if it holds at least this fraction of the bytes that the best peer holds. */
 const LOCALITY_FRACTION = 0.9
 
-/** The peers that hold most of these bytes. */
 function holdingMost(
   share: readonly { blockId: string; bytes: number }[],
   holders: ReadonlyMap<string, string[]>,

@@ -1,7 +1,10 @@
 import type { Clock } from '../../../base/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 
-/** The job leader's clock, its tick, which runs only while something may fall due, and the scheduler's wake-up. */
+/**
+ * The clock and timers of `JobLeader`: a periodic tick, and the wake-ups that the scheduler asks for. The tick runs
+ * only while something may fall due. The clock skips pauses of the process, so that they expire no leases.
+ */
 export class LeaderTimers {
   readonly #clock: Clock
   readonly #events: { onTick(): void; onWake(): void }

@@ -19,12 +19,12 @@ export interface JobPackages {
 const PASSED_MAX = 256
 
 /**
- * Asks executors whether they can load a job's packages, before any of its tasks runs. One that does not answer in time
- * checks them with its first tasks.
+ * Asks executors whether they can load a job's packages. `JobLeader` calls it at submission, so that a missing package
+ * fails the job before any task runs. An executor that does not answer in time checks with its first tasks.
  */
 export class PackageCheck {
   readonly #ports: PackageCheckPorts
-  /** Executors that take all of a job's packages from its bundle. Their answer cannot change, so they are asked once. */
+  /** Executors that take all of a job's packages from its bundle. Their answer cannot change, so it is cached. */
   readonly #passed = new LRUCache<string, Set<PeerId>>({ max: PASSED_MAX })
 
   constructor(ports: PackageCheckPorts) {

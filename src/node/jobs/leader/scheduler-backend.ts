@@ -34,7 +34,10 @@ export interface SchedulerBackendPorts {
   log: Logger
 }
 
-/** Sends tasks and commands to executors. Commands to forget jobs go in batches. */
+/**
+ * Sends the scheduler's commands to executors for `JobLeader`, with the term as a fencing token. It waits for no reply.
+ * An executor that cannot be reached for a launch is dropped, so the scheduler reassigns its tasks.
+ */
 export class SchedulerBackend {
   readonly #ports: SchedulerBackendPorts
   /** Executor → jobs that it is to forget with the next batch. */

@@ -4,8 +4,8 @@ import { packLocations, type PackedLocations, type ShuffleLocations } from '../.
 type Packed = Required<Pick<PackedLocations, 'id' | 'holders' | 'at'>>
 
 /**
- * Encodes the map output locations of a job's shuffles once, and sends them to each executor once. Repeating them in
- * every batch of tasks would cost O(maps × reducers).
+ * Encodes the map output locations of a job's shuffles for `runRequest`. Once an executor has acknowledged a list, it
+ * gets only the list's id. Repeating the list in every batch of tasks would cost O(maps × reducers).
  */
 export class SentLocations {
   /** Keyed by the scheduler's array of peers, which it replaces whenever an output is added or lost. */

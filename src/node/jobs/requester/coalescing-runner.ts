@@ -1,4 +1,7 @@
-/** Runs a function without overlap. All calls made during a run are coalesced into one follow-up run. */
+/**
+ * Runs a function without overlap, and coalesces all calls made during a run into one further run. `JobClient` submits
+ * each job through one, so that a burst of leader changes does not upload its plan several times at once.
+ */
 export class CoalescingRunner {
   readonly #work: () => Promise<void>
   #running: Promise<void> | undefined

@@ -47,8 +47,9 @@ import { SessionLease } from './session-lease.ts'
 import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
 
 /**
- * The requester of jobs, in a client or an embedded peer. It retains each plan and the list of accepted results, and
- * resubmits both after a leader change, so a job outlives its leader.
+ * Runs the jobs of one `Mesh`, as their *requester*: actions call `run`, which submits a plan to the leader and yields
+ * one result for each partition. It retains the plan and the list of accepted results, and resubmits both after a
+ * leader change, so a job outlives its leader. All its jobs belong to one *session* (see `SessionLease`).
  */
 export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
@@ -138,7 +139,6 @@ export class JobClient implements JobRunner {
     }
   }
 
-  /** Calls the listener with the events of all jobs of this client. */
   onEvent(listener: (event: JobEvent) => void): Disposable {
     this.#listeners.add(listener)
     return { [Symbol.dispose]: () => this.#listeners.delete(listener) }
@@ -287,10 +287,7 @@ export class JobClient implements JobRunner {
     for (const listener of this.#listeners) listener(event)
   }
 
-  /**
-   * Rejects open jobs with JOB_CANCELLED. Resolves when the leader knows which jobs are over, or after
-   * `closeTimeoutMs`.
-   */
+  /** Rejects open jobs with JOB_CANCELLED, and waits up to `closeTimeoutMs` to tell the leader that they are over. */
   async close(): Promise<void> {
     this.#lease.stop()
     for (const job of this.#jobs.values()) {

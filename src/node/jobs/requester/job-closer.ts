@@ -9,7 +9,10 @@ interface ClosedJob {
   isSmall: boolean
 }
 
-/** Reports closed jobs to the leader. Small jobs are piggybacked on the next submission, if it comes soon. */
+/**
+ * Tells the leader that `JobClient` is finished with a job, so that its tasks stop and its results are dropped. No
+ * action waits for this. The ids of small jobs are piggybacked on the next submission, if that comes soon.
+ */
 export class JobCloser {
   readonly #access: MeshAccess
   readonly #log: Logger

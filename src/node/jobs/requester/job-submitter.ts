@@ -7,7 +7,10 @@ import { earlierProgress } from '../repeated-work.ts'
 import { VersionGate } from '../version-gate.ts'
 import { takeResults, type OpenJob } from './open-job.ts'
 
-/** Submits jobs to the leader, with the results accepted so far, and applies its reply to the job. */
+/**
+ * Sends a job's plan to the leader for `JobClient`, at the start and after each failover. It lists the partitions whose
+ * results have arrived, so they are not computed again. The reply may already hold the results of a small job.
+ */
 export class JobSubmitter {
   readonly #access: MeshAccess
   readonly #session: string

@@ -2,7 +2,7 @@ import { getOrInsert, systemClock } from '../../../base/index.ts'
 import { formatTaskOutput, JobOutput, taskOutput, type TaskOutput } from '../../../rdd/client.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 
-/** Shows the lines that tasks of this client's open jobs print. */
+/** Receives the lines that tasks print, and shows them for `JobClient`. Lines of jobs that have ended are dropped. */
 export class OutputClient {
   readonly #access: MeshAccess
   readonly #nameOf: (jobId: string) => string | undefined

@@ -2,7 +2,10 @@ import type { AbortOptions } from '../../../base/index.ts'
 import { processTimeZone, type Plan, type RuntimeEnv } from '../../../rdd/client.ts'
 import type { BundleUploader } from '../../packages/bundle-uploader.ts'
 
-/** Builds the runtime environment for the plans of one program. */
+/**
+ * Builds the runtime environment of each plan for `JobClient` and `DetachedClient`: time zone, variables and packages.
+ * A plan that leaves state in workers, by its own modules or a `setup`, gets workers that no other program shares.
+ */
 export class ProgramEnvironment {
   readonly #bundles: BundleUploader
   readonly #variables: Record<string, string>

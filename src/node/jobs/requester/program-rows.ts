@@ -13,9 +13,9 @@ import {
 } from '../../../rdd/client.ts'
 import { rowsGone, type RowPiece } from '../../broadcast/messages.ts'
 
-/** The rows of a `parallelize`, or of several that are equal. */
+/** The data of one `parallelize`, shared by all RDDs with equal data. Each slice is one encoded partition. */
 interface Rows {
-  /** Only while jobs run: between them the RDD alone keeps its rows alive. */
+  /** Empty while no job runs, so that only the RDD keeps its data alive. */
   slices: readonly Slice[]
   jobs: number
   /** RDDs with these rows that have not been collected as garbage. */
@@ -24,7 +24,10 @@ interface Rows {
   readers: Map<number, string>
 }
 
-/** Keeps large rows of `parallelize` out of plans, and serves each partition to the peer that asks for it. */
+/**
+ * Serves the data of `parallelize` from the program's memory when it is too large for a plan. `JobClient` replaces it
+ * with block ids, which peers read while the job runs. They drop their copies once the RDD is garbage-collected.
+ */
 export class ProgramRows {
   readonly #session: string
   readonly #release: (rowsId: string) => void

@@ -10,7 +10,10 @@ import { unlessFailed, type OpenJob } from './open-job.ts'
 /** Attempts to fetch a sealed result while connections break. After that, the result is recomputed. */
 const PULL_TRIES_MAX = 2
 
-/** Yields the results of jobs. It fetches sealed results from their executors, and reports lost ones to the leader. */
+/**
+ * Yields a job's results to `JobClient`. Those that are *sealed*, stored at their executor instead of sent inline, it
+ * fetches and verifies by checksum. If that fails, it asks the leader to compute the partition again.
+ */
 export class ResultFetcher {
   readonly #access: MeshAccess
   readonly #log: Logger

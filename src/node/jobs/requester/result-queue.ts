@@ -1,5 +1,6 @@
 import { JOBS, partialOf, type PartialResult } from '../../../rdd/client.ts'
 
+/** A result that is stored at its executor, and has yet to be fetched. */
 export interface SealedResult {
   partition: number
   executor: string
@@ -22,7 +23,10 @@ function bytesOf({ bytes, updates }: PartialResult): number {
   return bytes.byteLength + (updates?.byteLength ?? 0)
 }
 
-/** Buffers a job's results, which arrive in any order, and gives the consumer exactly one per partition. */
+/**
+ * Buffers the results that executors offer for one job, until `ResultFetcher` takes them. It accepts one per partition,
+ * so retries and speculation duplicate no rows. When the buffer is full, results stay at their executors.
+ */
 export class ResultQueue {
   /** Partitions that the consumer has not got yet, ascending. */
   readonly #wanted: Set<number>
@@ -58,10 +62,7 @@ export class ResultQueue {
     return this.#accepted.has(partition)
   }
 
-  /**
-   * Resolves with the next result, that of the lowest partition if the job is ordered; undefined after the last. A
-   * sealed one has yet to be fetched.
-   */
+  /** Resolves with the next result, in partition order if the job is ordered; undefined after the last. */
   async next(): Promise<PartialResult | SealedResult | undefined> {
     for (;;) {
       const [lowest] = this.#wanted

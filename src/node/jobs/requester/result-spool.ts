@@ -11,9 +11,9 @@ const READ_BYTES = 2 ** 20
 const OPEN_FILES = new Set<FileHandle>()
 
 /**
- * A temporary file for one partition's result that is too large to hold in memory. The result is fetched and verified in full
- * before its first row is used, so it can still be computed again when its executor dies. The file has no name, so it ends
- * with the process at the latest.
+ * A temporary file in which `ResultFetcher` buffers a result that is too large for memory. The result is fetched and
+ * verified in full before its first row is used, so it can still be recomputed if its executor dies. The file is
+ * unlinked at once, so it disappears with the process at the latest.
  */
 export class ResultSpool implements AsyncDisposable {
   readonly #file: FileHandle
@@ -23,7 +23,7 @@ export class ResultSpool implements AsyncDisposable {
     OPEN_FILES.add(file)
   }
 
-  /** @returns undefined if the temporary directory is not writable, or the result would take over half of its free space */
+  /** @returns undefined if the temporary directory is not writable, or the result exceeds half its free space */
   static async open(sizeBytes: number): Promise<ResultSpool | undefined> {
     const path = join(tmpdir(), `shoal-result-${randomUUID()}`)
     let file: FileHandle | undefined

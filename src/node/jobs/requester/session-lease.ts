@@ -9,7 +9,10 @@ interface SessionLeasePorts {
   log: Logger
 }
 
-/** Schedules the renewals of a session's lease. While it holds, executors retain the session's map outputs and cache. */
+/**
+ * Sends the heartbeats of a `JobClient`'s session to the leader. Each renews a *lease*, during which executors retain
+ * the session's map outputs and cache. If the program dies, the lease expires and the leader frees them.
+ */
 export class SessionLease {
   readonly #ports: SessionLeasePorts
   readonly #clock = adaptiveClock()

@@ -21,8 +21,8 @@ interface Pieces {
 const ASSEMBLED_MAX = 64
 
 /**
- * The requester's side of shared variables. It serves broadcasts and large rows to the peer that it is attached to, and
- * counts what map tasks added to accumulators.
+ * The program's side of broadcasts and accumulators, as part of `JobClient`. It serves broadcasts and the data of
+ * `parallelize` to peers on demand, and reassembles the accumulator updates that map tasks send in chunks.
  */
 export class SharedClient {
   readonly rows: ProgramRows

@@ -5,8 +5,8 @@ import type { Timetable } from '../../messages/run-messages.ts'
 import { RUNS } from '../../run-config.ts'
 
 /**
- * The times of a cron expression. Times of day, given as values, lists or ranges, are due when the clocks jump over them,
- * and once if the clocks repeat them. Intervals, with a `*` or a step or in every hour, follow the clocks instead.
+ * Computes when a cron schedule is due. Across a change of daylight saving time, a fixed time of day (values, lists or
+ * ranges) is due once, even if the clocks skip or repeat it. An interval (`*`, a step, every hour) follows the clocks.
  */
 
 export interface DueTimes {

@@ -5,8 +5,8 @@ import { RUN_OUTPUT, RUNS } from '../../run-config.ts'
 import { segmentPath, type Segment } from './run-output.ts'
 
 /**
- * Stores the output of one attempt in the mesh. It never makes the program wait: while the mesh is slow or has no leader,
- * the segments that would be retained stay in memory.
+ * Stores what a submitted program prints for `ProgramHost`, in numbered files (*segments*) of which the first and the
+ * latest are retained. The program never waits: while the mesh is slow or has no leader, they stay in memory.
  */
 export class OutputWriter {
   readonly #id: AttemptId

@@ -29,7 +29,11 @@ export interface ProgramHostParts {
 /** No other peer could start the program either. After any other error, the run is restarted. */
 const PERMANENT: readonly ErrorCode[] = ['NOT_FOUND', 'PLAN_INVALID', 'PACKAGE_MISSING', 'TOO_LARGE']
 
-/** Runs the attempts that the log assigns to this peer, and ends those that it no longer does. */
+/**
+ * Runs submitted programs on this peer. It watches the log, starts a process for each *attempt* (one try at running a
+ * program) that is assigned to the peer, and stops it when the log ends the attempt. It logs `begin` first, so a
+ * restarted peer never runs the same attempt twice.
+ */
 export class ProgramHost {
   readonly #parts: ProgramHostParts
   readonly #token = randomBytes(8).toString('hex')

@@ -15,8 +15,8 @@ if (isMainThread) {
 }
 
 /**
- * Node queues what a full pipe does not take. That queue is lost at an exit, and grows without bound in a loop. Making the
- * pipe blocking would not last, because any subprocess that inherits it can change its mode.
+ * Node queues what a full pipe does not take. That queue is lost at an exit, and grows without bound in a loop. Making
+ * the pipe blocking would not last, because any subprocess that inherits it can change its mode.
  */
 function writeSynchronously(stream: NodeJS.WriteStream & { fd: number }): void {
   const write: typeof stream._write = (chunk: string | Uint8Array, encoding, done) => {

@@ -25,7 +25,7 @@ export interface ProgramProcessOptions {
 
 /** Characters of the last error output that may explain a failure. */
 const STDERR_TAIL = 8_192
-/** With this, `shoal run` answers SIGINT and SIGTERM. */
+/** The exit code of `shoal run` after SIGINT or SIGTERM. */
 const EXIT_INTERRUPTED = 130
 /** The signals with which an operator, or a machine that shuts down, ends a process. */
 const OUTSIDE_SIGNALS = new Set(['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP'])

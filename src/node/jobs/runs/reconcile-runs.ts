@@ -28,10 +28,13 @@ export interface RunsView {
 export type RunEffect =
   /** `subject` is the run or schedule, which has one such proposal in flight at most. */
   | { type: 'propose'; subject: string; command: RunsCommand }
-  /** A job must not go on beside the attempt that replaces its own. */
+  /** Cancels a job of an ended attempt, which must not run beside the next attempt. */
   | { type: 'cancel-job'; jobId: string; reason: string }
 
-/** Computes the effects that are due for runs and schedules. Like `reconcileDetached`, it is level-triggered. */
+/**
+ * Decides which schedules start a run, which attempts are lost, and which peer gets the next attempt. `DetachedDriver`
+ * performs these effects on the leader. They depend only on the current state, so any leader can continue.
+ */
 export function reconcileRuns(view: RunsView): RunEffect[] {
   const open = view.runs.filter(({ status }) => status === 'running')
   const commands = [...dueRuns(view, open), ...lostAttempts(view, open), ...nextAttempt(view, open)]
@@ -61,7 +64,7 @@ export function awaitsTime({ runs, schedules }: RunsView): boolean {
   )
 }
 
-/** A schedule whose run goes on stays due, so its latest time is made up afterwards. */
+/** A schedule stays due while its previous run continues, and then starts one run for its latest due time. */
 function dueRuns(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
   if (open.length >= RUN_LIMITS.openMax) return []
   return view.schedules.flatMap(schedule => {

@@ -13,8 +13,8 @@ import { detachedDirectory } from '../../../rdd/watch.ts'
 import { RUN_OUTPUT } from '../../run-config.ts'
 
 /**
- * The output of a run is a directory of segments, named `<attempt>-<number>`. A segment is a JSON array of pieces. Its
- * peer replaces it while it grows.
+ * The output of a run is a directory of files, *segments*, named `<attempt>-<number>`. Each is a JSON array of
+ * *pieces*, which are pairs of stream and text. `OutputWriter` rewrites the last segment as it grows.
  */
 
 /** Text that a submitted program has printed. */

@@ -37,7 +37,10 @@ interface ImportOptions {
 /** The log cannot add a paused schedule, so one has these rare times until it is paused. */
 const LEAP_DAYS = '0 0 29 2 *'
 
-/** Copies schedules with their programs to a local folder, and from there into any mesh. */
+/**
+ * Copies schedules with their programs to a local folder, and from there into any mesh, for `shoal schedule export` and
+ * `import`. An export has only the names of environment variables, never their values.
+ */
 export class ScheduleBackup {
   readonly #access: MeshAccess
   readonly #mesh: MeshClient

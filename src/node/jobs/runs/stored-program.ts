@@ -7,14 +7,14 @@ import { readFailure } from '../../packages/bundle-disk.ts'
 import { namedAtSubmission } from '../../run-identity.ts'
 import { RUNS } from '../../run-config.ts'
 
-/** A submitted program has a directory like that of a detached job. It holds this file, and the manifest of its bundle. */
+/** The description of a submitted program. It is stored beside its bundle's manifest, in a directory below `/.jobs`. */
 export const storedProgram = z.object({
   version: z.literal(1),
   /** The absolute path of the entry file on the machine that submitted it. */
   file: z.string(),
   args: z.array(z.string()),
   packages: packageNeeds,
-  /** What was named at the submission, which its tasks get too. */
+  /** The `--files` and `--packages` of the submission, which the program's tasks get too. */
   named: namedAtSubmission,
   timeoutMs: z.number().positive().exactOptional(),
   /** Its variables are encrypted. */
