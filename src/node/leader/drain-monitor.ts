@@ -6,12 +6,14 @@ export interface DrainMonitorPorts extends DrainParts {
   self: PeerId
   /** Resolves when this peer has applied every entry that was acknowledged before the call. */
   readBarrier(options: { signal: AbortSignal }): Promise<void>
-  /** Called when the drain is complete. */
   onDrained(): void
   log: Logger
 }
 
-/** Runs on each peer. While the peer is draining, it polls the progress behind a read barrier until it may leave. */
+/**
+ * Tells a draining peer, one whose data and vote are moving to others, when it may leave the mesh. Each `Peer` has one
+ * for itself. It checks the progress behind a read barrier, so the peer never leaves because of stale state.
+ */
 export class DrainMonitor implements Disposable {
   readonly #ports: DrainMonitorPorts
   readonly #stop = new AbortController()

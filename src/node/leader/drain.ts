@@ -14,7 +14,7 @@ export interface DrainParts {
 const SLICE_BLOCKS = 5_000
 
 /**
- * A member by name or id. When a new machine has the name of a dead one, the name means the one in state `wanted`.
+ * Finds a member by name or id. If a new machine has the name of a dead one, it prefers the one in state `wanted`.
  * @throws CONFIG_INVALID when there is none, or several
  */
 export function findMember(
@@ -106,7 +106,7 @@ export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, Dra
     scanned = 0
     yield
   }
-  // Several voters that left before the log removed them could take the quorum with them.
+  // A voter must wait until the log has replaced it, or several that leave together could cost the quorum.
   const votes = parts.voters().includes(peer)
   const moved = member.mayDegrade === true ? unsafe === 0 && targets.length > 0 : slots === 0 && blocks === 0
   const { name, state, draining } = member

@@ -23,7 +23,10 @@ export interface FailureImpactParts {
 const PATHS_MAX = 100
 const SLICE_BLOCKS = 5_000
 
-/** A dry run of repair after this member's failure: the slot moves that the leader would plan, and their copies. */
+/**
+ * Simulates the repair after a member's failure: the slots that would move, the blocks to copy, and the files at risk.
+ * It answers `planIfPeerDies`, and keeps `forget` from dropping a last replica. It changes nothing.
+ */
 export async function failureImpact(
   parts: FailureImpactParts,
   peer: PeerId,

@@ -46,8 +46,9 @@ export interface LeaderRoleParts {
 }
 
 /**
- * The services that only the leader runs: membership changes, slot ownership, repair and jobs. They start when the
- * term's first entry is applied, and stop with the term. No state is carried over.
+ * Starts and stops the services that only the leader runs: membership changes, version upgrades, repair and jobs.
+ * `Peer` calls `lead` once it has applied the first entry of its term, and `resign` when it loses leadership. Each term
+ * gets a new `JobLeader`, so no scheduling state survives an election.
  */
 export class LeaderRole {
   readonly #parts: LeaderRoleParts
@@ -231,7 +232,7 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
   }
 }
 
-/** Connects that driver with the runs and schedules in the log. */
+/** Connects the driver of detached jobs with the runs and schedules in the log. */
 function runPorts(parts: LeaderRoleParts, versions: VersionMonitor): NonNullable<DetachedPorts['runs']> {
   const { meshLog, members, membership, transport } = parts
   const { state } = meshLog

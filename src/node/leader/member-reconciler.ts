@@ -28,8 +28,9 @@ const UNKNOWN_MAX = 4
 const RETURN_GAP_MS = 10_000
 
 /**
- * Runs on the leader, and turns gossip's observations into log entries, which alone decide membership. A member is
- * marked down when the leader's own probe failed and enough others suspect it, and up when it is alive again.
+ * Turns what gossip observes into log entries, which alone decide membership. `LeaderRole` runs it while this peer
+ * leads. A member is marked down only if the leader's own probe failed and enough others suspect it, and is marked up
+ * when it is alive again.
  */
 export class MemberReconciler {
   readonly #ports: MemberReconcilerPorts

@@ -19,7 +19,10 @@ export interface PlacementServiceParts extends Omit<FailureImpactParts, 'files' 
   files: FileServicePorts
 }
 
-/** Serves drain, forget, weight and failure-impact requests. Any peer can. */
+/**
+ * Serves `mesh.drain`, `forget`, `weigh` and `planIfPeerDies` on every peer, and proposes their changes to the log. A
+ * drain moves a live member's data away before it leaves; forgetting removes a dead one at once.
+ */
 export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
   const { transport, meshLog, files } = parts
   const drain: DrainParts = {

@@ -14,7 +14,10 @@ export interface SessionSweeperParts {
   log: Logger
 }
 
-/** Removes the files and snapshots of sessions whose processes are gone, while this peer leads. */
+/**
+ * Removes the temporary files of sessions (connected programs) that died, and snapshots whose leases expired. `Peer`
+ * runs it while it leads. It waits several sweeps, so that a live session can renew its lease with a new leader.
+ */
 export class SessionSweeper {
   readonly #parts: SessionSweeperParts
   /** Session → the number of consecutive sweeps in which it was unknown. */

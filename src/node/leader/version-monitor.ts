@@ -15,7 +15,6 @@ export interface KnownVersion {
 export interface VersionMonitorParts {
   /** The newest version that this program knows. */
   newest: number
-  /** The version in the log. */
   current: () => number
   /** Lists the members that have not left, and asks those that are up. */
   known: () => Promise<readonly KnownVersion[]>
@@ -23,7 +22,10 @@ export interface VersionMonitorParts {
   log: Logger
 }
 
-/** Runs on the leader, and raises the mesh version as soon as all peers support a newer one. */
+/**
+ * Raises the mesh's protocol version at the end of a rolling upgrade. `LeaderRole` runs it while this peer leads. It
+ * proposes only a version that all members support, except those that have been down for `downGraceMs`.
+ */
 export class VersionMonitor {
   readonly #parts: VersionMonitorParts
   #timer: NodeJS.Timeout | undefined
@@ -56,7 +58,7 @@ export class VersionMonitor {
     return { version: Math.max(this.#parts.current(), MESH_VERSION_MIN), ...this.#lagging }
   }
 
-  /** Raises the version as far as all peers know it. */
+  /** Raises the version to the highest that all peers support. */
   async raise(): Promise<void> {
     const { newest, current, known, propose, log } = this.#parts
     const peers = newest > Math.max(current(), MESH_VERSION_MIN) ? this.#withoutLongDown(await known()) : []

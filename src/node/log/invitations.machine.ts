@@ -34,8 +34,8 @@ const record = z.object({
 type InvitationRecord = z.infer<typeof record>
 
 /**
- * The invitations of a mesh, by the hashes of their secrets. The log orders all uses, so exactly one joiner wins. Both commands
- * may be repeated.
+ * The single-use invitations of `shoal invite`, which `ReplicatedState` stores by the hashes of their secrets. The log
+ * orders all uses, so only one joiner can redeem each. Both commands are idempotent.
  */
 export class Invitations implements SubMachine<InvitationCommand, InvitationResult> {
   #records = new Map<string, InvitationRecord>()

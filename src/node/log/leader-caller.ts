@@ -30,7 +30,6 @@ const RETRYABLE = new Set<ErrorCode>([
 ])
 
 export interface LeaderView {
-  /** The leader, as this peer knows it; undefined when it knows none. */
   leader(): PeerId | undefined
   /**
    * Calls the listener when the leader changes. Without this method, a call keeps waiting for a hung leader.
@@ -49,13 +48,14 @@ export interface LeaderCallOptions extends AbortOptions {
   onProgress?: () => void
   /** How long to wait for a leader before NO_QUORUM. @default LEADER_CALL.quorumWaitMs */
   waitMs?: number
-  /**
-   * True for a mutation. Once a leader may have seen it, the error must not claim that nothing changed. @default false
-   */
+  /** Marks a mutation: once a leader may have seen it, no error may claim that nothing changed. @default false */
   changes?: boolean
 }
 
-/** Sends idempotent requests to the leader, and retries them across leader changes. */
+/**
+ * Sends a peer's proposals, and the requests of its clients, to the current leader. It follows redirects and retries
+ * across elections until `waitMs` has passed. A request may therefore arrive twice, and must be idempotent.
+ */
 export class LeaderCaller {
   readonly #transport: Transport
   readonly #view: LeaderView

@@ -58,7 +58,6 @@ export interface ProposeOptions extends AbortOptions {
   waitMs?: number
 }
 
-/** The heap limit of this process. */
 const HEAP_BYTES = getHeapStatistics().heap_size_limit
 
 /** A leader has seen the command, and its answer did not arrive. */
@@ -68,7 +67,11 @@ function isRefusal(result: unknown): boolean {
   return typeof result === 'object' && result !== null && 'ok' in result && result.ok === false
 }
 
-/** One peer's replicated log and its state machine. Proposals are forwarded to the leader. */
+/**
+ * One peer's copy of the Raft log, and the state that results from applying it. The peer's services read `state`, which
+ * may lag unless they call `readBarrier`, and change it with the `propose…` methods. A proposal is forwarded to the
+ * leader and, unless it is refused, resolves only when this peer has applied it too.
+ */
 export class MeshLog implements AsyncDisposable {
   readonly state = new ReplicatedState()
   readonly log: ReplicatedLog
@@ -144,7 +147,7 @@ export class MeshLog implements AsyncDisposable {
       checkNamespaceCapacity(head, files + directories, HEAP_BYTES)
       state.version.requireAllowed(head.part, head.command.type)
       const committed = await log.propose(pack(head), { signal })
-      // A member that is refused may act on its state next, for instance on the file that is in its way.
+      // A refused proposer gets the new entries too, as it may read its state next, such as a conflicting file.
       if (!isRefusal(committed.result) || head.part !== 'gossip') log.updateProposer(from, position)
       return committed
     })
@@ -155,9 +158,7 @@ export class MeshLog implements AsyncDisposable {
     this.#onApplied.add(listener)
   }
 
-  /**
-   * Calls the listener after a snapshot from the leader is installed. The listener must be quick and must not throw.
-   */
+  /** Calls the listener after the leader's snapshot is installed. The listener must be quick and must not throw. */
   onRestored(listener: () => void): void {
     this.#onRestored.add(listener)
   }

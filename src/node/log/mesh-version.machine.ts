@@ -1,9 +1,8 @@
 import { invariant, ShoalError } from '../../base/index.ts'
 
 /**
- * The newest version of messages and log entries that this build supports. A release that adds something which its predecessor
- * cannot read raises it by one. Like etcd's cluster version, it takes effect once all peers support it.
- *
+ * The newest version of messages and log entries that this build supports. A release raises it by one if it adds
+ * something that its predecessor cannot read. Like etcd's cluster version, it takes effect once all peers support it.
  * 1: releases up to 0.2.0. 2: 0.3.0. 3: 0.4.0. 4: since 0.5.0.
  */
 export const MESH_VERSION = 4
@@ -17,7 +16,7 @@ const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'runs.excuse': 4, 'run
 export interface VersionCommand {
   type: 'raise-version'
   version: number
-  /** The version of the program that leads, for people who have to install it. */
+  /** The leader's release of Shoal, which an outdated peer tells its operator to install. */
   program: string
 }
 
@@ -28,7 +27,10 @@ interface Raised {
   program?: string
 }
 
-/** The version that the mesh uses, as the log has it. It only rises. */
+/**
+ * The protocol version that the mesh uses, which only rises. `MeshLog` checks it so that no entry is proposed before
+ * all peers can apply it, and so that a peer that is too old stops instead of diverging.
+ */
 export class MeshVersion {
   #raised: Raised = { version: 1 }
 
@@ -48,7 +50,7 @@ export class MeshVersion {
     return { ok: true, changed: true }
   }
 
-  /** Undefined for version 1, so that snapshots are then as older programs have them. */
+  /** Undefined for version 1, so that the snapshot is then identical to that of older releases. */
   snapshot(): Raised | undefined {
     return this.#raised.version === 1 ? undefined : this.#raised
   }
@@ -61,10 +63,7 @@ export class MeshVersion {
     invariant(this.#raised.version >= 1, 'the version of the mesh is at least 1')
   }
 
-  /**
-   * Keeps a peer from applying what it does not understand: its state would differ from that of all others.
-   * @throws TOO_OLD
-   */
+  /** Stops a peer that is too old for its mesh, because its state would diverge from the others'. @throws TOO_OLD */
   requireKnown(mine: string): void {
     const { version, program = '?' } = this.#raised
     if (version <= MESH_VERSION) return

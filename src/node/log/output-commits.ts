@@ -11,7 +11,7 @@ function newMarker(): FileId {
   return asFileId(randomBytes(FILE_ID_BYTES).toString('hex'))
 }
 
-/** The id of a commit begins with the session of its client. */
+/** Lets the log fence the commit of a submitted program. The commit's id begins with its client's session. */
 function writerOf({ winner }: { winner: string }): { writer?: string } {
   return attemptOf(winner) === undefined ? {} : { writer: winner }
 }

@@ -14,7 +14,7 @@ const versionCommand: z.ZodType<VersionCommand> = z.object({
   program: z.string().max(64),
 })
 
-/** `position` is the proposer's, and no part of the entry. */
+/** `position` is how far the proposer's own log reaches. It is not stored in the entry. */
 const proposal = z.object({ position: logPosition.optional() })
 
 /** A command for the replicated log. It is validated before it is appended, because every peer must apply it. */

@@ -7,7 +7,7 @@ import { MeshVersion, type VersionCommand, type VersionResult } from './mesh-ver
 import type { RunsCommand } from './runs/runs-command.ts'
 import { Runs } from './runs/runs.machine.ts'
 
-/** A log entry: the command of one folder, under the folder's name. */
+/** A log entry. `part` selects the state machine that applies the command. */
 export type LogCommand =
   | { part: 'gossip'; command: MemberCommand }
   | { part: 'dht'; command: DhtCommand }
@@ -28,8 +28,9 @@ export type LogResult =
 const SNAPSHOT_VERSION = 3
 
 /**
- * The replicated state: the sub-machines of all folders. Every peer applies the same entries in the same order, and
- * so has the same state at the same index.
+ * All state that the peers agree on, composed of one state machine for each subject. `MeshLog` applies committed
+ * entries to it, and so does the thread that builds snapshots. It is deterministic, so every peer has the same state at
+ * the same log index.
  */
 export class ReplicatedState {
   readonly members = new Members()
@@ -139,7 +140,7 @@ export class ReplicatedState {
   }
 }
 
-/** The id that tells whether a run has asked for the change. */
+/** The id of whoever asked for the change. `Runs.fence` refuses it if it belongs to an attempt that has ended. */
 function writerOf({ part, command }: LogCommand): string | undefined {
   if (part === 'rdd') return command.type === 'detach' ? command.job.jobId : undefined
   if (part !== 'dht' || isSlotCommand(command)) return undefined

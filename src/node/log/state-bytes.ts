@@ -1,6 +1,5 @@
 import { pack, unpack } from '../../base/index.ts'
 
-/** The size of each part's length prefix. */
 const LENGTH_BYTES = 4
 
 /** Concatenates a snapshot's parts, each with a length prefix. */

@@ -24,7 +24,10 @@ export const chaosFill = message({
   reply: z.object({}),
 })
 
-/** Injects the faults that `shoal chaos` requests into this peer. Each fault expires by itself. */
+/**
+ * Injects the network partitions and full disks that `shoal chaos` requests. Only a peer with `allowChaos` has one.
+ * Each fault expires by itself, so a client that dies cannot leave the peer broken.
+ */
 export class FaultInjector implements Disposable {
   /** The file system for the block store: the real one, except for the free space that it reports. */
   readonly fs: StoreFs

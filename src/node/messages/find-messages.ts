@@ -3,7 +3,7 @@ import { message } from '../../base/index.ts'
 
 const count = z.int().nonnegative()
 
-/** The JSON list at the start of the body of a `findFiles` reply. The schema is compiled, as the list may be long. */
+/** The JSON list that begins a `findFiles` reply, compiled as it may be long. `packed` marks an unsplittable file. */
 export const foundList = z.compile(
   z.array(
     z.object({
@@ -32,10 +32,7 @@ export const findFiles = message({
     undividedBlocks: count,
     /** Adds the first bytes of text, and the last ones of Parquet. */
     isSampled: z.boolean(),
-    /**
-     * The version of an earlier reply. If it is current, no file is read: there are no samples, and `packed`
-     * (unsplittable) is false.
-     */
+    /** The version of an earlier reply. If it is current, no file is read: no samples, and `packed` is false. */
     known: z.string().max(64).exactOptional(),
   }),
   reply: z.object({ version: z.string().max(64), listBytes: count }),

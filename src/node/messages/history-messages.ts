@@ -130,7 +130,7 @@ const placement = documented({
   ),
 })
 
-/** The locations of the partitions below some paths, from the peer's local state. Works without a leader. */
+/** The locations of the blocks below some paths, from the peer's local state. Works without a leader. */
 export const placedPartitions = message({
   name: 'node.placement',
   from: 'everyone',

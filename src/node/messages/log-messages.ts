@@ -22,7 +22,7 @@ export const commitOutput = message({
   reply: z.object({ files: z.number() }),
 })
 
-/** The same for files that tasks have named and staged in `directory`. It can add them to a directory that exists. */
+/** Atomically publishes the files that tasks have staged in `directory`. The target directory may exist already. */
 export const mergeOutput = message({
   name: 'node.output.merge',
   from: 'everyone',

@@ -1,7 +1,7 @@
 import { type RunRecord } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
 
-/** What follows from the record of a run. */
+/** Facts derived from a run's record. An attempt is *open* from its assignment to a peer until its end is logged. */
 
 type Attempt = RunRecord['attempts'][number]
 
@@ -10,7 +10,6 @@ export function attemptNumber(run: Pick<RunRecord, 'attempts' | 'earlierAttempts
   return (run.earlierAttempts ?? 0) + run.attempts.length
 }
 
-/** The attempt that a peer runs, or is about to. */
 export function openAttempt({ attempts }: Pick<RunRecord, 'attempts'>): Attempt | undefined {
   const last = attempts.at(-1)
   return last?.end === undefined ? last : undefined
@@ -41,7 +40,7 @@ export function loadOf(runs: Iterable<RunRecord>): Map<string, number> {
   return load
 }
 
-/** The run of a schedule that waits or runs. */
+/** The schedule's run that is waiting or running, if it has one. */
 export function openRunOf(name: string, runs: readonly RunRecord[]): RunRecord | undefined {
   return runs.find(run => run.isScheduled && run.name === name && run.status === 'running')
 }

@@ -24,14 +24,18 @@ export type RunsResult = { ok: true } | { ok: false; error: WireError }
 
 const stored = z.object({ runs: z.array(runRecord), schedules: z.array(scheduleRecord) })
 
-/** The mesh version from which progress counts. Until then, every peer must reach the state that one of 0.4.0 does. */
+/** The mesh version from which progress resets a run's failure counts. Before it, the rules of 0.4.0 apply. */
 export const PROGRESS_SINCE = 4
 /** Loops such as `mesh.newFiles` rename their records into this directory. */
 const CHECKPOINTS = '/tables/.checkpoints/'
 
 type NewRun = Pick<RunRecord, 'jobId' | 'name' | 'program' | 'isScheduled' | 'scheduledMs' | 'isBackfill'>
 
-/** The runs and schedules of submitted programs. The leader and the peers act on this state alone. */
+/**
+ * The runs and schedules of submitted programs, as part of `ReplicatedState`. A run is one execution of a program, and
+ * an attempt is one try at it on one peer. A run has at most one open attempt, and `fence` refuses the writes and jobs
+ * of all others, even if their processes are still alive.
+ */
 export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #runs = new Map<string, RunRecord>()
   #schedules = new Map<string, ScheduleRecord>()
@@ -59,7 +63,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     return [...this.#schedules.values()]
   }
 
-  /** @param id Of a writer, a session or a job. @returns the error for it, if it belongs to an attempt that is over */
+  /** Returns RUN_FENCED if this id of a writer, session or job belongs to an attempt that has ended. */
   fence(id: string | undefined): ShoalError | undefined {
     const owner = id === undefined ? undefined : attemptOf(id)
     if (owner === undefined) return undefined
@@ -118,7 +122,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     return undefined
   }
 
-  /** A paused schedule stays paused, and one with the same times keeps a due time that it has yet to make up. */
+  /** A paused schedule stays paused. If the timetable is unchanged, a run that is overdue stays due. */
   #setSchedule({ type: _type, nextMs, ...given }: CommandOf<'schedule'>): ShoalError | undefined {
     const known = this.#schedules.get(given.name)
     if (known === undefined && this.#schedules.size >= RUN_LIMITS.schedulesMax)
@@ -216,7 +220,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     this.#forgetOne()
   }
 
-  /** The name with the most runs loses its oldest, so a frequent schedule does not evict the history of a nightly one. */
+  /** Evicts the oldest run of the name with most runs, so that a frequent schedule does not displace a rare one. */
   #forgetOne(): void {
     const ended = this.list().filter(({ status }) => status !== 'running')
     if (ended.length <= RUN_LIMITS.historyMax) return
