@@ -7,7 +7,7 @@ import { moduleBeside } from '../base/process/module-url.ts'
 /** A Node flag that halves a child's module loading time. */
 export const QUICK_IMPORTS_FLAG = `--import=${new URL('../../bin/quick-imports.js', import.meta.url).href}`
 
-/** The pipe of the watch thread. The peer holds it open, and the thread writes to it when the process has too much memory. */
+/** The watch thread's pipe. The peer holds it open, and the thread writes to it when the memory limit is exceeded. */
 export const WATCH_DESCRIPTOR = 4
 
 const OOM_SCORE = '800'
@@ -32,7 +32,7 @@ export function raiseOomScore(): void {
   }
 }
 
-/** Has a thread kill this process group when its peer is gone, or when this process exceeds the resident memory. */
+/** Starts a thread that kills this process group when its peer is gone, or its resident memory exceeds the limit. */
 export function watchThisProcess(limitBytes: number): void {
   raiseOomScore()
   new Worker(moduleBeside(import.meta.url, 'watch-thread'), { workerData: limitBytes, execArgv: [] }).unref()

@@ -4,7 +4,10 @@ export const EXECUTOR = {
   warmUpAfterMs: 500,
   /** How long a cancelled task may take to stop before its worker is killed: enough to finish a slice of work. */
   cancelGraceMs: 200,
-  /** `cancelGraceMs` for a worker's first task with packages. If killed while loading them, it would lose to a speculative attempt in every job. */
+  /**
+   * `cancelGraceMs` for a worker's first task with packages. If it were killed while loading them, it would lose to a
+   * speculative attempt in every job.
+   */
   loadGraceMs: 30_000,
   /** How many workers may exit before starting a task. Then the task goes to another peer. */
   startTriesMax: 3,
@@ -22,14 +25,9 @@ export const EXECUTOR = {
   prefetchBytesMax: 1024 * 1024,
   /** The total size of all prefetches. */
   prefetchedBytesMax: 8 * 1024 * 1024,
-  /**
-   * How long a result waits for the leader to acknowledge the partitions that its task cached. Then it is sent anyway.
-   */
+  /** How long a result waits for the leader to acknowledge what its task cached. Then it is sent anyway. */
   cacheReportTimeoutMs: 1_000,
-  /**
-   * How long another peer may take to begin sending a cached partition. Then the next one is asked, or the partition is
-   * computed.
-   */
+  /** How long a peer may take to begin sending a cached partition. Then another is asked, or it is recomputed. */
   cacheFetchTimeoutMs: 5_000,
   /** How long sending a replica of a cached partition may make no progress. */
   copyTimeoutMs: 60_000,
@@ -37,10 +35,7 @@ export const EXECUTOR = {
   offerLingerMs: 25,
   /** The size of such a message, well below the limit of a message head. */
   offerBytesMax: 256 * 1024,
-  /**
-   * Results sent in a submission's reply are unacknowledged, so they are offered again after this if the job still
-   * runs.
-   */
+  /** A result in a submission's reply is not acknowledged. If its job still runs after this, it is offered again. */
   reofferAfterMs: 1_000,
   /** The initial backoff before a result is offered again to an unreachable requester. */
   offerRetryMs: 200,
@@ -77,9 +72,7 @@ export const LEADER_CALL = {
   retryMinMs: 50,
   /** The maximum backoff. */
   retryMaxMs: 1_000,
-  /**
-   * How long a peer waits for a leader before it fails with NO_QUORUM. It is short, so that callers learn of it soon.
-   */
+  /** How long a peer waits for a leader before it fails with NO_QUORUM. It is short, so that callers learn soon. */
   quorumWaitMs: 3_000,
   /** `quorumWaitMs` while a file is being stored, when giving up would discard the upload. */
   storingWaitMs: 10_000,
@@ -138,9 +131,7 @@ export const JOB_LEADER = {
 export const SESSION_FILES = {
   /** Each session has a directory below this one. */
   folder: '/.sessions',
-  /**
-   * Replicas of each local file and stream. If both are lost, the session's datasets fail; it still has the originals.
-   */
+  /** Replicas of each local file and stream. If both are lost, datasets fail, but the program has the originals. */
   replication: 2,
   /** The total size of one session's local files. Data that is read repeatedly belongs in the mesh. */
   localBytesMax: 64 * 2 ** 30,
@@ -156,9 +147,7 @@ export const SESSION_FILES = {
   closeTimeoutMs: 2_000,
   /** How often the leader scans for directories of unknown sessions. */
   sweepEveryMs: 30_000,
-  /**
-   * Consecutive scans before such a directory is removed. A session needs time to renew its lease with a new leader.
-   */
+  /** Consecutive scans before such a directory is removed, so that its session can reach a new leader first. */
   sweepsMin: 3,
 } as const
 
@@ -222,11 +211,9 @@ export const EVENT_READER = {
 
 /** A peer's copy of the replicated log and the namespace. */
 export const MESH_LOG = {
-  /** The heap that one file or directory takes on each peer, measured with single-partition files. */
+  /** The heap that one file or directory takes on each peer, measured with files of one block. */
   nameBytes: 530,
-  /**
-   * The fraction of the heap that the namespace may fill before creation fails. Snapshots and garbage need the rest.
-   */
+  /** The fraction of the heap that names may fill before creation fails. Snapshots and garbage need the rest. */
   namesHeapShare: 0.6,
   /** The timeout for the leader's election state. After it, the reply has only that of the queried peer. */
   whyTimeoutMs: 2_000,
@@ -246,9 +233,7 @@ export const REPORT = {
   linksMax: 64,
   /** Such links in one page of the reply, at up to 150 bytes each. */
   pageLinks: 4_000,
-  /**
-   * A link is slow if it is worse than its peer's median by this factor, and crosses one of the next two thresholds.
-   */
+  /** A link is slow if it is this many times worse than its peer's median, and crosses one of the next two limits. */
   slowFactor: 4,
   /** The throughput below which a link can count as slow. */
   slowBytesPerSecond: 2_000_000,
@@ -278,7 +263,7 @@ export const HISTORY = {
 export const PLACEMENT = {
   /** Paths in one request of `mesh.placement()`; more are refused. */
   pathsMax: 100,
-  /** Partitions in its answer. The others are counted. */
+  /** Blocks listed in its answer. The others are only counted. */
   placesMax: 800,
   /** Files and directories that one request may visit before its answer is truncated. */
   namesVisitedMax: 2_000,
@@ -336,13 +321,11 @@ export const PEER = {
   workerBytes: 128 * 1024 * 1024,
   /** Without a memory budget, worker heaps get 1/n of the machine's memory. */
   machineForHeaps: 2,
-  /**
-   * Tasks get 1/n of the machine's memory, by estimate and within those heaps: 512 MiB per worker at 2 GiB per core.
-   */
+  /** Tasks get an estimated 1/n of the machine's memory, within those heaps: 512 MiB per worker at 2 GiB per core. */
   machineForTasks: 4,
   /** Cached partitions get 1/n of the machine's memory: 256 MiB per worker at 2 GiB per core. */
   machineForCache: 8,
-  /** Sealed outputs get 1/n of the machine's memory before the oldest spill: 128 MiB per worker at 2 GiB per core. */
+  /** Sealed (stored) task outputs get 1/n of the machine's memory, then spill: 128 MiB per worker at 2 GiB per core. */
   machineForOutputs: 16,
   /** Broadcasts get 1/n of the machine's memory: 128 MiB per worker at 2 GiB per core. */
   machineForBroadcasts: 16,
@@ -386,10 +369,7 @@ export const DETACHED_DRIVER = {
   retryMs: 500,
   /** The retry delay for a result that has expired by the wall clock, but perhaps not in log time. */
   expireRetryMs: 60_000,
-  /**
-   * How many times per `ttlMs` of a retained result the leader logs `age-results`. A new leader counts from the last
-   * one.
-   */
+  /** How often per `ttlMs` of a retained result the leader logs `age-results`, from which a new leader counts. */
   agingsPerTtl: 100,
   /** The shortest interval between two such entries. */
   ageEveryMinMs: 1_000,

@@ -26,7 +26,7 @@ export const RUNS = {
   backfillMax: 1_000,
 } as const
 
-/** Limits of runs and schedules. They decide the outcome of log entries, so a change needs a new version of the mesh. */
+/** Limits of runs and schedules. They decide the outcome of log entries, so a change needs a new mesh version. */
 export const RUN_LIMITS = {
   /** Runs on one peer at a time. Others wait. */
   perPeerMax: 4,
@@ -34,9 +34,9 @@ export const RUN_LIMITS = {
   openMax: 500,
   /** Ended runs that the mesh remembers, with their output. */
   historyMax: 200,
-  /** Restarts in a row of a run that is interrupted and makes no progress. */
+  /** Consecutive restarts of a run that is interrupted and makes no progress. */
   restartsMax: 10,
-  /** An attempt of an unscheduled run that lasts this long ends a row of interruptions. */
+  /** An attempt of an unscheduled run that lasts this long resets the count of interruptions. */
   steadyMs: 600_000,
   /** The latest attempts that a run keeps, with their output. A run of 0.4.0 could have this many. */
   attemptsMax: 21,

@@ -2,8 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 
 /**
- * The ids of runs, which are executions of a submitted program. Every id that an attempt of a run makes up, for its jobs
- * and its writes, begins with the run and the attempt. That links jobs to their run, and lets the log fence old attempts.
+ * The ids of runs, which are executions of a submitted program. Every id that an attempt (one try at a run) generates
+ * for its jobs and writes begins with the run and the attempt. That links jobs to their run, and lets the log fence old
+ * attempts, that is, refuse their writes.
  */
 
 /** One execution of a submitted program. {@link currentRun} returns it. */
@@ -81,7 +82,7 @@ export function newSessionId(writer: string | undefined): string {
   return writer === undefined ? random.toString('hex') : writer + random.readUIntBE(0, ID_BYTES).toString(36)
 }
 
-/** The attempt that made up an id of a job, query, session or writer; undefined for the ids of other clients. */
+/** The attempt that generated an id of a job, query, session or writer; undefined for the ids of other clients. */
 export function attemptOf(id: string): AttemptId | undefined {
   const [, run, attempt] = /^([0-9a-f]{12})r(\d+)s/.exec(id) ?? []
   return run === undefined ? undefined : { runId: `${run}/0`, attempt: Number(attempt) }

@@ -5,8 +5,8 @@ import { workerData } from 'node:worker_threads'
 import { killGroup, WATCH_DESCRIPTOR } from './child-processes.ts'
 
 /**
- * Entry of the thread that kills a child process of a peer when its peer is gone, or when it exceeds its memory. The main thread cannot do
- * that, because its work may keep it busy.
+ * A thread in a peer's child process, started by `watchThisProcess`. It kills the process when the peer is gone or the
+ * memory limit is exceeded. The main thread cannot do that, because its work may keep it busy.
  */
 
 const CHECK_EVERY_MS = 100

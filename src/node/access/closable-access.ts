@@ -5,8 +5,8 @@ import type { MeshAccess } from './mesh-access.ts'
 const DISCONNECT_CODES = ['UNREACHABLE', 'CONNECTION_LOST', 'CANCELLED'] as const
 
 /**
- * Gives calls on a closed mesh a clear error instead of "peer unreachable". Closing too early is a common mistake: an
- * `await` is missing, and the `await using` block ends.
+ * Wraps the access of a `Mesh`, so that calls after `close()` fail with a clear error instead of "peer unreachable".
+ * Closing too early is a common mistake: an `await` is missing, and the `await using` block ends.
  */
 export class ClosableAccess {
   #isClosed = false
@@ -33,7 +33,6 @@ export class ClosableAccess {
     }
   }
 
-  /** Rejects all further calls. */
   close(): void {
     this.#isClosed = true
   }

@@ -7,13 +7,10 @@ const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANC
 export interface FailoverOptions extends AbortOptions {
   /** @default FAILOVER.triesMax */
   triesMax?: number
-  /** Additional error codes to retry on. */
   alsoRetryOn?: ErrorCode | readonly ErrorCode[]
 }
 
-/**
- * Retries an idempotent request with exponential backoff when its peer is lost. Retries use the newly attached peer.
- */
+/** Retries an idempotent request with exponential backoff when its peer is lost, through the newly attached peer. */
 export async function withFailover<T>(
   request: () => Promise<T>,
   { signal, triesMax = FAILOVER.triesMax, alsoRetryOn = [] }: FailoverOptions,

@@ -2,8 +2,8 @@ import type { AbortOptions, MessageType, PeerId, Reply, Transport } from '../../
 import type { Requester } from '../../rdd/index.ts'
 
 /**
- * How a requester reaches the mesh. A client goes through the peer that it is attached to; a program that embeds a
- * peer goes through that one. The clients for jobs and files work over both.
+ * How a requester, the program that calls actions, reaches the mesh. A client goes through the peer that it is attached
+ * to, and a program that embeds a peer goes through that one. `Mesh` and its parts work over both.
  */
 export interface MeshAccess {
   /** Set in a submitted program: the prefix of its ids (run-identity.ts). */

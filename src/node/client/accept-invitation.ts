@@ -42,7 +42,7 @@ export async function acceptInvitation(
   return { ...joined, accepted }
 }
 
-/** The identity in `folder` stays as long as the mesh may have recorded it as the user of the code. */
+/** Retains the identity in `folder` for a retry, because the mesh may have recorded it as the one user of the code. */
 async function redeemFrom(folder: string, invitation: Invitation, options: AbortOptions): Promise<Redeemed> {
   await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
     const reason = textOf(error)

@@ -17,7 +17,6 @@ import { CHANNEL_LIMITS } from '../../net/config.ts'
 const DISCOVER_AFTER_MS = 1_000
 /** How long a peer may take to list the other peers. */
 const DISCOVER_TIMEOUT_MS = 10_000
-/** How often the peer list is refreshed. */
 const DISCOVER_INTERVAL_MS = 60_000
 /** The initial backoff between discoveries while no other peer is known, and the client therefore cannot fail over. */
 const DISCOVER_RETRY_MS = 250
@@ -25,11 +24,9 @@ const DISCOVER_RETRY_MS = 250
 const PROBE_TIMEOUT_MS = 3_000
 /** The timeout of the second probe, which runs while other peers are dialled. */
 const SECOND_PROBE_TIMEOUT_MS = 30_000
-/** How many peers a client remembers. */
 const PEERS_MAX = 64
 /** The number of random peers that one search asks whether they have a leader. */
 const SEARCH_PEERS = 4
-/** How long such a search may take. */
 const SEARCH_TIMEOUT_MS = 2_500
 /** The pause after a search that found no better peer. Each search costs the mesh several handshakes. */
 const SEARCH_PAUSE_MS = 1_000
@@ -46,8 +43,9 @@ export interface AttachmentOptions {
 }
 
 /**
- * Tracks the peer that a client is attached to. It fails over to another one when that peer stops, disconnects or hangs,
- * is partitioned from the leader, or has a full disk.
+ * Chooses the *attached* peer, through which a client sends all its requests. `openAccess` consults it before each
+ * call, and reports errors to it. It fails over to another peer when that one stops, disconnects, hangs, is cut off
+ * from the leader or has a full disk.
  */
 export class Attachment implements Disposable {
   readonly #transport: AttachmentOptions['transport']
@@ -111,8 +109,8 @@ export class Attachment implements Disposable {
   }
 
   /**
-   * As `peer`, for calls that may not be repeated. A peer drops a client whose program has blocked or slept for minutes, and
-   * the client may not have noticed yet.
+   * Like `peer`, for calls that cannot be retried. It probes the peer from time to time, because a peer drops a client
+   * that has blocked or slept for minutes, and the client may not have noticed yet.
    */
   async checkedPeer(): Promise<PeerId> {
     if (Date.now() - this.#checked.atMs >= CHANNEL_LIMITS.clientRestLimitMs / 2)
@@ -287,9 +285,7 @@ export class Attachment implements Disposable {
     }
   }
 
-  /**
-   * The addresses of a random sample of other peers. Those that the attached peer considers dead may reach the leader.
-   */
+  /** The addresses of a random sample of other peers. Even those that seem dead from here may reach the leader. */
   #others(): (readonly string[])[] {
     const discovered = new Set(this.#discovered.flat())
     const given = this.#seeds.filter(address => !discovered.has(address)).map(address => [address])

@@ -43,8 +43,8 @@ export interface ClientOptions {
 }
 
 /**
- * Attaches to a mesh as a client. A client stores nothing and is not a member. The peer that it is attached to relays
- * for it, and when that peer is gone or cut off from the leader, another one does.
+ * Connects to a mesh as a client, which stores nothing and is not a member; every kind of client starts here. One peer,
+ * the *attached* peer, relays its requests. If that peer is gone or cut off from the leader, another one takes over.
  * @throws UNREACHABLE when none of the peers answers, NOT_ADMITTED when the secret is wrong
  */
 export async function openAccess(
@@ -192,7 +192,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
         attachment.onError(asked, error)
         await leaveIfLeaderless(asked, error, options?.signal)
         if (!isDiskFull(asked, error) || attachment.current().peer === asked) throw error
-        // The client has moved, and callers repeat a request after this code.
+        // The client has left the peer whose disk is full. This code makes callers retry through the new one.
         throw new ShoalError('CONNECTION_LOST', { peer: asked }, error.message, { cause: error })
       }
     },

@@ -1,11 +1,10 @@
 import { slowdown } from '../../base/index.ts'
 import { dialFirst } from '../../net/client.ts'
 
-/** How long a peer may take to answer a dial. */
 const DIAL_TIMEOUT_MS = 5_000
 /** The delay before the next address is dialled in parallel. It allows for a live peer on a busy machine. */
 const NEXT_PEER_MS = 1_500
-/** For how many later addresses a dial stays open. */
+/** A dial stays open while at most this many later addresses are tried. */
 const OVERLAP_MAX = 16
 
 /**

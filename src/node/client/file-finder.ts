@@ -8,12 +8,15 @@ import { findFiles, foundList } from '../messages/find-messages.ts'
 import { type SearchResult, type MeshFile, type Sample, type Search } from './file-search.ts'
 
 const MIB = 2 ** 20
-/** About a million files. A string cannot be much longer. */
+/** Enough for about a million files. The list is parsed as one string, which cannot be much longer. */
 const REPLY_BYTES_MAX = 500 * MIB
 /** Longer than the mesh needs to find a new leader. */
 const TIMEOUT_MS = 30_000
 
-/** Finds the files of a path with one request to the attached peer, and caches what it has read of them. */
+/**
+ * Resolves a path or pattern to its files for `MeshFiles`, with one request to the attached peer. The list is always
+ * fetched anew. Only facts about content are cached, by file version, such as *samples* (the first and last bytes).
+ */
 export class FileFinder {
   readonly #files: FileClient
   readonly #access: Pick<MeshAccess, 'callAttached'>

@@ -17,7 +17,10 @@ import { expandPattern } from '../files/tree.ts'
 import { needsSpans, recordBlocks, tooLongLine } from './record-blocks.ts'
 import { findFiles } from '../messages/find-messages.ts'
 
-/** Resolves a path to its files. This takes many small requests, so it runs on the peer, which calls itself. */
+/**
+ * Resolves a path or pattern to its files, with their blocks and holders. That takes many small requests, so the
+ * attached peer does it for `FileFinder` and calls itself. One read barrier makes all earlier writes visible.
+ */
 
 /** Concurrent lookups. With them, a directory of thousands of files takes a second instead of a minute. */
 export const FIND_CONCURRENCY = 16
@@ -58,7 +61,7 @@ export interface SearchResult {
   /** Changes with the names and the content of the files, and not with their holders. */
   version: string
   files: MeshFile[]
-  /** By the index of the file. */
+  /** One entry for each of `files`, if it was sampled. */
   samples: (Sample | undefined)[]
 }
 

@@ -67,7 +67,10 @@ export interface DrainOptions extends AbortOptions {
   forGood?: boolean
 }
 
-/** The file system and the admin operations, without the RDD code. `Mesh` delegates to it, and documents the methods. */
+/**
+ * A client for files and administration, without the RDD code, so that CLI commands start quickly. `Mesh` delegates to
+ * it, and documents the methods. Idempotent requests are retried through another peer if the attached one is lost.
+ */
 export class MeshControl implements AsyncDisposable {
   readonly fs: FileSystem
   readonly #access: MeshAccess

@@ -39,7 +39,11 @@ import { meshVersions } from './mesh-versions.ts'
 
 type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
 
-/** Resolves the input files of datasets, and stages and commits their output. */
+/**
+ * Gives RDDs and SQL their access to the mesh's files; each `Mesh` has one. It resolves input paths to the blocks of
+ * one version of each file, and first uploads local (`file:`) inputs. It commits the output of a save with one log
+ * entry, so readers see all of it or none.
+ */
 export class MeshFiles implements FileResolver {
   readonly store: MeshStore
   readonly versionsOf = async (path: string) =>

@@ -9,11 +9,15 @@ import { unlessMissing } from '../files/tree.ts'
 
 /** Files are read into memory. */
 const FILE_BYTES_MAX = 256 * 2 ** 20
-/** A peer answers a watch well within `timeoutMs`. One of 0.4.0 cannot, so a pause stands in. */
+/** A peer answers a watch well within `timeoutMs`. Peers of 0.4.0 have no watches, and are polled instead. */
 const WAITS = { timeoutMs: 20_000, fallbackMs: 3_000, sessionPollMs: 250 } as const
 
+/**
+ * Reads, writes and watches the small metadata files of SQL in the mesh: table logs, the catalog and checkpoints. They
+ * get it as `MeshFiles.store`, and rely on each `put` and `rename` being atomic.
+ */
 export class MeshStore implements FileStore {
-  /** Ends the calls that wait. */
+  /** Aborting it ends all calls of `watch`. */
   readonly closed = new AbortController()
   readonly #files: FileClient
   readonly #access: MeshAccess

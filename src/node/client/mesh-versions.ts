@@ -8,7 +8,7 @@ import { isInternalPath } from '../files/internal-paths.ts'
 import { unlessMissing } from '../files/tree.ts'
 import { FIND_CONCURRENCY, visibleFiles } from './file-search.ts'
 
-/** A stamp is the file's id. Unfinished writes are not in the namespace. */
+/** Detects new and changed files in the mesh. A file's id serves as its stamp, which changes when it is replaced. */
 export function meshVersions(client: FileClient): FileVersions {
   return {
     async list(pattern, { changed, ...options }) {
@@ -50,8 +50,8 @@ async function entriesOf(
 }
 
 /**
- * A hash of the blocks' hashes, which the log has, and then the blocks' sizes. A file that may be the known one in
- * other blocks is read, and hashed along the known boundaries.
+ * A digest of the content: a hash of the block hashes in the log, followed by the block sizes. If the file has the
+ * known size but other block boundaries, it is read and hashed along the known ones, so that the digests compare.
  */
 async function digestOf(
   client: FileClient,

@@ -10,7 +10,7 @@ import {
   type ReadOptions,
 } from '../../dht/client.ts'
 
-/** How far each step searches past a seam for the end of its record. A longer record merges the two partitions. */
+/** How far to search past a seam (a block boundary inside a record). A longer record joins the two input splits. */
 const SEARCH_BYTES = [16 * 1024, 1024 * 1024]
 const SEARCHES_AT_ONCE = 8
 
@@ -53,7 +53,7 @@ export async function recordBlocks(
   })
 }
 
-/** Small appended blocks are read together, except for a first block that is large enough for a worker to read from its own disk. */
+/** Small appended blocks share a span, except a first block that is large enough to be read from a local disk. */
 function sharesSpan(before: PartitionPlace | undefined, { tail, seam }: PartitionPlace): boolean {
   if (tail !== true || before?.tail !== true) return false
   return before.index > 0 || before.bytes <= SMALL_BLOCK_BYTES || seam !== undefined

@@ -42,7 +42,8 @@ const RUN_AGAIN =
   'The mesh works and your key file opens it, but so may the old key: run `shoal key rotate` again'
 
 /**
- * Replaces the key of a running mesh and of the caller's key file. After an interruption at any point, all peers still
+ * Replaces the key of a running mesh and in the caller's key file, for `shoal key rotate`. All peers first accept the
+ * new key, then dial with it, and finally retire the old one. After an interruption at any point, they therefore still
  * accept each other and the key in that file.
  * @throws ROTATION_FAILED, LOCAL_FILE when the key file cannot be replaced, CONFIG_INVALID for an unknown member
  */

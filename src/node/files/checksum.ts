@@ -15,10 +15,7 @@ export interface FileChecksum {
   sizeBytes: number
 }
 
-/**
- * Computes a checksum of the content, independent of partitioning, replication and name. The log stores it for a
- * single-partition file. A larger file is read in full.
- */
+/** Computes the SHA-256 of a file's content. The log has it for a file of one block; a larger file is read in full. */
 export async function checksumOf(
   files: Pick<FileClient, 'locate' | 'get'>,
   path: string,

@@ -19,6 +19,11 @@ import { withoutCollisions } from './local-names.ts'
 import { writeSmall } from './small-local-file.ts'
 import { walkTree } from './tree.ts'
 
+/**
+ * Downloads files and directories for `FileSystem`, `shoal fs get` and `shoal fs sync`. Each file is written to a
+ * temporary *draft* and then renamed, so its final name never shows partial content.
+ */
+
 /** The options of `fs.download`. */
 export interface DownloadOptions extends ReadOptions {
   /** Replaces existing local files. @default false */
@@ -82,7 +87,7 @@ export async function downloadFile(
   return resumedAt > 0 ? { path, local, bytes: sizeBytes, resumedAt } : { path, local, bytes: sizeBytes }
 }
 
-/** Whether a local file consists of these partitions. False if it cannot be read. */
+/** Whether a local file consists of these blocks. False if it cannot be read. */
 export async function hasContent(
   local: string,
   partitions: readonly { bytes: number; sha256: string }[],
@@ -100,7 +105,7 @@ export async function hasContent(
   }
 }
 
-/** Truncates a partial download to its whole, verified partitions. @returns the remaining size */
+/** Truncates a partial download to its whole, verified blocks. @returns the remaining size */
 async function truncateToVerified(draft: string, partitions: readonly PartitionPlace[]): Promise<number> {
   const size = await stat(draft).then(
     found => found.size,
@@ -115,7 +120,7 @@ async function truncateToVerified(draft: string, partitions: readonly PartitionP
   return good
 }
 
-/** The byte length of the longest prefix of `partitions` whose checksums match the source. */
+/** The length in bytes of the longest prefix of the blocks whose checksums match the source. */
 export async function matchingBytes(
   source: AsyncIterable<Uint8Array>,
   partitions: readonly { bytes: number; sha256: string }[],
@@ -156,8 +161,8 @@ export interface TreeDownloadOptions extends DownloadOptions {
 }
 
 /**
- * Downloads a directory recursively, creating the local one. For `/`, the trash is skipped. Of names that the local disk
- * cannot tell apart, all but the first fail.
+ * Downloads a directory recursively, creating the local one. For `/`, the trash is skipped. Of names that the local
+ * disk cannot tell apart, all but the first fail.
  */
 export async function downloadTree(
   files: FileClient,

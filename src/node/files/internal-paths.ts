@@ -4,7 +4,7 @@ import { normalisePath } from '../../dht/client.ts'
 const INTERNAL = /^(?:\/\.(?:trash|snapshot)\/[^/]+)*\/\.(?:jobs|packages|sessions|leases)(?:\/|$)/
 
 /**
- * Whether a path is in a directory where the mesh keeps the plans, packages and temporary files of programs, or in its
+ * Whether a path is in a directory where the mesh stores the plans, packages and temporary files of programs, or in its
  * copy in the trash or a snapshot. @throws INVALID_PATH
  */
 export function isInternalPath(path: string): boolean {

@@ -7,7 +7,6 @@ import { finished } from 'node:stream/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
 
-/** The size of one read. */
 const CHUNK_BYTES = 256 * 1024
 /** The size of the write buffer. */
 const QUEUED_BYTES = 2 ** 20
@@ -80,8 +79,8 @@ export async function mapBlocking<Item, Result>(
 }
 
 /**
- * Reads a small file synchronously. Returns undefined unless it is a stable regular file of this size; use `readLocal`
- * then.
+ * Reads a small file synchronously. Returns undefined unless it is a regular file of this size that did not change
+ * meanwhile; use `readLocal` then.
  */
 export function readSmallLocal(path: string, sizeBytes: number): Uint8Array | undefined {
   try {
@@ -154,7 +153,7 @@ export async function writeLocal(
 /** Longest name of a file on the disks of Linux, macOS and Windows. */
 const NAME_BYTES_MAX = 255
 
-/** The temporary file `NAME.MARK.part` beside `path`. A long NAME is truncated to fit the length limit. */
+/** The path of a *draft*, the temporary file `NAME.MARK.part` beside `path`. A long NAME is truncated to fit. */
 export function draftOf(path: string, mark: string): string {
   const ending = `.${mark}.part`
   const name = Buffer.from(basename(path))

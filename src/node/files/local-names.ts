@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
 import { localFailure } from './local-file.ts'
 
-/** Gives two relative paths the same key if a disk takes them for the same file. */
+/** Gives two relative paths the same key if the disk treats them as the same file. */
 export type KeyOf = (path: string) => string
 
 /**
@@ -32,7 +32,7 @@ function folded(path: string): string {
     .replace(/\p{Default_Ignorable_Code_Point}|[. ]+(?=\/|$)/gu, '')
 }
 
-/** Maps each name that the disk takes for an earlier one to that one. */
+/** Creates the names on disk, and maps each that collides with an earlier name to that name. */
 async function probe(folder: string, names: Iterable<string>): Promise<Map<string, string>> {
   const aliases = new Map<string, string>()
   const directory = await mkdtemp(join(folder, '.shoal-names-'))

@@ -67,7 +67,7 @@ export async function localNames(path: string, limit: number, startAfter = ''): 
   }
 }
 
-/** Adds advice to the NOT_FOUND of a path that is on this machine, but not in the mesh. Spark in local mode would read it. */
+/** Adds advice to NOT_FOUND if the path exists on this machine, where Spark in local mode would have read it. */
 export async function withLocalAdvice<T>(path: string, search: Promise<T>): Promise<T> {
   return await search.catch((cause: unknown) => {
     if (!hasCode(cause, 'NOT_FOUND') || !existsSync(unescapeGlob(path))) throw cause

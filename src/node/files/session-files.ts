@@ -42,10 +42,7 @@ export interface LocalProgress {
 
 export interface SessionFilesOptions {
   session: string
-  /**
-   * Called when the first file is stored. From then on the session's lease must be renewed as long as this process
-   * lives.
-   */
+  /** Called before anything is stored. From then on, the session's lease must be renewed while the process lives. */
   onStored: () => void
   onProgress?: ((progress: LocalProgress) => void) | undefined
 }
@@ -58,8 +55,9 @@ interface Upload {
 }
 
 /**
- * The temporary files of one session: local files that datasets read (uploaded once per version), stream elements, and
- * stored query results. Their directory is removed when the session closes, or by the leader if that fails.
+ * Stores the temporary files of a session (the lifetime of one `Mesh`) for `MeshFiles`: local files that datasets read,
+ * elements of streams, and query results. Each version of a local file is uploaded once per format. The directory is
+ * removed when the session closes, or else by the leader's `SessionSweeper`.
  */
 export class SessionFiles {
   readonly #files: FileSystem
@@ -103,7 +101,7 @@ export class SessionFiles {
     return `${this.folder}/result-${this.#stored++}`
   }
 
-  /** Removes such a directory early. If that fails, it goes with the session. */
+  /** Removes a directory from `newResultPath` early. If that fails, it is removed with the session. */
   discard(path: string): void {
     if (!this.#isClosed) void this.#remove(path)
   }

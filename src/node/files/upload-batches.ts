@@ -18,17 +18,14 @@ export interface SmallUpload {
 export interface BatchedUpload<File> {
   /** Files in flight. @default four batches, so that disks, log and network overlap */
   parallel: number | undefined
-  /** The same for files that are uploaded individually. */
+  /** Files in flight among those that are uploaded individually. */
   parallelAlone: number
   signal: AbortSignal | undefined
   /** Reads the contents of a batch. Undefined marks a file to upload individually. */
   read: (batch: readonly File[], signal: AbortSignal) => Promise<(Uint8Array | undefined)[]>
   optionsOf: (file: File) => ClientPutOptions
   onStored: (file: File, reply: PutReply) => void
-  /**
-   * Uploads a file that its batch did not. @param failed The cause, if known. After a lost connection the file may
-   * exist.
-   */
+  /** Uploads a file that its batch did not. `failed` is the cause; after a lost connection the file may exist. */
   alone: (file: File, signal: AbortSignal, failed?: unknown) => Promise<void>
 }
 
@@ -36,7 +33,10 @@ const BATCHES_PARALLEL = 4
 /** These errors of a batch may be due to a single file, so its files are retried individually. */
 const REFUSALS = ['BAD_MESSAGE', 'TOO_LARGE'] as const
 
-/** Uploads small files, many per request. */
+/**
+ * Uploads small files for `uploadTrees` and `copyTree`, many per request. Each file ends in either `onStored` or
+ * `alone`, which uploads it individually, so one bad file does not fail its batch.
+ */
 export async function uploadInBatches<File extends SmallUpload>(
   client: FileClient,
   files: Iterable<File> | AsyncIterable<File>,

@@ -48,7 +48,7 @@ const RESUMABLE_BYTES_MIN = 2 ** 20
 
 /**
  * Uploads a local file, which becomes visible atomically. If the receiving peer dies or the mesh briefly has no leader,
- * the upload resumes at the first missing partition. A source that can be read only once is not retried.
+ * the upload resumes at the first missing block. A source that can be read only once is not retried.
  * @param failed The error of a first attempt that the caller has made.
  * @throws as `FileClient.put` does, LOCAL_FILE
  */
@@ -101,7 +101,7 @@ export async function uploadFile(
           return { path, ...there, unchanged: true }
         }
       }
-      // The stored partitions may have been dropped meanwhile, or another process may continue them.
+      // The stored blocks may have been dropped meanwhile, or another process may continue them.
       const isRetryable =
         RETRYABLE.some(code => hasCode(error, code)) || (isResumable && hasCode(error, 'LEASE_LOST'))
       if (!isRetryable || tries >= TRIES_MAX) throw error
@@ -111,7 +111,7 @@ export async function uploadFile(
   }
 }
 
-/** The partitions of an interrupted upload that the mesh has, and that equal the local file. */
+/** The blocks of an interrupted upload that the mesh has, and that match the local file. */
 interface Stored {
   blocks: number
   bytes: number
@@ -135,7 +135,7 @@ async function storedOf(
   }))
   const bytes = run.reduce((sum, block) => sum + block.bytes, 0)
   if (bytes === 0) return NOTHING
-  // All partitions must match, because a difference would shift the boundaries of the later ones.
+  // All blocks must match, because a difference would shift the boundaries of the later ones.
   const matched = await matchingBytes(openAt(0), run)
   return matched === bytes ? { blocks: run.length, bytes } : NOTHING
 }

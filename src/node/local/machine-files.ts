@@ -5,7 +5,7 @@ import { LocalFiles, type FileVersions, type FoundFile, type ListOptions } from 
 import { localFailure } from '../files/local-file.ts'
 import { isLocalPath, localFiles, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
 
-/** Adds `file:` paths to the files in memory. They are read whole when they are resolved, where a mesh uploads them. */
+/** Lets `createLocal()` read `file:` paths. Where a mesh would upload such files, this loads them into memory. */
 export class MachineFiles extends LocalFiles {
   override async resolveFiles(paths: readonly string[], { signal }: AbortOptions = {}): Promise<FoundFile[]> {
     const found: FoundFile[][] = []
