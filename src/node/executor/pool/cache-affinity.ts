@@ -2,7 +2,7 @@ import { cachedBlockId, type CacheKey, type TaskInput } from '../../../rdd/index
 
 type Reads = Pick<TaskInput, 'holders'>
 
-/** Tracks which worker last read each cached partition, since it may still have a local copy. */
+/** Tells `TaskPlacement` which worker last read each cached partition, since it may still have a local copy. */
 export class CacheAffinity {
   /** The last reader of each partition that this peer caches. */
   readonly #readers = new Map<string, number | undefined>()

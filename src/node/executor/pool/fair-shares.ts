@@ -21,12 +21,12 @@ interface Usage {
 }
 
 /**
- * Decides which program gets a free worker: the one with the fewest busy workers, and among those the one with the
- * least recent usage. Usage is time, so many short tasks may follow a long one of another program. Part of `PoolMachine`.
+ * Decides for `PoolMachine` which program gets a free worker: the one with the fewest busy workers, and among those the
+ * one with the least recent usage. Usage is time, so many short tasks may follow a long one of another program.
  */
 export class FairShares<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
-  /** By session. */
+  /** By the program's session. */
   readonly #usage = new Map<string, Usage>()
   /** The duration of all ended tasks, per slot. */
   #workedMs = 0

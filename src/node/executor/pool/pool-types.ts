@@ -25,7 +25,6 @@ export type PoolEvent<Task> =
   | { type: 'turn-ended' }
   /** Starts a worker ahead of the first task, because start-up takes longer than most tasks. */
   | { type: 'warmed-up' }
-  /** The worker has finished loading. */
   | { type: 'ready'; worker: number }
   /** The worker starts no more tasks, and must be killed. */
   | { type: 'retiring'; worker: number }
@@ -49,13 +48,13 @@ export type PoolEvent<Task> =
   | { type: 'closed' }
 
 export type PoolEffect<Task> =
-  /** `isLarge`: with the memory of all workers. */
+  /** `isLarge`: the worker gets the memory of all workers. */
   | { type: 'start'; worker: number; isLarge: boolean }
   /** The tasks belong to one job, and run in order. */
   | { type: 'run'; worker: number; tasks: readonly [Task, ...Task[]] }
   /** Another program waits. Batches that outlast this time slice are recalled. */
   | { type: 'start-slice' }
-  /** A program without a worker waits. If the running tasks outlast this timer, it gets the extra slot. */
+  /** A program without a worker waits. If the running tasks outlast this timer, it may use one extra worker. */
   | { type: 'start-wait' }
   | { type: 'take-back'; worker: number }
   /** Stops a started task. The worker is killed if the task still runs after `graceMs`. */

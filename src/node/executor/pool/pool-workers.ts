@@ -37,7 +37,10 @@ export interface Worker<Task> {
   state: 'open' | 'asked' | 'closed'
 }
 
-/** The state of a pool's workers, and the commands to them. Part of `PoolMachine`. */
+/**
+ * The workers as `PoolMachine` sees them. Each method that commands a worker updates its state and emits the effect. A
+ * slot is the right to run one task; there may be more workers than slots, since idle ones stay alive for reuse.
+ */
 export class PoolWorkers<Task extends PoolTask> {
   /** How many may run at once, not counting the extra slot. */
   readonly slots: number

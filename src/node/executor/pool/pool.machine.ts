@@ -6,8 +6,9 @@ import { partitioned, WaitingTasks } from './waiting-tasks.ts'
 import { FairShares } from './fair-shares.ts'
 
 /**
- * Follows the tasks of a peer from their arrival to their end, through cancellations, recalls and the exits of workers.
- * After each event, `TaskPlacement` decides what runs where.
+ * The pure state machine behind `WorkerPool`. It follows each task through cancellations, worker exits and recalls,
+ * which take back the unstarted tasks of a batch (the tasks sent to a worker together). A task is always in exactly one
+ * queue or batch until it ends. After each event, `TaskPlacement` decides what runs where.
  */
 export class PoolMachine<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>

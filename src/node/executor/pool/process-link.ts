@@ -39,15 +39,14 @@ export interface ProcessLinkOptions {
   onBusy(isBusy: boolean): void
   /** The worker requests a new total of task memory. */
   onMemoryRequest(bytes: number): boolean
-  /** Reports the process's resident set size. */
   onResident(bytes: number): void
   /** Reports the process's cumulative CPU time. */
   onCpuTime(ms: number): void
 }
 
 /**
- * The link to a worker process. One pipe carries messages. The other leads to its watchdog thread, which replies even
- * while a task blocks the main thread.
+ * Connects a `WorkerHandle` to a worker process. One pipe carries messages, and the other leads to the watchdog thread,
+ * which replies even while a task blocks the process. When the process exits, the link diagnoses why.
  */
 export class ProcessLink implements WorkerLink {
   readonly filePrefix: string
@@ -206,7 +205,6 @@ export class ProcessLink implements WorkerLink {
   }
 }
 
-/** The evidence for why a worker process exited. */
 export interface DeadProcess {
   exitCode: number | null
   signal: NodeJS.Signals | null

@@ -1,6 +1,6 @@
 import type { TaskOutcome } from '../../../rdd/index.ts'
 
-/** Cumulative task counters of a peer. */
+/** Counts what the tasks of a `WorkerPool` have done since the peer started, for its metrics. */
 export class TaskCounters {
   /** Attempts, by how they ended. */
   readonly outcomes = { done: 0, failed: 0, cancelled: 0, 'fetch-failed': 0, 'worker-died': 0 }

@@ -8,7 +8,7 @@ import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
 export interface RunningTask {
   jobId: string
   input: TaskInput
-  /** The locations for `input.shuffles`. They stay with the peer, which fetches for the worker. */
+  /** Where the map outputs of `input.shuffles` are. The worker never sees this, because the peer fetches for it. */
   locations?: readonly ShuffleLocations[]
   /** @default the peer's own */
   environment?: WorkerEnvironment | undefined
@@ -32,7 +32,7 @@ export interface AssignedTasks {
 export interface TaskHostEvents {
   /** The worker has finished loading, and starts its batch. */
   onReady(): void
-  /** Fires for each task of the batch, in order. */
+  /** Fires for each task of the batch (the tasks of one `run`), in order. */
   onEnded(outcome: TaskOutcome): void
   /** The worker starts no more tasks and must be killed, for example because its state may be corrupt. */
   onRetiring(): void

@@ -17,12 +17,12 @@ import type { FairShares } from './fair-shares.ts'
 const OVERTAKES_MAX = 32
 
 /**
- * Assigns a peer's tasks to its workers. Tasks are sent in batches, because a message costs more than a tiny task.
- * Durations vary a thousandfold, so idle workers steal tasks that others have not started. A worker serves one runtime
- * environment. Idle workers of other environments stay alive, so that two alternating programs do not restart them.
+ * Assigns waiting tasks to workers for `PoolMachine`. Tasks are sent in batches, because a message costs more than a
+ * tiny task. Durations vary a thousandfold, so a batch is recalled if an idle worker could start its remaining tasks. A
+ * worker serves one runtime environment, and stays alive when idle, so that alternating programs do not restart it.
  *
- * Tasks that need resources have dedicated workers for each set of labels. Such a worker is idle whenever its resources
- * are free, so the next task reuses it and its loaded model.
+ * Tasks that need custom resources have dedicated workers for each set of labels, such as `gpu`. Such a worker is idle
+ * whenever its resources are free, so the next task reuses it and its loaded model.
  */
 export class TaskPlacement<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
@@ -31,7 +31,7 @@ export class TaskPlacement<Task extends PoolTask> {
   readonly #batchMax: number
   /** Tasks that led a preempted batch. If they come back they go singly, so that even a slow worker makes progress. */
   readonly #preempted = new WeakSet<Task>()
-  /** Since the last worker was started. */
+  /** How many batches have overtaken a task since the last worker was started. */
   #overtakes = 0
 
   constructor(
@@ -115,9 +115,7 @@ export class TaskPlacement<Task extends PoolTask> {
     this.#workers.assign(worker, [next])
   }
 
-  /**
-   * Starts a worker for the task. At the limit, kills the least recently used worker of another environment instead.
-   */
+  /** Starts a worker for the task. At the limit, kills the longest idle worker of another environment instead. */
   #startFor(task: Task, slots = this.#workers.slots): Worker<Task> | undefined {
     const [serving, others] = partitioned(this.#workers.all, worker => serves(worker, task))
     if (this.#workers.all.filter(isBusy).length >= slots || serving.length >= slots) return undefined
@@ -146,7 +144,7 @@ export class TaskPlacement<Task extends PoolTask> {
     }
   }
 
-  /** Returns the next task. One with an idle worker may overtake one that would replace a worker, except a program's first. */
+  /** A task with an idle worker may overtake one that would replace a worker, unless that is its program's first. */
   #nextInQueue(): Task | undefined {
     if (this.#waiting.urgent.length > 0) return this.#waiting.urgent[0]
     if (this.#workers.hasFreeSlot) this.#waiting.queue = this.#shares.ordered(this.#waiting.queue)
@@ -202,7 +200,7 @@ export class TaskPlacement<Task extends PoolTask> {
 
   /** Work stealing: recalls the longest batch that an idle worker could start on. */
   #steal(): void {
-    // Recalled tasks would queue behind one that waits for a worker, return as the same batch, and be recalled for ever.
+    // Recalled tasks would queue behind one that waits for a worker, be assigned as before, and be recalled for ever.
     if (this.#next !== undefined) return
     // One recall at a time, since it may return enough tasks for all idle workers.
     if (!this.#workers.hasFreeSlot || this.#workers.all.some(({ state }) => state === 'asked')) return

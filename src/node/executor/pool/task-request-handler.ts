@@ -8,7 +8,10 @@ import type { WorkerServices } from './worker-services.ts'
 /** Made once: an error with its stack for each task would cost more than a trivial task does. */
 const TASK_ENDED = new ShoalError('CANCELLED', { what: 'streams of an ended task' })
 
-/** Serves the requests of one running task on the peer's side. */
+/**
+ * Serves a running task's requests for blocks, shuffle buckets, cache space and saved output, on the peer's side.
+ * `WorkerHandle` creates one for each task. Writes stay in order, and `end` releases the streams and reservations.
+ */
 export class TaskRequestHandler {
   readonly task: RunningTask
   readonly #services: WorkerServices
@@ -29,7 +32,6 @@ export class TaskRequestHandler {
     this.#streams = new TaskStreams(post)
   }
 
-  /** Cancels the task's input streams. */
   stop(): void {
     this.#streams.end(new ShoalError('CANCELLED', { what: `task of ${this.task.jobId}` }))
   }

@@ -11,7 +11,10 @@ interface Stream {
 
 type Post = (message: ToWorker) => void
 
-/** The input streams of one running task, with credit-based flow control towards the worker. */
+/**
+ * Streams a task's input from `TaskRequestHandler` to the worker's `StreamInbox`. A stream pauses when it runs out of
+ * credit, which the worker returns as it consumes bytes, so a slow task cannot make either side buffer without bound.
+ */
 export class TaskStreams {
   readonly #post: Post
   /** By the id that the worker assigned. */
@@ -47,7 +50,6 @@ export class TaskStreams {
     }
   }
 
-  /** Adds credit for bytes that the worker has consumed. */
   credit(id: number, bytes: number): void {
     const stream = this.#streams.get(id)
     if (stream === undefined) return

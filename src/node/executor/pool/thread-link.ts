@@ -18,7 +18,10 @@ export interface ThreadLinkOptions {
   oldSpaceMb: number
 }
 
-/** The link to a worker thread. It shares its control cells with the peer, and buffers are transferred. */
+/**
+ * Connects a `WorkerHandle` to a worker thread. Batches are closed and tasks stopped through shared memory, which works
+ * while a task blocks the thread. It kills a thread whose heap grows too large, before V8 aborts the whole peer.
+ */
 export class ThreadLink implements WorkerLink {
   readonly filePrefix: string
   readonly #events: WorkerLinkEvents

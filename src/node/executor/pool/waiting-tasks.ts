@@ -2,7 +2,10 @@ import { invariant, resourcesFit, resourcesSum, type Resources } from '../../../
 import type { PoolTask } from './pool-types.ts'
 import { isBusy, type PoolWorkers } from './pool-workers.ts'
 
-/** Unassigned tasks, grouped by what they wait for, and the resources in use. Part of `PoolMachine`. */
+/**
+ * The tasks of `PoolMachine` that have no worker yet, in one queue for each thing that they can wait for. It also
+ * grants custom resources, such as GPUs, and never more than the peer has.
+ */
 export class WaitingTasks<Task extends PoolTask> {
   /** Tasks that wait for resources. Those in the other lists have theirs. */
   blocked: Task[] = []

@@ -1,8 +1,8 @@
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 
 /**
- * Tracks the LRU cache of broadcasts in one worker. The peer decides on evictions, so that a broadcast cannot be
- * evicted between a task's dispatch and its start.
+ * Tracks the LRU cache of broadcasts in one worker, for its `WorkerHandle`. The peer decides on evictions, so that a
+ * broadcast cannot be evicted between a task's dispatch and its start.
  */
 export class WorkerBroadcasts {
   readonly #bytesMax: number

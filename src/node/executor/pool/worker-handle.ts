@@ -12,7 +12,6 @@ import type { WorkerServices } from './worker-services.ts'
 const MIB = 2 ** 20
 
 export interface WorkerHandleOptions {
-  /** Starts the worker. */
   start: (events: WorkerLinkEvents) => WorkerLink
   /** Encoded bytes of broadcasts that stay in the worker between tasks. */
   broadcastBytes: number
@@ -21,7 +20,8 @@ export interface WorkerHandleOptions {
 }
 
 /**
- * The peer's side of a worker thread or process. It tracks what the worker has received, and serves the running task.
+ * The peer's side of one worker, through which `WorkerPool` runs tasks. It sends only the plans and broadcasts that the
+ * worker lacks, and serves the running task's requests. A `WorkerLink` hides whether it is a process or a thread.
  */
 export class WorkerHandle implements TaskHost {
   readonly #services: WorkerServices
@@ -201,7 +201,6 @@ function causeOfDeath(cause: WorkerEnd['cause'], task: RunningTask | undefined):
 
 /** The peer's record of the tasks that it sent to a worker in one message, to run in order. */
 export class TaskBatch<Task> {
-  /** The sequence number of the batch. */
   readonly number: number
   readonly #tasks: readonly Task[]
   #ended = 0
@@ -231,9 +230,7 @@ export class TaskBatch<Task> {
     this.#begun = begun
   }
 
-  /**
-   * How many tasks had started when the worker died. If that is unknown, the current task is presumed to have started.
-   */
+  /** How many tasks had started when the worker died. If that is unknown, the current task is presumed to have. */
   begunAtDeath(begun: number | undefined): number {
     return begun ?? this.#begun ?? this.#ended + (this.current === undefined ? 0 : 1)
   }

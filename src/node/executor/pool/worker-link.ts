@@ -1,7 +1,6 @@
 import type { CacheLocation, FromWorker, ToWorker } from '../worker/worker-protocol.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 
-/** How a worker ended. */
 export interface WorkerEnd {
   /** How many tasks of its last batch had started, if known. */
   begun: number | undefined
@@ -25,7 +24,7 @@ export interface WorkerLink {
   /** The prefix of the worker's file names. */
   readonly filePrefix: string
   post(message: ToWorker): void
-  /** Prevents further tasks of the batch from starting. */
+  /** Prevents further tasks of the batch (the tasks of one `run` message) from starting. */
   closeBatch(batch: number): void
   stopTask(batch: number, number: number): void
   /** Called whenever the current task changes. Memory is monitored while the worker is busy. */

@@ -39,9 +39,9 @@ const OVER_LIMIT_SAMPLES = 5
 const FAR_OVER_SHARE = 1.25
 
 /**
- * The peer's OOM killer. It uses resident set sizes, because estimates and heap limits miss buffers and native code.
- * The victim is the largest worker. Idle workers go first if that frees enough, since they may hold the models of
- * inactive programs.
+ * The peer's OOM killer, to which `WorkerProcesses` feeds resident set sizes, because estimates and heap limits miss
+ * buffers and native code. The victim is the largest worker. Idle workers go first if that frees enough, since they may
+ * hold the models of inactive programs.
  */
 export class WorkerMemoryMachine {
   readonly #options: WorkerMemoryOptions

@@ -60,8 +60,9 @@ interface WorkerEntry {
 }
 
 /**
- * A peer's workers, and the driver of `PoolMachine`. One worker starts ahead of time, and the others on demand (each
- * costs 20 to 25 MB). Dead workers are replaced.
+ * Runs the tasks of `TaskAttempts` on this peer's workers, as the driver of `PoolMachine`. Every task resolves with one
+ * outcome, even if it is cancelled, times out or loses its worker. One worker starts ahead of time, and the others on
+ * demand (each costs 20 to 25 MB).
  */
 export class WorkerPool {
   readonly tally = new TaskCounters()
@@ -103,14 +104,11 @@ export class WorkerPool {
     return this.#machine.resourcesInUse
   }
 
-  /** Tasks that wait for a worker. */
   get queued(): number {
     return this.#machine.waiting
   }
 
-  /**
-   * Runs the task when a worker is free; never rejects. Bounded by the leader, which knows the number of workers.
-   */
+  /** Runs the task when a worker is free; never rejects. The leader bounds how many tasks wait here. */
   run(
     task: RunningTask,
     plan: Uint8Array,
@@ -150,7 +148,7 @@ export class WorkerPool {
     this.#step({ type: 'warmed-up' })
   }
 
-  /** Cancels matching tasks. Queued ones never start; running ones stop within a slice, or their worker is killed. */
+  /** Cancels matching tasks. Queued ones never start; running ones stop in a grace period or lose their worker. */
   cancel(matches: (task: RunningTask) => boolean, graceMs: number): void {
     this.#step({ type: 'cancelled', matches: ({ task }) => matches(task), graceMs })
   }
@@ -160,7 +158,7 @@ export class WorkerPool {
     this.#step({ type: 'held', isHeld })
   }
 
-  /** Returns matching tasks that have not started. */
+  /** Gives back matching tasks that have not started: they end with the outcome `returned`. */
   recall(matches: (task: RunningTask) => boolean): void {
     this.#step({ type: 'recalled', matches: ({ task }) => matches(task) })
   }
@@ -178,7 +176,6 @@ export class WorkerPool {
     for (const { host } of this.#entries.values()) host.forgetBroadcasts(ids)
   }
 
-  /** Announces a cached partition to all workers. */
   shareCached(entry: CachedPartition): void {
     this.#step({ type: 'cache-changed', key: entry, isGone: false })
     for (const { host } of this.#entries.values()) host.shareCached(entry)

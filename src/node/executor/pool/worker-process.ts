@@ -7,8 +7,8 @@ import { childEnvironment, killGroup, QUICK_IMPORTS_FLAG } from '../../child-pro
 import { PEER } from '../../config.ts'
 
 /**
- * For workers with little memory. DuckDB's allocator has an arena for each thread that runs a statement, and what one statement
- * has freed would stay resident beside what the next one takes.
+ * For workers with little memory. DuckDB's allocator has an arena for each thread that runs a statement, and what one
+ * statement has freed would stay resident beside what the next one takes.
  */
 const ONE_ARENA = { DUCKDB_JE_MALLOC_CONF: 'narenas:1' } as const
 

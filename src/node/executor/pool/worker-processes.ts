@@ -25,7 +25,6 @@ const HEAP_HEADROOM_BYTES = 96 * MIB
 const IDLE_MS = 5 * 60_000
 /** The initial backoff after a failed spawn. It doubles with each failure. */
 const START_PAUSE_MS = 1_000
-/** The longest backoff after a failed spawn. */
 const START_PAUSE_MAX_MS = 30_000
 /** Delays the spare worker's start, so that it does not compete with the first task. */
 const SPARE_AFTER_MS = 1_000
@@ -50,8 +49,9 @@ interface WorkerState {
 }
 
 /**
- * Workers as child processes, so that a task cannot crash the peer or other workers. A warm spare replaces one that
- * dies, because starting a process takes as long as many whole jobs.
+ * Starts the workers of `WorkerPool` as child processes, so that a task cannot crash the peer or other workers. It
+ * enforces their memory limit and retires idle ones. A warm spare replaces one that dies, because starting a process
+ * takes as long as many whole jobs.
  */
 export class WorkerProcesses implements TaskHosts {
   readonly #options: WorkerProcessesOptions

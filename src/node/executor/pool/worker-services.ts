@@ -4,7 +4,7 @@ import type { ProfileStore } from '../profile-store.ts'
 import type { PartPiece, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
-/** The services that the peer provides to running tasks. */
+/** What a running task can ask of its peer. `setUpWorkers` implements it, and `TaskRequestHandler` calls it. */
 export interface WorkerServices {
   readBlock(
     blockId: string,
@@ -20,7 +20,7 @@ export interface WorkerServices {
     signal: AbortSignal,
     onRemote: (peer: string) => void,
   ): Promise<(Uint8Array | null)[]>
-  /** Buckets in map order. */
+  /** The reduce partition's bucket of each map output, in map order. */
   fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<StreamChunk>
   reserveCache(task: RunningTask, place: 'memory' | 'disk', key: CacheKey, bytes: number): Promise<boolean>
   cachePartition(task: RunningTask, content: CacheContent): void
@@ -29,7 +29,7 @@ export interface WorkerServices {
   fetchCached(key: CacheKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>
   /** The task will make no more requests. */
   taskOver(task: RunningTask): void
-  /** Where the task may write the blocks that it saves, if anywhere. Never rejects. */
+  /** Where the task may write drafts (block files that the peer then adopts), if anywhere. Never rejects. */
   openDrafts(task: RunningTask): Promise<DraftPlace | undefined>
   /** The next bytes of the file that the task saves. */
   writeOutput(task: RunningTask, piece: PartPiece): Promise<void>

@@ -7,7 +7,6 @@ import type { WorkerServices } from './worker-services.ts'
 
 export interface WorkerThreadsOptions {
   workers: number
-  /** The settings common to all workers. */
   settings: WorkerSettings
   /** The memory limit for all tasks together. */
   memoryBytes: number
@@ -20,7 +19,10 @@ export interface WorkerThreadsOptions {
   services: WorkerServices
 }
 
-/** Workers as threads of the peer's process. Their tasks share one memory pool. */
+/**
+ * Starts the workers of `WorkerPool` as threads: the default outside Linux, and where Node cannot spawn processes. They
+ * read the peer's cache without a copy, but a crash in a task's native code ends the whole peer.
+ */
 export class WorkerThreads implements TaskHosts {
   /** The memory of threads is not measured. */
   readonly isMemoryShort = false
@@ -55,7 +57,7 @@ export class WorkerThreads implements TaskHosts {
 
   close(): void {}
 
-  /** They are part of the peer's process. */
+  /** Zero, because threads count towards the peer's own process. */
   get usage(): WorkerUsage {
     return { residentBytes: 0, processorMs: 0 }
   }

@@ -4,8 +4,8 @@ import { SMALL_BLOCK_BYTES, SMALL_READS } from '../../../dht/worker.ts'
 export type FetchSmall = (blockIds: string[]) => Promise<(Uint8Array | null)[]>
 
 /**
- * Read-ahead for a task that reads many small blocks through its peer. The first block is fetched alone, so that a task
- * that stops early, such as a sample, pays only for what it reads.
+ * Batches the reads of a worker whose task needs many small blocks from its peer. The first block is fetched alone, so
+ * that a task that stops early, such as a sample, pays only for what it reads.
  */
 export class BlockReadAhead {
   /** In the order of the plan. */

@@ -9,7 +9,7 @@ interface Origin {
   peer: string
 }
 
-/** Turns the chunks of a shuffle into whole batches. No two results share a buffer, because a task may free what it has read. */
+/** Cuts a shuffle stream into whole batches of rows. No two results share a buffer, because a task may free them. */
 export async function* readBuckets(
   chunks: AsyncIterable<StreamChunk>,
   origin: Origin,

@@ -14,8 +14,8 @@ import {
 import { spillFailure } from '../../disk/spill-failure.ts'
 
 /**
- * The files of cached partitions, with a checksum for each chunk. Workers write them as they compute; the peer writes
- * evicted partitions and received replicas. The directory is emptied when the peer starts.
+ * The files of cached partitions, in which each chunk is a frame with a checksum. `CacheManager` writes evicted
+ * partitions and received replicas here; workers add theirs as they compute. A starting peer empties the directory.
  */
 export class CacheFiles {
   readonly directory: string
@@ -94,7 +94,6 @@ export class CacheFiles {
 
 const PIECE_BYTES = 256 * 1024
 
-/** Chunks as frames, for another peer. */
 export async function* framed(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
   for (const chunk of chunks) {
     yield frameHead(chunk)

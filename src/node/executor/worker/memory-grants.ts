@@ -1,13 +1,12 @@
-/** The granularity of memory grants. */
 export const PAGE_BYTES = 1 << 20
 
 /** The limit of workers for each task slot. The idle ones serve other runtime environments. */
 export const WORKERS_PER_SLOT = 2
 
 /**
- * A lock-free memory pool for all tasks of a peer. Each worker has a cell in shared memory with its page count. It
- * raises its cell and then checks the sum, so two racing requests for the last page may both fail, but never both
- * succeed. A dead worker's grant is released by clearing its cell.
+ * A lock-free pool of the memory for all tasks of a peer. Worker threads use it directly, and `WorkerProcesses` on
+ * behalf of processes. A worker raises the page count in its own cell of shared memory and then checks the sum, so two
+ * racing requests for the last page may both fail, but never both succeed. A dead worker's cell is cleared.
  */
 export class MemoryGrants {
   readonly cells: Int32Array<SharedArrayBuffer>
@@ -27,15 +26,11 @@ export class MemoryGrants {
     return this.#pagesMax * PAGE_BYTES
   }
 
-  /** Granted to all workers now. */
   get grantedBytes(): number {
     return this.#pages(0) * PAGE_BYTES
   }
 
-  /**
-   * Sets a worker's total grant, or returns false and changes nothing. Half of the pool is divided evenly into
-   * guaranteed shares.
-   */
+  /** Sets a worker's total grant, or returns false and changes nothing. */
   resize(worker: number, totalBytes: number): boolean {
     const pages = Math.ceil(totalBytes / PAGE_BYTES)
     const before = Atomics.exchange(this.cells, worker, pages)
@@ -45,7 +40,7 @@ export class MemoryGrants {
     return false
   }
 
-  /** The guaranteed share of each worker. */
+  /** The guaranteed share of each worker. Half of the pool is divided evenly into these. */
   get shareBytes(): number {
     return this.#share * PAGE_BYTES
   }

@@ -12,8 +12,8 @@ const HEAD_BYTES_MAX = 64 * 2 ** 20
 const COPIED_BYTES_MAX = 16 * 2 ** 10
 
 /**
- * Frames messages on the pipe between a peer and a worker process: head length, head, bodies. Large byte arrays are
- * sent as bodies to avoid copies, and the head lists their sizes.
+ * Frames the messages between a peer's `ProcessLink` and a worker's `processPort`: head length, head, bodies. Large
+ * byte arrays are sent as bodies to avoid copies, and the head lists their sizes. A malformed frame ends all reading.
  */
 export class MessagePipe<Sent extends Message, Received extends Message> {
   readonly #pipe: Duplex
@@ -71,8 +71,8 @@ export class MessagePipe<Sent extends Message, Received extends Message> {
   }
 
   /**
-   * For a socket with the option `onread`, which has no `data` events. No message refers to the chunk, so it can be reused.
-   * Not to be called after `onBroken`.
+   * For a socket with the option `onread`, which has no `data` events. No message refers to the chunk, so it can be
+   * reused. Not to be called after `onBroken`.
    */
   readFrom(chunk: Buffer): void {
     this.#read(chunk, true)

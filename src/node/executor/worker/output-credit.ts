@@ -1,6 +1,6 @@
 /**
- * Flow control for the part file that a task saves. The peer acknowledges each chunk, and the worker waits only when
- * its window is full, so that both work concurrently.
+ * Flow control for the file that a worker's task saves. The peer acknowledges each chunk, and the worker waits only
+ * when its window is full, so that both work concurrently. A task succeeds only after all chunks are acknowledged.
  */
 export class OutputCredit {
   readonly #bytesMax: number
@@ -45,7 +45,6 @@ export class OutputCredit {
     this.#wake?.()
   }
 
-  /** Resolves when all chunks are acknowledged. */
   async drained(): Promise<void> {
     await this.#until(() => this.#aheadPieces === 0)
   }

@@ -2,7 +2,7 @@ import { DraftWriter, type DraftPiece, type DraftPlace } from '../../../dht/work
 import { decodePieces, encodePieces, type FilePiece } from '../../../rdd/worker.ts'
 import type { PartPiece } from './worker-protocol.ts'
 
-/** A file up to this size goes to the peer as bytes: a draft would cost more, and small named files are stored in batches. */
+/** Smaller files go to the peer as bytes: writing blocks here costs more, and the peer batches small named files. */
 const HELD_BYTES_MAX = 2 ** 20
 
 export interface PartWriterPorts {
@@ -17,8 +17,9 @@ export interface PartWriterPorts {
 }
 
 /**
- * Writes a task's saved output. Large files go to drafts on the peer's disk. Small ones, and any that the disk refuses,
- * are sent to the peer.
+ * Writes what a task saves, inside its worker. A large file goes straight to drafts (block files on the peer's disk,
+ * which the peer replicates and adopts), so its bytes are not copied through messages. Small files, and whatever the
+ * disk refuses, are sent to the peer.
  */
 export class PartWriter {
   readonly #ports: PartWriterPorts

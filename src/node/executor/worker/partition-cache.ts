@@ -8,10 +8,7 @@ import {
 } from '../../../rdd/worker.ts'
 import type { CacheFiles } from './cache-files.ts'
 
-/**
- * A partition in this peer's cache: in shared memory, which worker threads read without a copy, in a file, or briefly
- * in both.
- */
+/** A cached partition: in shared memory, which worker threads read without a copy, in a file, or briefly in both. */
 export interface CachedPartition extends CacheKey {
   session: string
   level: CacheLevel
@@ -33,10 +30,10 @@ export interface PartitionCacheParts {
 }
 
 /**
- * An LRU cache of RDD partitions, with one budget for memory and one for disk. A task (`owner`) reserves space before
- * it uses it. Eviction moves partitions to disk if their storage level allows, and otherwise drops them. As in Spark, a
- * partition never evicts one of the same RDD, or repeated scans of a large RDD would always miss. Nothing is evicted
- * unless the candidates can free enough.
+ * The LRU cache of RDD partitions inside `CacheManager`, with one budget for memory and one for disk. An `owner` (a
+ * task, or an incoming replica) reserves space before it uses it. Eviction moves partitions to disk if their storage
+ * level allows, and otherwise drops them. As in Spark, a partition never evicts one of the same RDD, or repeated scans
+ * of a large RDD would always miss. Nothing is evicted unless the candidates can free enough.
  *
  * Lineage can recompute a dropped partition. A pinned one has no lineage, so eviction never drops it.
  */
@@ -191,10 +188,7 @@ export class PartitionCache {
     return tier === 'memory' || entry.level.pinned !== true
   }
 
-  /**
-   * Moves a partition from memory to disk. When that fails (the disk is full), the partition is dropped, unless it is
-   * pinned: then it stays in memory.
-   */
+  /** Moves a partition to disk. If that fails, the partition is dropped, or stays in memory if it is pinned. */
   async #toDisk(key: string, entry: CachedPartition): Promise<void> {
     const { chunks } = entry
     if (chunks === undefined) return
@@ -252,7 +246,6 @@ export function bytesIn(tier: CacheTier, { chunks, file, sizeBytes }: CachedPart
   return file?.sizeBytes ?? 0
 }
 
-/** Counts the bytes that frames add to chunks in a file. */
 function framesOf(chunks: readonly Uint8Array[]): number {
   return chunks.length * FRAME_HEAD_BYTES
 }

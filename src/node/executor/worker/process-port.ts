@@ -88,10 +88,7 @@ export async function processPort(): Promise<WorkerPort> {
   }
 }
 
-/**
- * Requests memory beyond the worker's share through the watchdog thread, because the task blocks this thread's event
- * loop.
- */
+/** Requests memory beyond the worker's share through the watchdog thread, since the task blocks this event loop. */
 function requestedMemory(shareBytes: number, cells: WorkerCells, watchdog: Worker): WorkerMemory {
   let grantedBytes = shareBytes
   let requests = 0

@@ -19,8 +19,8 @@ export interface SpillFilesOptions {
 }
 
 /**
- * Creates spill files. I/O is synchronous, because a worker has nothing else to do. Scratch files are unlinked at once
- * where the system allows, so they vanish however the worker ends.
+ * Creates the files of a worker's tasks: spills, large outputs and cached partitions. I/O is synchronous, because a
+ * worker has nothing else to do. Scratch files are unlinked at once where possible, so they vanish however it ends.
  */
 export class SpillFiles {
   readonly #options: SpillFilesOptions

@@ -11,8 +11,8 @@ interface Stream {
 }
 
 /**
- * Turns the stream messages that a worker receives into async iterables. Consumed bytes are returned to the sender as
- * credit, which bounds the buffers.
+ * Turns the chunks that the peer's `TaskStreams` sends to a worker into async iterables for its task. Consumed bytes
+ * are returned to the sender as credit, which bounds the buffers.
  */
 export class StreamInbox {
   readonly #streams = new Map<number, Stream>()

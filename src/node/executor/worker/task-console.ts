@@ -20,8 +20,8 @@ export interface TaskConsoleParts {
 }
 
 /**
- * Captures `console`, stdout and stderr in a worker. Lines are batched and rate limited. Printing never blocks, and
- * suppressed lines cost almost nothing.
+ * Captures `console`, stdout and stderr in a worker, and sends the lines to its peer in batches. Printing never blocks.
+ * Lines above the rate limit are only counted, in shared memory, so that the count can outlive a crash.
  */
 export class TaskConsole {
   readonly #parts: TaskConsoleParts
@@ -78,14 +78,13 @@ export class TaskConsole {
   /** The first line of the current console call has already passed the rate limit. */
   #isPaid = false
 
-  /** An attempt begins. */
   begin(): void {
     this.#rate = this.#freshRate()
     this.#open.stdout = ''
     this.#open.stderr = ''
   }
 
-  /** Called between slices, to flush the output of a task that never yields to timers. */
+  /** Called as the engine checks for cancellation, to flush the output of a task that never yields to timers. */
   tick(): void {
     if (this.#lines.length > 0 && this.#parts.nowMs() - this.#postedMs >= TASK_OUTPUT.lingerMs) this.#post()
   }

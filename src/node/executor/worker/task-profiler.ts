@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { PROFILES } from '../../config.ts'
 import type { FromWorker } from './worker-protocol.ts'
 
-/** Samples this worker for one program at a time. A profile spans tasks, because V8 needs long to start one. */
+/** Records a worker's CPU profile for one program at a time. It spans tasks, because V8 is slow to start one. */
 export class TaskProfiler {
   readonly #post: (message: FromWorker) => void
   #running: { session: string; inspector: Session; endMs: number; timer: NodeJS.Timeout } | undefined

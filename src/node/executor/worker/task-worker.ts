@@ -49,9 +49,9 @@ const UNCAUGHT_GRACE_MS = 200
 const RESULT_FILE_BYTES_MIN = 2 ** 20
 
 /**
- * The entry point of a worker thread or process, which runs one task at a time. It reads local blocks directly from
- * disk, and everything else through the port. It has no mesh connection and no durable state, so it may be killed at
- * any time.
+ * The entry point of a worker process or thread, which runs the tasks of its peer's `WorkerHandle` one at a time. It
+ * reads local blocks directly from disk, and everything else through the port to its peer. It has no mesh connection
+ * and no durable state, so it may be killed at any time.
  */
 const port = isMainThread ? await processPort() : threadPort()
 const { settings, cells, memory, filePrefix } = port
@@ -239,7 +239,7 @@ async function* readBlock(
       return
     } catch (error) {
       if (!(error instanceof ShoalError)) throw error
-      // A packed block has no file of its own: this worker's peer reads it.
+      // A block in a pack file has no file of its own, so this worker's peer reads it.
       if (error.code !== 'NOT_FOUND') elsewhere = holders.filter(holder => holder !== settings.self)
     }
   }

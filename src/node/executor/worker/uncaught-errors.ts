@@ -2,7 +2,6 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { RateLimit, TASK_OUTPUT, type TaskId } from '../../../rdd/worker.ts'
 
-/** The task attempt to which an uncaught error is attributed. */
 export interface Attempt {
   jobId: string
   id: TaskId
@@ -22,8 +21,8 @@ export interface UncaughtErrorsParts {
 }
 
 /**
- * Handles unhandled rejections and uncaught exceptions in a worker. AsyncLocalStorage attributes each to the attempt
- * that caused it, not to the one that happens to be running.
+ * Keeps unhandled rejections and uncaught exceptions from ending a worker, which runs each task through `run`.
+ * AsyncLocalStorage attributes each error to the attempt that caused it, not to the one that happens to be running.
  */
 export class UncaughtErrors {
   readonly #parts: UncaughtErrorsParts
@@ -36,7 +35,7 @@ export class UncaughtErrors {
     this.#rate = new RateLimit({ burst, perSecond, nowMs: parts.nowMs() })
   }
 
-  /** Keeps such errors from ending the worker, and makes `process.exit` throw. */
+  /** Installs the process's error handlers, and makes `process.exit` throw. */
   install(): void {
     process.on('uncaughtException', error => this.#onError(error, true))
     process.on('unhandledRejection', reason => this.#onError(reason, false))

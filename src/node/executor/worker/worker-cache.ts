@@ -5,7 +5,6 @@ import { cacheKey } from './partition-cache.ts'
 import type { FromWorker, CacheLocation } from './worker-protocol.ts'
 
 export interface WorkerCacheParts {
-  /** This peer. */
   self: string
   /** The limit for local copies, in encoded bytes. 0 if the worker shares the peer's memory. */
   copiedBytesMax: number
@@ -20,8 +19,9 @@ interface Copy extends Pick<CacheKey, 'version'> {
 }
 
 /**
- * A worker's view of its peer's cache. It reads partitions from shared memory or from their files. A worker process
- * shares no memory, so it holds LRU copies for as long as the peer caches the originals.
+ * A worker's view of its peer's cache, through which tasks read and store RDD partitions. It reads shared memory or
+ * files directly, and asks the peer for the rest. A worker process shares no memory, so it holds LRU copies, but only
+ * for as long as the peer caches the originals.
  */
 export class WorkerCache {
   readonly #parts: WorkerCacheParts

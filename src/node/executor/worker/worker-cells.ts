@@ -1,6 +1,6 @@
 /**
- * Shared memory through which the peer's main thread, or the watchdog thread, controls a busy worker: which tasks of a
- * batch have started, which must stop, and counts of output lines.
+ * Shared memory that controls a worker while a task blocks it: which tasks of a batch have started, which must stop,
+ * and counts of output lines. The other side is the peer's main thread, or in a worker process the watchdog thread.
  */
 export type WorkerCells = Int32Array<SharedArrayBuffer>
 

@@ -12,7 +12,7 @@ export interface WorkerMemory {
   resize(totalBytes: number, isNeeded?: boolean): boolean
 }
 
-/** A worker's connection to its peer. */
+/** A worker's connection to its peer, which hides from `task-worker.ts` whether it is a process or a thread. */
 export interface WorkerPort {
   readonly settings: WorkerSettings
   readonly cells: WorkerCells
@@ -27,7 +27,6 @@ export interface WorkerPort {
   listen(onMessage: (message: ToWorker) => void): void
 }
 
-/** Creates the port of a worker thread. */
 export function threadPort(): WorkerPort {
   const { cells, memoryBytes, memoryCells, worker, ...settings } = workerData as ThreadSettings
   const port = parentPort!

@@ -14,8 +14,10 @@ import type { Attempt } from './uncaught-errors.ts'
 import type { WorkerCells } from './worker-cells.ts'
 
 /**
- * Messages between the peer's main thread and a worker thread. Bytes are transferred, never cloned; streams towards the
- * worker are bounded by credit, so back-pressure reaches from the user's loop to the sending peer.
+ * The messages between a peer (`WorkerHandle`) and one of its workers (`task-worker.ts`). A worker is a child process,
+ * the default on Linux, or a thread. A process exchanges them over a pipe (`MessagePipe`), which copies bytes; a thread
+ * uses `postMessage`, which transfers or shares large buffers. Streams in both directions are bounded by credit, so
+ * backpressure reaches from the user's loop to the sending peer.
  */
 
 /** The flow-control window of one stream to a worker. */
@@ -24,7 +26,7 @@ export const STREAM_CREDIT_BYTES = 4 * 1024 * 1024
 /** The flow-control window for saved output from a worker to its peer. */
 export const OUTPUT_CREDIT_BYTES = 4 * 1024 * 1024
 
-/** Saved output that a worker sends to its peer: bytes, or the number that it has appended to a draft. */
+/** Saved output for the peer: bytes, or a note of bytes appended to a draft (a block file that the worker writes). */
 export type PartPiece = Uint8Array | DraftPiece
 
 export function bytesOfPiece(piece: PartPiece): number {
@@ -57,7 +59,6 @@ export interface WorkerSettings {
   packages: string
 }
 
-/** The settings and shared memory of a worker thread. */
 export interface ThreadSettings extends WorkerSettings {
   cells: WorkerCells
   /** The size of the task memory pool, whose cells follow (memory-grants.ts). */
@@ -67,7 +68,6 @@ export interface ThreadSettings extends WorkerSettings {
   worker: number
 }
 
-/** The settings of a worker process. */
 export interface ProcessSettings extends WorkerSettings {
   /** The memory limit for the peer and its workers together. */
   totalBytes: number
@@ -87,12 +87,12 @@ export interface WorkerEnvironment {
   variables: Record<string, string>
   /** The worker is retired when this session ends. */
   program: string | undefined
-  /** The directory of the unpacked bundle. */
+  /** Where the program's packages and files are unpacked. */
   root?: string
   cwd?: string
 }
 
-/** A bucket that a worker reads from a file of its peer. */
+/** A bucket (one map task's rows for a reduce partition) that a worker reads from a file of its peer. */
 export interface BucketFile {
   map: number
   /** The offset in the chunk at which this bucket belongs. */
@@ -143,7 +143,6 @@ export type ToWorker =
   | { type: 'output-taken'; task: number; bytes: number; error?: WireError }
 
 export type FromWorker =
-  /** The worker has finished loading. */
   | { type: 'ready'; residentBytes: number }
   | { type: 'ended'; outcome: TaskOutcome }
   /** The worker starts no more tasks, because an earlier one may have corrupted its state. */
@@ -159,16 +158,15 @@ export type FromWorker =
   | { type: 'credit'; stream: number; bytes: number }
   /** The reader stopped before the end. */
   | { type: 'close-stream'; stream: number }
-  /** The running task printed. */
   | { type: 'printed'; lines: PrintedLine[] }
   | { type: 'fetch-cached'; stream: number; key: CacheKey; holders: readonly string[] }
   | { type: 'reserve-cache'; request: number; place: 'memory' | 'disk'; key: CacheKey; bytes: number }
   | { type: 'cache'; content: CacheContent }
   /** A cached partition was read, or found to be corrupt. */
   | { type: 'used'; key: CacheKey; damaged: boolean }
-  /** `task` numbers the tasks of the worker. */
+  /** Bytes of the file that the task saves. `task` counts the worker's tasks, so that late replies can be ignored. */
   | { type: 'output'; task: number; bytes: Uint8Array }
-  /** The task saves a large file. */
+  /** Asks for a directory for drafts, because the task saves a large file. */
   | { type: 'open-drafts'; task: number }
-  /** Stands for an `output`, and is answered like one. */
+  /** Reports bytes that were written to a draft. It is acknowledged like an `output`. */
   | { type: 'drafted'; task: number; piece: DraftPiece }
