@@ -40,11 +40,14 @@ interface ExecutorEndpointParts extends WorkerParts {
   pool: WorkerPool
   results: ResultSender
   store: OutputStore
-  /** Called when the requester has received a result that was stored here. */
+  /** Called when the requester (the program that runs the job) has received a result that was stored here. */
   onIdentityTaken(jobId: string, partition: number): Promise<void>
 }
 
-/** The executor's message handlers. Messages of a deposed leader are rejected with STALE_LEADER. */
+/**
+ * The executor's message handlers: the leader's commands, and the requests of peers and programs for task outputs. Each
+ * command carries its leader's term as a fencing token, and fails with STALE_LEADER once a higher one was seen.
+ */
 export class ExecutorEndpoint {
   readonly #transport: Transport
   readonly #parts: ExecutorEndpointParts
@@ -131,7 +134,7 @@ export class ExecutorEndpoint {
     })
   }
 
-  /** A message of the leader with an empty reply. */
+  /** Handles a message of the leader that has an empty reply. */
   #command<Request extends { term: number }>(
     type: MessageType<Request, object>,
     run: (head: Request, incoming: Incoming<Request>) => Promise<void> | void,

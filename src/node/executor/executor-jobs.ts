@@ -15,7 +15,6 @@ import {
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import { JobEnvironment } from './job-environment.ts'
 
-/** An executor's state for a job of which it has received tasks. */
 export interface ExecutorJob {
   session: string
   requester: Requester
@@ -39,7 +38,7 @@ export interface ExecutorJobsPorts {
   name: string
 }
 
-/** The packages that are not in the bundle, and so must be installed on the peer. */
+/** The packages that the program did not send in its bundle, and that must therefore be installed on the peer. */
 export function installedNeeds(
   needs: readonly PackageDependency[],
   bundle: Bundle | undefined,
@@ -47,7 +46,11 @@ export function installedNeeds(
   return needs.filter(({ root }) => root === undefined || bundle === undefined)
 }
 
-/** The jobs of an executor, from their first task until the leader releases them. */
+/**
+ * Holds what the tasks of a job share here: the plan, the runtime environment, and the location of the requester (the
+ * program that runs the job). `TaskAttempts` registers a job with its first task, and it stays until the leader
+ * releases it. The location is never replaced by an older one, even if messages arrive out of order.
+ */
 export class ExecutorJobs {
   readonly #ports: ExecutorJobsPorts
   readonly #jobs = new Map<string, ExecutorJob>()

@@ -10,7 +10,7 @@ export interface ExecutorPorts {
   isFar(peer: PeerId): boolean
   /** A member's host label. */
   hostOf?: (peer: string) => string | undefined
-  /** The leader as this peer knows it. A task is reported to the leader at the time that it ends. */
+  /** The current leader, as far as this peer knows. */
   leader(): PeerId | undefined
   readBlock(
     blockId: string,
@@ -27,12 +27,12 @@ export interface ExecutorPorts {
   /** Reads a file of the mesh: a manifest or archive of packages. */
   readFile(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
   putPart: PutPart
-  /** The size of the blocks that workers write. Undefined while this peer takes no blocks. */
+  /** The size of the blocks that workers write to disk themselves. Undefined while this peer accepts no blocks. */
   draftPartitionBytes(): number | undefined
   /** Peers for the replicas of a cached partition, best first. */
   replicaTargets(key: string): PeerId[]
   deliver: Deliver
-  /** On the leader, small results are piggybacked on the reply that their requester is waiting for. */
+  /** On the leader, piggybacks small results on a reply that their program is waiting for. */
   withAnswer: Piggyback
   /** Live peers, including this one. */
   peers(): readonly PeerId[]
@@ -50,7 +50,7 @@ export interface ExecutorOptions {
   tasks: TaskIsolation
   dataDirectory: string
   outputDirectory: string
-  /** The memory limit for sealed outputs. */
+  /** The memory limit for map outputs and results; the oldest spill. */
   outputBytes: number
   /** The memory limit for cached partitions. */
   cacheBytes: number
@@ -68,7 +68,7 @@ export interface ExecutorOptions {
   diskReserveBytes: number
   /** Where the peer's own packages are looked up. @default the working directory */
   packages?: string
-  /** Bytes of the unpacked packages and files of programs. */
+  /** The disk limit for the unpacked packages and files of programs. */
   packagesDiskBytes?: number | undefined
   /** The heap limit of a worker. */
   oldSpaceMb: number

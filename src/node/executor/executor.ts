@@ -25,7 +25,11 @@ import { TaskAttempts } from './task-attempts.ts'
 import { setUpWorkers } from './worker-setup.ts'
 import { copiesDirectoryIn, expireCopies } from '../../sql/index.ts'
 
-/** Runs tasks for the current leader, stores their outputs and serves them. This class wires the parts together. */
+/**
+ * Runs tasks for the current leader, and stores and serves their outputs. Each peer has one, made by `createExecutor`.
+ * This class wires the parts together; to follow a task, start at `TaskAttempts`. Outputs survive a change of leader
+ * but not a restart of the peer, after which the scheduler recomputes them.
+ */
 export class Executor {
   /** Shared with the submitted programs that run on this peer. */
   readonly bundles: BundleCache
@@ -178,7 +182,6 @@ export class Executor {
     this.#endpoint.listen(this.#options)
   }
 
-  /** The cached partitions on this peer. */
   get cacheUsage(): { partitions: number; memoryBytes: number; diskBytes: number } {
     const { cache } = this.#cached
     return { partitions: cache.count, memoryBytes: cache.memoryBytes, diskBytes: cache.diskBytes }
@@ -197,7 +200,6 @@ export class Executor {
     return this.#pool.tally
   }
 
-  /** Attempts that were accepted and have not ended. */
   get runningTasks(): number {
     return this.#attempts.size
   }
@@ -212,7 +214,7 @@ export class Executor {
     return this.#outcomes.spilledBytes + this.#store.spilledBytes
   }
 
-  /** Called when the requester has received a result that was stored here. */
+  /** Drops a stored result that the requester (the program that runs the job) has received, and tells the leader. */
   async #onTaken(jobId: string, partition: number): Promise<void> {
     await this.#store.dropResult(jobId, partition)
     const leader = this.#ports.leader()
@@ -220,7 +222,7 @@ export class Executor {
     await this.#ports.transport.call(leader, resultTaken, { term: this.#endpoint.term, jobId, partition })
   }
 
-  /** Before a result is sent: the requester's next job may come at once, and should find the cached partitions. */
+  /** Runs before a result is sent, so that the program's next job finds the cached partitions. */
   async #reportCacheChanges(): Promise<void> {
     const leader = this.#ports.leader()
     if (leader === undefined) return

@@ -4,7 +4,10 @@ import { processTimeZone, type PackageDependency, type RuntimeEnv } from '../../
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import type { WorkerEnvironment } from './worker/worker-protocol.ts'
 
-/** The runtime environment of a job on this peer. It holds the job's bundle until it is disposed of. */
+/**
+ * Prepares a job's environment variables, time zone and bundle (the packages and files that its program sent), once for
+ * all its tasks here. `TaskAttempts` awaits it before each task. The bundle is not evicted until disposal.
+ */
 export class JobEnvironment implements Disposable {
   readonly #runtimeEnv: RuntimeEnv | undefined
   readonly #needs: readonly PackageDependency[]

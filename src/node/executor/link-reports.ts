@@ -10,7 +10,10 @@ interface LinkReportsPorts {
   isFar(peer: PeerId): boolean
 }
 
-/** Finds the link rates to other hosts that have changed since the last report to the leader. */
+/**
+ * Finds the transfer rates to other hosts that `TaskReports` attaches to its next message to the leader. A rate is
+ * included only if it has changed since it was last reported in this term.
+ */
 export class LinkReports {
   readonly #ports: LinkReportsPorts
   /** The rates to live peers as last reported in `#term`. */

@@ -2,8 +2,8 @@
 const SPAN_MIN_MS = 50
 
 /**
- * Starts to measure the share of a core that this thread uses. It counts processor time, because the event loop also looks
- * busy while it waits for a core, and more peers would not help then.
+ * Starts to measure the share of a core that this thread uses. It counts processor time, because the event loop also
+ * looks busy while it waits for a core, and more peers would not help then.
  * @returns a function that gives the share so far, from 0 to 1; 0 if it is too early to tell
  */
 export function measureMainThreadLoad(): () => number {

@@ -1,7 +1,10 @@
 import { pack, raceAbort, withDeadline } from '../../base/index.ts'
 import { PROFILES } from '../config.ts'
 
-/** Holds the CPU profiles of this peer's workers until they expire, so a program may repeat its request. */
+/**
+ * Holds the CPU profiles that each `WorkerHandle` receives until they expire, so a program may repeat its request.
+ * Their total size is bounded, and a profile that does not fit counts as lost.
+ */
 export class ProfileStore {
   readonly #profiles = new Set<{ session: string; stop(): void; ended: Promise<object | undefined> }>()
   #sizeBytes = 0

@@ -46,10 +46,14 @@ interface Attempt {
   interrupt?: (() => void) | undefined
 }
 
-/** The life of task attempts on this executor, from the leader's command to the report of their outcome. */
+/**
+ * Runs each task attempt that the leader sends through `ExecutorEndpoint`: it waits for the job's plan, packages and
+ * broadcasts, computes in the `WorkerPool`, stores the output and reports to whoever leads by then. A repeated launch
+ * of an active attempt is ignored. If the worker dies, `decideRetry` may run it again before the leader hears of it.
+ */
 export class TaskAttempts {
   readonly #parts: TaskAttemptsParts
-  /** Accepted and not ended, the oldest first. */
+  /** The attempts that were accepted and have not ended, oldest first. */
   readonly #active = new Map<string, Attempt>()
   /** Workers trust the plans that they are given. */
   readonly #checkedPlans = new WeakSet<Uint8Array>()
@@ -113,7 +117,7 @@ export class TaskAttempts {
     )
   }
 
-  /** Waiting attempts never start; running ones stop within a slice or lose their worker. @param ids default: all */
+  /** Waiting attempts never start; running ones stop promptly or lose their worker. @param ids default: all */
   cancel(jobId: string, ids?: readonly TaskId[]): void {
     const matches = matcher(jobId, ids)
     for (const [key, attempt] of this.#active) {

@@ -23,7 +23,7 @@ export interface CacheManagerParts {
   transport: Transport
   /** Peers for replicas, best first. Those on other hosts are preferred. */
   replicaTargets(key: string): PeerId[]
-  /** Announces a cached partition, or its removal, to all workers. */
+  /** Announces a cached partition to all workers. */
   share(entry: CachedPartition): void
   unshare(key: CacheKey): void
   /** Reports pending changes to the leader immediately. */
@@ -39,8 +39,8 @@ export interface CacheManagerOptions {
 }
 
 /**
- * The peer's RDD cache, like Spark's block manager. It serves workers and other peers, replicates partitions, and
- * tracks changes for the leader.
+ * The executor's cache of RDD partitions, like Spark's block manager. It serves the local `PartitionCache` to workers
+ * and other peers, replicates partitions as far as other peers have space, and collects the changes for the leader.
  */
 export class CacheManager {
   readonly cache: PartitionCache

@@ -6,9 +6,7 @@ export interface ReplicaTarget {
   host: string
 }
 
-/**
- * Ranks peers for the replicas of a cached partition: other hosts first, then by rendezvous hashing to spread the load.
- */
+/** Ranks peers for a cached partition's replicas: other hosts first, then by rendezvous hash to spread the load. */
 export function replicaTargets(self: PeerId, livePeers: readonly ReplicaTarget[], key: string): PeerId[] {
   const host = livePeers.find(({ peerId }) => peerId === self)?.host
   const rank = (peer: ReplicaTarget): string => {

@@ -13,8 +13,9 @@ export interface AccumulatorSenderParts {
 }
 
 /**
- * Sends the accumulator updates of map tasks to the requester. A map output is sealed only afterwards, so any leader
- * that finds it can rely on its updates having been delivered.
+ * Sends a map task's accumulator updates to the requester (the program that runs the job), and retries until they
+ * arrive or the job ends. `OutcomeHandler` stores the map output only afterwards, so any leader that finds the output
+ * can rely on its updates having been delivered.
  */
 export class AccumulatorSender {
   readonly #parts: AccumulatorSenderParts

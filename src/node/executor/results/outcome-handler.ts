@@ -23,7 +23,11 @@ export interface OutcomeHandlerPorts {
   reportCacheChanges(): Promise<void>
 }
 
-/** Completes tasks: seals map outputs, delivers results, and cleans up after failures. */
+/**
+ * Turns a worker's outcome into the one that `TaskAttempts` reports to the leader. It seals a map output (adds it to
+ * the `OutputStore`, where others can fetch it), offers a result to the program, or removes a failed attempt's files. A
+ * task thus counts as successful only once its output is stored or delivered.
+ */
 export class OutcomeHandler {
   readonly #ports: OutcomeHandlerPorts
   #spilledBytes = 0
@@ -37,7 +41,6 @@ export class OutcomeHandler {
     return this.#spilledBytes
   }
 
-  /** Seals or delivers the task's output. */
   async handle(
     job: ExecutorJob,
     task: RunningTask,

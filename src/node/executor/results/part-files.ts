@@ -12,7 +12,7 @@ export interface StoredPart {
   bytes: number
 }
 
-/** The name of an attempt's part file, and where it may be cut. */
+/** Where and how an attempt stores its part file. */
 export interface PartTarget {
   path: string
   format: FileFormat
@@ -22,7 +22,7 @@ export interface PartTarget {
   commitsItself: boolean
   /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It commits itself. */
   isNamed?: boolean
-  /** Its worker writes drafts. */
+  /** Its worker writes the blocks to this peer's disk itself, as drafts that the peer adopts. */
   isLarge?: boolean
 }
 
@@ -36,7 +36,10 @@ interface Part {
   done: Promise<StoredPart>
 }
 
-/** The part files that running tasks write into the mesh: streamed while the task runs, durable when it ends. */
+/**
+ * Streams the part files of running tasks into the mesh for `TaskParts`; a save has one for each partition. A write
+ * waits until the upload has taken its bytes, so nothing queues up here. A part is durable once `close` resolves.
+ */
 export class PartFiles {
   readonly #putPart: PutPart
   readonly #open = new Map<string, Part>()
@@ -118,7 +121,7 @@ function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>
 }
 
 /**
- * Stores a task's part file. Normally it stays invisible until the requester commits all parts. A part that commits
+ * Stores a task's part file. Normally it stays invisible until the program commits all parts. A part that commits
  * itself becomes a file in the job's directory, unless another attempt was first. That directory is not created here:
  * if it is missing, the job has ended.
  */

@@ -3,7 +3,7 @@ import { JOBS, resultReady, type Requester, type ResultOffer } from '../../../rd
 import { EXECUTOR } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 
-/** Attaches results to a reply that their requester is waiting for. Returns false if there is none. */
+/** Attaches results to a reply that their program is waiting for. Returns false if there is none. */
 export type Piggyback = (ready: { jobId: string; results: ResultOffer[] }) => boolean
 
 interface OfferBatch {
@@ -13,7 +13,10 @@ interface OfferBatch {
   timer: NodeJS.Timeout | undefined
 }
 
-/** Notifies requesters of results. Offers are batched, because messages would cost more than tiny tasks do. */
+/**
+ * Sends the offers of `ResultSender`: notices to the requester (the program that runs the job) that a result is ready.
+ * A job's offers are batched, because messages would cost more than tiny tasks do. Retries are left to the caller.
+ */
 export class ResultOffers {
   readonly #self: PeerId
   readonly #deliver: Deliver

@@ -6,14 +6,14 @@ import { inChunks } from '../shuffle/chunks.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
 import { ResultOffers, type Piggyback } from './result-offers.ts'
 
-/** The job that a result belongs to. Its requester may move while results are pending. */
+/** The job that a result belongs to. Its program may attach to another peer while results are pending. */
 export interface ResultOwner {
   session: string
   requester: Requester
 }
 
 interface TaskResult {
-  /** Undefined if the result is already sealed. */
+  /** Undefined if the result is already in the `OutputStore`. */
   bytes: Uint8Array | undefined
   sizeBytes: number
   checksum: number
@@ -40,7 +40,11 @@ export interface ResultSenderParts {
   log: Logger
 }
 
-/** Delivers results to their requester. Small ones go inline, and large ones are stored until they are fetched. */
+/**
+ * Delivers results for `OutcomeHandler` to the requester, the program that runs the job. Each is sealed (put in the
+ * `OutputStore`) and then offered: a small one travels inside the offer, and the requester fetches a large one. A
+ * result stays stored until the requester has it or the job ends, and a failed offer is retried.
+ */
 export class ResultSender {
   readonly #parts: ResultSenderParts
   readonly #offers: ResultOffers
@@ -144,10 +148,7 @@ export class ResultSender {
     return await this.#offers.offer(owner, jobId, offer, more)
   }
 
-  /**
-   * Retries with backoff until the offer arrives or the result is dropped. The requester's peer may be briefly
-   * unavailable.
-   */
+  /** Retries with backoff until the offer arrives or the result is dropped. */
   async #offerAgain(
     owner: ResultOwner,
     jobId: string,

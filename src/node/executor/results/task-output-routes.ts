@@ -4,8 +4,8 @@ import type { Deliver } from '../../access/mesh-access.ts'
 import { TaskOutputSender, type TaskOutputSink } from './task-output-sender.ts'
 
 /**
- * Sends what tasks print to the requester, which shows it, and to the leader, which stores it. Each has a queue of its
- * own, so that the absence of one does not delay the other.
+ * Sends what tasks print to the requester (the job's program), which shows it, and to the leader, which stores it. Each
+ * has a queue of its own, so that the absence of one does not delay the other.
  */
 export function routeTaskOutput(
   ports: { transport: Transport; deliver: Deliver; leader(): PeerId | undefined },

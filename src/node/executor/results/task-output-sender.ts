@@ -16,7 +16,7 @@ interface Queue {
 
 export interface TaskOutputSenderParts {
   peer: { id: string; name: string }
-  /** A batch for which it rejects is sent again. */
+  /** If it rejects, the batch is sent again. */
   send: (batch: PrintedBatch, owner: Queue['owner']) => Promise<unknown>
   /** Aborts when the executor closes. */
   signal: AbortSignal
@@ -25,7 +25,10 @@ export interface TaskOutputSenderParts {
 
 export type TaskOutputSink = Pick<TaskOutputSender, 'add' | 'flush' | 'forgetJob'>
 
-/** Forwards task output to one receiver for each job, in order and in bounded batches. */
+/**
+ * Forwards the lines that tasks print to one receiver of `routeTaskOutput`, in order for each job. It never blocks a
+ * task: when the queue is full or the receiver stays unreachable, lines are replaced by their count.
+ */
 export class TaskOutputSender {
   readonly #parts: TaskOutputSenderParts
   readonly #queues = new Map<string, Queue>()

@@ -14,11 +14,15 @@ export interface TaskPartsPorts {
   putPart: PutPart
   /** The directory of the block store. */
   dataDirectory: string
-  /** Undefined while this peer takes no blocks. */
+  /** The size of a block. Undefined while this peer accepts no blocks. */
   draftPartitionBytes(): number | undefined
 }
 
-/** Maps task attempts to their part files and draft directories. */
+/**
+ * Names and writes the part file of each task attempt that saves a partition. For a large part, it gives the worker a
+ * directory for drafts: block files that the worker writes itself and the peer adopts. `OutcomeHandler` closes or
+ * abandons the part when the attempt ends, which also removes that directory.
+ */
 export class TaskParts {
   readonly #ports: TaskPartsPorts
   readonly #files: PartFiles
@@ -30,10 +34,7 @@ export class TaskParts {
     this.#files = new PartFiles((part, source) => ports.putPart(part, source))
   }
 
-  /**
-   * Creates a draft directory that lasts until the part is closed or abandoned. If undefined, the worker sends bytes
-   * instead.
-   */
+  /** Creates the attempt's draft directory. If this returns undefined, the worker sends bytes instead. */
   async openDrafts(task: RunningTask): Promise<DraftPlace | undefined> {
     const partitionBytes = this.#ports.draftPartitionBytes()
     if (partitionBytes === undefined) return undefined

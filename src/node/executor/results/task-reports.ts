@@ -42,9 +42,9 @@ export interface TaskReportsParts {
 }
 
 /**
- * Reports task outcomes to the current leader; a new leader also learns them from the inventory. Tasks that end while a
- * message is in flight are batched into the next. Messages to a distant leader are pipelined, because waiting would add
- * a round trip to each stage.
+ * Reports the outcomes of `TaskAttempts` to whichever peer leads, with a bounded number of retries; a new leader also
+ * learns them from the executor's inventory. Tasks that end while a message is in flight are batched into the next.
+ * Messages to a distant leader are pipelined, because waiting would add a round trip to each stage.
  */
 export class TaskReports {
   readonly #parts: TaskReportsParts

@@ -1,7 +1,7 @@
 /**
- * Locates the buckets in this peer's map outputs of one shuffle. With thousands of maps and reduces most buckets are
- * empty, so an empty one takes two bits: a bitmap marks the others, and their rank in it indexes a list of offsets. The
- * bitmap is stored by reduce partition, so that a request scans consecutive memory.
+ * Locates the buckets of one shuffle for `OutputStore`; a bucket is the part of a map output for one reduce partition.
+ * In a wide shuffle most are empty, so an empty one takes two bits: a bitmap marks the others, and their rank in it
+ * indexes a list of offsets. The bitmap is stored by reduce partition, so that a request scans consecutive memory.
  */
 export class BucketIndex<Output> {
   #size = 0
@@ -22,7 +22,7 @@ export class BucketIndex<Output> {
     return this.#size
   }
 
-  /** Of all outputs that were ever added. */
+  /** The mean over all outputs that were ever added. */
   get meanBucketBytes(): number {
     return this.#addedBytes === 0 ? 0 : this.#addedBytes / (this.#outputs.length * this.#reduces)
   }

@@ -7,7 +7,7 @@ import { SHUFFLE } from './config.ts'
 
 /** The map outputs of a shuffle, by the peers that hold them. */
 interface Holders {
-  /** Every `openHoldersMax` entries cover a range of maps. A peer has one entry for each range in which it has outputs. */
+  /** Every `openHoldersMax` entries cover a range of maps. A peer is listed once for each range with its outputs. */
   list: { peer: PeerId; maps: number[] }[]
   /** For each map, the index of its holder in `list`. */
   places: number[]
@@ -46,13 +46,14 @@ interface Source {
   rotation?: number
   /** The reader's signal. Errors after it aborts are not fetch failures. */
   signal: AbortSignal
-  /** Opens the stream of the maps that the peer holds, ascending. It may leave out empty buckets, but not the last one. */
+  /** Streams the peer's buckets in ascending map order. Empty ones may be omitted, except for the last. */
   open(peer: PeerId, maps: number[]): AsyncIterable<readonly BucketPiece[]>
 }
 
 /**
- * Merges the buckets of all maps in map order; small buckets share a chunk. Each peer has one stream, and those of one
- * range of maps are open and read ahead together. Any error becomes FETCH_FAILED with the missing map output.
+ * Merges a reduce partition's buckets (one per map output) for `ShuffleExchange`, in map order whichever arrives first,
+ * so that every attempt reads the same sequence. Each peer has one stream, and those of one range of maps are read
+ * ahead together; small buckets share a chunk. Any error becomes FETCH_FAILED with the missing map output.
  */
 export async function* mergeInMapOrder(
   shuffle: string,

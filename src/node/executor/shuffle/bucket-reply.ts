@@ -18,7 +18,8 @@ import type { StoredBuckets } from './stored-buckets.ts'
 const COMPRESS_BYTES_MIN = 8 * 1024
 
 /**
- * Answers `rdd.shuffle.fetch`: with as many of the partitions as fit into an inline body, or else with a stream of the first.
+ * Builds the reply of `ShuffleExchange` to a request for buckets: as many of the requested reduce partitions as fit
+ * into an inline body, or else a stream of the first.
  * @param onProgress Reading thousands of files may take longer than the caller waits for the head.
  */
 export async function bucketReply(

@@ -7,9 +7,9 @@ export type BucketRequest = z.infer<typeof fetchBuckets.request>
 export type BucketReply = Reply<z.infer<typeof fetchBuckets.reply>>
 
 /**
- * The wire format of one reduce partition: `[u32 map][u32 length][bytes]` for each bucket, little endian, in ascending
- * map order and with arbitrary chunking. Most buckets of a wide shuffle are empty, so these are omitted, except for the
- * last bucket, which marks the end.
+ * The wire format of one reduce partition: `[u32 map][u32 length][bytes]` for each bucket (one map task's rows for it),
+ * little endian, in ascending map order and with arbitrary chunking. Most buckets of a wide shuffle are empty, so these
+ * are omitted, except for the last bucket, which marks the end.
  */
 export const HEADER_BYTES = 8
 /** The largest length that fits in the header. */

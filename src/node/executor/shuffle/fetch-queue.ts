@@ -41,9 +41,9 @@ interface Reader {
 }
 
 /**
- * Batches and paces a peer's requests for buckets. A request carries as many queued partitions of its source as fit into
- * an inline reply. Running tasks go first and never wait for memory. The partitions of waiting tasks are prefetched
- * within a budget, except for large ones: these are bound by bandwidth, and an unread body would hold credit.
+ * Batches and paces the requests of `ShuffleExchange` for remote map outputs. A request carries as many queued reduce
+ * partitions as fit into an inline reply. Running tasks go first and never wait for memory. Queued tasks prefetch
+ * within a budget, except for large partitions: these are bound by bandwidth, and an unread body would hold credit.
  *
  * The queues are bounded by the tasks that the leader assigns to this executor.
  */

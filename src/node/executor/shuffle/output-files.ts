@@ -13,7 +13,7 @@ const PAGE_BYTES = 4096
 /** Buckets up to this size are read through the page cache. Pages overlap by this much, so that no bucket spans two. */
 export const PAGED_BYTES_MAX = 1024
 
-/** A part of a file, a megabyte at a time, each in a buffer of its own. It ends early when the file is gone or too short. */
+/** Reads a range of a file, each megabyte into a new buffer. Ends early if the file is gone or too short. */
 export async function* readPieces({
   path,
   start,
@@ -40,7 +40,7 @@ interface OpenFile {
   users: number
 }
 
-/** Keeps files open for a moment, because opening and closing one costs the main thread more than reading a bucket. */
+/** Caches descriptors for `OutputStore`, because opening a file costs the main thread more than reading a bucket. */
 export class OpenFiles {
   readonly #files = new Map<string, OpenFile>()
   #expiry: NodeJS.Timeout | undefined
@@ -101,8 +101,8 @@ export interface Page {
 }
 
 /**
- * Pages of spilled map outputs. Reduce tasks run about in the order of their buckets, so one read serves the tiny buckets
- * of many tasks. The oldest page is evicted first.
+ * Caches pages of spilled map outputs. Reduce tasks run roughly in the order of their buckets, so one read serves the
+ * tiny buckets of many tasks. The oldest page is evicted first.
  */
 export class PageCache {
   readonly #pagesMax: number

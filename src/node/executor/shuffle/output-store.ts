@@ -9,7 +9,7 @@ import { OpenFiles, PageCache, readPieces } from './output-files.ts'
 import { StoredBuckets, type StoredOutput } from './stored-buckets.ts'
 import { SpillingStore } from '../../disk/spilling-store.ts'
 
-/** One sealed output: a map task's buckets, or a result that is too large to send with the report. */
+/** A sealed (complete and fetchable) output: a map task's buckets, one per reduce partition, or a result. */
 interface Sealed extends StoredOutput {
   jobId: string
   session: string
@@ -37,7 +37,6 @@ export interface SealedDescription {
   sizeBytes: number
 }
 
-/** The identity and bucket offsets of a map output. */
 interface MapOutputSeal {
   jobId: string
   session: string
@@ -50,12 +49,13 @@ interface MapOutputSeal {
   checksum: number
 }
 
-/** The map output that the store has after a seal. */
+/** The map output that the store has after a seal, which may be that of an earlier attempt. */
 type StoredMapOutput = Pick<Sealed, 'checksum' | 'sizeBytes'>
 
 /**
- * Stores task outputs until their job (results) or session (map outputs) ends. The newest stay in memory up to a
- * budget, and older ones spill to files. Nothing outlives the process.
+ * Stores task outputs for `ShuffleExchange` and `ResultSender` to serve: a result until it is delivered or its job
+ * ends, and a map output until the leader drops its shuffle or the program's session ends. The newest stay in memory up
+ * to a budget, and older ones spill to files. Nothing outlives the process.
  */
 export class OutputStore {
   readonly #directory: string
@@ -135,8 +135,8 @@ export class OutputStore {
   }
 
   /**
-   * A second attempt with the same inputs may write other bytes. Tasks that are reading the first output would get them before any
-   * leader has heard of it, so the first one stays, unless it is damaged.
+   * A second attempt with the same inputs may write other bytes. Tasks that are reading the first output would get them
+   * before any leader has heard of it, so the first one stays, unless it is damaged.
    */
   async #preferEarlier(
     key: string,
@@ -247,7 +247,7 @@ export class OutputStore {
     return new StoredBuckets(found, { files: this.#files, pages: this.#pages }, lost)
   }
 
-  /** Of this peer's outputs of the shuffle; 0 if it has none. */
+  /** The mean over this peer's outputs of the shuffle; 0 if it has none. */
   meanBucketBytes(shuffle: string): number {
     return this.#shuffles.get(shuffle)?.meanBucketBytes ?? 0
   }

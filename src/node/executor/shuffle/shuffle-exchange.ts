@@ -28,7 +28,11 @@ import { FetchQueue, type FetchSource } from './fetch-queue.ts'
 import type { OutputStore } from './output-store.ts'
 import type { StoredBuckets } from './stored-buckets.ts'
 
-/** The shuffle service: serves this peer's map outputs, and fetches buckets for its reduce tasks. */
+/**
+ * The executor's shuffle service. A map output has one bucket for each reduce partition; `fetch` collects a partition's
+ * buckets from all their holders for a local task, and `serve` answers other peers. Buckets are delivered in map order,
+ * and one that cannot be read fails the task with FETCH_FAILED, so that the scheduler recomputes it.
+ */
 export class ShuffleExchange {
   readonly #transport: Transport
   readonly #store: OutputStore
@@ -68,7 +72,6 @@ export class ShuffleExchange {
     return { fetchedBytes: this.#fetchedBytes, wireBytes: this.#wireBytes }
   }
 
-  /** The answer to `rdd.shuffle.fetch`. */
   serve(request: BucketRequest, onProgress: () => void = () => {}): Promise<BucketReply> {
     const { shuffle, maps } = request
     return bucketReply(request, reduce => this.#stored({ shuffle, reduce, maps }), onProgress)

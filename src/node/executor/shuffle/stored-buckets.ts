@@ -5,7 +5,6 @@ import { PAGED_BYTES_MAX, type OpenFiles, type Page, type PageCache } from './ou
 import type { Spillable } from '../../disk/spilling-store.ts'
 import { SHUFFLE } from './config.ts'
 
-/** An entry of the output store. */
 export interface StoredOutput extends Spillable {
   sizeBytes: number
   checksum: number
@@ -20,7 +19,10 @@ interface Disk {
   pages: PageCache
 }
 
-/** The buckets of one reduce partition in this peer's map outputs: those that have bytes, and the last one. */
+/**
+ * Reads the non-empty buckets of one reduce partition, and always the last, from this peer's map outputs. `OutputStore`
+ * creates one for each request. An output may spill meanwhile, but one that is dropped before its turn fails the read.
+ */
 export class StoredBuckets {
   readonly sizeBytes: number = 0
   /** With the headers of the wire format. */
@@ -54,7 +56,7 @@ export class StoredBuckets {
     if (!(await this.#disk.files.read(path, start, target))) throw this.#lost(map)
   }
 
-  /** One piece for each bucket, about a chunk's worth at a time. Unless a bucket on disk is tiny, its piece names the file. */
+  /** Yields about a chunk of buckets at a time. One on disk is given as a range of its file, unless it is tiny. */
   async *read(): AsyncGenerator<BucketPiece[]> {
     for (let next = 0; next < this.#found.length;) {
       const reads: Promise<void>[] = []
