@@ -32,8 +32,9 @@ interface Transfer {
 }
 
 /**
- * Fetches one broadcast from the source that the tracker assigns. A new source resumes at the first missing piece. If
- * the tracker is unavailable, the current transfer continues, or this searches for a peer with the whole value.
+ * Downloads one broadcast for `Broadcasts`, from the source assigned by the tracker: the peer to which the requester
+ * (the program that made the broadcast) is attached. A new source resumes at the first missing piece. Without a tracker
+ * it looks for a peer with the whole value, and it fails once it has seen no progress for `stallTimeoutMs`.
  */
 export class BroadcastFetch {
   readonly incoming: IncomingBroadcast
@@ -53,7 +54,7 @@ export class BroadcastFetch {
     this.follow(requester)
   }
 
-  /** Adds a source for the requester's location. Jobs and peers learn of its failovers at different times. */
+  /** Adds a way to locate the requester. Jobs and peers learn of its failovers at different times. */
   follow(requester: () => Requester): void {
     this.#requesters = [requester, ...this.#requesters].slice(0, REQUESTERS_MAX)
   }
@@ -233,7 +234,6 @@ export class BroadcastFetch {
 
 /** The timeout for replies that wait for nothing else. */
 const ANSWER_TIMEOUT_MS = 5_000
-/** The timeout for asking a peer whether it has the broadcast. */
 const QUESTION_TIMEOUT_MS = 1_000
-/** The most sources for the requester's location. The oldest are dropped. */
+/** How many of the functions given to `follow` are retained. The oldest are dropped. */
 const REQUESTERS_MAX = 256

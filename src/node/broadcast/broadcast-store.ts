@@ -6,7 +6,7 @@ import { SpillingStore } from '../disk/spilling-store.ts'
 export interface StoredBroadcast {
   ref: BroadcastRef
   session: string
-  /** How often the requester had called `unpersist()` when it sent the broadcast. */
+  /** How often the program had called `unpersist()` when it sent the broadcast. */
   generation: number
 }
 
@@ -17,8 +17,9 @@ interface Entry extends StoredBroadcast {
 }
 
 /**
- * Stores one copy of each broadcast and each piece of `parallelize` rows. Above the memory budget, the least recently
- * used entries spill to disk. Entries are dropped on request or with their session, and do not survive a restart.
+ * Stores a peer's verified broadcasts for `Broadcasts`, and the rows of `parallelize` for `RowFetcher`. Above the
+ * memory budget, the least recently used entries spill to disk, and they are verified again when read back. Entries are
+ * dropped on request or with their program's session, and do not survive a restart.
  */
 export class BroadcastStore {
   readonly #store: SpillingStore<Entry>
@@ -109,7 +110,6 @@ export class BroadcastStore {
     if (entry !== undefined && (destroyed || entry.generation <= generation)) await this.#store.delete(id)
   }
 
-  /** Marks a broadcast as destroyed. */
   destroyed(id: string): void {
     this.#destroyed.add(id)
     const [oldest] = this.#destroyed

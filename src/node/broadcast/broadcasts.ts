@@ -32,8 +32,9 @@ interface Fetching {
 }
 
 /**
- * The broadcasts of a peer. It fetches them for its workers, serves them to other peers, and is the tracker of those whose
- * requester is attached to it.
+ * The executor's broadcast service. It downloads a value once for all tasks of this peer, and serves it to other peers
+ * piece by piece, even while it still arrives. If the requester (the program that made the broadcast) is attached here,
+ * this peer is also the tracker, which tells every other peer where to read from.
  */
 export class Broadcasts {
   readonly store: BroadcastStore

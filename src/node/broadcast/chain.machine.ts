@@ -23,9 +23,10 @@ interface Member {
 }
 
 /**
- * Assigns each peer its source for a broadcast. Peers form a pipeline behind the tracker in order of arrival, so each
- * link carries the value once. An unresponsive peer is removed. A slow one becomes a leaf, which reads from the end of
- * the chain and serves no other host. Only the first peer of a host reads from another host.
+ * Assigns each peer its source for a broadcast; `Broadcasts` runs it on the tracker, the peer that reads from the
+ * program. Peers form a pipeline behind the tracker in order of arrival, so each link carries the value once, and only
+ * the first peer of a host reads from another host. An unresponsive peer is removed. A slow one becomes a leaf, which
+ * reads from the end of the chain and serves no other host.
  */
 export class BroadcastChain {
   readonly #tracker: string

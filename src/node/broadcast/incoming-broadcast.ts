@@ -2,7 +2,10 @@ import { ShoalError } from '../../base/index.ts'
 import { isPieceGood, pieceCount, pieceRange, type BroadcastRef } from '../../rdd/index.ts'
 import { unshared, type StoredBroadcast } from './broadcast-store.ts'
 
-/** A broadcast while this peer receives it. Its verified pieces can be read at once. */
+/**
+ * The buffer that `BroadcastFetch` fills while a broadcast arrives. A broadcast is cut into pieces, each with its own
+ * checksum. Only verified pieces can be read, and they can be served to other peers before the rest has arrived.
+ */
 export class IncomingBroadcast implements StoredBroadcast {
   readonly ref: BroadcastRef
   readonly session: string

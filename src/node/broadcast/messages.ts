@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { message, ShoalError } from '../../base/index.ts'
 import { BROADCAST, broadcastRef, ROWS } from '../../rdd/client.ts'
 
-/** How a broadcast gets from its requester to the attached peer, which is its tracker, and from there to all others. */
+/** A broadcast goes from its requester (the program) to the program's peer (the tracker), and on to all others. */
 
 const count = z.number().int().nonnegative()
 
@@ -24,7 +24,7 @@ export const reportBroadcast = message({
     receivedBytes: count,
     /** Sources that it could not read from. */
     failed: z.array(z.string()),
-    /** With the first report, and after 'unknown': lets the tracker fetch a broadcast that none of its own tasks needs. */
+    /** Sent first and after 'unknown', so that the tracker can fetch a broadcast that its own tasks do not need. */
     origin: z
       .object({ ref: broadcastRef, session: z.string(), client: z.string(), epoch: count })
       .exactOptional(),
@@ -81,7 +81,7 @@ const rowPieces = z.array(z.object({ blockId: z.string(), piece: count })).max(R
 /** The pieces follow as the body, one after the other. */
 const rowHashes = z.object({ hashes: z.array(z.custom<Uint8Array>(hash => hash instanceof Uint8Array)) })
 
-/** Peer → the peer that `client` is attached to, which passes the pieces through; without `client`, → a peer that has them. */
+/** Peer → the peer of `client`, which relays the pieces. Without `client`: peer → a peer that stores them. */
 export const fetchRows = message({
   name: 'node.rows.fetch',
   from: 'peers',

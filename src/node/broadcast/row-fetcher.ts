@@ -30,15 +30,15 @@ export interface RowFetcherPorts {
   log: Logger
 }
 
-/** A request for pieces of one session. */
 interface Request {
   session: string
   stop: AbortController
 }
 
 /**
- * Gives tasks the rows of `parallelize` that are outside their plan: from the store, from a peer that an earlier job sent them
- * to, or from the program. Each piece is an entry of the broadcast store, so later jobs find it there.
+ * Reads the rows of `parallelize` that were not sent inside the plan, for tasks that ask for them by a block id. It
+ * tries the broadcast store, then holders (peers that got them for an earlier job), then the requester (the program).
+ * Each piece is verified against its checksum, and stored for later jobs.
  */
 export class RowFetcher {
   readonly #ports: RowFetcherPorts
@@ -87,7 +87,7 @@ export class RowFetcher {
     }
   }
 
-  /** Fetches the small partitions of tasks that were just launched in one request, which saves each task a round trip. */
+  /** Prefetches the small partitions of new tasks, in one request per source. That saves each task a round trip. */
   readAhead(tasks: readonly { holders: Readonly<Record<string, string[]>> }[]): void {
     const wanted = new Map<string, { piece: RowPiece; holder: PeerId | undefined }>()
     let leftBytes: number = ROWS.readAheadBytes

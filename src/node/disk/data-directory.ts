@@ -10,7 +10,6 @@ import { VERSION } from '../version.ts'
 /** Which mesh a data directory belongs to: `mesh.json`. */
 export interface MeshRecord {
   meshId: MeshId
-  /** The peer's display name. */
   name: string
   /** Incremented at each start of the peer on this directory. */
   generation: number
@@ -43,8 +42,9 @@ const meshRecord = z.object({
 })
 
 /**
- * A peer's data directory, locked until disposal or process exit. It holds `identity.key`, `mesh.key`, `mesh.json`,
- * `meta/` (log and snapshots), `blocks/`, `output/` (task outputs) and `events/` (job events).
+ * A peer's data directory, with `identity.key`, `mesh.key`, `mesh.json`, `meta/` (log and snapshots), `blocks/`,
+ * `output/` (task outputs) and `events/` (job events). A starting peer or `shoal recover` opens it, which locks out
+ * other processes until disposal or exit.
  */
 export class DataDirectory implements AsyncDisposable {
   /** The path as it was given. */

@@ -10,8 +10,8 @@ import { isErrno } from '../../net/security/secret-file.ts'
 const WATCHED = ['.', 'meta', 'blocks', IDENTITY_FILE] as const
 
 /**
- * Detects that the data directory was removed or replaced. Writes and syncs to unlinked files still succeed, so the
- * peer would otherwise acknowledge writes that vanish when it exits.
+ * Detects that a running peer's data directory was removed or replaced, upon which the peer fails. Writes and syncs to
+ * unlinked files still succeed, so it would otherwise go on acknowledging writes that vanish when it exits.
  */
 export class DirectoryGuard implements Disposable {
   readonly #path: string

@@ -21,7 +21,10 @@ const rotationRecord = z.object({
   accepted: z.array(z.string().regex(/^[0-9a-f]{64}$/)),
 })
 
-/** The mesh keys in a data directory: `mesh.key` has the one to dial with, `rotation.key` all that the peer accepts. */
+/**
+ * Persists a peer's mesh keys: `mesh.key` has the one to dial with, and `rotation.key` all that it accepts. The steps
+ * of `shoal key rotate` are applied one at a time, and each is on disk before the transport's key ring changes.
+ */
 export class KeyStore {
   readonly ring: KeyRing
   readonly #directory: string

@@ -13,8 +13,8 @@ const PER_PEER_MAX = 4
 const record = z.array(z.string().max(1_024)).max(ADDRESSES_MAX)
 
 /**
- * Persists the current and recent addresses of all members. The log has them too, but a starting peer has no committed
- * log until it finds a leader. The file is only a hint: if it is lost or damaged, it counts as empty.
+ * Persists the members' recent addresses, which `PeerMembership` dials after a restart. The log has them too, but a
+ * starting peer has no committed log until it finds a leader. The file is a hint: if damaged, it counts as empty.
  */
 export class KnownAddresses implements AsyncDisposable {
   readonly #path: string

@@ -23,7 +23,7 @@ const peerRecord = z.object({
 })
 export type LocalPeer = z.infer<typeof peerRecord>
 
-/** The voters of a large mesh. */
+/** The number of voters in a large mesh. */
 const VOTERS_MAX = 5
 
 const JOINED_FILE = 'joined.json'
@@ -42,8 +42,9 @@ const joinedRecord = z.object({
 export type JoinedMesh = z.infer<typeof joinedRecord>
 
 /**
- * The directory of a local mesh, `.shoal`: the secret (`mesh.key`), one file for each running peer (`run/NAME.json`), and
- * the peers' data (`peers/NAME`). A peer writes its own file when it serves and removes it when it stops.
+ * The directory `.shoal`, through which commands and programs find their mesh. It holds the secret (`mesh.key`), the
+ * local peers' data (`peers/NAME`), and a file with the addresses of each running one (`run/NAME.json`). A killed peer
+ * leaves that file behind, so a peer is listed only while it also holds the lock of its data directory.
  */
 export class MeshDirectory {
   readonly path: string
@@ -151,8 +152,8 @@ export class MeshDirectory {
   }
 
   /**
-   * Those of these peers that most of them last knew as voters. It is only a hint, and opens no log: the addresses that
-   * a peer saves end with those of the voters, and its own.
+   * Guesses which of these peers are voters, without opening a log. The addresses that a peer saves end with those of
+   * the voters and its own, so a peer counts as a voter if it is at the end of most lists.
    */
   async likelyVoters(names: readonly string[]): Promise<string[]> {
     const lists: string[][] = []

@@ -19,7 +19,7 @@ export function isRunning({ pid, startTime }: ProcessRun): boolean {
   return now === startTime || (now !== undefined && [now, startTime].includes(UNKNOWN_START))
 }
 
-/** Signals the process if it still runs, and never another one that has its pid. @throws DATA_DIR_LOCKED if that is unknown */
+/** Signals the process, but never another that has reused its pid. @throws DATA_DIR_LOCKED if it cannot tell */
 export function signalProcess(
   { pid, startTime }: ProcessRun,
   signal: NodeJS.Signals,

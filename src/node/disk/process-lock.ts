@@ -14,9 +14,9 @@ const RETRY_MS_MAX = 60
 const held = new Set<string>()
 
 /**
- * An exclusive directory lock that ends with its process, even after a crash. A contender creates a file named after
- * its pid and start time, then scans for others. It removes those of dead processes (their names are never reused), and
- * yields to a live one. Creation precedes the scan, so two contenders can never both succeed.
+ * The exclusive lock of a `DataDirectory`, which ends with its process, even after a crash. A contender creates a file
+ * named after its pid and start time, then scans for others. It removes those of dead processes (their names are never
+ * reused), and yields to a live one. Creation precedes the scan, so two contenders can never both succeed.
  * Limitation: it does not exclude processes in different pid namespaces, such as containers that share a volume.
  */
 export class ProcessLock implements AsyncDisposable {
@@ -84,7 +84,7 @@ async function liveHolder(directory: string, name: string): Promise<ProcessRun |
   const holder = { pid: Number(pid), startTime }
   if (startTime === recorded || startTime === UNKNOWN_START) return holder
   if (recorded !== UNKNOWN_START) return undefined
-  // Up to 0.4.0, locks had no start time without /proc. A process that started after the file was written is another one.
+  // Up to 0.4.0, locks had no start time without /proc. A process younger than the file cannot be its holder.
   const file = await stat(join(directory, name)).catch(() => undefined)
   return file !== undefined && !hasProc && Number(startTime) * 1_000 <= file.mtimeMs ? holder : undefined
 }

@@ -6,13 +6,13 @@ import { DataDirectory, readMeshRecord, type MeshRecord } from './data-directory
 import { isSameLineage, loadIdentity, nextGeneration } from '../../net/index.ts'
 import { lockHolder } from './process-lock.ts'
 
-/** What a peer's data directory holds, as far as it can be read. Reading changes nothing. */
+/** What `shoal recover` could read of a peer's data directory. Reading changes nothing. */
 export interface DirectoryReport {
   directory: string
   meshId: MeshId
   name: string
   peerId: PeerId
-  /** Id of the process that uses the directory. */
+  /** The process that has the directory locked, if any. */
   pid?: number
   term: number
   votedFor?: PeerId

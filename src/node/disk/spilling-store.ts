@@ -16,7 +16,10 @@ export interface SpillingStoreOptions<Entry> {
   onRelease?(entry: Entry, bytes: Uint8Array, isWriting: boolean): void
 }
 
-/** Holds byte arrays in memory up to a budget, and spills the oldest to one file each. */
+/**
+ * Holds the bytes of `OutputStore` and `BroadcastStore` in memory up to a budget, and spills the oldest entries to one
+ * file each. An entry leaves memory only once its file is written. Callers read the files back themselves.
+ */
 export class SpillingStore<Entry extends Spillable> {
   readonly #options: SpillingStoreOptions<Entry>
   readonly #entries = new Map<string, Entry>()
@@ -35,7 +38,7 @@ export class SpillingStore<Entry extends Spillable> {
     this.#options = options
   }
 
-  /** Adds an entry, or makes it the newest. Follow with `enforceBudget`. @param bytes Its content, if read back from its file. */
+  /** Adds an entry or makes it the newest; call `enforceBudget` next. @param bytes Given if read back from disk. */
   set(key: string, entry: Entry, bytes = entry.bytes): void {
     this.memoryBytes += (bytes?.byteLength ?? 0) - (this.#entries.get(key)?.bytes?.byteLength ?? 0)
     entry.bytes = bytes

@@ -19,7 +19,6 @@ import { packageFiles, packageVersions, type LocalFile } from './local-files.ts'
 import { packedArchive, sha256, type PackedArchive } from './manifest.ts'
 import { platformText, thisPlatform } from './platform.ts'
 
-/** Files that go into one archive. */
 export interface ArchiveSource {
   folder: string
   /** Changes whenever the archive may change. */
@@ -48,7 +47,8 @@ const ARCHIVE = '.tar.zst'
 const IN_USE_MS = 3_600_000
 
 /**
- * Archives on the program's machine: `<hash>.tar.zst`, and a record `<stamp>.json` that maps a source to its archive.
+ * Caches the archives of `BundleBuilder` on the program's machine, so that an unchanged package is not packed again. An
+ * archive is `<hash>.tar.zst`, and the record `<stamp>.json` maps a version of its source to it.
  */
 export class ArchiveCache {
   readonly #folder = cacheFolder()

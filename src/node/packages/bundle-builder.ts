@@ -34,8 +34,9 @@ export interface BundleNeeds {
 }
 
 /**
- * Builds the bundles of one program and stores them in the mesh, one at a time. A package is read once, as Node loads
- * it once. Data files are checked for changes for each bundle.
+ * Builds a program's bundle (the packages and files that its tasks need) for `BundleUploader` and `submitProgram`. It
+ * stores a manifest and archives in the mesh under their hashes, and uploads only what is missing. A package is read
+ * once, as Node loads it once; data files are checked for changes at each build. Builds must not overlap.
  */
 export class BundleBuilder {
   readonly #fs: FileSystem

@@ -24,7 +24,11 @@ export interface BundleCacheOptions extends Omit<BundleDiskOptions, 'packagesDir
 /** The polling interval while waiting for running jobs to release space. */
 const PAUSE_MS = 100
 
-/** The bundles on this peer's disk. */
+/**
+ * Provides unpacked bundles (the packages and files that programs send) to this peer's jobs and submitted programs.
+ * `DiskLedger` decides what to evict, and `BundleDisk` does the I/O. A bundle in use is never evicted, so a new one
+ * waits for space, and fails with BUSY if none is freed.
+ */
 export class BundleCache {
   readonly #options: BundleCacheOptions
   readonly #bytesMax: number

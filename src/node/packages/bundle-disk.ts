@@ -36,12 +36,12 @@ export interface BundleDiskOptions {
   signal: AbortSignal
 }
 
-/** Matches the names from `#newPath` and `copy`. Others are never removed, as the directory may also be that of `--packages`. */
+/** Only names from `#newPath` and `copy` are ever removed, as the directory may also be that of `--packages`. */
 const OWN_NAME = /^[0-9a-f]{12}$/
 
 /**
- * The folders of unpacked archives and bundles. Each has a new name, so an unfinished or evicted one is never used. Nothing
- * is synced: a peer that starts removes them all, and fetches from the mesh what it needs.
+ * Downloads archives for `BundleCache`, and lays out each bundle (a program's packages and files) as a folder of links
+ * to them. A folder is used only once it is complete. Nothing is synced, because a starting peer removes them all.
  */
 export class BundleDisk {
   readonly #options: BundleDiskOptions
@@ -89,8 +89,8 @@ export class BundleDisk {
   }
 
   /**
-   * As `unpacked`, in a folder that is removed on disposal. Copies reuse a few paths, because the programs that run in them
-   * cache compiled code and manifests by path.
+   * As `unpacked`, in a folder that is removed on disposal. Copies reuse a few paths, because the programs that run in
+   * them cache compiled code and manifests by path.
    */
   async copy(manifest: Manifest, fitted: FittedBundle): Promise<UnpackedBundle & Disposable> {
     let slot = 0

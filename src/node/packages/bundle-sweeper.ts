@@ -13,8 +13,9 @@ export interface BundleSweeperParts {
 }
 
 /**
- * Removes manifests that no program has used for a while, and then archives that no manifest lists. The manifests of
- * running jobs stay, and so do the copies in the directories of detached jobs.
+ * Garbage-collects the packages and files that programs stored in the mesh. Every peer has one, which acts only on the
+ * leader: it removes manifests that no program has used for a while, and then archives that no manifest lists. The
+ * manifests of running jobs stay, and so do the copies in the directories of detached jobs.
  */
 export class BundleSweeper {
   readonly #parts: BundleSweeperParts

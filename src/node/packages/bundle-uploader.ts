@@ -10,7 +10,10 @@ export interface BundleUploaderOptions extends Required<Pick<RuntimeEnvOptions, 
   onProgress: ((progress: LocalProgress) => void) | undefined
 }
 
-/** Stores the packages and files of one program in the mesh. Its bundle only grows, so its workers are rarely replaced. */
+/**
+ * Stores a program's bundle (the packages and files that its tasks need) in the mesh; `ProgramEnvironment` calls it
+ * before each job. The bundle only grows, so it seldom changes and the program's workers are rarely replaced.
+ */
 export class BundleUploader {
   readonly #fs: FileSystem
   readonly #options: BundleUploaderOptions
@@ -62,7 +65,7 @@ export class BundleUploader {
   }
 }
 
-/** The same bundle for a detached job or a submitted program. The leader keeps its archives while that directory exists. */
+/** Copies the manifest to a detached job's or submitted program's directory, so that its archives are not swept. */
 export async function pinBundle(
   fs: FileSystem,
   { hash, path: from }: Bundle,

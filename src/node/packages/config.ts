@@ -46,7 +46,7 @@ export const BUNDLE_CACHE = {
   bundlesMax: 64,
   /** A file counts as a multiple of this: the usual block size. */
   blockBytes: 4_096,
-  /** How long a bundle waits for running jobs to release theirs. It cannot wait forever: they may wait for it on another peer. */
+  /** How long a bundle waits for running jobs to free space. They may be waiting for its job on another peer. */
   waitMs: 10_000,
   /** The idle timeout for reading a manifest. */
   manifestTimeoutMs: 30_000,

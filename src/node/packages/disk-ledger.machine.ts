@@ -1,6 +1,5 @@
 import { invariant } from '../../base/index.ts'
 
-/** What has to be removed from the disk. */
 export interface Eviction {
   bundles: string[]
   archives: string[]
@@ -12,7 +11,10 @@ interface Entry {
   holders: number
 }
 
-/** Decides which bundles stay on a peer's disk. Bundles share archives, and each archive counts once. */
+/**
+ * Decides for `BundleCache` which bundles (the packages and files of programs) stay on disk. It evicts the least
+ * recently used, but never one that is held. Bundles share archives, and each archive counts once.
+ */
 export class DiskLedger {
   readonly #limits: { bytesMax: number; bundlesMax: number }
   /** The least recently used first. */
@@ -22,7 +24,7 @@ export class DiskLedger {
     this.#limits = limits
   }
 
-  /** Holds a bundle until `release`. @returns undefined, and changes nothing, when held bundles leave no space for it */
+  /** Holds a bundle until `release`. @returns undefined, with no change, if held bundles leave no space for it */
   hold(key: string, archives: ReadonlyMap<string, number>): Eviction | undefined {
     const known = this.#bundles.get(key)
     const entry = known ?? { archives, holders: 0 }

@@ -40,8 +40,8 @@ export interface WantedPackages {
 export type InstalledPackages = Pick<Manifest, 'packages' | 'links' | 'shoal' | 'named'>
 
 /**
- * Finds these packages and all that they declare, where Node would. Lookups start at real paths, so npm's nested folders
- * and pnpm's links need no code of their own.
+ * Finds these packages and their transitive dependencies for `BundleBuilder`, where Node would. Lookups start at real
+ * paths, so npm's nested folders and pnpm's links need no code of their own.
  * @throws CONFIG_INVALID, LOCAL_FILE
  */
 export function installedPackages({ imported, named, folders }: WantedPackages): InstalledPackages {

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { ShoalError } from '../../base/index.ts'
 import type { Bundle } from '../../rdd/client.ts'
 
-/** The manifest of a bundle. All its paths are absolute paths of the program; a peer mirrors them below one folder. */
+/** A manifest lists a bundle (a program's packages and files) by absolute paths, which a peer mirrors in a folder. */
 
 const path = z
   .string()

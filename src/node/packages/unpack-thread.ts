@@ -2,7 +2,10 @@ import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../base/index.ts'
 import type { UnpackFailure, UnpackRequest } from './unpack-worker.ts'
 
-/** Keeps hashing, unpacking and deleting off the peer's main thread. The thread starts at the first request. */
+/**
+ * Hashes, unpacks and deletes files for `BundleDisk` in a thread, which starts at the first request, so that the peer's
+ * main thread stays responsive. Requests run in order, and fail if the thread exits.
+ */
 export class UnpackThread implements AsyncDisposable {
   #worker: Worker | undefined
   #ended: UnpackFailure

@@ -17,9 +17,9 @@ import { dirname, join, sep } from 'node:path'
 import { entries } from 'tar'
 
 /**
- * Unpacks archives and lays out bundles, with synchronous calls: this runs in a thread of its own. Nothing is written
- * outside the given folder. Every path is checked, archives hold only regular files, and a layout gets its symbolic links
- * after all its folders and files exist.
+ * Unpacks archives and lays out bundles, with synchronous calls, because this runs in an `UnpackThread`. Nothing is
+ * written outside the given folder: every path is checked, archives hold only regular files, and a layout gets its
+ * symbolic links after all its folders and files exist.
  */
 
 export interface Extraction {
@@ -73,7 +73,7 @@ export async function extract({ file, hash, bytesMax, folder }: Extraction): Pro
   }
 }
 
-/** Files are hard links. With a symbolic link to an unpacked package, Node would look for its dependencies beside the target. */
+/** Uses hard links, since Node would look for the dependencies of a symlinked package beside the link's target. */
 export function layOut({ folder, archives, folders, links }: Layout): void {
   const makeFolder = folderMaker(folder)
   for (const [path, unpacked, isWritable = false] of archives) {
