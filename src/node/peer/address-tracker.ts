@@ -19,8 +19,8 @@ export interface AddressTrackerPorts {
 }
 
 /**
- * Keeps addresses current on machines that move. It announces this peer's when its interfaces change, and replaces those
- * of other members in the address book.
+ * Keeps addresses current for `PeerMembership` when machines change networks. It announces this peer's new addresses
+ * through gossip and the log, and replaces outdated ones of other members in the transport's address book.
  */
 export class AddressTracker implements Disposable {
   readonly #ports: AddressTrackerPorts

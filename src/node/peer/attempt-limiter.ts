@@ -8,8 +8,8 @@ export interface AttemptLimits {
 const OTHERS = '*'
 
 /**
- * A fixed-window rate limiter per source. Attempts count when they start, so concurrency does not evade it. There is no
- * global limit, with which one source could lock out all others.
+ * Limits each source's attempts to redeem an invitation, in fixed windows. Attempts count when they start, so
+ * concurrency does not evade it. There is no global limit, with which one source could lock out all others.
  */
 export class AttemptLimiter {
   readonly #limits: AttemptLimits

@@ -38,7 +38,10 @@ export interface Bootstrapped {
 
 const DIRECTORY_ID = /^[0-9a-f]{24}$/
 
-/** Starts the transport of a peer and finds its mesh: the peer founds one, joins one, or returns to its own. */
+/**
+ * Starts a peer's transport for `openPeerCore`, and finds its mesh. The peer returns to the mesh that its data
+ * directory names; otherwise it joins through the seeds (the `join` addresses), or founds a mesh if there are none.
+ */
 export async function bootstrap(
   directory: DataDirectory,
   options: PeerOptions,

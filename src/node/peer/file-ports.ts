@@ -41,7 +41,7 @@ export function filePorts(parts: {
     transport,
     store,
     async propose(command, { isStoring = false, ...options } = {}) {
-      // A lease is released even if this peer does not learn of it.
+      // A writer's lease is released even if this peer cannot apply the entry.
       if (command.type !== 'abandon-file' && isBlocked()) throw diskFull()
       return await meshLog.proposeDht(command, {
         ...options,

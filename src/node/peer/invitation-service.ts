@@ -26,7 +26,7 @@ export interface InvitationParts {
   log: Logger
 }
 
-/** Creates invitations, and redeems them for the mesh key. */
+/** Creates invitations: secrets that a joining machine redeems for the mesh key. The log has only their hashes. */
 export function serveInvitations(parts: InvitationParts): void {
   const { transport, keys, meshLog, log } = parts
   transport.handle(createInvitation, async ({ signal }) => {

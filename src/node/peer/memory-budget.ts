@@ -14,7 +14,7 @@ export interface MemoryBudget {
   tasksBytes: number
   /** Cached partitions. */
   cacheBytes: number
-  /** Sealed outputs. */
+  /** Map outputs and undelivered results. */
   outputBytes: number
   broadcastBytes: number
   /** One worker's heap in MiB: its task's memory, plus headroom for user code. */

@@ -4,7 +4,7 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 import type { PeerCore } from './peer-core.ts'
 
 export interface PeerAccess extends MeshAccess {
-  /** Notifies this peer's requesters of a new leader, once per term: its own `Mesh` and the attached clients. */
+  /** Tells this peer's own `Mesh` and the attached clients of a new leader, once per term. */
   announceLeader(view: LeaderView): void
 }
 

@@ -26,7 +26,11 @@ import type { PeerCore } from './peer-core.ts'
 const PROMPT_MEMBERS_MAX = 10
 const SAVE_DELAY_MS = 5_000
 
-/** A peer's membership of the mesh: it finds the others, joins, tracks who is a member and where, and leaves. */
+/**
+ * Manages a running peer's membership: it finds the other peers, asks to be admitted, and leaves. The replicated log
+ * decides who is a member, and gossip who is alive. This class passes their changes on to the transport and Raft, and
+ * saves the members' addresses for the next start.
+ */
 export class PeerMembership {
   readonly gossip: MembershipDriver
   readonly view: MembersView

@@ -12,7 +12,6 @@ import { vitals, type PeerVitals } from '../messages/report-messages.ts'
 import type { RunRecord, ScheduleRecord } from '../messages/run-messages.ts'
 import type { PeerTransport, RequestWatcher } from '../../net/index.ts'
 
-/** A snapshot of one peer's local metrics. */
 export interface MeterReading {
   status: PeerStatus
   vitals: PeerVitals
@@ -40,7 +39,10 @@ const FOLDERS_AGE_MS = 30_000
 /** The meter of each peer in this process. It is not a field of `Peer` or `Mesh`, because those are public API. */
 export const METERS = new WeakMap<Mesh, PeerMeter>()
 
-/** The source of one peer's metrics: its current state, and hooks for its requests and job events. */
+/**
+ * The source of one peer's metrics, which the HTTP metrics endpoint finds through `METERS`. It reads only local state,
+ * so it works without a leader, and it has hooks for the peer's requests and job events.
+ */
 export class PeerMeter {
   readonly #parts: MeterParts
   #folders: { atMs: number; bytes: Promise<MeterReading['folderBytes']> } | undefined

@@ -88,7 +88,7 @@ export interface Peer extends AsyncDisposable {
   stop(): Promise<void>
 }
 
-/** Starts a peer. `PeerOptions` describes the options. */
+/** Opens and starts a peer for `createPeer`. If a step fails, everything opened before it is closed again. */
 export async function startPeer({ resources = {}, ...rest }: PeerOptions): Promise<Peer> {
   const options = { ...rest, resources: peerResources(resources, 'resources') }
   const log = options.log ?? silentLogger
@@ -101,6 +101,10 @@ export async function startPeer({ resources = {}, ...rest }: PeerOptions): Promi
   return peer
 }
 
+/**
+ * Wires a peer's services (membership, files, executor, relay, status) to its `PeerCore`, and starts and stops them in
+ * order. The leader's services run only while this peer leads, and start anew for each term.
+ */
 class RunningPeer implements Peer {
   readonly id: PeerId
   readonly name: string
@@ -329,7 +333,7 @@ class RunningPeer implements Peer {
     await this.stop()
   }
 
-  /** Clients go first, because a peer that has left no longer receives the log. */
+  /** Releases the clients first, because a peer that has left no longer receives the log. */
   async #leaveMesh(): Promise<void> {
     await this.#programs.stop()
     await this.#plannedStop.releaseClients()

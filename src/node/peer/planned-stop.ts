@@ -16,7 +16,10 @@ const PLANNED_STOP = {
   releaseMs: 1_000,
 } as const
 
-/** Connection draining: the first step of a stop or a leave, while the peer still has the log and its connections. */
+/**
+ * Connection draining: the first step of a peer's `stop` or `leave`, while it still has the log and its connections.
+ * Clients are sent to other peers, and their requests in flight get a bounded time to finish.
+ */
 export class PlannedStop {
   readonly #base: PeerCore['base']
   readonly #files: FileService
@@ -34,7 +37,7 @@ export class PlannedStop {
     this.#servers.push(drain)
   }
 
-  /** Sends the clients to other peers, finishes their writes within a bound, and releases the leases of the rest. Idempotent. */
+  /** Idempotent. A write that does not finish in time fails, and its lease (its claim on the path) is released. */
   async releaseClients(): Promise<void> {
     await (this.#released ??= this.#release())
   }

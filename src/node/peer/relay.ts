@@ -38,11 +38,6 @@ import { relayToClient, relayToLeader, relayToPeer } from '../messages/relay-mes
 import { fetchProfiles } from '../messages/profile-messages.ts'
 import { peerHistory } from '../messages/history-messages.ts'
 
-/**
- * A client has one connection: to the peer that it is attached to. That peer relays between the client and the rest
- * of the mesh, and keeps no state of the client's jobs.
- */
-
 /** The messages that a client may send through its peer, to the leader or to an executor. */
 const TO_LEADER = table(
   submitJob,
@@ -77,6 +72,11 @@ function table(...types: { name: string }[]): ReadonlyMap<string, MessageType<un
   return new Map(types.map(type => [type.name, type as MessageType<unknown, unknown>]))
 }
 
+/**
+ * Forwards messages between the clients attached to this peer and the rest of the mesh, because a client has only that
+ * one connection. Executors and the leader reach a client through `deliver`. Only the listed message types pass, and
+ * the relay keeps no state of a client's jobs, so the client can fail over to any peer.
+ */
 export class Relay {
   readonly #transport: Transport
   readonly #leader: LeaderCaller

@@ -10,9 +10,9 @@ import { VERSION } from '../version.ts'
 const SEEDS_MAX = 3
 
 /**
- * Refuses an upgrade that skips a release. It connects to the other peers as a client and only reads the data directory, so
- * the old release can start on it again. Only the first start with a release checks: one outdated peer must not keep the
- * others down.
+ * Refuses an upgrade that skips a release, before `startPeer` opens anything. It connects to the other peers as a
+ * client and only reads the data directory, so the old release can start on it again. Only the first start with a
+ * release checks: one outdated peer must not keep the others down.
  * @throws TOO_OLD. Any other failure is left to the start itself, which reports it better.
  */
 export async function checkUpgrade(options: PeerOptions, log: Logger): Promise<void> {

@@ -1,6 +1,6 @@
 /** Sampling a peer's load. */
 export const SAMPLING = {
-  /** How often an idle peer samples its load. A log entry, a membership change or a reader of its history ends the pause. */
+  /** How often an idle peer samples. A log entry, a membership change or a request for history ends the pause. */
   idleEveryMs: 20_000,
   /** A peer that uses fewer cores than this is idle, unless a job runs or the log grows. */
   idleCores: 0.05,

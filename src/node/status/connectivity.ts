@@ -29,6 +29,7 @@ interface Edge extends Omit<DegradedLink, 'peer'> {
 /** Where the two ends disagree, the worse report counts. */
 const WORST_FIRST = ['broken', 'relayed', 'slow']
 
+/** Merges the links that each peer reported into degraded pairs, and computes how many more voters may be lost. */
 export function connectivityOf(report: MeshReport): Connectivity {
   const { members, voters } = report.status
   const names = new Map(members.map(({ peerId, name }) => [peerId, name]))

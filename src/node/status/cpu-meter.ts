@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 
-/** Measures CPU usage in cores, over a sliding window. */
+/** Measures CPU usage in cores over a sliding window, for `PeerReporter`. */
 export class CpuMeter {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #spentMs: () => number

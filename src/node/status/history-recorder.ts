@@ -8,7 +8,10 @@ import { replicaCounts, memberStatus, type StatusParts } from './peer-status.ts'
 
 type RecorderParts = StatusParts & { runningTasks(): number }
 
-/** Records this peer's recent samples and the mesh events that it observes, in memory only. */
+/**
+ * Records this peer's recent load and the mesh events that it observes, such as elections, and serves them to clients.
+ * `PeerReporter` starts it. The history is bounded and only in memory, so a restart clears it.
+ */
 export class HistoryRecorder implements Disposable {
   readonly #parts: RecorderParts
   readonly #onSample: () => void

@@ -4,7 +4,10 @@ import type { LivePeer, MemberRecord, MembershipDriver } from '../../gossip/inde
 import type { ReplicaTarget } from '../executor/cache/replica-targets.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 
-/** Combines the log, which decides membership, with gossip, which knows liveness and quarantine. */
+/**
+ * Tells the scheduler, repair and Raft which members each may use. It combines the log, which decides membership, with
+ * gossip, which knows who is alive and who is quarantined for failing repeatedly. It caches nothing.
+ */
 export class MembersView {
   readonly #self: PeerId
   readonly #meshLog: MeshLog

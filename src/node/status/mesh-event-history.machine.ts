@@ -2,7 +2,10 @@ import { invariant } from '../../base/index.ts'
 import { HISTORY } from '../config.ts'
 import type { MeshEvent } from '../messages/history-messages.ts'
 
-/** Derives events from periodic observations of the mesh, by recording what differs from the previous one. */
+/**
+ * Derives events from the observations of `HistoryRecorder`, by recording what differs from the previous one. Old
+ * events are dropped beyond a limit, but never the latest about a subject, such as a peer or the leadership.
+ */
 export class MeshEventHistory {
   #events: MeshEvent[] = []
   /** Subject → its latest event. */

@@ -6,8 +6,8 @@ const NAMES_MAX = 6
 const LINES_MAX = 4
 
 /**
- * Describes the pairs in one state. The peer that is in most of them comes first, with all of its pairs in one line: as a
- * rule it is the cause.
+ * Describes the degraded links in one state. The peer that is in most of them comes first, with all of its links in one
+ * line, because it is usually the cause.
  */
 export function pairLines(all: readonly DegradedPair[], state: DegradedPair['state']): string[] {
   const lines: string[] = []

@@ -31,7 +31,10 @@ export interface ReporterParts extends StatusParts {
   http(): string | undefined
 }
 
-/** Serves this peer's vitals, and collects those of all peers for mesh reports. */
+/**
+ * Serves this peer's vitals (its load, memory, disk and links), and collects those of all live peers when a client asks
+ * for a mesh report. A peer that does not answer in time is listed without vitals, and does not fail the report.
+ */
 export class PeerReporter implements Disposable {
   readonly #parts: ReporterParts
   readonly #cpu: CpuMeter

@@ -44,7 +44,7 @@ export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))
 }
 
-/** A learner gets the log in batches, and would miss a job that has just begun. Without a leader it lists what it has. */
+/** A learner (a non-voting peer) gets the log in batches, and would otherwise miss a job that has just begun. */
 async function catchUp(meshLog: MeshLog): Promise<void> {
   const { role, leader } = meshLog.log.status()
   if (role !== 'learner' || leader === undefined) return

@@ -3,8 +3,8 @@ import { PLACEMENT } from '../config.ts'
 import type { Placement } from '../messages/history-messages.ts'
 
 /**
- * Locates the first partitions below some paths. Slots are chosen by hash, so these are a fair sample. Missing paths
- * are skipped.
+ * Locates the first blocks of the files below some paths. Their placement slots are chosen by hash, so these are a fair
+ * sample. Missing paths are skipped.
  */
 export function placementOf(
   ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'nameOf'>,
