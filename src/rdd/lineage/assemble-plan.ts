@@ -27,7 +27,8 @@ const roots = new WeakMap<Plan['closures'], FrozenNode>()
 export const fileStatistics = new WeakMap<object, RddMarks['statistics']>()
 
 /**
- * Builds the plan that ends with `root`, numbering it and its ancestors.
+ * The last step of `freeze`: numbers `root`, its ancestors and their closures, and returns them as a plan. Nodes with
+ * equal fingerprints are merged into one, and parents come before their children.
  * @param withValues Embeds broadcast values, for a plan that outlives its requester.
  */
 export function assemblePlan(
@@ -111,7 +112,7 @@ class PlanClosures {
   #keyCount = 0
 
   /**
-   * Copies a part of the plan, with references in the place of its closures.
+   * Copies a part of the plan, and replaces each closure by a reference to it.
    * @param twins The same part as several actions froze it. Its functions share with those of each of these actions.
    */
   numbered<Part>(part: Part, twins: readonly Part[]): Part {

@@ -13,7 +13,7 @@ import {
 
 /** Builders of single lineage nodes, from which operators are composed. `label` is the operator's public name. */
 
-/** The fields that every new node has: its label, its call site and empty marks. */
+/** The fields that every new node has: its label, its call site and empty *marks* (its mutable attributes). */
 export function origin(label: string): Pick<Lineage, 'label' | 'at' | 'marks'> {
   const at = callSite()
   return { label, ...(at !== undefined && { at }), marks: { cachedAs: new Set() } }

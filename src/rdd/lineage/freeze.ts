@@ -60,8 +60,9 @@ export interface FreezeOptions extends AbortOptions {
 }
 
 /**
- * Freezes a lineage and an action into a plan: resolves files, samples sort bounds, elides shuffles of co-partitioned
- * inputs, and captures each function once. Persisted RDDs stay as their first action froze them.
+ * *Freezing* turns a lineage, which refers to live functions and changeable files, into a plan of plain data. Every
+ * action calls this before its job. It resolves files, samples sort bounds, elides shuffles of co-partitioned inputs,
+ * and captures each function once. Persisted RDDs stay as their first action froze them.
  * @throws the errors of file resolution, closure capture (CLOSURE_REFUSED) and sampling jobs.
  */
 export async function freeze(

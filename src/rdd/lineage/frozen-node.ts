@@ -8,8 +8,9 @@ import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
 
 /**
- * Nodes between lineage and plan: their functions are captured, but they refer to their parents and closures directly, so
- * they can be part of any number of plans. A persisted RDD holds on to its own.
+ * A *frozen* node is the stage between a lineage and a plan: its files are resolved and its functions captured, but it
+ * refers to its parents and closures directly instead of by index. It can therefore be part of any number of plans. A
+ * persisted RDD retains its frozen node as a *snapshot*, so that later actions see the same captured values.
  */
 
 /** The mutable attributes of an RDD that affect plans. */
@@ -75,7 +76,7 @@ export class FrozenClosure implements ClosureRef {
   }
 }
 
-/** What a node computes from its parents. */
+/** A plan node without its parents and identity: only the operation that it performs. */
 export type Draft = DraftOf<PlanNode>
 type DraftOf<Node> = Node extends PlanNode
   ? Omit<Node, 'fingerprint' | 'cached' | 'label' | 'parent' | 'parents'>
@@ -122,12 +123,12 @@ export function frozenNode(
   return { draft, parents, fingerprint, label, at, serial: ++serials, runsUserCode, owners: new Set() }
 }
 
-/** Equal for equal parts of nodes, whichever copies of their closures they have. */
+/** Serializes part of a node with each closure as its hash, so that equal content gives equal bytes. */
 export function contentBytes(part: unknown): Uint8Array {
   return pack(withClosures(part, ({ hash }) => hash))
 }
 
-/** Copies plain data, with something else in the place of each closure. */
+/** Deep-copies plain data, and replaces each closure by the result of `replace`. */
 export function withClosures(value: unknown, replace: (closure: FrozenClosure) => unknown): unknown {
   if (value instanceof FrozenClosure) return replace(value)
   if (Array.isArray(value)) return value.map(item => withClosures(item, replace))

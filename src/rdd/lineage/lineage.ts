@@ -20,8 +20,8 @@ import type { Tolerance } from '../shared/drop-report.ts'
 import type { RddMarks } from './frozen-node.ts'
 
 /**
- * The lineage: how an RDD is computed from its parents, as a graph of plain objects that operators build and actions
- * freeze into a plan. It still holds the user's function objects: what they capture is read when an action runs.
+ * The lineage: how an RDD is computed from its parents, as a graph of plain objects that operators build. It holds the
+ * user's function objects, whose captured values are read only when an action *freezes* it into a plan (freeze.ts).
  */
 
 export type UserFunction = (...values: never[]) => unknown

@@ -8,7 +8,7 @@ import { checkFunction } from './arguments.ts'
 import { partitioning } from './builders.ts'
 import { user, type Lineage, type LineageFn, type Partitioning, type UserFunction } from './lineage.ts'
 
-/** The receiver of an operator or action: a lineage, and the settings for capturing user functions. */
+/** The RDD that an operator or action is called on: its lineage, and the settings for capturing user functions. */
 export interface Operand {
   readonly lineage: Lineage
   readonly environment: CaptureEnvironment

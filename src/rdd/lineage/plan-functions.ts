@@ -19,7 +19,10 @@ let serials = 0
 type UserFn = Extract<LineageFn, { kind: 'user' }>
 type Environment = CaptureEnvironment & { classes: { packages: readonly PackageDependency[] } }
 
-/** The functions of one action. Each is captured once, and knows what it shares with the others. */
+/**
+ * Captures the user functions of one action, for `freeze` and for SQL's user-defined functions. Each is serialized
+ * once, with links to the objects and variables that it shares with the others, so that workers share them too.
+ */
 export class PlanFunctions {
   readonly #environment: Environment
   readonly #group = Symbol('the functions of one action')

@@ -18,9 +18,7 @@ const SAMPLE_PER_PARTITION = 20
 const OVERSAMPLING = 3
 /** Keys sampled at most, for any number of partitions: they are sorted by the requester. */
 const SAMPLE_MAX = 1_000_000
-/**
- * Text windows read per output partition. For sorted text, each bound is then off by at most a tenth of a partition.
- */
+/** Text windows read per output partition. In sorted text, a bound is then off by at most a tenth of a partition. */
 const WINDOWS_PER_PARTITION = 10
 
 /**

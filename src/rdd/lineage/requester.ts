@@ -5,7 +5,7 @@ import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import { settleSnapshots } from './snapshots.ts'
 
-/** The requester's end of a job: partial results come in, in any order, and are folded in partition order. */
+/** The requester (the program that called the action) receives partial results in any order, and folds them here. */
 
 export interface PartialRows {
   partition: number

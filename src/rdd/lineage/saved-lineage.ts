@@ -15,7 +15,10 @@ import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'
 
-/** An output format: how elements become files, and how the mesh splits these into blocks. */
+/**
+ * An output format of a save: the steps that turn elements into the bytes of files, and how these files are named and
+ * divided into blocks. The save actions pick one, and `savedLineage` appends it to the RDD's lineage.
+ */
 export interface Sink {
   /** The action's name, for job lists. */
   name: string
@@ -295,8 +298,8 @@ export function packed(
 }
 
 /**
- * Infers columns inside one job, where no requester waits between two. Each partition has the summary of all partitions and
- * then its own packed rows, which have waited in a shuffle.
+ * Infers columns within one job, for detached saves, which have no program to do so between two jobs. Each resulting
+ * partition has the schema summary of all partitions, followed by its own packed rows, which a shuffle has buffered.
  */
 export function withSummary(
   parent: Lineage,

@@ -1,7 +1,10 @@
 import type { Plan } from '../plan/plan.ts'
 import type { RddMarks, Snapshot } from './frozen-node.ts'
 
-/** A persisted RDD keeps the values of the first action that computes it, not those of one that fails. */
+/**
+ * A *snapshot* is the frozen node that a persisted RDD retains, with the values that its functions captured. It is
+ * `untried` until a job succeeds with it. A failure before then drops it, and the next action captures new values.
+ */
 
 export type Untried = ReadonlyMap<Snapshot, RddMarks>
 

@@ -14,7 +14,7 @@ const FILE_BYTES = 8 * 1024 * 1024
 
 /** A fully consumed stream. */
 export type Streamed<T> =
-  /** Few enough to stay in the plan. */
+  /** The stream was short, so its rows go into the plan. */
   | { rows: T[] }
   /** Stored in order, in partitions with about equal element counts. */
   | { files: FoundFile[]; parts: FileRange[][] }

@@ -17,7 +17,10 @@ export interface DeclaredClass {
 
 const ID_DIGITS = 16
 
-/** The classes registered with a context. Their instances keep their class when rows are serialized. */
+/**
+ * The classes that `registerClass()` has declared in one context, so that their instances keep their methods when rows
+ * are serialized. `assemblePlan` puts all of them into every plan.
+ */
 export class ClassRegistry {
   readonly classes: DeclaredClass[] = []
   readonly packages: PackageDependency[] = []

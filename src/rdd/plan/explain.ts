@@ -12,7 +12,7 @@ import { levelText, MEMORY_LEVEL } from './storage-level.ts'
 import type { Stage } from './task.ts'
 import { sliceBytes } from './slices.ts'
 
-/** By fingerprint. */
+/** The cache usage of each node, by its fingerprint. */
 type CacheReports = ReadonlyMap<string, CacheReport>
 const NO_REPORTS: CacheReports = new Map()
 type Annotations = ReadonlyMap<NodeId, string>
@@ -110,7 +110,6 @@ function explainStage(
   ]
 }
 
-/** One output line, for a node of a stage. */
 interface Row {
   id: NodeId
   what: string
@@ -287,10 +286,7 @@ function ids(nodes: readonly NodeId[]): string {
   return nodes.map(node => `#${node}`).join(', ')
 }
 
-/**
- * Spark's layout, except that a shared node is expanded only once. Iterative lineages would otherwise grow
- * exponentially.
- */
+/** Spark's layout, but a shared node is expanded only once, or iterative lineages would grow exponentially. */
 class LineageDrawing {
   readonly lines: string[] = []
   readonly #plan: Plan

@@ -30,9 +30,7 @@ export const DUCKDB_PACKAGE = '@duckdb/node-api'
 /** DuckDB cannot read text or join with less memory, so a task gets this much whatever its share is. */
 export const FRAGMENT_BYTES_MIN = 96 * 2 ** 20
 
-/**
- * The most slices that a task is split into. Data that still does not fit has a single key, or is in an unsplit input.
- */
+/** The most slices that a task is split into. Data that still does not fit has one key, or is in an unsplit input. */
 export const SLICES_MAX = 256
 
 /** The largest piece in which a task emits a file. */

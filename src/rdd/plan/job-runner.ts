@@ -8,8 +8,8 @@ import type { Plan, StoredFile, TextSplit } from './plan.ts'
 import type { QueryTrace, TracedStep } from './query-trace.ts'
 
 /**
- * The ports through which datasets run jobs and find files. `src/node` implements them for a mesh, `createLocal` in
- * memory.
+ * The ports through which the requester (the program that called an action) runs jobs and finds files. `src/node`
+ * implements them for a mesh, and `rdd/local` in memory.
  */
 
 /** What all jobs of an action share, helper jobs included. It is fixed when the action is called. */
@@ -20,7 +20,7 @@ export interface JobLabels {
   tags: readonly string[]
   /** False: no task gets a speculative attempt. */
   speculation: boolean
-  /** False: plans run as they were frozen. @default the option of the context */
+  /** False turns the optimizer off. @default the option of the context */
   optimize?: boolean
   /** Where the program called the action, as "job.ts:12". */
   callSite?: string
@@ -39,10 +39,7 @@ export interface RunOptions extends AbortOptions {
   unoptimized?: Plan
   /** Yields partitions in ascending order, for streaming. Otherwise they are yielded as they finish. */
   ordered: boolean
-  /**
-   * An operator runs the job to inspect its parent, e.g. for sort bounds. Accumulator updates of its results are
-   * ignored.
-   */
+  /** The job only inspects an RDD for an operator, e.g. for sort bounds. Its results do not update accumulators. */
   isHelper?: boolean
   /** The query that the job belongs to. */
   query?: QueryTrace

@@ -17,7 +17,7 @@ export function packLocations({ shuffle, node, peers, version }: ShuffleLocation
   return { shuffle, node, holders: [...places.keys()], at, version }
 }
 
-/** The locations that an executor was sent for one job: one for each shuffle, and one more after each loss of outputs. */
+/** An executor's cache of the map output locations of one job, so that the leader need not resend them. */
 export class LocationCache {
   readonly #peers = new Map<string, readonly string[]>()
 

@@ -5,9 +5,9 @@ import type * as schema from './schema/plan-schema.ts'
 export type { FileRange, StoredBlock, StoredFile } from './stored-file.ts'
 
 /**
- * What a job computes, as plain data; `schema/plan-schema.ts` documents the fields. The requester freezes an RDD's lineage into
- * a plan when an action is called. A plan is self-contained (splits are resolved, closures captured, sort bounds sampled), so
- * any leader can resume it after a failover, and every executor computes the same result from it.
+ * What a job computes, as plain data; `schema/plan-schema.ts` documents the fields. The requester (the program that
+ * called the action) builds it in `lineage/freeze.ts`. A plan is self-contained: files are resolved, closures captured
+ * and sort bounds sampled. So a new leader can resume it, and all executors compute the same result from it.
  *
  * Nodes are in topological order: a parent's id is smaller than its child's. The action reads the last node.
  */

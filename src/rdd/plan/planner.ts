@@ -6,8 +6,9 @@ import type { Stage } from './task.ts'
 type Needs = Pick<Stage, 'reads' | 'resources'>
 
 /**
- * Cuts a plan into stages at its shuffles. Pure and deterministic: every leader cuts the same plan the same way. A
- * shuffle that several stages read is written once, and one that no wanted partition reads not at all.
+ * Cuts a plan into stages at its shuffles, for the leader's scheduler, the local runner and `explain`. It is pure and
+ * deterministic, so a new leader numbers stages and tasks as its predecessor did. A shuffle that several stages read is
+ * written once, and one that no requested partition reads is not written at all.
  */
 export function planStages(plan: Plan): Stage[] {
   const last = plan.nodes.length - 1

@@ -83,7 +83,10 @@ interface QueryAction extends AbortOptions {
   labels?: { group?: string; query?: QueryTrace }
 }
 
-/** One action on a query. All its jobs share it, through their labels. */
+/**
+ * Collects the steps of one action on a SQL query, so that job lists can show its jobs as one query. All jobs of the
+ * action share it through their labels, and the job client sends a `report` with each.
+ */
 export class QueryTrace {
   /** Set by the runner, with the first job. */
   id: string | undefined

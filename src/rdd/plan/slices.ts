@@ -15,7 +15,7 @@ export function sliceBytes(slice: Slice): number {
   return slice instanceof Uint8Array ? slice.byteLength : slice.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** Whether a slice of an oversized node leaves the plan. */
+/** Whether a slice (the rows of one partition) is large enough to be moved out of an oversized plan. */
 export function isMovable(slice: Slice): slice is Uint8Array {
   return slice instanceof Uint8Array && slice.byteLength > REFERENCE_BYTES
 }
@@ -60,7 +60,7 @@ export function parseProgramBlock(blockId: string): {
   }
 }
 
-/** By block of the program: the peer that an earlier job sent it to, if any. */
+/** For each block that the program serves from its memory, the peers that earlier jobs sent it to. */
 export function programBlockHolders({ nodes }: Plan): Map<string, string[]> {
   const byBlock = new Map<string, string[]>()
   for (const { slices, holders = {} } of nodes.filter(node => node.op === 'parallelize')) {

@@ -4,7 +4,10 @@ import type { NodeId } from './plan.ts'
 import type * as schema from './schema/task-schema.ts'
 import type { CacheLevel } from './storage-level.ts'
 
-/** Types shared by planner, scheduler, executor and worker. Job → stage → task → attempt. */
+/**
+ * Types shared by planner, scheduler, executor and worker. A job has stages, a stage has one task per partition, and
+ * each execution of a task is an attempt. An output is *sealed* once it is complete and can no longer change.
+ */
 
 export type Stage = z.infer<typeof schema.stage>
 export type TaskId = z.infer<typeof schema.taskId>
@@ -187,10 +190,7 @@ export type CacheContent = CacheKey & { level: CacheLevel; sizeBytes: number } &
 export type CachedRows = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 export interface CachePorts {
-  /**
-   * Reads from this peer, else from the first holder that has it; undefined on a miss. Iteration may throw
-   * KEPT_DAMAGED.
-   */
+  /** Reads from this peer, else from the first holder; undefined on a miss. Iteration may throw KEPT_DAMAGED. */
   read(key: CacheKey, holders: readonly string[]): CachedRows | undefined | Promise<CachedRows | undefined>
   /**
    * Reserves `bytes` more for a partition; 0 releases its reservation. Evicts the least recently used partitions, but

@@ -60,10 +60,7 @@ export function partsOf(files: readonly FoundFile[], layout: FileLayout): FileRa
   }
 }
 
-/**
- * The blocks needed to read a range. The file's first block has the header; it is listed last, so as not to decide
- * locality.
- */
+/** The blocks needed to read a range. The file's first block, with the header, comes last so as not to set locality. */
 export function blocksRead(file: StoredFile, range: FileRange): string[] {
   const read = blocksWithin(file, range).map(({ blockId }) => blockId)
   const first = file.blocks[0]?.blockId

@@ -17,7 +17,7 @@ export interface PartitionInputs {
   cached: { fingerprint: string; partition: number }[]
 }
 
-/** The inputs of one partition of `root`, back to the nearest shuffles. They determine its preferred locations. */
+/** The inputs of one partition of `root`, back to the nearest shuffles. The leader places its task near them. */
 export function partitionInputs(plan: Plan, root: NodeId, partition: number): PartitionInputs {
   const inputs: PartitionInputs = { blocks: [], cached: [] }
   const walk = (id: NodeId, index: number): void => {

@@ -11,7 +11,7 @@ export function isTolerant(node: PlanNode): node is FileSourceNode {
   return (node.op === 'textFile' || node.op === 'files') && node.tolerance !== undefined
 }
 
-/** By partition. */
+/** For each partition of the source, the file ranges that it reads. */
 export function sourcePieces(node: FileSourceNode): SourcePiece[][] {
   if (node.op === 'files')
     return node.parts.map(ranges =>
