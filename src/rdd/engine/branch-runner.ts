@@ -54,9 +54,7 @@ export interface Destination<State> {
   name: string
   /** Makes the code of the sink when the pipeline is compiled. */
   sink: () => SinkCode
-  /**
-   * Everything that the sink's code depends on, as plain data. Stages with equal steps and signatures share a pipeline.
-   */
+  /** All that the sink's code depends on, as plain data. Stages with equal steps and signatures share a pipeline. */
   signature?: unknown
   state: State
   hooks?: SinkHooks
@@ -76,7 +74,11 @@ export type FragmentSource = (
   partition: number,
 ) => StreamFunction
 
-/** Opens the leaf of a branch and runs its elements through the steps into a sink. */
+/**
+ * Computes a *branch* for `TaskRun`: a chain of narrow steps and the *leaf* that feeds it, such as a file, a shuffle or
+ * a cached partition. It opens the leaf, and runs the elements through a compiled `Pipeline` into a sink. A leaf with
+ * parents, such as a cogroup or a cache miss, computes their branches recursively.
+ */
 export class BranchRunner {
   readonly #task: TaskContext
   readonly #functions: StageFunctions
@@ -167,10 +169,7 @@ export class BranchRunner {
     return { block: this.blockHook(branch, flush, () => result.measure()) }
   }
 
-  /**
-   * Creates a hook that accounts for memory after each block. Every few blocks it also releases the strings of earlier
-   * ones.
-   */
+  /** Creates a hook that calls `measure` after each block of elements, and `release` after every few blocks. */
   blockHook(branch: Branch, release: () => void, measure: () => void): (isPart: boolean) => void {
     const every = this.#shapeOf(branch).kind === 'lines' ? ENGINE.releaseTextBlocks : ENGINE.releaseRowBlocks
     let blocks = 0
@@ -209,7 +208,6 @@ export class BranchRunner {
     return { kind: node.op === 'shuffle' || node.op === 'cogroup' ? 'pairs' : 'rows' }
   }
 
-  /** Opens the leaf of a branch. */
   async #open(branch: Branch, fillsTable = false): Promise<BlockSource> {
     const { leaf, partition } = branch
     const node = nodeOf(this.#task.plan, leaf)
@@ -260,10 +258,7 @@ export class BranchRunner {
     throw invalid(`node ${leaf} (${node.label}) is not a source`)
   }
 
-  /**
-   * Reads a partition of a cached node from this peer or another holder. On a miss, computes all of it and caches it
-   * here.
-   */
+  /** Reads a cached partition from this peer or another holder. On a miss, computes all of it and caches it here. */
   async #cached(id: NodeId, node: PlanNode, partition: number): Promise<BlockSource> {
     const { input, plan, ports } = this.#task
     const { cache: kept } = ports

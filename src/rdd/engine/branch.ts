@@ -11,10 +11,7 @@ export interface BranchStep {
 
 /** The narrow lineage of one partition: the leaf from which its elements are read, and the steps that follow. */
 export interface Branch {
-  /**
-   * The node whose partition is read: a source, a shuffle, a node that brings several partitions together, or a
-   * cached one.
-   */
+  /** The node whose partition is read: a source, a shuffle, a cached node, or one that combines several partitions. */
   leaf: NodeId
   partition: number
   /** The leaf's partition is read from the cache, or computed and stored there. */
@@ -77,10 +74,7 @@ function pruned(step: Step, { pruning }: PlanNode): Step {
   return { ...step, fn: { ...step.fn, args: [step.fn.args?.[0] ?? {}, pruning.fields] } }
 }
 
-/**
- * Plans express a join as a step over a cogroup. This fuses the step into the cogroup's table, which then builds no
- * groups.
- */
+/** Fuses a join step into the cogroup below it, whose table then emits joined rows without building groups. */
 function withJoin(branch: Branch): Branch {
   const step = branch.steps[0]?.step
   if (step?.op !== 'flatMap' || step.fn.kind !== 'builtin' || step.fn.name !== 'joinGrouped') return branch

@@ -4,15 +4,12 @@ import { failedWith } from '../task/failed-element.ts'
 
 type Each = (element: unknown) => unknown
 
-/**
- * Limits the concurrent calls of an async user function. After a failure no call starts, and the waiter gets the error.
- */
+/** Limits the concurrent calls of an async `forEach` function. After a failure, no further call starts. */
 export class ConcurrentCalls {
   #inFlight = 0
   #failure: { error: unknown } | undefined
   #wake: () => void = () => {}
 
-  /** Tracks a call that is in flight. */
   add(call: PromiseLike<unknown>, element: unknown): void {
     this.#inFlight++
     const ended = (): void => {
@@ -44,7 +41,6 @@ export class ConcurrentCalls {
     }
   }
 
-  /** Waits for all calls. */
   async end(): Promise<void> {
     await this.#fewerThan(1)
   }

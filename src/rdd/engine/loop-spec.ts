@@ -30,10 +30,7 @@ export interface SinkCode {
   pairs?: { open: string; body: string }
   /** Takes the element in variable `x`; `stop` are statements that end the whole loop. */
   body(x: string, stop: string): string
-  /**
-   * Replaces `body` in loops over lines of text. The line is `x0`, and also bytes [s, z) of `block.bytes` if the block
-   * has bytes.
-   */
+  /** Replaces `body` in loops over text. The line is `x0`, and also bytes [s, z) of `block.bytes` if that is set. */
   lineBody?(x: string): string
   /**
    * Replaces `body` after a tokeniser, for sinks with a `table`. The variable `place` is the word's index in the table,
@@ -48,10 +45,7 @@ export interface SinkCode {
   yields?: true
   /** The values that the code refers to, by name. */
   parts: Record<string, unknown>
-  /**
-   * Loop peeling: replaces `body` in a first loop that runs as long as `while` holds, so the main loop needs no such
-   * test.
-   */
+  /** Loop peeling: replaces `body` in a first loop that runs while `while` holds, sparing the main loop that test. */
   first?: { while: string; body(x: string): string }
 }
 

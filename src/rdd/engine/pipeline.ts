@@ -56,8 +56,9 @@ export interface SinkHooks {
 }
 
 /**
- * The steps of a branch: each step over a whole partition with the fused loop before it, and the fused loop into the
- * sink.
+ * The compiled form of a chain of narrow steps, which `BranchRunner` builds once and reuses for a stage's tasks.
+ * Adjacent map, filter and flatMap steps are fused into one generated loop; a step over a whole partition starts a new
+ * loop. Loops take a *slice* of up to 1024 elements per call, and cancellation is checked between slices.
  */
 export class Pipeline<State, Result = number> {
   readonly #breakers: PipelineBreaker[] = []
@@ -262,7 +263,6 @@ function* slices(
   }
 }
 
-/** The asynchronous version of `slices`. */
 async function* streamedSlices(
   loop: YieldLoop,
   source: BlockSource,

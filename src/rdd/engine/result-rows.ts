@@ -5,7 +5,7 @@ import type { MemoryReservation } from '../task/task-memory.ts'
 
 const NO_BYTES = new Uint8Array()
 
-/** The encoded rows of a task's result, in memory or in a sealed file. */
+/** The encoded rows of a task's result, in memory or in a sealed (complete and closed) file. */
 export interface FinishedRows {
   rows: number
   sizeBytes: number
@@ -14,8 +14,8 @@ export interface FinishedRows {
 }
 
 /**
- * Collects the rows of a task's result. Encoded batches go to a file when the result is large or memory runs out. The
- * bytes are the same either way.
+ * Collects the encoded rows of a result task for `TaskRun`. They go to a file when the result is large or memory runs
+ * out, and the bytes are the same either way.
  */
 export class ResultRows {
   readonly encoder = new RowEncoder()

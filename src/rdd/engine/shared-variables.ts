@@ -21,8 +21,8 @@ import { decodeValue } from '../shared/shared-codec.ts'
 import type { TaskPorts } from '../plan/task.ts'
 
 /**
- * The broadcasts and accumulators of one job in one worker. Their handles live as long as the job's functions.
- * Accumulator updates belong to the running attempt.
+ * The broadcasts and accumulators of one job in one worker, which deserialized closures reach through handles.
+ * `TaskRunner` calls `begin` and `updates` around each attempt, so the updates of a failed attempt are never sent.
  */
 export class SharedVariables implements SharedPort {
   readonly #shares = new Map<string, AccumulatorShare>()

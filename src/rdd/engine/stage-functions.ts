@@ -17,7 +17,10 @@ export interface JobCode {
   deserialize: (closure: Uint8Array, context: DeserializeContext) => Function
 }
 
-/** The functions of one stage in one worker, which share what they captured, and the code that is compiled around them. */
+/**
+ * Deserializes the functions of one stage in one worker, and caches the code that `TaskRun` and `BranchRunner` compile
+ * around them. Functions of one stage share the objects that they captured together; other stages get their own copies.
+ */
 export class StageFunctions {
   readonly #job: JobCode
   readonly #stage: string
@@ -35,10 +38,7 @@ export class StageFunctions {
     job.states.set(this.#name, this.#state)
   }
 
-  /**
-   * The functions that compute a cached node have their own state: its elements must not depend on which stage reads it
-   * first.
-   */
+  /** A cached node's functions get their own state, so that its rows do not depend on which stage reads it first. */
   ofCached(node: NodeId): StageFunctions {
     return new StageFunctions(this.#job, this.#stage, node)
   }
@@ -97,9 +97,7 @@ function signatureKey({ closures }: Plan, signature: unknown): string | undefine
   return closureRefs(signature).every(isStateless) ? serialize(signature).toString('latin1') : undefined
 }
 
-/**
- * Caches compiled code by stage and branch, or by signature. Compiling for each task would cost more than a small task.
- */
+/** Caches compiled code by stage and branch, or by signature. Compiling it anew would cost more than a small task. */
 export class CodeCache {
   readonly #entries = new Map<string, unknown>()
   readonly #countMax: number
@@ -109,7 +107,6 @@ export class CodeCache {
     this.#countMax = countMax
   }
 
-  /** Returns the cached value, calling `make` on a miss. */
   once<T>(key: string, make: () => T): T {
     const known = this.#entries.get(key)
     if (known !== undefined) return known as T

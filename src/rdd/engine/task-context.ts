@@ -19,7 +19,10 @@ export interface TaskEnvironment {
   drops: DropReport[]
 }
 
-/** The state of one attempt: plan, ports, memory and metrics. */
+/**
+ * The state of one attempt, through which sources and pipelines reach its plan, ports, memory and metrics. `TaskRunner`
+ * creates it and always closes it, which releases the attempt's memory and spill files.
+ */
 export class TaskContext implements PipelineContext {
   readonly plan: Plan
   readonly input: TaskInput

@@ -35,7 +35,10 @@ import { TextBuffer } from '../io/formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
 import { ConcurrentCalls } from './concurrent-calls.ts'
 
-/** Runs one attempt: resolves its partition's branch, drives the elements into the sink, and builds the outcome. */
+/**
+ * Runs one attempt for `TaskRunner`. It chooses the sink that the stage needs (a shuffle writer or the plan's action),
+ * has `BranchRunner` feed it the partition's elements, and returns the map output or result with its checksum.
+ */
 export class TaskRun {
   readonly #task: TaskContext
   readonly #functions: StageFunctions

@@ -27,8 +27,9 @@ type Job = Omit<JobCode, 'plan'> & { shared: SharedVariables; setups: JobSetups 
 let runners = 0
 
 /**
- * Runs the tasks of one worker, in sequence or interleaved at their awaits. Compiled code is cached until the job ends.
- * The same plan and input produce the same bytes on every peer.
+ * The entry point of the engine: each worker, and the local runner, has one and passes it task attempts. It caches a
+ * job's functions and compiled loops until `endJob`, and does all I/O through the attempt's ports. Given deterministic
+ * user functions, the same plan and input produce the same bytes on every peer.
  */
 export class TaskRunner {
   /** Never read. These objects only have to stay alive. */

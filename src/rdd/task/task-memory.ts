@@ -5,8 +5,9 @@ import type { TaskSpill } from './task-spill.ts'
 const GRANT_STEP_BYTES = 1 << 20
 
 /**
- * Tracks the estimated memory of a task's tables and buffers against its own limit and the peer's grant. An operator
- * that is refused memory spills, or fails with TASK_MEMORY if it cannot. The worker's heap limit is the backstop.
+ * Accounts for the estimated memory of one attempt, against the task's own limit and what its peer has granted. Each
+ * operator takes a `MemoryReservation` from it through `TaskContext`. An operator that is refused memory spills, or
+ * fails with TASK_MEMORY if it cannot. The worker's heap limit is the backstop.
  */
 export class TaskMemory {
   readonly limitBytes: number

@@ -1,6 +1,6 @@
 import type { SpillFile } from '../plan/task.ts'
 
-/** The spill files and spill metrics of one attempt. */
+/** Tracks the spill files and spill metrics of one attempt, so that `TaskContext` can close all files at its end. */
 export class TaskSpill {
   /** Data that spills twice counts twice. */
   bytes = 0
@@ -23,7 +23,6 @@ export class TaskSpill {
     if (this.#files.delete(file)) file.close()
   }
 
-  /** Closes all files when the attempt is over. */
   closeAll(): void {
     for (const file of this.#files) file.close()
     this.#files.clear()

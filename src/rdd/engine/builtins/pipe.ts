@@ -63,10 +63,7 @@ export async function* pipe(
   }
 }
 
-/**
- * Writes the elements to the command, and ends its input after the last one. Drops what the command does not read any
- * more.
- */
+/** Writes the elements to the command's input and then closes it. Stops early if the command stops reading. */
 async function feed(child: ChildProcessWithoutNullStreams, chunks: Chunks): Promise<void> {
   const { stdin } = child
   // EPIPE of a command that has read enough.
@@ -97,7 +94,6 @@ async function wrote(stdin: Writable, text: string): Promise<boolean> {
   return true
 }
 
-/** Waits until the stream drains or closes. */
 function drained(stream: Writable): Promise<void> {
   return new Promise(resolve => {
     const go = (): void => {

@@ -23,10 +23,7 @@ export const S3_BUILTINS: Record<string, BuiltinFactory> = {
     },
 }
 
-/**
- * If the plan is a detached save to S3, returns a function that aborts its uploads and resolves to false if some may
- * remain.
- */
+/** For a detached save to S3, returns a function that aborts its uploads, and resolves to false if some may remain. */
 export function uploadsAborterOf({ nodes }: Plan): (() => Promise<boolean>) | undefined {
   for (const step of nodes.flatMap(node => (node.op === 'steps' ? node.steps : []))) {
     if (step.op !== 'stream' || step.fn.kind !== 'builtin' || step.fn.name !== 'commitInS3') continue

@@ -68,12 +68,15 @@ export interface JobSetups {
   deserialize: Deserialize
   /** The variables of the program's modules have these values while the job's tasks run. */
   useVariables(variables: ModuleVariables): void
-  /** Marks a task of the job as running. */
   beginTask(): Disposable
   end(): void
 }
 
-/** The results of the `setup` functions of `mapBatches` in one worker. They outlive jobs. */
+/**
+ * Caches the results of the `setup` functions of `mapBatches` in one worker, so that a model is loaded once for many
+ * jobs. `TaskRunner` owns it. A result is reused only for the same function and captured values, and is never evicted
+ * while a job uses it.
+ */
 export class SetupCache {
   /** By the hash of the closure, least recently used first. */
   readonly #setups = new Map<string, Setup>()

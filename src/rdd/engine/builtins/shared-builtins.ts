@@ -144,9 +144,7 @@ export const SHARED_BUILTINS: Record<string, BuiltinFactory> = {
     for (const value of elements) counter.add(typeof value === 'number' ? value : numberOf(value, operator))
     return counter.summary()
   },
-  /**
-   * A stable top-k for takeOrdered (sign 1) and top (sign −1). Returns up to `count` pairs [key, element], best first.
-   */
+  /** A stable top-k for takeOrdered (sign 1) and top (sign −1): up to `count` pairs [key, element], best first. */
   best: (key: Unary, count: number, sign: 1 | -1) => (elements: Elements) => {
     const order = (left: Pair, right: Pair): number => compareValues(left[0], right[0]) * sign
     const full = Math.max(BEST_BUFFER_MIN, 2 * count)

@@ -58,9 +58,9 @@ export function corruptPartition(reason: string): ShoalError<'KEPT_DAMAGED'> {
 }
 
 /**
- * Caches one partition while a task computes it: in the peer's memory while that has capacity, then on its disk, as the
- * storage level allows. If neither has, the rows go to a spill file that the attempt reads once. So a partition of any
- * size can be computed, and none is computed twice.
+ * Caches one partition while `BranchRunner` computes it: in the peer's memory while that has capacity, then on its
+ * disk, as the storage level allows. If neither has room, the rows go to a spill file that the attempt reads once. A
+ * partition of any size can thus be computed in one pass; only a local checkpoint fails with CACHE_FULL.
  */
 export class PartitionWriter {
   readonly #ports: CachePorts
@@ -87,10 +87,7 @@ export class PartitionWriter {
     return encoder.encodedBytes < CHUNK_BYTES ? undefined : this.#put(encoder.take())
   }
 
-  /**
-   * Drains the encoder and passes the partition to the peer's cache. Returns all chunks, even if they could not be
-   * cached.
-   */
+  /** Drains the encoder and passes the partition to the peer's cache. Returns all chunks, cached or not. */
   async finish(encoder: RowEncoder): Promise<Iterable<Uint8Array>> {
     encoder.flush()
     if (encoder.encodedBytes > 0) await this.#put(encoder.take())

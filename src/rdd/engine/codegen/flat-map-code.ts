@@ -10,7 +10,6 @@ import { WordScanner } from '../tables/word-scanner.ts'
 
 export type LoopDeclarations = Required<Pick<SinkCode, 'parts' | 'define' | 'open'>>
 
-/** The declarations that a loop needs for its `flatMap` steps. */
 export function flatMapDeclarations(spec: LoopSpec): LoopDeclarations {
   const needs: LoopDeclarations = { parts: { iteratorOf }, define: '', open: '' }
   const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
@@ -42,10 +41,7 @@ function scansLines(spec: LoopSpec): boolean {
   )
 }
 
-/**
- * Wraps statements that replace the step's function. If they throw, the function is called, so that the error points to
- * user code.
- */
+/** Wraps code that replaces a step's function. If it throws, the function is called, so the error names user code. */
 function insteadOf(at: number, statements: string): string {
   return `try{${statements}}catch(error){f${at}(x${at});throw error}`
 }

@@ -6,7 +6,7 @@ import type { LoopSpec } from '../loop-spec.ts'
 import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
 
 /**
- * Generates one loop, as text, for a whole chain of narrow operators from source to sink:
+ * Generates one loop, as text, for each chain of narrow operators in a `Pipeline`, from source to sink:
  *
  *     return function(block,p,state){const a=block.a;…;for(;i<e;i++){const x0=a[i];if(f0(x0)){const x1=f1(x0);n++;}}…}
  *

@@ -2,10 +2,7 @@ import type { CombineSpec, FunctionRef } from '../../plan/plan.ts'
 import type { SinkCode, UserFunction } from '../loop-spec.ts'
 import { combineSink, groupSink } from './table-sinks.ts'
 
-/**
- * The sinks that combine the pairs of a shuffle, on its map side and on its reduce side. Null: pairs pass as they
- * are.
- */
+/** The sinks that combine a shuffle's pairs on its map side and its reduce side. Null means that pairs pass as is. */
 
 type Resolve = (ref: FunctionRef) => UserFunction
 type MakeSink = (() => SinkCode) | null

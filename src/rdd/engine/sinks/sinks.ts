@@ -11,8 +11,8 @@ import type { ShuffleWriter } from '../tables/shuffle-writer.ts'
 import { notAwaited } from '../../../rows/values/awaited.ts'
 
 /**
- * Sinks: code that is inlined at the end of a loop, and the state that it updates. The caller of the loop creates the
- * state for each task.
+ * A *sink* consumes the elements at the end of a generated loop. Each is source code that is inlined there, with a
+ * state object that the caller creates for each task.
  */
 
 export interface CountState {

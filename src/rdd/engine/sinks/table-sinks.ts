@@ -15,7 +15,7 @@ const FIND = `typeof k==='string'?table.findString(k):${FIND_OTHER}`
 
 export interface TableState {
   table: AggregationTable
-  /** Receives the pairs that a frozen table rejects. Null if the table never freezes. */
+  /** Receives the pairs that a frozen table (one that admits no new keys) rejects. Null if it never freezes. */
   spilling: SpillingTable | null
 }
 
@@ -68,10 +68,7 @@ export interface GroupState extends TableState {
   valueBytes: number
   /** The number of values so far. One in 16 is sampled for the estimate. */
   seen: number
-  /**
-   * Whether pairs with unknown keys are dropped. Ignored once the table freezes, because known keys may then be on
-   * disk.
-   */
+  /** Whether pairs with unknown keys are dropped. Ignored once the table is frozen, as known keys may be on disk. */
   isClosed: boolean
 }
 

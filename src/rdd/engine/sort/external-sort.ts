@@ -14,8 +14,8 @@ const ROW_BYTES = 40
 const RUN_ROWS_MIN = 256
 
 /**
- * A stable external merge sort. Rows stay in memory while the task is granted enough, and otherwise spill as sorted
- * runs. The order is the same either way.
+ * The stable external merge sort behind a `Pipeline`'s sort step. Rows stay in memory while the task is granted enough,
+ * and otherwise spill as sorted runs. The order is the same either way.
  */
 export class ExternalSort {
   /** The loop appends rows here. The array is replaced after each spill. */

@@ -9,7 +9,6 @@ export interface KeyedRows {
   rows: Uint32Array
 }
 
-/** Allocates scratch space for `radixSort`. */
 export function scratchFor({ keys, rows }: KeyedRows): KeyedRows {
   return { keys: new Uint32Array(keys.length), rows: new Uint32Array(rows.length) }
 }

@@ -19,7 +19,10 @@ import { jsonOfBlocks } from './json-blocks.ts'
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 type TextNode = Extract<PlanNode, { op: 'textFile' }>
 
-/** Opens the lines of one partition of text files. */
+/**
+ * Opens one partition of a `textFile` node for `BranchRunner`: the lines of its splits, or their rows if the source
+ * parses JSON. Each line is read by exactly one split, and an unsplittable file by a single task.
+ */
 export function textSource(task: TaskContext, node: TextNode, partition: number): BlockSource {
   const split = node.splits[partition]
   if (split === undefined) throw invalid(`textFile ${node.path} has no split ${partition}`)

@@ -9,7 +9,7 @@ const ENTRY_BYTES = 64
 export const MISSED = -0x8000_0000
 
 /**
- * A hash table for aggregations. Keys are compared by content.
+ * The hash table that generated loops fill when they combine values by key. Keys are compared by content.
  *
  * `values[i]` belongs to `keys[i]`, in insertion order. When `locate` returns a negative index, the caller must push
  * the new key's value at once, which puts it at `~index`. A table that is refused memory freezes: `locate` then returns

@@ -18,9 +18,7 @@ export interface ValueList {
 export interface Aggregator {
   /** How many lists a combined value has. */
   sides: number
-  /**
-   * Creates a combined value from a key's first value. `side` is the index of the parent in a cogroup, and otherwise 0.
-   */
+  /** Creates a combined value from a key's first value. `side` is the parent's index in a cogroup, and otherwise 0. */
   create: (value: unknown, side: number) => unknown
   /** Merges a value, and returns the new combined value. */
   merge: (combined: unknown, value: unknown, side: number) => unknown

@@ -16,8 +16,8 @@ const LONG_LIST = 64
 const ROWS_MAX = 1 << 25
 
 /**
- * A table's groups, stored as one flat array for each side instead of a list for each key. groupByKey has one side, a
- * join two.
+ * The groups of a `SpillingTable` while they fit in memory, as one flat array for each *side* (input) instead of a list
+ * for each key. groupByKey has one side, and a join two. Each key's values stay in arrival order.
  */
 export class FlatGroups {
   readonly sides: readonly FlatValues[]

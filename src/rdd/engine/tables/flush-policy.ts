@@ -13,8 +13,9 @@ const RECURRING_MAX = 0.2
 const ENCODED_BUCKETS_MAX = 16
 
 /**
- * Decides when a map-side table is flushed. This must depend on the data and the plan alone, or floating-point sums would
- * differ between attempts. A table therefore grows to its bound regardless of the task's memory limit.
+ * Decides when `TaskRun` flushes the table in which a map task combines values into its shuffle output. This must
+ * depend on the data and the plan alone, or floating-point sums would differ between attempts. A table therefore grows
+ * to its bound regardless of the task's memory limit.
  *
  * Records whose keys hardly repeat gain nothing from a large table, in which the garbage collector copies each of them twice.
  * If the plan allows it, they are flushed early, until keys recur.

@@ -29,8 +29,8 @@ const keysAhead = new Int32Array(CODE * (SINGLE + 1))
 const slotsAhead = new Int32Array(SINGLE)
 
 /**
- * An open-addressing hash index that numbers keys, compared by content, in insertion order. A large index is bound by
- * cache misses, so:
+ * An open-addressing hash index that numbers keys, compared by content, in insertion order. It is the base of
+ * `AggregationTable`, and generated loops call it directly. A large index is bound by cache misses, so:
  *
  * - Short strings and integers are inlined in their slot as a code, and the key itself is never read.
  * - Ids (dense integers from 0) need no slot: they index an array directly.
@@ -157,9 +157,7 @@ export class KeyIndex {
     this.#emptySlots(SLOTS_MIN)
   }
 
-  /**
-   * Adds the key of the last failed lookup, and returns its index. No other lookup, in any index, may come in between.
-   */
+  /** Adds the key of the last failed lookup, and returns its index. No lookup in any index may come in between. */
   protected add(key: unknown): number {
     const at = CODE * this.#missed
     const id = keysAhead[at + 2] === INTEGER ? keysAhead[at]! : -1

@@ -27,8 +27,9 @@ const gapAfter = new Int32Array(WINDOW)
 const firstWords = new Int32Array(WINDOW + 1)
 
 /**
- * Tokenises many ASCII lines at once, and looks the words up in a table by their bytes. No branch depends on the length
- * of a word, because it would usually be mispredicted.
+ * The fast path of a generated loop that splits a file's lines into words and aggregates them by key. It tokenises many
+ * ASCII lines at once, and looks the words up by their bytes; other lines fall back to `WordScanner`. No branch depends
+ * on the length of a word, because it would usually be mispredicted.
  */
 export class LineWords {
   /** The table index of each word, or a negative number. */

@@ -29,8 +29,9 @@ export interface FinishedOutput {
 }
 
 /**
- * The shuffle writer of a map task, with one bucket for each reduce partition. Encoded batches spill when memory runs
- * out, and are concatenated bucket by bucket at the end. The bytes are the same either way.
+ * Builds the output of a map task for `TaskRun`, with one *bucket* of encoded pairs for each reduce partition. Batches
+ * spill when memory runs out, and are concatenated bucket by bucket at the end. The bytes are the same either way, so
+ * attempts with different amounts of memory have the same checksum.
  */
 export class ShuffleWriter {
   /** The buckets that have received pairs since the last flush. For any other, call `open`. */

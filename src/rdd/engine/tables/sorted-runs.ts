@@ -15,7 +15,10 @@ export interface RunOrder {
 
 type Batches = Iterable<ArrayLike<unknown>>
 
-/** Spills sorted runs of rows and merges them. The merge is stable: the earlier run wins a tie. */
+/**
+ * Spills sorted runs of rows to disk and merges them, for `ExternalSort` and `SpillingTable`. The merge is stable (the
+ * earlier run wins a tie), and takes several passes if there are more than `FAN_IN` runs.
+ */
 export class SortedRuns {
   readonly #spill: TaskSpill
   readonly #order: RunOrder

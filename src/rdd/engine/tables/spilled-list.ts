@@ -2,8 +2,8 @@ import type { TaskSpill } from '../../task/task-spill.ts'
 import { SpilledRows } from './spilled-rows.ts'
 
 /**
- * The values of one key that do not fit in memory, in an append-only file. User functions see a read-only array that
- * loads values on demand.
+ * The values of one key that do not fit in memory, which `SpillingTable` has moved to an append-only file. User
+ * functions see a read-only array that loads values on demand, so a single group may exceed the task's memory.
  */
 export class SpilledList {
   readonly #rows: SpilledRows

@@ -30,8 +30,8 @@ type SpilledRecord = [order: number, key: unknown, value: unknown, side: number]
 type ResultRecord = [order: number, key: unknown, combined: unknown]
 
 /**
- * Hybrid hash aggregation of one partition within the task's memory. The result equals that of an unbounded table:
- * values are merged in arrival order, and keys are in first-seen order.
+ * Hybrid hash aggregation, which `BranchRunner` uses for cogroups and the reduce side of shuffles. It stays within the
+ * task's memory, yet merges values in arrival order and yields keys in first-seen order, as an unbounded table would.
  *
  * - A table that is refused memory for a new key freezes, but still merges the values of its keys. Other pairs spill to
  *   sixteen hash partitions, which are then aggregated recursively.

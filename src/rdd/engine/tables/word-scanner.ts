@@ -21,8 +21,8 @@ const letters = new Uint8Array(TEXT_UNITS_MAX + CODED_UNITS_MAX)
 const letterView = new DataView(letters.buffer)
 
 /**
- * Replaces a tokeniser in a loop that fills a table. It looks words up without allocating strings. Text that it cannot
- * handle falls back to the user's expression.
+ * Replaces a *tokeniser* (a flatMap function that splits text into words) in a generated loop that fills a table. It
+ * looks words up without allocating strings. Text that it cannot handle falls back to the user's expression.
  */
 export class WordScanner {
   /** The table index of each word of the last element, or a negative number. */

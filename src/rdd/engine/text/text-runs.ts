@@ -39,7 +39,7 @@ function* readRun(run: SpilledChunks, memory: MemoryReservation): Generator<Text
   }
 }
 
-/** Spills sorted runs of text pairs and merges them. The merge is stable: the earlier run wins a tie. */
+/** The counterpart of `SortedRuns` for `TextSort`: spills and stably merges runs without decoding their text. */
 export class TextRuns {
   readonly #memory: MemoryReservation
   readonly #sign: 1 | -1
@@ -102,10 +102,7 @@ const PREFIX_BYTES = 6
 /** A sentinel that sorts after all keys, in either direction. */
 const ENDED = Number.POSITIVE_INFINITY
 
-/**
- * A k-way merge with a loser tree. Each row costs one comparison for each level, of six-byte key prefixes held as
- * numbers.
- */
+/** A k-way merge with a loser tree. Each row costs one comparison per level, of six-byte key prefixes as numbers. */
 export class TextMerge {
   readonly #cursors: Cursor[] = []
   readonly #prefixes: Float64Array

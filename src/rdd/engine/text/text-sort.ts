@@ -23,8 +23,9 @@ const BATCHES_MAX = 2 ** (32 - ROW_BITS)
 const LINES_BYTES = 1 << 20
 
 /**
- * Sorts pairs of ASCII strings by key without decoding them. It sorts row ids, and then copies the rows out of their
- * encoded batches. The sort is stable in both directions, and spills sorted runs when memory runs out.
+ * The fast path that `BranchRunner` takes to sort shuffled pairs of ASCII strings by key, without decoding them. It
+ * sorts row ids, and then copies the rows out of their encoded batches. The sort is stable in both directions, and
+ * spills sorted runs when memory runs out.
  */
 export class TextSort {
   readonly #memory: MemoryReservation
@@ -55,10 +56,7 @@ export class TextSort {
     this.#rows += batch.count
   }
 
-  /**
-   * Yields all rows, run by run. Only rows with equal keys keep their arrival order. The sort cannot be used
-   * afterwards.
-   */
+  /** Yields all rows, run by run, and ends the sort. Only rows with equal keys keep their arrival order. */
   *unsorted(): Generator<TextPairs, void, undefined> {
     if (this.#runs !== undefined) yield* this.#runs.pieces()
     yield* this.#batches

@@ -120,7 +120,6 @@ export function* rowBlocks(bytes: Uint8Array): Generator<Block, void, undefined>
   for (const rows of decodeBatches(bytes)) yield rowsBlock(rows)
 }
 
-/** Decodes the chunks of a cached partition. Each chunk holds whole batches. */
 export function* cachedBlocks(chunks: Iterable<Uint8Array>): Generator<Block, void, undefined> {
   for (const chunk of chunks) yield* rowBlocks(chunk)
 }

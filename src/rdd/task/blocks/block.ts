@@ -4,8 +4,8 @@ import type { RowIterator } from './row-iterator.ts'
 import type { TextOrigin } from './line-location.ts'
 
 /**
- * A part of a source that a generated loop runs over. All sources have this one shape, so that loops stay
- * monomorphic. The elements are:
+ * A batch of elements that a generated loop runs over; it is unrelated to the blocks in which files are stored. All
+ * sources have this one shape, so that loops stay monomorphic. The elements are:
  * - rows: `a[i]` for i in [start, end)
  * - pairs: `[a[i], b[i]]`
  * - joined: `[a[k], [b[l], rights[r]]]`, with the three `positions` from 3·i on; a negative one stands for null

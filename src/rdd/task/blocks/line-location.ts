@@ -20,10 +20,7 @@ export interface TextOrigin {
   before: (() => AsyncIterable<Uint8Array> | Iterable<Uint8Array>) | undefined
 }
 
-/**
- * A location for error messages. `line` is "line 17", or "line 17 behind byte 33554432" if counting would cost too
- * much.
- */
+/** For error messages. `line` is "line 17", or "line 17 behind byte 33554432" if counting would cost too much. */
 export interface LineLocation {
   path: string
   line: string

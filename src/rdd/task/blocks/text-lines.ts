@@ -11,10 +11,10 @@ export function firstByteOf(range: LineRange): number {
 }
 
 /**
- * Splits a block, pushed in chunks of any size, into pieces of whole lines of about 64 KiB. As in Hadoop, a line
- * belongs to the range in which it begins: reading starts after the first newline at or after `start - 1`, and ends
- * with the first newline at or after `end - 1`, or with the block. Every piece but a block's last ends with a newline.
- * A piece is valid until the next one, because it may be a view of the chunk.
+ * Splits a stored block, which a text source pushes in chunks of any size, into pieces of whole lines of about 64 KiB.
+ * As in Hadoop, a line belongs to the range in which it begins: reading starts after the first newline at or after
+ * `start - 1`, and ends with the first newline at or after `end - 1`, or with the block. Every piece but a block's last
+ * ends with a newline. A piece is valid until the next one, because it may be a view of the chunk.
  */
 export class TextLines {
   readonly #range: LineRange
