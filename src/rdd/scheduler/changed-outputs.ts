@@ -4,9 +4,9 @@ import type { SchedulerState } from './state/scheduler-state.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /**
- * Handles indeterminate stages. A recomputed map output may differ from the lost one if user code depends on time,
- * randomness or external state. Everything derived from the old output is then rolled back, so that no result mixes
- * both.
+ * The scheduler's handling of indeterminate stages. A recomputed map output may differ from the lost one if user code
+ * depends on time, randomness or external state. The stages that read it then restart, or the job fails with
+ * TASK_NONDETERMINISTIC if result tasks have begun, so that no result mixes both versions.
  */
 export class ChangedOutputs {
   readonly #state: SchedulerState

@@ -17,7 +17,11 @@ interface ReportParts {
   restartReaders(shuffle: string): void
 }
 
-/** Applies what executors report: their inventories, the ends of attempts, and accepted results. */
+/**
+ * The part of `Scheduler` that applies what executors report: the ends of attempts, accepted results, and the
+ * *inventory* of running attempts and stored outputs that a new leader asks for. Reports may be late or repeated, so a
+ * failure counts only while its attempt is known to run, and an output of stale input is ignored.
+ */
 export class ExecutorReports {
   readonly #state: SchedulerState
   readonly #parts: ReportParts

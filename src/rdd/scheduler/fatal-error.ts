@@ -5,10 +5,7 @@ import type { Task } from './state/task-state.ts'
 import { DUCKDB_PACKAGE } from '../plan/fragment.ts'
 import type { TaskId } from '../plan/task.ts'
 
-/**
- * Errors caused by failovers and dying peers, for example while storing a part file. Neither task nor executor is
- * blamed.
- */
+/** Errors caused by failovers and dying peers, e.g. while storing a part file. Neither task nor executor is blamed. */
 const TRANSIENT_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'NO_QUORUM',
   'NOT_LEADER',
@@ -30,9 +27,7 @@ export interface TaskFailure {
   outcome: Extract<EndedOutcome, { type: 'failed' | 'worker-died' }>
 }
 
-/**
- * The retry policy. Records the failure on the task, and returns the error that fails the job, or undefined to retry.
- */
+/** The retry policy. Records the failure on the task, and returns the job's error, or undefined to retry. */
 export function fatalError(
   task: Task,
   failure: TaskFailure,

@@ -5,7 +5,11 @@ import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEvent } from './scheduler-types.ts'
 import { sessionOf } from '../plan/task.ts'
 
-/** Ends jobs on success, failure, close, cancellation, or expiry of their session. */
+/**
+ * The part of `Scheduler` that ends jobs: on success, failure, cancellation, or the expiry of their session's lease. It
+ * cancels their remaining attempts, and tells executors to forget them. Tombstones keep a late resubmission from
+ * restarting an ended job, unless its lease expired: that requester may only have been cut off.
+ */
 export class JobTerminator {
   readonly #state: SchedulerState
   /** Tombstones, so that a late resubmission does not restart a job. `error` is undefined if its requester closed it. */

@@ -8,8 +8,8 @@ import type { jobsCommand } from './jobs-command.ts'
 import { judgeReads, type ShuffleRecord } from './shuffle-record.ts'
 
 /**
- * The replicated job table. Attached jobs are recorded only so that every peer can list them. For a detached job the
- * record is authoritative: each new leader resumes the job from it.
+ * Attached jobs are recorded only so that every peer can list them. For a detached job, which runs without its program,
+ * the record is authoritative: each new leader resumes the job from it.
  */
 
 export type JobStatus = 'running' | 'done' | 'failed' | 'cancelled'
@@ -71,8 +71,9 @@ const MIXED =
 const DETACHED_ID = /^[0-9a-z]{1,64}\/1$/
 
 /**
- * What bounds `#jobs`: leases for running attached jobs, `DETACHED.jobsMax` for detached jobs that run or retain
- * output, and `JOBS.historyMax` for ended jobs.
+ * The job table, a part of the replicated state that every peer builds by applying the Raft log. Its size is bounded by
+ * session leases for running attached jobs, `DETACHED.jobsMax` for detached jobs that run or retain output, and
+ * `JOBS.historyMax` for ended jobs.
  */
 export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   readonly #jobs = new Map<string, JobRecord>()

@@ -4,8 +4,8 @@ import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 
 /**
- * Runs a new job on the leader's own executor, which saves small jobs all round trips. A job that proves large is
- * spread.
+ * Lets `Scheduler` start a job without locality preferences on the leader's own executor, which saves a small job all
+ * round trips to other executors. A job that progresses slowly or has a failed task is *spread*: opened to all of them.
  */
 export class LeaderLocalJobs {
   readonly #state: SchedulerState

@@ -9,8 +9,9 @@ import type { SchedulerState } from './state/scheduler-state.ts'
 const LISTED_MAX = 10
 
 /**
- * Fails jobs that need resources which no executor has. A new job fails as soon as all members have been heard, and runs no
- * task before. A job that has begun waits `resourceWaitMs` for such a peer to return.
+ * The part of `Scheduler` that fails jobs which need resources, such as a GPU, that no executor has. A new job fails as
+ * soon as all members have reported theirs, and runs no task before. A job that has begun waits `resourceWaitMs` for
+ * such a peer to return.
  */
 export class MissingResources {
   /** Names of the members whose resources are unknown. */

@@ -20,8 +20,9 @@ interface Sealed {
 }
 
 /**
- * Buffers what a new leader cannot process yet: attempts and results of jobs that are not resubmitted, and task reports
- * of executors whose inventory has not arrived.
+ * Buffers what a new leader's `Scheduler` cannot process yet: the running attempts and sealed (finished and stored)
+ * results of jobs that have not been resubmitted, and the reports of executors whose inventory has not arrived. This
+ * lets work survive a failover. Entries expire after `orphanMs`.
  */
 export class Orphans {
   /** Entries of both maps are removed when their job is submitted, their peer is lost, or they expire. */

@@ -4,8 +4,8 @@ import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 
 /**
- * The number of holders, if each task of the stage reads a little from many of them; otherwise 0. Requests are then the
- * main cost, and tasks that wait at one executor share theirs.
+ * A stage's input is *scattered* if each task fetches a little shuffle data from many peers. Requests are then the main
+ * cost, and tasks queued at one executor share theirs. Returns the number of those peers, or 0 if not scattered.
  */
 export function scatteredHolders({ outputs }: SchedulerState, { spec }: JobState, stage: Stage): number {
   let holders = 0

@@ -35,7 +35,7 @@ export interface JobSpec {
   accepted: number[]
 }
 
-/** An output that an executor has sealed, as it reports it itself. */
+/** A *sealed* output, which an executor has stored completely, as listed in that executor's inventory. */
 export interface SealedOutput {
   jobId: string
   id: TaskId

@@ -20,7 +20,9 @@ import { WorkStealer } from './work-stealer.ts'
 import { attemptKey } from '../plan/task.ts'
 
 /**
- * The leader's job scheduler (Spark's DAGScheduler and TaskScheduler in one). It is pure: events in, effects out.
+ * Decides which task runs where, like Spark's DAGScheduler and TaskScheduler in one. It is a pure state machine:
+ * `JobLeader` creates one for its term, feeds it events and performs the effects that it returns. A job is done when
+ * its requester (the program that called the action) has accepted one result for each partition.
  *
  * A stage is *needed* if the action or a needed stage reads it and some of its outputs are missing.
  * `state/task-state.ts` defines the states of a task.
@@ -190,7 +192,6 @@ export class Scheduler {
     return work
   }
 
-  /** Whether the session holds a lease. */
   hasSession(session: string): boolean {
     return this.#state.sessions.has(session)
   }
@@ -277,10 +278,7 @@ export class Scheduler {
       this.#state.emit({ type: 'forget-job', jobId, peers: [peer] })
   }
 
-  /**
-   * Delay scheduling: a short wait is cheaper than recomputing a cached partition, as long as its holders make
-   * progress.
-   */
+  /** Delay scheduling: while the holders of a cached partition make progress, a short wait beats recomputing it. */
   protected waitsForCache(job: JobState, { task }: PendingTask, nowMs: number): boolean {
     // A recalled task has already waited there.
     if (task.returned > 0 || nowMs - job.lastLocalLaunchMs >= SCHEDULER.localityWaitMs) return false

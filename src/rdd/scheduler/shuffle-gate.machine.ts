@@ -10,9 +10,9 @@ export type GateEvent = TaskCommand | { type: 'admitted' } | { type: 'executor-g
 export type GateEffect = TaskCommand | { type: 'ask-log'; reads: ShuffleReads }
 
 /**
- * Holds back the tasks of one run of a detached job until the log has the versions of the shuffles that they read.
- * Later commands queue behind them, so that no cancellation overtakes its task. The executors' capacity bounds the
- * queue.
+ * Stands between the scheduler and the executors for one run of a detached job. It holds tasks back until the Raft log
+ * has the versions of the shuffles that they read, so that later leaders notice if one changes. Later commands queue
+ * behind them, so that no cancellation overtakes its task. The executors' capacity bounds the queue.
  */
 export class ShuffleGate {
   /** Stage → the versions that its tasks may read. */

@@ -21,7 +21,7 @@ export interface ShuffleReads {
 
 export type ReadVerdict =
   | { type: 'admit'; record: ShuffleRecord }
-  /** Map outputs that exist may be computed from another version. No part depends on them, so a new run solves it. */
+  /** Existing map outputs may derive from another version. No part depends on them yet, so the job starts a new run. */
   | { type: 'rerun' }
   | { type: 'refuse'; node: NodeId }
 

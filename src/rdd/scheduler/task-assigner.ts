@@ -39,8 +39,8 @@ interface AssignerPorts extends SchedulerState {
 }
 
 /**
- * Assigns pending tasks to executors with free capacity. Scheduling is fair: the program with the fewest running tasks
- * goes first, and within it the job with the fewest.
+ * Assigns pending tasks to executors with free capacity, preferably near their input. `Scheduler` calls it after each
+ * batch of events. It is fair: the program with the fewest running tasks goes first, then its job with the fewest.
  */
 export class TaskAssigner {
   readonly #ports: AssignerPorts

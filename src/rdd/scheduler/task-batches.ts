@@ -7,7 +7,7 @@ import { scatteredHolders } from './scattered-input.ts'
 
 type Batch = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
-/** Launches attempts, batched into one `run-tasks` effect per executor and stage. */
+/** Launches attempts for `TaskAssigner` and `speculate`, as one `run-tasks` effect per executor and stage. */
 export class TaskBatches {
   readonly #state: SchedulerState
   readonly #batches = new Map<string, Batch>()

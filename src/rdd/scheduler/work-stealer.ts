@@ -9,9 +9,9 @@ import { loadOf } from './state/load-order.ts'
 import { refetchMs } from './scattered-input.ts'
 
 /**
- * Work stealing. Recalls tasks queued at an executor when a worker elsewhere is idle, or when a job without running
- * tasks would wait behind them. The leader does not know which tasks have started, so it recalls all of them, and the
- * executor returns the unstarted ones.
+ * Work stealing, which `Scheduler` runs after task assignment. It recalls tasks queued at an executor when a worker
+ * elsewhere is idle, or when a job without running tasks would wait behind them. The leader does not know which tasks
+ * have started, so it recalls all of them, and the executor returns only the unstarted ones.
  */
 export class WorkStealer {
   readonly #state: SchedulerState
@@ -22,7 +22,6 @@ export class WorkStealer {
     this.#state = state
   }
 
-  /** Call after task assignment. */
   recall(nowMs: number): SchedulerEffect[] {
     const { executors } = this.#state
     const hasBacklog = this.#backlogged().next().done !== true

@@ -35,11 +35,13 @@ export interface ExecutorState {
   recallBackoffMs: number
 }
 
-/** Tracks the live executors, their assigned attempts and their free resources. */
+/**
+ * The scheduler's view of the live executors: their workers, assigned attempts and free resources. Task assignment,
+ * speculation and work stealing ask it for the least loaded executor that may run a task. It offers none that lacks the
+ * task's resources, nor one on which the task has failed while others remain.
+ */
 export class ExecutorCapacity {
-  /**
-   * The maximum from the leader to an executor; 0 within a host. It applies to all, since all fetch from each other.
-   */
+  /** The longest from the leader to an executor; 0 within a host. It applies to all, as all fetch from each other. */
   roundTripMs = 0
   /** The factor by which the leader stretches timeouts while it lacks processor time. */
   slowdown = 1

@@ -26,7 +26,11 @@ export interface LeaderLocalProgress {
   endedAtLastCheck: number
 }
 
-/** The scheduler's state of one job: its stages, tasks and counters. */
+/**
+ * The scheduler's state of one job: its stages, tasks and counters. The parts of `Scheduler` ask it which tasks can
+ * start, and begin and end attempts through it, which keeps the counters consistent. A result is *sealed* while it
+ * waits at its executor, and *accepted* once the requester (the program that called the action) has it.
+ */
 export class JobState {
   spec: JobSpec
   /** Every result partition is accepted; only `job-closed` is awaited. */
@@ -119,7 +123,6 @@ export class JobState {
     for (const { tasks } of this.#stages) yield* tasks.values()
   }
 
-  /** The number of running attempts. */
   get running(): number {
     return this.#running
   }
@@ -194,9 +197,7 @@ export class JobState {
     this.changed = true
   }
 
-  /**
-   * Removes and returns the attempts whose tasks finished elsewhere. The caller must cancel them at their executors.
-   */
+  /** Removes and returns the attempts whose tasks finished elsewhere. The caller must cancel them. */
   takeRedundant(): readonly Attempt[] {
     const redundant = this.#redundant
     if (redundant.length > 0) this.#redundant = []
@@ -213,7 +214,6 @@ export class JobState {
     this.requeue(task)
   }
 
-  /** The requester has all results. */
   get allAccepted(): boolean {
     return this.#unaccepted === 0
   }
@@ -234,7 +234,6 @@ export class JobState {
     return false
   }
 
-  /** Stages whose tasks read the shuffle. */
   readersOf(shuffle: string): StageTasks[] {
     return this.#stages.filter(({ stage }) =>
       stage.reads.some(node => this.spec.shuffles[node]?.key === shuffle),

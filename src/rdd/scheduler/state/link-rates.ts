@@ -14,8 +14,8 @@ interface SlowLink extends Sample {
 }
 
 /**
- * Detects slow peers from the transfer rates that executors observe. A pair is as slow as its slower end, so a peer's
- * rate is the median of its pairs: one slow partner does not count against it.
+ * Detects slow peers for `slowPeerFilter`, from the transfer rates that executors observe. A pair is as slow as its
+ * slower end, so a peer's rate is the median of its pairs: one slow partner does not count against it.
  */
 export class LinkRates {
   /** The latest sample of each pair, under both of its ends. Removed by `drop`. */

@@ -20,8 +20,9 @@ interface Shuffle {
 }
 
 /**
- * Tracks which executor holds each map output. Shuffles are keyed `<session>/<fingerprint>`, so later actions reuse
- * them.
+ * The scheduler's record of which executor holds each map output, and of its checksum. Shuffles are keyed
+ * `<session>/<fingerprint>` instead of by job, so later actions of the same program reuse them. A checksum outlives the
+ * loss of its output, which reveals a recomputation that differs.
  */
 export class MapOutputTracker {
   readonly #shuffles = new Map<string, Shuffle>()

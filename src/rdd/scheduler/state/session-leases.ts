@@ -17,7 +17,10 @@ interface Lease {
   taskMs: number | undefined
 }
 
-/** The leases of live sessions, with an estimate of each session's task duration. */
+/**
+ * A *session* is one connected program, and its *lease* a timeout that it keeps renewing. When a lease expires,
+ * `Scheduler` cancels the session's jobs and drops its outputs. Each lease also has an estimate of its task duration.
+ */
 export class SessionLeases {
   readonly #leases = new Map<string, Lease>()
 

@@ -7,7 +7,10 @@ import type { Stage } from '../../plan/task.ts'
 /** Enough samples for a median. */
 const DURATIONS_MAX = 101
 
-/** The tasks of a stage and its pending queue, like Spark's TaskSetManager. */
+/**
+ * The tasks of one stage of a `JobState` and their pending queue, like Spark's TaskSetManager. A finished map task
+ * becomes pending again when its output is lost.
+ */
 export class StageTasks {
   readonly stage: Stage
   /** By partition. */

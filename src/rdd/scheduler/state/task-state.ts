@@ -30,7 +30,7 @@ const IDLE: TaskState = { is: 'idle' }
 const ACCEPTED: TaskState = { is: 'accepted' }
 const NO_ATTEMPTS: ReadonlyMap<string, Attempt> = new Map()
 
-/** A task, with its state and its record of attempts and failures. */
+/** One task of a stage: its state, attempts and failures. `JobState` calls the transitions, and illegal ones throw. */
 export class Task {
   readonly stage: number
   readonly partition: number
@@ -47,9 +47,7 @@ export class Task {
   readonly errors: { peer: string; error: WireError }[] = []
   readonly workersKilled: string[] = []
   fetchFailures = 0
-  /**
-   * Set when a map task's input changes. Attempts with lower numbers, and those of earlier terms, read the old input.
-   */
+  /** Set when a map task's input changes. Attempts with lower numbers or from earlier terms read the old input. */
   staleBelow: number | undefined
 
   constructor({
@@ -73,7 +71,6 @@ export class Task {
     return this.#state
   }
 
-  /** The running attempts. */
   get attempts(): ReadonlyMap<string, Attempt> {
     return this.#state.is === 'running' ? this.#state.attempts : NO_ATTEMPTS
   }
