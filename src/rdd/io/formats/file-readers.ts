@@ -12,7 +12,7 @@ import { parquetReader, type ParquetOptions } from './parquet/parquet-reader.ts'
 import type { TableRows } from './parquet/table-rows.ts'
 import type { BuiltinFactory } from '../../task/stream-step.ts'
 
-/** Builtins that read files of some format: functions over a range of a file (file-input.ts), see `files` in plan.ts. */
+/** The builtins that a plan's `files` node names as its `read`. Each reads one range of a file (file-input.ts). */
 export const FILE_READERS: Record<string, BuiltinFactory> = {
   /** Yields [path, text] for the whole file, decompressed. */
   readWholeText: (): FileReader =>

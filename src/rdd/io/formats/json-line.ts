@@ -44,10 +44,7 @@ export interface JsonOptions {
 
 type Reviver = (key: string, value: unknown, context?: { source?: string }) => unknown
 
-/**
- * The first rounded number since `takeJsonWarning`. The caller reports it, because the line parser does not know the
- * file.
- */
+/** The first rounded number since `takeJsonWarning`. The caller reports it, as only it knows the file. */
 let rounded: { key: string; source: string } | undefined
 
 /** Set by the first line with a risk of colliding keys. Until then, keys with escaped letters take the fast path. */

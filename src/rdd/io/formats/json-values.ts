@@ -1,7 +1,7 @@
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
 
-/** Objects in a column of the type JSON. While rows wait for their schema, the text stands in for the object. */
+/** Values for columns of the type JSON. An object is serialized before its row is buffered, and marked as JSON text. */
 
 /** The default operator name in messages. */
 export const OPERATOR = 'saveAsParquet'

@@ -16,7 +16,7 @@ import { jsonText } from './json-text.ts'
 import { flattened, plainRow, unpackRows, type Packed, type RowFormat } from './packed-rows.ts'
 import { isRecord } from './schema/row-schema.ts'
 
-/** Writers whose streams have a `FileStart` before each file. */
+/** Writers for saves that name their own files, such as appends and `partitionBy`. A `FileStart` precedes each file. */
 
 /** A row without its partition columns, and its folder: `year=2025/month=1`. */
 type Keyed = readonly [folder: string, row: unknown]

@@ -6,8 +6,9 @@ import { PackedGroup, type ParquetEncoding } from './parquet/parquet-bytes.ts'
 import type { EncodedGroup, RowGroupWriter } from './parquet/writer/row-group.ts'
 
 /**
- * Rows that wait for the types of all partitions as finished row groups, each with the types that its own partition has had
- * so far. These are nearly always the final ones, so the writer of the file only copies bytes.
+ * The fast path for writing Parquet with inferred columns. The final types are known only after all partitions, so each
+ * partition encodes its row groups with the types that it has seen so far, and these are cached. They nearly always
+ * have the final types, so the task that writes the file only copies bytes.
  */
 
 /** About what a column chunk adds to the footer of its file. */

@@ -9,8 +9,8 @@ import { isNestedType } from './schema/column-types.ts'
 import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './schema/row-schema.ts'
 
 /**
- * Rows buffered until the columns of all partitions are known. A *packed* partition is a sequence of encoded batches
- * followed by their `RowSchema`, so inference decodes no rows.
+ * A save that infers its columns must buffer its rows until all partitions are computed. It buffers each as a *packed*
+ * partition: a sequence of encoded batches followed by their `RowSchema`, so that inference decodes no rows.
  */
 export type Packed = Uint8Array | RowSchema
 

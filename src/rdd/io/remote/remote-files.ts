@@ -11,7 +11,10 @@ import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import { isRemotePath } from '../../plan/remote-access.ts'
 import type { RemoteResolver } from './remote-resolver.ts'
 
-/** Adds `s3://` and `https://` paths to a resolver. The code for them is loaded with the first one. */
+/**
+ * The file resolver of every context. It passes `s3://` and web paths to a `RemoteResolver`, and all others to the
+ * resolver that it wraps. The remote code is loaded with the first such path, so other programs do not pay for it.
+ */
 export class RemoteFiles implements FileResolver {
   readonly keep: FileResolver['keep'] = (...given) => this.#inner.keep(...given)
   readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()

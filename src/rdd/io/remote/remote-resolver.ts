@@ -27,7 +27,11 @@ import { openWebFile } from './web-source.ts'
 
 const NEWLINE = 0x0a
 
-/** Resolves remote paths for one context, and adds the URLs and credentials that plans need. */
+/**
+ * Resolves `s3://` and web paths for `RemoteFiles`, and presents each object as blocks that tasks read like those of
+ * the mesh. A block's id names one version of the object, so a change fails the read instead of mixing versions. A
+ * download without range support is copied into the session first.
+ */
 export class RemoteResolver {
   readonly #session: Pick<FileResolver, 'keep' | 'readStored'>
   /** The URLs with secrets, by block id. */

@@ -3,7 +3,7 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/parallel.ts'
 import { REMOTE } from './config.ts'
 
-/** Retries and errors of requests. No error has a cause, because those of HTTP clients hold URLs and keys. */
+/** Retries and errors of requests. An HTTP client's error is never kept as a cause, because it holds URLs and keys. */
 
 export function remoteFailure(
   path: string,

@@ -45,7 +45,10 @@ export function bucketOf(
   return { bucket: new Bucket(client, root, name, options), key }
 }
 
-/** The requests to one bucket, all under one signal. They throw NOT_FOUND and REMOTE_FILE. */
+/**
+ * The S3 operations on one bucket that reads and saves need, all under one abort signal; `bucketOf` creates it.
+ * Transient failures are retried, and others throw NOT_FOUND or REMOTE_FILE.
+ */
 export class Bucket {
   readonly #client: S3Client
   readonly #root: string

@@ -15,8 +15,6 @@ import {
   TransientError,
 } from './requests.ts'
 
-/** The AWS SDK: loading it, its settings and credentials, and its errors. */
-
 const SDK_PACKAGE = '@aws-sdk/client-s3'
 const TRANSIENT_ERRORS = new Set(['RequestTimeout', 'RequestTimeTooSkewed', 'InternalError', 'SlowDown'])
 
@@ -57,6 +55,10 @@ async function locate(): Promise<S3Access> {
 
 type Send<T> = (s3: Sdk.S3, options: { abortSignal: AbortSignal }) => Promise<T>
 
+/**
+ * Wraps the AWS SDK, an optional dependency, for `Bucket`: one client for each endpoint and set of credentials. It
+ * retries by itself instead of through the SDK, and turns the SDK's errors into Shoal's, without any credentials.
+ */
 export class S3Client {
   /** Endpoint and region, without credentials. */
   readonly place: S3Access

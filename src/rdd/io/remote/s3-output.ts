@@ -20,6 +20,10 @@ import { abortUploads, stageObjects, type StagedObject } from './s3-uploads.ts'
  * attempts, aborts the others, and writes `_SUCCESS`.
  */
 
+/**
+ * A save to S3, which has two phases. Tasks upload objects without completing them, so nothing is visible yet. The
+ * commit completes those of the accepted attempts, aborts the others, and writes `_SUCCESS` last.
+ */
 export interface S3Output {
   path: string
   access: S3Access

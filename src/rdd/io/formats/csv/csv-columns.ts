@@ -32,7 +32,10 @@ export interface CsvSample {
   records: readonly (readonly string[])[]
 }
 
-/** Chooses the type of each column of one file. */
+/**
+ * Chooses the type of each column of one CSV file, from the options and a sample of its first records, and warns of
+ * doubtful choices. A declared type always wins, and a column that is text in other sampled files is text here too.
+ */
 export class CsvColumns {
   readonly all: readonly CsvColumn[]
   readonly #sample: CsvSample

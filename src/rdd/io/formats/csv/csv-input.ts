@@ -31,7 +31,10 @@ export interface Piece {
   start: number
 }
 
-/** A range of a file as text. */
+/**
+ * Reads a byte range of a CSV file as text for `csvReader`: decompressed, decoded and cut at the ends of records. It
+ * also samples the start of the file, so that all tasks of one file derive the same header, delimiter and types.
+ */
 export class CsvInput {
   readonly #input: FileInput
   readonly #options: CsvOptions
@@ -73,9 +76,7 @@ export class CsvInput {
     return await this.#headOf(all, true, common)
   }
 
-  /**
-   * The end of the last whole record; 0 if there are too few. One record of 50,000 columns is longer than most samples.
-   */
+  /** The end of the last whole record; 0 if the sample has too few, as with records of 50,000 columns. */
   #sampleEnd(first: Buffer): number {
     const start = bytesOfLines(first, this.#options.skip ?? 0)
     const body = first.subarray(start)

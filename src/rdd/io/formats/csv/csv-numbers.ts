@@ -45,9 +45,7 @@ function shortDecimal(text: string): number | undefined {
   return (isNegative ? -digits : digits) / (divisor || 1)
 }
 
-/**
- * Returns a function that normalizes a number to a decimal point without separators; '' if it violates the notation.
- */
+/** Returns a function that rewrites a number with a decimal point and no separators; '' if it breaks the notation. */
 export function notationReader({ decimal = '.', thousands }: NumberNotation): (text: string) => string {
   const ungrouped = thousands === undefined ? undefined : withoutSeparators(SEPARATORS[thousands], decimal)
   if (decimal === '.') return ungrouped ?? (text => text)

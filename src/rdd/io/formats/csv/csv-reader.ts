@@ -30,7 +30,10 @@ interface Reading {
   footerRows: number
 }
 
-/** Reads a range of a CSV file that is aligned to record boundaries. */
+/**
+ * The reader behind `csv()`, which each task calls for its range of a file. The range must begin and end at record
+ * boundaries. `CsvInput` supplies the text, `CsvParser` splits it into records, and `CsvRows` converts these to rows.
+ */
 export function csvReader(options: CsvOptions, common: CommonTypes = []): FileReader {
   const { header = false, skip = 0, skipFooter = 0 } = options
   const isHeadNeeded = header || skip > 0 || isInferring(options)

@@ -22,7 +22,10 @@ import { isRounded } from '../exact-number.ts'
 
 type Reader = (text: string) => unknown
 
-/** Converts records to rows, and checks each value against its column's type. */
+/**
+ * Converts parsed records (arrays of strings) to the rows that `csvReader` yields, with the names and types of the
+ * file's head. A record of the wrong length, or a value of the wrong type, throws a `CsvError` that suggests an option.
+ */
 export class CsvRows {
   readonly #head: CsvHead
   readonly #options: CsvOptions

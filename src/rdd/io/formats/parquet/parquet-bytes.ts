@@ -45,7 +45,7 @@ export interface PlannedParquet extends ParquetEncoding {
   isInferred?: boolean
 }
 
-/** Rows that are encoded already, in the place of one row. */
+/** A row group that was encoded during column inference. `parquetBytes` takes it as one element among its rows. */
 export class PackedGroup {
   readonly group: EncodedGroup
 
@@ -57,7 +57,10 @@ export class PackedGroup {
 /** Plans of release 0.1.0 have no columns, so these are inferred from the first rows. */
 const SAMPLE_ROWS = 65_536
 
-/** Yields the bytes of a part file, one row group at a time. */
+/**
+ * Encodes the rows of one partition as a Parquet file, for the builtins that save it. It yields the bytes as each row
+ * group fills, so the rows of only one group are in memory.
+ */
 export async function* parquetBytes(
   chunks: Chunks,
   { columns: planned, isInferred = false, codec = 'SNAPPY', rowGroupRows }: PlannedParquet,

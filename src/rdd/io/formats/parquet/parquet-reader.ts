@@ -87,8 +87,9 @@ async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> 
 const BATCH_ROWS = 2_048
 
 /**
- * Reads rows as objects. It has one row group in memory at a time, and of that only the columns that are wanted. A
- * row group belongs to the range in which it begins.
+ * The reader behind `parquet()`, which each task calls for its range of a file, and which also reads Delta checkpoints.
+ * It yields rows as objects, and holds only the wanted columns of one row group in memory. A row group belongs to the
+ * range in which it begins, so exactly one task reads it.
  * @param table The Delta table that the files belong to, which then decides the columns.
  */
 export function parquetReader(options: ParquetOptions, table?: TableRows): FileReader {
@@ -162,10 +163,7 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
   }
 }
 
-/**
- * Matches the library's errors for valid but unsupported files. An unknown code, printed as `undefined`, means
- * corruption.
- */
+/** Matches the library's errors for valid but unsupported files. An `undefined` code in one means corruption. */
 const UNSUPPORTED = /not supported|unsupported(?!.*undefined)/i
 
 /** The file as the library reads it. It separates failures to get the bytes from failures to decode them. */

@@ -35,7 +35,11 @@ export interface Inference {
   declared: readonly string[]
 }
 
-/** Infers a schema from rows, so that all part files have the same columns. */
+/**
+ * Infers the columns of rows that are to be saved or queried. Each task adds its rows to one, and their schemas are
+ * then merged, so that all part files have the same columns. If a column has incompatible types, the first wins, and
+ * the Parquet writer rejects the value that does not fit.
+ */
 export class SchemaInferrer {
   readonly #inference: Inference | undefined
   readonly #columns = new Map<string, ColumnKind>()

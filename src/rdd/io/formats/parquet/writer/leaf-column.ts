@@ -16,8 +16,9 @@ export interface LeafPlace {
 }
 
 /**
- * One leaf of a column in a row group: its definition and repetition levels, and its values in Parquet's PLAIN encoding,
- * except that a boolean takes a byte. Values become bytes at once, so the garbage collector never sees them.
+ * Buffers one *leaf* (a primitive field, at any depth) of a row group until `encodeChunk` writes it: its definition and
+ * repetition levels, and its values in Parquet's PLAIN encoding, except that a boolean takes a byte. Values become
+ * bytes at once, so the garbage collector never sees them.
  */
 export class LeafColumn {
   readonly place: LeafPlace

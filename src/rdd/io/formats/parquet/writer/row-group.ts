@@ -38,7 +38,10 @@ export interface EncodedGroup {
   columns: Map<string, EncodedColumn>
 }
 
-/** Collects rows as the columns of a row group. Each row is encoded when it is added, so later changes to it have no effect. */
+/**
+ * Collects rows as the columns of a Parquet row group, for `parquetBytes` and `packGroups`. Each row is checked and
+ * encoded when it is added, so later changes to the object have no effect.
+ */
 export class RowGroupWriter {
   /** In the current group. */
   rows = 0
