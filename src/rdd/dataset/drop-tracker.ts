@@ -37,8 +37,9 @@ interface Action {
 }
 
 /**
- * Runs jobs, and accounts for what their sources drop: it enforces `maxErrors`, and gives each action one warning.
- * Ledgers outlive jobs, because cached partitions and map outputs do.
+ * Accounts for the malformed records and corrupt files that sources skip; `JobGroups` runs every job through it. It
+ * enforces `maxErrors` across all tasks, and gives each action one warning. The counts of each source (its *ledger*)
+ * outlive jobs, because a later job that reuses cached partitions or map outputs does not read the source again.
  */
 export class DropTracker {
   readonly #runner: Pick<JobRunner, 'run'>

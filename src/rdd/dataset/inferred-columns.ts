@@ -26,7 +26,10 @@ export interface InferredRows extends Disposable {
   isCached: boolean
 }
 
-/** Runs the user's functions once and caches the rows. A dataset without any is cheaper to sample and read again. */
+/**
+ * Finds the columns of an RDD's rows before a save or a query needs them. If the RDD has user functions, it runs them
+ * once and caches the rows for the job that follows. Otherwise sampling and reading again is cheaper.
+ */
 export async function inferColumns(
   dataset: Dataset,
   name: string,

@@ -10,7 +10,7 @@ import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropTracker } from './drop-tracker.ts'
 
-/** A plan with its job's labels, which never leave the requester. */
+/** A plan with its job's labels, which are not part of the encoded plan. */
 export type LabelledPlan = Plan & { labels: JobLabels }
 
 type JobDefaults = Required<Pick<JobLabels, 'speculation' | 'optimize'>>
@@ -20,8 +20,9 @@ export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
 }
 
 /**
- * Wraps a job runner, and tracks running jobs so that they can be cancelled by group or tag. As in PySpark, the current
- * group and tags apply to subsequent actions, but here per context instead of per thread.
+ * The job runner that all actions of a context call. Around the real runner it adds remote credentials, the optimizer,
+ * the accounting of malformed records and accumulator updates, and it tracks running jobs so that they can be cancelled
+ * by group or tag. As in PySpark, the current group and tags apply to later actions, but here per context.
  */
 export class JobGroups implements JobRunner {
   readonly drops: DropTracker

@@ -44,7 +44,10 @@ export interface ResultAction<R, Part = R> {
   merge: (result: R, partial: Part) => R
 }
 
-/** Freezes the lineage, runs the plan, and merges the partial results. */
+/**
+ * The path of most actions from call to result. It *freezes* the lineage into a plan (resolves files and captures
+ * functions), runs the plan, and merges the partial results in partition order, whichever task finishes first.
+ */
 export async function run<R, Part>(
   dataset: Dataset,
   { name, partial, start, merge }: ResultAction<R, Part>,

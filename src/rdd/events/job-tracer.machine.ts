@@ -98,8 +98,9 @@ type Unstamped = JobEvent extends infer Event
   : never
 
 /**
- * Derives job events from the scheduler's inputs and effects. It is pure, and never influences the scheduler. Each term
- * has its own tracer; the events of an earlier term are in that leader's event log.
+ * Derives the job events that users see from the scheduler's inputs and effects; the leader's `JobEvents` passes it
+ * each step. It is pure, and never influences the scheduler. Each term has its own tracer, and the events of an earlier
+ * term are in that leader's event log.
  *
  * What bounds each collection:
  * - `#announced`: removed by the job-submitted event of the same step.

@@ -185,8 +185,8 @@ const NOTES_MAX = 50
 const SATURATED_LOAD = 0.75
 
 /**
- * Folds the ordered events of one job into a `JobView`. The web UI runs it in the browser, so this file imports no
- * schemas.
+ * Folds the ordered events of one job into a `JobView`, for `viewJob`, `shoal job` and the web UI. It tolerates missing
+ * events, as after a failover. It also runs in the browser, so this file imports no schemas.
  */
 export class JobViewer {
   readonly #view: JobView

@@ -2,7 +2,7 @@ import { RateLimit } from '../output/rate-limit.ts'
 import type { PrintedLine } from '../output/task-output.ts'
 import { TASK_OUTPUT } from '../shared/shared-config.ts'
 
-/** Decides which of the lines that a job's tasks print are stored in its events. */
+/** Limits the rate and total size of the printed lines that `JobTracer` stores in the events of one job. */
 export class OutputBudget {
   readonly #rate: RateLimit
   #lines = 0

@@ -13,7 +13,7 @@ interface Finished {
 
 const MEASURES = ['records', 'bytes', 'time'] as const
 
-/** Aggregates the metrics of a stage's finished tasks, and detects skew. */
+/** Sums the metrics of a stage's finished tasks and detects skew, for `JobTracer`'s `stage-ended` events. */
 export class StageMetrics {
   /** The latest attempt of each partition. */
   readonly #finished = new Map<number, Finished>()

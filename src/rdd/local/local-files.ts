@@ -28,7 +28,10 @@ import { directoriesOf, isFile, LocalStore, VersionedContents } from './local-st
 /** Splits may be larger by this than an even cut, before one more is made (Hadoop's slop). */
 const SPLIT_SLOP = 1.1
 
-/** Files in memory, for jobs that run in this process. */
+/**
+ * The in-memory file system of `createLocal()`, from which datasets resolve their inputs and to which they commit
+ * saves. As in a mesh, an RDD keeps reading the version of a file that its first action found.
+ */
 export class LocalFiles implements FileResolver {
   readonly cacheScope: object = this
   readonly #contents = new VersionedContents()

@@ -41,8 +41,9 @@ type MapOutput = Extract<TaskOutcome, { type: 'map-output' }>
 type Result = Extract<TaskOutcome, { type: 'result' }>
 
 /**
- * Runs jobs in this process, one task at a time, with the peers' engine: for testing jobs without a mesh. Closures and
- * plans are serialized and deserialized, so unserializable values fail here too. Result tasks run on demand.
+ * The job runner of `createLocal()`: it runs a job in this process, one task at a time, with the same engine as the
+ * peers. Closures and plans are serialized and deserialized, so a value that a mesh would refuse fails here too. A
+ * result task runs only when its result is asked for.
  */
 export class LocalRunner implements JobRunner {
   /** For tests: the number of tasks run, by the label of their root node. */

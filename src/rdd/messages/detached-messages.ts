@@ -10,9 +10,7 @@ import { nothing } from './message-fields.ts'
 
 /** Client → leader messages about detached jobs. */
 
-/**
- * Submits a detached job whose plan is already stored in the mesh. Replies once it is committed. Idempotent by job id.
- */
+/** Submits a detached job whose plan is stored in the mesh. Replies once it is committed. Idempotent by job id. */
 export const detachJob = message({
   name: 'rdd.job.detach',
   from: 'everyone',

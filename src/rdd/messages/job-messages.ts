@@ -7,7 +7,7 @@ import { bundle, packageNeeds } from '../plan/schema/plan-schema.ts'
 import { requester, wireError } from '../plan/schema/task-schema.ts'
 import { nothing, resultOffer } from './message-fields.ts'
 
-/** Messages between requesters and the leader, relayed by the peer that the requester is attached to. */
+/** Messages between a requester (a program that calls actions) and the leader, relayed by the program's peer. */
 
 /**
  * Submits a job, or resubmits it to a new leader. Idempotent by job id. The body is the plan. It may be omitted, since

@@ -4,7 +4,10 @@ import { JOBS } from '../config.ts'
 import { count } from '../plan/schema/fields.ts'
 import { counts, nothing, resultOffer } from './message-fields.ts'
 
-/** Messages that transfer task output to other executors and to the requester. */
+/**
+ * Messages that transfer task output to other executors and to the requester (the program that called the action). A
+ * result too large to send inline is *sealed*: its executor stores it until the requester fetches it.
+ */
 
 /** Buckets of one reduce partition, in the order of `maps`: body of `[u32 map][u32 length][bytes]`. */
 export const fetchBuckets = message({

@@ -124,7 +124,10 @@ export interface Operator extends Pick<Analysis, 'level' | 'hasEffects' | 'mutat
   condition?: Analysis['condition']
 }
 
-/** Analyses the operators of one plan. Their needs are those of single elements. */
+/**
+ * Tells `Optimizer`, for each operator of one plan, which parts of an input element it *needs* to produce what its
+ * readers use. Unknown code is assumed to need whole elements.
+ */
 export class OperatorRules {
   /** The level of rows that were stored or sent in the row codec. */
   readonly decodedLevel: Level

@@ -28,8 +28,9 @@ import { WrittenShuffles } from './written-shuffles.ts'
 const CONDITION_SIZE_MAX = 1000
 
 /**
- * Rewrites the plans of one context so that they read only what their functions use. It goes over a plan three times: forwards
- * to analyse the functions, backwards to derive what each node must provide, and forwards to prune sources and shuffles.
+ * Rewrites the plans of one context so that they read and shuffle only what their functions use. It runs in the
+ * program, just before a job is submitted, and must not change the job's results. It makes three passes: forwards to
+ * analyse the functions, backwards to derive what each node must provide, and forwards to prune sources and shuffles.
  */
 export class Optimizer {
   readonly #shuffles = new WrittenShuffles()

@@ -17,8 +17,8 @@ const PRUNED_VERSIONS_MAX = 2
 const SHUFFLES_MAX = 4096
 
 /**
- * Remembers how earlier jobs have pruned each shuffle, so that later ones reuse its output if it has their fields. Peers find
- * outputs by fingerprint, so each version gets its own. Forgetting a version only costs another shuffle.
+ * Remembers for `Optimizer` how earlier jobs pruned each shuffle, so that later ones reuse an output that has their
+ * fields. Peers find outputs by fingerprint, so each version gets its own. Forgetting one only costs another shuffle.
  */
 export class WrittenShuffles {
   /** By the fingerprint of the unoptimized shuffle. */

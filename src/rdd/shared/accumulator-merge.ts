@@ -1,6 +1,6 @@
 /**
- * Merges the accumulator updates of one stage, once per partition and in partition order, so that lists and
- * floating-point sums do not depend on the order of arrival.
+ * Merges the accumulator updates of one stage for the program's `SharedVariables`. Each partition counts once and in
+ * partition order, so that lists and floating-point sums do not depend on retries or on the order of arrival.
  */
 export class AccumulatorMerge {
   readonly #merge: (updates: Uint8Array) => void

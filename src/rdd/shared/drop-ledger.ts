@@ -54,8 +54,9 @@ export function parseReports(sent: unknown): DropReport[] {
 type Example = DropReport['examples'][number] & { partition: number }
 
 /**
- * What one source has dropped, by partition. A source's files never change, so every read of a partition finds a prefix
- * of the same faults. The ledger keeps the longest: it does not matter how often, or by which job, a partition is read.
+ * `DropTracker`'s record of the malformed records and corrupt files that one source has skipped, by partition. A
+ * source's files never change, so every read of a partition finds a prefix of the same faults. The ledger keeps the
+ * longest, so it does not matter how often, or by which job, a partition is read.
  */
 export class DropLedger {
   readonly #pieces: readonly (readonly SourcePiece[])[]

@@ -32,7 +32,11 @@ export interface SharedAtRequester {
 /** Asks the peers to drop their copies of a broadcast. */
 export type DropBroadcast = (ref: BroadcastRef, generation: number, destroyed: boolean) => void
 
-/** The broadcasts and accumulators of one context, at the requester. They live until they are destroyed, or it ends. */
+/**
+ * The broadcasts and accumulators of one context, in the requester (the program that calls actions). The context
+ * creates them here, and the job runner reads broadcasts and hands in the updates of tasks. Each partition's updates
+ * count once, and warnings from tasks arrive the same way. `engine/shared-variables.ts` is the worker's side.
+ */
 export class SharedVariables implements SharedAtRequester {
   readonly #prefix = randomBytes(6).toString('hex')
   readonly #globals: object | undefined
