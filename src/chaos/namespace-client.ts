@@ -105,7 +105,7 @@ const PEER_GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'UNREACHABLE'
 /** About two writes. */
 const TRUNCATED_BYTES_MAX = 12
 /** A write of several partitions takes a lease, where a small one takes a single log entry. */
-const SHORT_PARTITION_BYTES = 4
+const SHORT_BLOCK_BYTES = 4
 const OPERATION_TIMEOUT_MS = 20_000
 const PAUSE_MS = 20
 const ATTACH_TIMEOUT_MS = 10_000
@@ -212,7 +212,7 @@ async function perform(
         overwrite: op === 'overwrite',
         parents: true,
         format: 'binary',
-        ...(isVariant && { partitionBytes: SHORT_PARTITION_BYTES }),
+        ...(isVariant && { partitionBytes: SHORT_BLOCK_BYTES }),
         signal,
       })
       return null

@@ -13,7 +13,7 @@ export {
 } from './engine/index.ts'
 export type { Plan } from './plan/plan.ts'
 export { RateLimit } from './output/rate-limit.ts'
-export { decodePieces, encodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
+export { decodeSinkChunks, encodeSinkChunks, type SinkChunk } from './plan/inputs/sink-chunks.ts'
 export { areWholeBatches, BatchCutter, wholeBatchBytes } from '../rows/index.ts'
 export { partitionInputs } from './plan/inputs/partition-inputs.ts'
 export { isProgramBlock } from './plan/slices.ts'

@@ -39,7 +39,7 @@ import {
   type AppendReply,
   type CheckedFile,
   type GetReply,
-  type PartitionPlace,
+  type LocatedBlock,
   type PutOutcome,
   type PutReply,
   type SpliceReply,
@@ -117,7 +117,7 @@ export interface Located {
   /** How the file was split into partitions. */
   format?: FileFormat | undefined
   /** Its partitions, in order. */
-  partitions: PartitionPlace[]
+  partitions: LocatedBlock[]
 }
 
 /** Partitions verified by one request, and how long that may take: each of them may be 2 GiB on a slow disk. */
@@ -498,7 +498,7 @@ export class FileClient extends AdminClient {
    */
   async locate(path: string, options: ReadOptions = {}): Promise<Located> {
     const { signal, ...head } = options
-    const partitions: PartitionPlace[] = []
+    const partitions: LocatedBlock[] = []
     for (let fileId: FileId | undefined; ;) {
       // Pages overlap by one partition, which shows whether the file's blocks have changed in between.
       const last = partitions.pop()

@@ -2,10 +2,10 @@ import { WholeBody } from '../../base/body.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 /** A chunk of text or bytes. */
-type Piece = string | Uint8Array
+type ContentChunk = string | Uint8Array
 
 /** The content of a file, whole or in chunks. Strings are stored as UTF-8. */
-export type FileContent = Piece | AsyncIterable<Piece> | Iterable<Piece>
+export type FileContent = ContentChunk | AsyncIterable<ContentChunk> | Iterable<ContentChunk>
 
 /** Content that can be opened again and gives the same bytes, so that its write can be repeated. */
 export class RepeatableContent implements AsyncIterable<Uint8Array> {

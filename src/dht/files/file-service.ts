@@ -13,7 +13,7 @@ import type { OpenFile } from '../writes/block-stream.ts'
 import { splitBody } from '../transfer/replica-batch.ts'
 import { BATCH_BYTES_MAX, FILE_DEFAULTS, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
-import type { DraftPiece } from '../writes/draft-writer.ts'
+import type { DraftAppend } from '../writes/draft-writer.ts'
 import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
 import { FileSplicer } from '../writes/file-splicer.ts'
@@ -46,7 +46,7 @@ import type { ReadBlock, WriteOptions } from '../writes/write-opening.ts'
  */
 export class FileService implements AsyncDisposable {
   /** The size of partitions in drafts. Undefined while this peer takes no blocks. */
-  readonly draftPartitionBytes: () => number | undefined
+  readonly draftBlockBytes: () => number | undefined
   /** The puts and appends that clients have requested. */
   readonly clientWrites: ClientWrites
   readonly #writer: FileWriter
@@ -61,7 +61,7 @@ export class FileService implements AsyncDisposable {
 
   constructor(ports: FileServicePorts, options: Partial<FileOptions> = {}) {
     const all = { ...FILE_DEFAULTS, ...options }
-    this.draftPartitionBytes = () => {
+    this.draftBlockBytes = () => {
       const self = ports.peers().find(({ peerId }) => peerId === ports.transport.self)
       return (self?.weight ?? 0) > 0 && ports.store.failure === undefined ? all.partitionBytes : undefined
     }
@@ -125,7 +125,7 @@ export class FileService implements AsyncDisposable {
   /** Writes the files of one part of a job, for `merge-output`. Each is preceded by a marker with its name. */
   async writeStaged(
     target: StagedTarget,
-    source: AsyncIterable<Uint8Array | DraftPiece | { file: string }>,
+    source: AsyncIterable<Uint8Array | DraftAppend | { file: string }>,
   ): Promise<void> {
     return this.#staged(target).write(source)
   }

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { ShoalError, withDeadline, type PeerId, type Transport, type Revision } from '../../base/index.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { replicationStatus, type ReplicationHealth } from '../messages/block-messages.ts'
-import { fileLocate, fileLocateSmall, type PartitionPlace } from '../messages/file-messages.ts'
+import { fileLocate, fileLocateSmall, type LocatedBlock } from '../messages/file-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
 import {
   namespaceLs,
@@ -112,11 +112,11 @@ export class NamespaceService {
     }))
   }
 
-  #place(block: BlockStatus, next?: BlockStatus): PartitionPlace {
+  #place(block: BlockStatus, next?: BlockStatus): LocatedBlock {
     const isAlive = (peer: PeerId): boolean => this.#ports.isAlive(peer)
     const livePeers = this.#ports.peers().filter(peer => isAlive(peer.peerId)).length
     const alive = block.holders.filter(isAlive)
-    const place: PartitionPlace = {
+    const place: LocatedBlock = {
       index: block.index,
       blockId: block.blockId,
       offset: block.offset,

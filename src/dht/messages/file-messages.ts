@@ -24,7 +24,7 @@ import {
 export const VERIFY_MAX = 16
 
 /** Largest partition a client may ask for; the store takes blocks up to twice this (lines longer than a partition). */
-const PARTITION_BYTES_MAX = 2 ** 30
+const BLOCK_BYTES_MAX = 2 ** 30
 
 const partitionPlace = documented({
   /** The index of the partition in its file. */
@@ -57,7 +57,7 @@ const partitionPlace = documented({
   healthy: z.boolean(),
 })
 /** A partition of a file, and the peers that store it. */
-export type PartitionPlace = z.infer<typeof partitionPlace>
+export type LocatedBlock = z.infer<typeof partitionPlace>
 
 const token = z.string().regex(/^[\w-]{1,64}$/)
 
@@ -66,7 +66,7 @@ const putRequest = z.object({
   overwrite: z.boolean().optional(),
   /** Create missing parent directories. */
   parents: z.boolean().optional(),
-  partitionBytes: z.int().positive().max(PARTITION_BYTES_MAX).optional(),
+  partitionBytes: z.int().positive().max(BLOCK_BYTES_MAX).optional(),
   format: format.optional(),
   replication: z.int().min(1).max(16).optional(),
   /** Identifies the upload, so that it can be resumed. */

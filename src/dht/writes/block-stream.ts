@@ -2,12 +2,12 @@ import { hexDigits, invariant, raceAbort, ShoalError, withDeadline, type FileId 
 import { blockIdOf } from '../block-id.ts'
 import type { BlockPlan, ReplicaSink, WrittenBlock } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
-import type { DraftPiece } from './draft-writer.ts'
+import type { DraftAppend } from './draft-writer.ts'
 import { DraftedBlock } from './drafted-block.ts'
 import { accepted, ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import type { BlockReport } from '../namespace-types.ts'
 import { PausableBlock, type PausableBlockParts } from './pausable-block.ts'
-import type { SplitPiece } from './splitter.ts'
+import type { BlockSlice } from './splitter.ts'
 import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
 /** A durable but uncommitted file. Commit or abandon it before its lease expires. */
@@ -64,7 +64,7 @@ export class BlockStream {
     this.#recordedMs = ports.clock.nowMs()
   }
 
-  async write(pieces: SplitPiece[], signal: AbortSignal): Promise<void> {
+  async write(pieces: BlockSlice[], signal: AbortSignal): Promise<void> {
     for (const { bytes, cut, midLine } of pieces) {
       signal.throwIfAborted()
       const block = (this.#current ??= new PausableBlock(this.#plan(), this.#parts))
@@ -74,7 +74,7 @@ export class BlockStream {
     }
   }
 
-  async writeDraft(piece: DraftPiece, signal: AbortSignal): Promise<void> {
+  async writeDraft(piece: DraftAppend, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted()
     this.#current ??= new DraftedBlock(piece.draft, this.#plan(), this.#parts)
     const block = this.#current

@@ -15,7 +15,7 @@ export interface DraftPlace {
 }
 
 /** Refers to the next bytes of a file, which were appended to a draft. */
-export interface DraftPiece {
+export interface DraftAppend {
   draft: string
   addedBytes: number
   /** The block is complete. `checksums` is its checksum file. */
@@ -39,14 +39,14 @@ interface Draft {
 export class DraftWriter {
   readonly #place: DraftPlace
   readonly #reserveBytes: number
-  readonly #report: (piece: DraftPiece) => void
+  readonly #report: (piece: DraftAppend) => void
   #splitter: Splitter
   #draft: Draft | undefined
   #made = 0
   #uncheckedBytes = SPACE_CHECK_BYTES
   #reportedMs = performance.now()
 
-  constructor(place: DraftPlace, reserveBytes: number, report: (piece: DraftPiece) => void) {
+  constructor(place: DraftPlace, reserveBytes: number, report: (piece: DraftAppend) => void) {
     this.#place = place
     this.#reserveBytes = reserveBytes
     this.#report = report
@@ -109,7 +109,7 @@ export class DraftWriter {
     return { path, descriptor: openSync(path, 'wx'), sums: new RunningChecksums(), reportedBytes: 0 }
   }
 
-  #reportGrowth(end?: DraftPiece['end']): void {
+  #reportGrowth(end?: DraftAppend['end']): void {
     const draft = this.#draft
     if (draft === undefined) return
     const addedBytes = draft.sums.sizeBytes - draft.reportedBytes

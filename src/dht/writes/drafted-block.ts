@@ -5,7 +5,7 @@ import type { FileOptions } from '../config.ts'
 import { ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import { corruptReplica, decodeChecksums, diskError, type BlockChecksums } from '../store/block-file.ts'
 import { BlockWriter, type BlockPlan, type ReplicaSink, type WrittenBlock } from '../transfer/block-writer.ts'
-import type { DraftPiece } from './draft-writer.ts'
+import type { DraftAppend } from './draft-writer.ts'
 
 interface DraftedBlockParts {
   ports: FileServicePorts
@@ -50,7 +50,7 @@ export class DraftedBlock {
   }
 
   /** Resolves when every owner can accept more (backpressure). */
-  async write({ draft, addedBytes, end }: DraftPiece): Promise<void> {
+  async write({ draft, addedBytes, end }: DraftAppend): Promise<void> {
     invariant(draft === this.#path, 'a draft ends before the next one begins')
     clearTimeout(this.#pause)
     this.#bytes += addedBytes

@@ -3,7 +3,7 @@ import { openAppend } from './append-opening.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
-import type { DraftPiece } from './draft-writer.ts'
+import type { DraftAppend } from './draft-writer.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { putSmall } from './small-put.ts'
 import { Splitter } from './splitter.ts'
@@ -19,7 +19,7 @@ import {
 import type { AppendReply, PutReply } from '../messages/file-messages.ts'
 
 /** The content of a file. Any drafts come before all plain bytes. */
-export type FileSource = AsyncIterable<Uint8Array | DraftPiece>
+export type FileSource = AsyncIterable<Uint8Array | DraftAppend>
 
 /**
  * Writes files: splits a stream into partitions, and streams each to its owners. Memory is bounded by the queues of the

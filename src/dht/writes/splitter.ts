@@ -12,11 +12,11 @@ export interface SplitterOptions {
    * The hard limit, at which even a line is split. A V8 string has at most 536,870,888 characters, so no line beyond 1
    * GiB could be a record. @default 1_073_741_824
    */
-  partitionBytesMax?: number
+  blockBytesMax?: number
 }
 
 /** A piece of the input, uncopied, and what to do after it. */
-export interface SplitPiece {
+export interface BlockSlice {
   bytes: Uint8Array
   /** The partition ends after these bytes. */
   cut: boolean
@@ -24,8 +24,8 @@ export interface SplitPiece {
   midLine: boolean
 }
 
-export const PARTITION_BYTES = 32 * 2 ** 20
-export const PARTITION_BYTES_MAX = 2 ** 30
+export const BLOCK_BYTES = 32 * 2 ** 20
+export const BLOCK_BYTES_MAX = 2 ** 30
 
 const NEWLINE = 0x0a
 
@@ -55,17 +55,17 @@ export class Splitter {
   constructor({
     format,
     seam,
-    partitionBytes = PARTITION_BYTES,
-    partitionBytesMax = PARTITION_BYTES_MAX,
+    partitionBytes = BLOCK_BYTES,
+    blockBytesMax = BLOCK_BYTES_MAX,
   }: SplitterOptions) {
     this.#format = format
     this.#quotes = quotesAt(seam)
     this.#target = Math.max(1, partitionBytes)
-    this.#max = Math.max(this.#target, partitionBytesMax)
+    this.#max = Math.max(this.#target, blockBytesMax)
   }
 
-  push(chunk: Uint8Array): SplitPiece[] {
-    const pieces: SplitPiece[] = []
+  push(chunk: Uint8Array): BlockSlice[] {
+    const pieces: BlockSlice[] = []
     this.#stretch = { end: 0, isQuoted: false }
     let start = 0
     while (start < chunk.length) {
@@ -85,7 +85,7 @@ export class Splitter {
   }
 
   /** Call once at the end of the input: closes the last partition, if one is open. */
-  finish(): SplitPiece[] {
+  finish(): BlockSlice[] {
     if (this.#size === 0) return []
     this.#size = 0
     return [{ bytes: new Uint8Array(0), cut: true, midLine: false }]

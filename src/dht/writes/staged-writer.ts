@@ -7,7 +7,7 @@ import { attemptDirectory, type StagedFile } from '../namespace/namespace-comman
 import type { BlockReport, FileFormat } from '../namespace-types.ts'
 import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
 import { ReplicaBatch } from '../transfer/replica-batch.ts'
-import type { DraftPiece } from './draft-writer.ts'
+import type { DraftAppend } from './draft-writer.ts'
 import type { FileSource, FileWriter } from './file-writer.ts'
 import { localFileId } from './write-opening.ts'
 
@@ -33,9 +33,9 @@ export interface StagedTarget {
 }
 
 /** A marker that begins a file, or bytes of that file. */
-type Piece = Uint8Array | DraftPiece | { file: string }
+type StagedChunk = Uint8Array | DraftAppend | { file: string }
 
-function isContent(piece: Piece | void): piece is Uint8Array | DraftPiece {
+function isContent(piece: StagedChunk | void): piece is Uint8Array | DraftAppend {
   return piece !== undefined && !('file' in piece)
 }
 
@@ -78,7 +78,7 @@ export class StagedWriter {
   }
 
   /** @throws as `FileWriter.put` does; NOT_FOUND when the job is over */
-  async write(source: AsyncIterable<Piece>): Promise<void> {
+  async write(source: AsyncIterable<StagedChunk>): Promise<void> {
     try {
       await this.#read(source[Symbol.asyncIterator]())
       await this.#flush({ part: this.#target.part })
@@ -98,7 +98,7 @@ export class StagedWriter {
     return attemptDirectory(this.#target.directory, this.#attempt)
   }
 
-  async #read(pieces: AsyncIterator<Piece, void>): Promise<void> {
+  async #read(pieces: AsyncIterator<StagedChunk, void>): Promise<void> {
     let piece = (await pieces.next()).value
     async function* rest(head: readonly Uint8Array[]): FileSource {
       yield* head

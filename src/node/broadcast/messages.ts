@@ -98,7 +98,7 @@ export const readRows = message({
   reply: rowHashes,
 })
 
-export type RowPiece = z.infer<typeof rowPieces>[number]
+export type RowChunkId = z.infer<typeof rowPieces>[number]
 
 export function rowsGone(blockId: string): ShoalError<'NOT_FOUND'> {
   return new ShoalError('NOT_FOUND', { path: blockId }, `the rows ${blockId} are not here`)

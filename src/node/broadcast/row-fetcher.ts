@@ -19,7 +19,7 @@ import {
   type Requester,
 } from '../../rdd/index.ts'
 import type { BroadcastStore } from './broadcast-store.ts'
-import { fetchRows, readRows, rowsGone, type RowPiece } from './messages.ts'
+import { fetchRows, readRows, rowsGone, type RowChunkId } from './messages.ts'
 
 export interface RowFetcherPorts {
   transport: Transport
@@ -89,7 +89,7 @@ export class RowFetcher {
 
   /** Prefetches the small partitions of new tasks, in one request per source. That saves each task a round trip. */
   readAhead(tasks: readonly { holders: Readonly<Record<string, string[]>> }[]): void {
-    const wanted = new Map<string, { piece: RowPiece; holder: PeerId | undefined }>()
+    const wanted = new Map<string, { piece: RowChunkId; holder: PeerId | undefined }>()
     let leftBytes: number = ROWS.readAheadBytes
     for (const { holders } of tasks) {
       const blockIds = Object.keys(holders)
@@ -124,7 +124,7 @@ export class RowFetcher {
     return this.#ports.peers().filter(peer => peer !== transport.self && holders.includes(peer))
   }
 
-  async #piece(piece: RowPiece, holders: Set<PeerId>, signal: AbortSignal): Promise<Uint8Array> {
+  async #piece(piece: RowChunkId, holders: Set<PeerId>, signal: AbortSignal): Promise<Uint8Array> {
     const id = idOf(piece)
     for (let failedMs: number | undefined; ;) {
       const stored = await this.#store.piece(id, 0)
@@ -148,7 +148,7 @@ export class RowFetcher {
   }
 
   /** Asks a holder, or else the requester. */
-  #request(pieces: readonly RowPiece[], holder: PeerId | undefined): void {
+  #request(pieces: readonly RowChunkId[], holder: PeerId | undefined): void {
     const { session } = parseProgramBlock(pieces[0]!.blockId)
     const request = { session, stop: new AbortController() }
     const received = this.#receive(pieces, holder, request)
@@ -161,7 +161,7 @@ export class RowFetcher {
   }
 
   async #receive(
-    pieces: readonly RowPiece[],
+    pieces: readonly RowChunkId[],
     holder: PeerId | undefined,
     request: Request,
   ): Promise<Uint8Array[]> {
@@ -194,7 +194,7 @@ export class RowFetcher {
   }
 
   async #call(
-    pieces: RowPiece[],
+    pieces: RowChunkId[],
     holder: PeerId | undefined,
     { session, stop: { signal } }: Request,
   ): Promise<{ head: { hashes: Uint8Array[] }; body: AsyncIterable<Uint8Array> }> {
@@ -208,7 +208,7 @@ export class RowFetcher {
       : await transport.call(asPeerId(relay), fetchRows, { pieces, client }, { signal })
   }
 
-  async *#serve(pieces: readonly RowPiece[]): AsyncGenerator<Uint8Array, void, undefined> {
+  async *#serve(pieces: readonly RowChunkId[]): AsyncGenerator<Uint8Array, void, undefined> {
     for (const piece of pieces) {
       const bytes = await this.#store.piece(idOf(piece), 0)
       if (bytes === undefined) throw rowsGone(piece.blockId)
@@ -217,11 +217,11 @@ export class RowFetcher {
   }
 }
 
-function idOf({ blockId, piece }: RowPiece): string {
+function idOf({ blockId, piece }: RowChunkId): string {
   return `${blockId}/${piece}`
 }
 
-function sizeOf({ blockId, piece }: RowPiece): number {
+function sizeOf({ blockId, piece }: RowChunkId): number {
   return Math.min(ROWS.pieceBytes, parseProgramBlock(blockId).sizeBytes - piece * ROWS.pieceBytes)
 }
 

@@ -6,7 +6,7 @@ import {
   type FileClient,
   type FileFormat,
   type Located,
-  type PartitionPlace,
+  type LocatedBlock,
   type ReadOptions,
 } from '../../dht/client.ts'
 
@@ -14,7 +14,7 @@ import {
 const SEARCH_BYTES = [16 * 1024, 1024 * 1024]
 const SEARCHES_AT_ONCE = 8
 
-export type RecordBlock = Pick<PartitionPlace, 'blockId' | 'bytes' | 'holders'>
+export type RecordBlock = Pick<LocatedBlock, 'blockId' | 'bytes' | 'holders'>
 
 /** The first block that ends inside a line because no block can hold that line. */
 export function tooLongLine({ partitions }: Located): number | undefined {
@@ -54,12 +54,12 @@ export async function recordBlocks(
 }
 
 /** Small appended blocks share a span, except a first block that is large enough to be read from a local disk. */
-function sharesSpan(before: PartitionPlace | undefined, { tail, seam }: PartitionPlace): boolean {
+function sharesSpan(before: LocatedBlock | undefined, { tail, seam }: LocatedBlock): boolean {
   if (tail !== true || before?.tail !== true) return false
   return before.index > 0 || before.bytes <= SMALL_BLOCK_BYTES || seam !== undefined
 }
 
-function blockOf(fileId: FileId, first: PartitionPlace, offset: number, bytes: number): RecordBlock {
+function blockOf(fileId: FileId, first: LocatedBlock, offset: number, bytes: number): RecordBlock {
   // Once a block is merged, its id no longer says where its bytes are, unless it was the first of its file.
   const staysReadable = first.tail !== true || first.index === 0
   const isStored = first.offset === offset && first.bytes === bytes && staysReadable
@@ -70,7 +70,7 @@ function blockOf(fileId: FileId, first: PartitionPlace, offset: number, bytes: n
 async function nextRecord(
   client: Pick<FileClient, 'get'>,
   { path, fileId, format }: { path: string; fileId: FileId; format: FileFormat },
-  { offset, bytes, seam }: PartitionPlace,
+  { offset, bytes, seam }: LocatedBlock,
   options: ReadOptions,
 ): Promise<number | undefined> {
   const splitter = new Splitter({ format, seam, partitionBytes: 1 })

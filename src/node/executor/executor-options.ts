@@ -28,7 +28,7 @@ export interface ExecutorPorts {
   readFile(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
   putPart: PutPart
   /** The size of the blocks that workers write to disk themselves. Undefined while this peer accepts no blocks. */
-  draftPartitionBytes(): number | undefined
+  draftBlockBytes(): number | undefined
   /** Peers for the replicas of a cached partition, best first. */
   replicaTargets(key: string): PeerId[]
   deliver: Deliver

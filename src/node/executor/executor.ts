@@ -124,7 +124,7 @@ export class Executor {
       saveOf: jobId => jobs.get(jobId)?.save,
       putPart: (part, source) => ports.putPart(part, source),
       dataDirectory: options.dataDirectory,
-      draftPartitionBytes: () => ports.draftPartitionBytes(),
+      draftBlockBytes: () => ports.draftBlockBytes(),
     })
     const outcomes = (this.#outcomes = new OutcomeHandler({
       peer,

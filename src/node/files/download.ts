@@ -4,7 +4,7 @@ import { mkdir, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { bodyOf, ShoalError, inParallel } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS, TRASH_NAME } from '../../dht/client.ts'
-import type { PartitionPlace, ReadOptions } from '../../dht/index.ts'
+import type { LocatedBlock, ReadOptions } from '../../dht/index.ts'
 import {
   appendLocal,
   draftOf,
@@ -106,7 +106,7 @@ export async function hasContent(
 }
 
 /** Truncates a partial download to its whole, verified blocks. @returns the remaining size */
-async function truncateToVerified(draft: string, partitions: readonly PartitionPlace[]): Promise<number> {
+async function truncateToVerified(draft: string, partitions: readonly LocatedBlock[]): Promise<number> {
   const size = await stat(draft).then(
     found => found.size,
     () => undefined,

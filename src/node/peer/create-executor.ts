@@ -54,7 +54,7 @@ export function createExecutor(
         files.readPlanned(asBlockId(blockId), { ...range, signal }),
       readFile,
       putPart: (part, source) => storePart(files, part, source),
-      draftPartitionBytes: () => files.draftPartitionBytes(),
+      draftBlockBytes: () => files.draftBlockBytes(),
       replicaTargets: key => replicaTargets(self, members.replicaTargets(), key),
       deliver,
       withAnswer: ready => answers.take(ready),

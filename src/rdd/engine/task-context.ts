@@ -6,7 +6,7 @@ import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { PipelineContext } from './pipeline.ts'
 import type { FileSourceNode } from '../plan/inputs/tolerant-sources.ts'
-import { emptyReport, PieceDrops, type DropReport } from '../shared/drop-report.ts'
+import { emptyReport, RangeDrops, type DropReport } from '../shared/drop-report.ts'
 import type { EncodingWarnings, TaskWarnings } from '../shared/task-warnings.ts'
 import { TaskMemory } from '../task/task-memory.ts'
 import { TaskSpill } from '../task/task-spill.ts'
@@ -93,11 +93,11 @@ export class TaskContext implements PipelineContext {
   dropsOf(
     { fingerprint, tolerance }: FileSourceNode,
     partition: number,
-  ): ((piece: number, path: string) => PieceDrops) | undefined {
+  ): ((piece: number, path: string) => RangeDrops) | undefined {
     if (tolerance === undefined) return undefined
     const report = emptyReport(fingerprint, partition)
     this.#environment.drops.push(report)
-    return (piece, path) => new PieceDrops(report, tolerance, piece, path)
+    return (piece, path) => new RangeDrops(report, tolerance, piece, path)
   }
 
   countGroup(values: number, key: unknown): void {

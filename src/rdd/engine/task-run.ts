@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { decodeRows, narrower } from '../../rows/index.ts'
 import { partName } from '../plan/detached-job.ts'
-import { encodePieces } from '../plan/inputs/file-pieces.ts'
+import { encodeSinkChunks } from '../plan/inputs/sink-chunks.ts'
 import type { FunctionRef, NodeId, PlanNode } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'
@@ -183,7 +183,7 @@ export class TaskRun {
     state.chunks = []
     const { plan, ports } = this.#task
     if (plan.action.kind === 'saveBytes' && plan.action.isNamed === true) {
-      if (chunks.length > 0) await ports.writeOutput(encodePieces(chunks), true)
+      if (chunks.length > 0) await ports.writeOutput(encodeSinkChunks(chunks), true)
       return
     }
     for (const chunk of chunks) {

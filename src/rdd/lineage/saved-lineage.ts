@@ -22,7 +22,7 @@ import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts
 export interface Sink {
   /** The action's name, for job lists. */
   name: string
-  /** The steps turn a partition's elements into `FilePiece`s. */
+  /** The steps turn a partition's elements into `SinkChunk`s. */
   action: 'saveText' | { steps: readonly LineageStep[]; format: 'lines' | 'csv' | 'binary' }
   /** Appended to the name of each part file, unless the sink names its files. */
   suffix: string

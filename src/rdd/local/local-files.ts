@@ -12,7 +12,7 @@ import {
 import { isUnsplittable } from '../../base/content/text-bytes.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { sizeOf, type FoundFile } from '../plan/inputs/file-layout.ts'
-import { decodePieces } from '../plan/inputs/file-pieces.ts'
+import { decodeSinkChunks } from '../plan/inputs/sink-chunks.ts'
 import type {
   CheckOptions,
   CommitOptions,
@@ -210,7 +210,7 @@ export class LocalFiles implements FileResolver {
     const taken = new Set(mode === 'append' ? old.flatMap(directoriesOf) : [])
     const names = new FileNames()
     const files: [path: string, content: Uint8Array[]][] = []
-    for (const piece of parts.flatMap(encoded => [...decodePieces(encoded)])) {
+    for (const piece of parts.flatMap(encoded => [...decodeSinkChunks(encoded)])) {
       if (piece instanceof Uint8Array) {
         files.at(-1)![1].push(piece)
         continue

@@ -126,7 +126,7 @@ export interface TaskPorts {
   cache: CachePorts
   /** The value of a broadcast that the plan names, decoded once in the thread. Absent where plans have none. */
   broadcast?(id: string): unknown
-  /** Writes the next bytes of a saved part, or its encoded `FilePiece`s if it is named. Resolves when more may come, and the chunk may be overwritten. */
+  /** Writes the next bytes of a saved part, or its encoded `SinkChunk`s if it is named. Resolves when more may come, and the chunk may be overwritten. */
   writeOutput(chunk: Uint8Array, isNamed?: boolean): Promise<void>
   /** True once the attempt should stop. Polled once per slice. */
   cancelled(): boolean

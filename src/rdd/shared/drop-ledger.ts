@@ -27,7 +27,7 @@ export interface BadRecords {
 }
 
 /** The range of one file in a partition. Unless it begins the file, it continues the piece before it. */
-export interface SourcePiece {
+export interface SourceRange {
   path: string
   beginsFile: boolean
 }
@@ -59,14 +59,14 @@ type Example = DropReport['examples'][number] & { partition: number }
  * longest, so it does not matter how often, or by which job, a partition is read.
  */
 export class DropLedger {
-  readonly #pieces: readonly (readonly SourcePiece[])[]
+  readonly #pieces: readonly (readonly SourceRange[])[]
   readonly #partitions = new Map<number, Pick<DropReport, 'records' | 'corrupt' | 'lines'>>()
   /** The first ones of the source, in order. */
   #examples: Example[] = []
   #count = 0
 
   /** @param pieces By partition. None for a partition that cannot drop anything. */
-  constructor(pieces: readonly (readonly SourcePiece[])[]) {
+  constructor(pieces: readonly (readonly SourceRange[])[]) {
     this.#pieces = pieces
   }
 

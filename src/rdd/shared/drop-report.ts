@@ -36,7 +36,7 @@ export function emptyReport(source: string, partition: number): DropReport {
 }
 
 /** Adds the findings in one piece to the report of its partition. */
-export class PieceDrops {
+export class RangeDrops {
   readonly #report: DropReport
   readonly #tolerance: Tolerance
   readonly #piece: number

@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs'
-import { TASK_FOLDERS_MAX, tooManyFolders } from '../../rdd/plan/inputs/file-pieces.ts'
+import { TASK_FOLDERS_MAX, tooManyFolders } from '../../rdd/plan/inputs/sink-chunks.ts'
 import type { Column, FolderStart, FragmentOutput } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
 import { withNegativeZeros } from './negative-zeros.ts'

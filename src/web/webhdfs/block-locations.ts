@@ -1,4 +1,4 @@
-import type { PartitionPlace } from '../../dht/client.ts'
+import type { LocatedBlock } from '../../dht/client.ts'
 import type { PeerStatus } from '../../node/index.ts'
 import { hostAndPort } from '../http-address.ts'
 import { json, type Reply } from '../route.ts'
@@ -17,7 +17,7 @@ interface DataNode {
   networkLocation: string
 }
 
-type Block = PartitionPlace & { nodes: DataNode[] }
+type Block = LocatedBlock & { nodes: DataNode[] }
 
 /** Schedulers use this for data locality. */
 export async function getFileBlockLocations(call: Call): Promise<Reply> {

@@ -2,7 +2,7 @@ import { invariant, pack, ShoalError, toWire } from '../../../base/index.ts'
 import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
 import { TaskStreams } from './task-streams.ts'
-import { bytesOfPiece, type FromWorker, type PartPiece, type ToWorker } from '../worker/worker-protocol.ts'
+import { bytesOfChunk, type FromWorker, type PartChunk, type ToWorker } from '../worker/worker-protocol.ts'
 import type { WorkerServices } from './worker-services.ts'
 
 /** Made once: an error with its stack for each task would cost more than a trivial task does. */
@@ -142,8 +142,8 @@ export class TaskRequestHandler {
     this.#post({ type: 'drafts-opened', task, place: await this.#services.openDrafts(this.task) })
   }
 
-  async #writeOutput(task: number, piece: PartPiece): Promise<void> {
-    const taken = { type: 'output-taken', task, bytes: bytesOfPiece(piece) } as const
+  async #writeOutput(task: number, piece: PartChunk): Promise<void> {
+    const taken = { type: 'output-taken', task, bytes: bytesOfChunk(piece) } as const
     // A write after the attempt's end would open a part file that is never closed.
     if (this.#isOver) return
     try {

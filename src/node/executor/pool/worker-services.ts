@@ -1,7 +1,7 @@
 import type { DraftPlace } from '../../../dht/index.ts'
 import type { CacheContent, CacheKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
 import type { ProfileStore } from '../profile-store.ts'
-import type { PartPiece, StreamChunk } from '../worker/worker-protocol.ts'
+import type { PartChunk, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
 /** What a running task can ask of its peer. `setUpWorkers` implements it, and `TaskRequestHandler` calls it. */
@@ -32,7 +32,7 @@ export interface WorkerServices {
   /** Where the task may write drafts (block files that the peer then adopts), if anywhere. Never rejects. */
   openDrafts(task: RunningTask): Promise<DraftPlace | undefined>
   /** The next bytes of the file that the task saves. */
-  writeOutput(task: RunningTask, piece: PartPiece): Promise<void>
+  writeOutput(task: RunningTask, piece: PartChunk): Promise<void>
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
   /** An uncaught error that belongs to a finished attempt, or to none. */

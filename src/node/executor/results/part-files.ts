@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { getOrInsert, hasCode, ShoalError } from '../../../base/index.ts'
-import type { DraftPiece, FileFormat, FileService } from '../../../dht/index.ts'
-import { decodePieces, type FilePiece } from '../../../rdd/index.ts'
+import type { DraftAppend, FileFormat, FileService } from '../../../dht/index.ts'
+import { decodeSinkChunks, type SinkChunk } from '../../../rdd/index.ts'
 import { PEER } from '../../config.ts'
-import { bytesOfPiece, type PartPiece } from '../worker/worker-protocol.ts'
+import { bytesOfChunk, type PartChunk } from '../worker/worker-protocol.ts'
 
 /** A durably stored part file. `file` identifies it for the commit, unless it has committed itself. */
 export interface StoredPart {
@@ -20,17 +20,17 @@ export interface PartTarget {
   replication?: number | undefined
   /** The part is committed as soon as it is complete. The first attempt wins, and others are discarded. */
   commitsItself: boolean
-  /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It commits itself. */
+  /** The bytes are encoded `SinkChunk`s, and the part is a directory of their files. It commits itself. */
   isNamed?: boolean
   /** Its worker writes the blocks to this peer's disk itself, as drafts that the peer adopts. */
   isLarge?: boolean
 }
 
 /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
-export type PutPart = (target: PartTarget, source: AsyncIterable<PartPiece>) => Promise<StoredPart>
+export type PutPart = (target: PartTarget, source: AsyncIterable<PartChunk>) => Promise<StoredPart>
 
 interface Part {
-  push(chunk: PartPiece): Promise<void>
+  push(chunk: PartChunk): Promise<void>
   end(): void
   fail(error: Error): void
   done: Promise<StoredPart>
@@ -49,7 +49,7 @@ export class PartFiles {
   }
 
   /** Resolves when the next piece may be written. */
-  async write(key: string, target: PartTarget, piece: PartPiece): Promise<void> {
+  async write(key: string, target: PartTarget, piece: PartChunk): Promise<void> {
     const part = getOrInsert(this.#open, key, () => openPart(source => this.#putPart(target, source)))
     await part.push(piece)
   }
@@ -72,13 +72,13 @@ export class PartFiles {
 }
 
 /** An unbuffered channel from `push` to the file writer. */
-function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>): Part {
-  let chunk: PartPiece | undefined
+function openPart(put: (source: AsyncIterable<PartChunk>) => Promise<StoredPart>): Part {
+  let chunk: PartChunk | undefined
   let ended = false
   let failure: Error | undefined
   let taken = Promise.withResolvers<void>()
   let offered = Promise.withResolvers<void>()
-  async function* source(): AsyncGenerator<PartPiece> {
+  async function* source(): AsyncGenerator<PartChunk> {
     for (;;) {
       if (failure !== undefined) throw failure
       if (chunk !== undefined) {
@@ -128,14 +128,14 @@ function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>
 export async function storePart(
   files: Pick<FileService, 'put' | 'writeOpen' | 'writeStaged'>,
   { path, format, replication, commitsItself, isNamed = false, isLarge }: PartTarget,
-  source: AsyncIterable<PartPiece>,
+  source: AsyncIterable<PartChunk>,
 ): Promise<StoredPart> {
   if (isNamed) {
     let bytes = 0
-    const pieces = async function* (): AsyncGenerator<FilePiece | DraftPiece, void> {
+    const pieces = async function* (): AsyncGenerator<SinkChunk | DraftAppend, void> {
       for await (const chunk of source) {
-        for (const piece of chunk instanceof Uint8Array ? decodePieces(chunk) : [chunk]) {
-          if (!('file' in piece)) bytes += bytesOfPiece(piece)
+        for (const piece of chunk instanceof Uint8Array ? decodeSinkChunks(chunk) : [chunk]) {
+          if (!('file' in piece)) bytes += bytesOfChunk(piece)
           yield piece
         }
       }
@@ -162,7 +162,7 @@ export async function storePart(
     // Drain the source, so that the task can run until it ends or is cancelled.
     let bytes = 0
     for await (const piece of source) {
-      bytes += bytesOfPiece(piece)
+      bytes += bytesOfChunk(piece)
       if ('end' in piece) await rm(piece.draft, { force: true })
     }
     return { file: '', bytes }

@@ -4,7 +4,7 @@ import { attemptKey, partName } from '../../../rdd/index.ts'
 import type { ExecutorJob } from '../executor-jobs.ts'
 import { PartFiles, type PartTarget, type PutPart, type StoredPart } from './part-files.ts'
 import type { RunningTask } from '../pool/task-host.ts'
-import type { PartPiece } from '../worker/worker-protocol.ts'
+import type { PartChunk } from '../worker/worker-protocol.ts'
 
 const NOWHERE: NonNullable<ExecutorJob['save']> = { path: '', format: 'lines' }
 
@@ -15,7 +15,7 @@ export interface TaskPartsPorts {
   /** The directory of the block store. */
   dataDirectory: string
   /** The size of a block. Undefined while this peer accepts no blocks. */
-  draftPartitionBytes(): number | undefined
+  draftBlockBytes(): number | undefined
 }
 
 /**
@@ -36,7 +36,7 @@ export class TaskParts {
 
   /** Creates the attempt's draft directory. If this returns undefined, the worker sends bytes instead. */
   async openDrafts(task: RunningTask): Promise<DraftPlace | undefined> {
-    const partitionBytes = this.#ports.draftPartitionBytes()
+    const partitionBytes = this.#ports.draftBlockBytes()
     if (partitionBytes === undefined) return undefined
     const key = keyOf(task)
     const made =
@@ -49,7 +49,7 @@ export class TaskParts {
   }
 
   /** Resolves when the next piece may be written. */
-  async write(task: RunningTask, piece: PartPiece): Promise<void> {
+  async write(task: RunningTask, piece: PartChunk): Promise<void> {
     const key = keyOf(task)
     await this.#files.write(key, { ...this.#targetOf(task), isLarge: this.#drafts.has(key) }, piece)
   }

@@ -2,7 +2,7 @@ import { asPeerId, hasCode, type PeerId } from '../../../base/index.ts'
 import { areWholeBatches } from '../../../rdd/worker.ts'
 import { EXECUTOR } from '../../config.ts'
 import type { BucketFile, StreamChunk } from '../worker/worker-protocol.ts'
-import { bytesOf, fetchFailed, isSmall, joinPieces, type BucketPiece } from './bucket-stream.ts'
+import { bytesOf, fetchFailed, isSmall, joinSegments, type BucketSegment } from './bucket-stream.ts'
 import { SHUFFLE } from './config.ts'
 
 /** The map outputs of a shuffle, by the peers that hold them. */
@@ -47,7 +47,7 @@ interface Source {
   /** The reader's signal. Errors after it aborts are not fetch failures. */
   signal: AbortSignal
   /** Streams the peer's buckets in ascending map order. Empty ones may be omitted, except for the last. */
-  open(peer: PeerId, maps: number[]): AsyncIterable<readonly BucketPiece[]>
+  open(peer: PeerId, maps: number[]): AsyncIterable<readonly BucketSegment[]>
 }
 
 /**
@@ -95,13 +95,13 @@ export async function* mergeInMapOrder(
 }
 
 class HolderStream {
-  pieces: readonly BucketPiece[] = []
+  pieces: readonly BucketSegment[] = []
   /** The index of the first unmerged piece. */
   next = 0
-  readonly #iterator: AsyncIterator<readonly BucketPiece[]>
-  #ahead: Promise<IteratorResult<readonly BucketPiece[]>>
+  readonly #iterator: AsyncIterator<readonly BucketSegment[]>
+  #ahead: Promise<IteratorResult<readonly BucketSegment[]>>
 
-  constructor(source: AsyncIterable<readonly BucketPiece[]>) {
+  constructor(source: AsyncIterable<readonly BucketSegment[]>) {
     this.#iterator = source[Symbol.asyncIterator]()
     this.#ahead = this.#readAhead()
   }
@@ -120,7 +120,7 @@ class HolderStream {
     void this.#iterator.return?.().catch(() => {})
   }
 
-  #readAhead(): Promise<IteratorResult<readonly BucketPiece[]>> {
+  #readAhead(): Promise<IteratorResult<readonly BucketSegment[]>> {
     const ahead = this.#iterator.next()
     // It is awaited later, and must not cause an unhandled rejection until then.
     ahead.catch(() => {})
@@ -134,7 +134,7 @@ class BucketMerge {
   map = 0
   readonly #streams: readonly (HolderStream | undefined)[]
   readonly #places: readonly number[]
-  #pieces: BucketPiece[] = []
+  #pieces: BucketSegment[] = []
   #files: BucketFile[] = []
   #sizeBytes = 0
   #isInsideBucket = false
@@ -187,7 +187,7 @@ class BucketMerge {
     this.#files = []
     this.#sizeBytes = 0
     const only = pieces.length === 1 ? pieces[0] : undefined
-    const bytes = only === undefined ? joinPieces(pieces) : bytesOf(only)
+    const bytes = only === undefined ? joinSegments(pieces) : bytesOf(only)
     if (this.#isInsideBucket) return { bytes, continues: true }
     return files.length === 0 ? { bytes } : { bytes, files }
   }

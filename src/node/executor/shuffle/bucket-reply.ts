@@ -6,7 +6,7 @@ import {
   HEADER_BYTES,
   viewOf,
   writeHeader,
-  type BucketPiece,
+  type BucketSegment,
   type BucketReply,
   type BucketRequest,
 } from './bucket-stream.ts'
@@ -97,7 +97,7 @@ class ReplyBuffer {
   }
 
   /** Consumes pieces until it is full or has to wait for the disk. @returns the index of the first unfinished one */
-  fill(buckets: StoredBuckets, pieces: readonly BucketPiece[], first: number): number {
+  fill(buckets: StoredBuckets, pieces: readonly BucketSegment[], first: number): number {
     this.#bytes ??= Buffer.allocUnsafeSlow(Math.min(this.#leftBytes, SHUFFLE.replyBufferBytes))
     const bytes = this.#bytes
     const view = viewOf(bytes)
@@ -134,7 +134,7 @@ class ReplyBuffer {
   }
 }
 
-function tooLarge({ map, start, end }: BucketPiece): ShoalError {
+function tooLarge({ map, start, end }: BucketSegment): ShoalError {
   return new ShoalError(
     'TOO_LARGE',
     { what: 'shuffle bucket', bytes: end - start, limitBytes: BUCKET_BYTES_MAX },

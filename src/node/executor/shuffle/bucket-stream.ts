@@ -19,7 +19,7 @@ export const BUCKET_BYTES_MAX = 0xffff_ffff
  * A bucket, or a part of it: [start, end) of `view`, or of a file of this peer. Pieces are passed on in arrays,
  * because an await costs more than a bucket of a few rows.
  */
-export interface BucketPiece {
+export interface BucketSegment {
   map: number
   view: DataView
   path: string | undefined
@@ -37,7 +37,7 @@ export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView
 }
 
 /** The piece must be in memory. */
-export function bytesOf({ view, start, end }: BucketPiece): Uint8Array {
+export function bytesOf({ view, start, end }: BucketSegment): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + start, end - start)
 }
 
@@ -47,12 +47,12 @@ export function writeHeader(target: DataView, at: number, map: number, length: n
 }
 
 /** Larger pieces are passed on by themselves: a copy would cost more than a message. */
-export function isSmall({ path, start, end }: BucketPiece): boolean {
+export function isSmall({ path, start, end }: BucketSegment): boolean {
   return path === undefined && end - start < EXECUTOR.joinedBucketBytesMax
 }
 
 /** Copies pieces that are in memory into one buffer. */
-export function joinPieces(pieces: readonly BucketPiece[]): Uint8Array {
+export function joinSegments(pieces: readonly BucketSegment[]): Uint8Array {
   let sizeBytes = 0
   for (const { start, end } of pieces) sizeBytes += end - start
   const joined = new Uint8Array(sizeBytes)
@@ -66,7 +66,12 @@ export function joinPieces(pieces: readonly BucketPiece[]): Uint8Array {
 }
 
 /** Copies the first `length` bytes of a piece that is in memory. */
-export function copyPiece({ view, start }: BucketPiece, length: number, target: DataView, at: number): void {
+export function copyPiece(
+  { view, start }: BucketSegment,
+  length: number,
+  target: DataView,
+  at: number,
+): void {
   if (length <= LOOP_BYTES_MAX && length % 4 === 0)
     for (let i = 0; i < length; i += 4) target.setInt32(at + i, view.getInt32(start + i, true), true)
   else {
@@ -89,8 +94,8 @@ export class BucketParser {
   }
 
   /** @returns the pieces in the chunk */
-  push(bytes: Uint8Array): BucketPiece[] {
-    const pieces: BucketPiece[] = []
+  push(bytes: Uint8Array): BucketSegment[] {
+    const pieces: BucketSegment[] = []
     const view = viewOf(bytes)
     for (let at = 0; at < bytes.length;) {
       if (this.#open !== undefined) {

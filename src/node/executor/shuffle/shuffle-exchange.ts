@@ -18,7 +18,7 @@ import {
   badReply,
   BucketParser,
   fetchFailed,
-  type BucketPiece,
+  type BucketSegment,
   type BucketReply,
   type BucketRequest,
 } from './bucket-stream.ts'
@@ -103,7 +103,7 @@ export class ShuffleExchange {
   }
 
   /** Workers read all but tiny buckets from the files themselves. */
-  async *#own(request: BucketRequest): AsyncGenerator<BucketPiece[]> {
+  async *#own(request: BucketRequest): AsyncGenerator<BucketSegment[]> {
     yield* this.#stored(request).read()
   }
 
@@ -125,7 +125,7 @@ export class ShuffleExchange {
   }
 
   /** Retries after transient errors. A stream resumes where it broke off. */
-  async *#remote(source: FetchSource, reduce: number, signal: AbortSignal): AsyncGenerator<BucketPiece[]> {
+  async *#remote(source: FetchSource, reduce: number, signal: AbortSignal): AsyncGenerator<BucketSegment[]> {
     const { peer, shuffle, maps } = source
     const parser = new BucketParser()
     let backoff: Backoff | undefined

@@ -1,6 +1,6 @@
 import { EXECUTOR } from '../../config.ts'
 import type { IndexedBucket } from './bucket-index.ts'
-import { HEADER_BYTES, NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
+import { HEADER_BYTES, NO_BYTES, viewOf, type BucketSegment } from './bucket-stream.ts'
 import { PAGED_BYTES_MAX, type OpenFiles, type Page, type PageCache } from './output-files.ts'
 import type { Spillable } from '../../disk/spilling-store.ts'
 import { SHUFFLE } from './config.ts'
@@ -57,7 +57,7 @@ export class StoredBuckets {
   }
 
   /** Yields about a chunk of buckets at a time. One on disk is given as a range of its file, unless it is tiny. */
-  async *read(): AsyncGenerator<BucketPiece[]> {
+  async *read(): AsyncGenerator<BucketSegment[]> {
     for (let next = 0; next < this.#found.length;) {
       const reads: Promise<void>[] = []
       const pieces = this.#gather(next, reads)
@@ -72,13 +72,13 @@ export class StoredBuckets {
   }
 
   /** A piece that cannot be read is left without its bytes. */
-  #gather(first: number, reads: Promise<void>[]): BucketPiece[] {
-    const pieces: BucketPiece[] = []
+  #gather(first: number, reads: Promise<void>[]): BucketSegment[] {
+    const pieces: BucketSegment[] = []
     for (let at = first, heldBytes = 0; at < this.#found.length; at++) {
       const { output, map, start, end } = this.#found[at]!
       const { bytes, file } = output
       const view = bytes === undefined || end === start ? NO_BYTES : (output.view ??= viewOf(bytes))
-      const piece: BucketPiece = { map, view, path: undefined, start, end, isLast: true }
+      const piece: BucketSegment = { map, view, path: undefined, start, end, isLast: true }
       pieces.push(piece)
       if (view !== NO_BYTES) output.isShared = true
       else if (file !== undefined && end > start) {
@@ -96,13 +96,13 @@ export class StoredBuckets {
     return pieces
   }
 
-  async #fill(piece: BucketPiece, path: string, sizeBytes: number): Promise<void> {
+  async #fill(piece: BucketSegment, path: string, sizeBytes: number): Promise<void> {
     const page = await this.#disk.pages.load(path, piece.start, sizeBytes)
     if (page !== undefined && page.start + page.view.byteLength >= piece.end) pointInto(piece, page)
   }
 }
 
-function pointInto(piece: BucketPiece, { start, view }: Page): void {
+function pointInto(piece: BucketSegment, { start, view }: Page): void {
   piece.view = view
   piece.start -= start
   piece.end -= start

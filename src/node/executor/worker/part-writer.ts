@@ -1,19 +1,19 @@
-import { DraftWriter, type DraftPiece, type DraftPlace } from '../../../dht/worker.ts'
-import { decodePieces, encodePieces, type FilePiece } from '../../../rdd/worker.ts'
-import type { PartPiece } from './worker-protocol.ts'
+import { DraftWriter, type DraftAppend, type DraftPlace } from '../../../dht/worker.ts'
+import { decodeSinkChunks, encodeSinkChunks, type SinkChunk } from '../../../rdd/worker.ts'
+import type { PartChunk } from './worker-protocol.ts'
 
 /** Smaller files go to the peer as bytes: writing blocks here costs more, and the peer batches small named files. */
 const HELD_BYTES_MAX = 2 ** 20
 
 export interface PartWriterPorts {
-  /** The bytes are encoded `FilePiece`s. */
+  /** The bytes are encoded `SinkChunk`s. */
   isNamed: boolean
   /** Disk space that drafts must leave free. */
   reserveBytes: number
   /** Undefined when the peer stores no blocks. */
   openDrafts(): Promise<DraftPlace | undefined>
   /** Takes ownership of the bytes. Resolves when more may be sent. */
-  send(piece: PartPiece): Promise<void>
+  send(piece: PartChunk): Promise<void>
 }
 
 /**
@@ -29,7 +29,7 @@ export class PartWriter {
   #held: Uint8Array[] | undefined = []
   #heldBytes = 0
   /** To be sent, in order. Neighbouring pieces with bytes share a message. */
-  #outbox: (FilePiece[] | DraftPiece)[] = []
+  #outbox: (SinkChunk[] | DraftAppend)[] = []
 
   constructor(ports: PartWriterPorts) {
     this.#ports = ports
@@ -37,7 +37,7 @@ export class PartWriter {
 
   /** The caller may reuse the chunk afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
-    for (const piece of this.#ports.isNamed ? decodePieces(chunk) : [chunk]) {
+    for (const piece of this.#ports.isNamed ? decodeSinkChunks(chunk) : [chunk]) {
       if (!(piece instanceof Uint8Array)) {
         this.#endFile()
         this.#queue(piece)
@@ -87,7 +87,7 @@ export class PartWriter {
     this.#heldBytes = 0
   }
 
-  #queue(piece: FilePiece): void {
+  #queue(piece: SinkChunk): void {
     const last = this.#outbox.at(-1)
     if (Array.isArray(last)) last.push(piece)
     else this.#outbox.push([piece])
@@ -98,8 +98,8 @@ export class PartWriter {
       await this.#ports.send(Array.isArray(entry) ? this.#joined(entry) : entry)
   }
 
-  #joined(pieces: readonly FilePiece[]): Uint8Array {
-    if (this.#ports.isNamed) return encodePieces(pieces)
+  #joined(pieces: readonly SinkChunk[]): Uint8Array {
+    if (this.#ports.isNamed) return encodeSinkChunks(pieces)
     return Buffer.concat(pieces.filter(piece => piece instanceof Uint8Array))
   }
 }

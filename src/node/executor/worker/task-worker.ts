@@ -35,7 +35,7 @@ import { TaskProfiler } from './task-profiler.ts'
 import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
 import {
-  bytesOfPiece,
+  bytesOfChunk,
   outputFileOf,
   OUTPUT_CREDIT_BYTES,
   type FromWorker,
@@ -191,7 +191,7 @@ function openPart(isNamed: boolean): PartWriter {
         post({ type: 'open-drafts', task })
       }),
     async send(piece) {
-      await output.take(bytesOfPiece(piece))
+      await output.take(bytesOfChunk(piece))
       if (piece instanceof Uint8Array) {
         const message = { type: 'output', task, bytes: piece } as const
         post(message, transferable(message))

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { WireError } from '../../../base/index.ts'
-import type { DraftPiece, DraftPlace } from '../../../dht/worker.ts'
+import type { DraftAppend, DraftPlace } from '../../../dht/worker.ts'
 import {
   attemptKey,
   type CacheContent,
@@ -27,9 +27,9 @@ export const STREAM_CREDIT_BYTES = 4 * 1024 * 1024
 export const OUTPUT_CREDIT_BYTES = 4 * 1024 * 1024
 
 /** Saved output for the peer: bytes, or a note of bytes appended to a draft (a block file that the worker writes). */
-export type PartPiece = Uint8Array | DraftPiece
+export type PartChunk = Uint8Array | DraftAppend
 
-export function bytesOfPiece(piece: PartPiece): number {
+export function bytesOfChunk(piece: PartChunk): number {
   return piece instanceof Uint8Array ? piece.length : piece.addedBytes
 }
 
@@ -169,4 +169,4 @@ export type FromWorker =
   /** Asks for a directory for drafts, because the task saves a large file. */
   | { type: 'open-drafts'; task: number }
   /** Reports bytes that were written to a draft. It is acknowledged like an `output`. */
-  | { type: 'drafted'; task: number; piece: DraftPiece }
+  | { type: 'drafted'; task: number; piece: DraftAppend }

@@ -11,7 +11,7 @@ import {
   type Plan,
   type Slice,
 } from '../../../rdd/client.ts'
-import { rowsGone, type RowPiece } from '../../broadcast/messages.ts'
+import { rowsGone, type RowChunkId } from '../../broadcast/messages.ts'
 
 /** The data of one `parallelize`, shared by all RDDs with equal data. Each slice is one encoded partition. */
 interface Rows {
@@ -57,7 +57,7 @@ export class ProgramRows {
 
   /** @throws NOT_FOUND when no running job has these rows */
   read(
-    pieces: readonly RowPiece[],
+    pieces: readonly RowChunkId[],
     reader: string,
   ): { head: { hashes: Uint8Array[] }; body: AsyncIterable<Uint8Array> } {
     const chunks = pieces.map(({ blockId, piece }) => {

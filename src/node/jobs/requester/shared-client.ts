@@ -12,7 +12,7 @@ import { readBroadcast, readRows } from '../../broadcast/messages.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { ProgramRows } from './program-rows.ts'
 
-interface Pieces {
+interface PartialUpdate {
   bytes: Uint8Array
   filled: number
 }
@@ -32,7 +32,7 @@ export class SharedClient {
   #variables: SharedAtRequester | undefined
   /** Broadcasts of which peers may have copies. */
   readonly #sent = new Set<string>()
-  readonly #pieces = new Map<string, Pieces>()
+  readonly #pieces = new Map<string, PartialUpdate>()
 
   constructor(access: MeshAccess, session: string, log: Logger) {
     this.#access = access

@@ -1,4 +1,4 @@
-import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import type { SinkChunk } from '../../plan/inputs/sink-chunks.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { S3Output } from '../../io/remote/s3-output.ts'
 import type { StagedObject } from '../../io/remote/s3-uploads.ts'
@@ -8,7 +8,7 @@ import type { BuiltinFactory } from '../../task/stream-step.ts'
 export const S3_BUILTINS: Record<string, BuiltinFactory> = {
   /** Yields the partition's staged objects. */
   stageInS3: (output: S3Output) =>
-    async function* (chunks: AsyncIterable<Iterable<FilePiece>>, partition: number, signal: AbortSignal) {
+    async function* (chunks: AsyncIterable<Iterable<SinkChunk>>, partition: number, signal: AbortSignal) {
       const { stagePartition } = await import('../../io/remote/s3-output.ts')
       yield await stagePartition(output, partition, chunks, { signal })
     },

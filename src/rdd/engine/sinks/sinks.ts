@@ -1,7 +1,7 @@
 import type { RowEncoder } from '../../../rows/index.ts'
 import { NO_BYTES } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
-import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import type { SinkChunk } from '../../plan/inputs/sink-chunks.ts'
 import type { SinkCode, UserFunction } from '../loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
@@ -104,7 +104,7 @@ export function foldSink(fn: UserFunction, action: string): SinkCode {
 export interface TextState {
   text: string
   /** Output that the task writes before the next slice. */
-  chunks: FilePiece[]
+  chunks: SinkChunk[]
   /** The buffer behind the chunks of encoded text. */
   encoded: TextBuffer
   bytes: number
@@ -127,7 +127,7 @@ export const bytesSink: SinkCode = {
   parts: { takeBytes },
 }
 
-function takeBytes(state: TextState, piece: FilePiece): void {
+function takeBytes(state: TextState, piece: SinkChunk): void {
   if (piece instanceof Uint8Array) state.bytes += piece.length
   state.chunks.push(piece)
 }

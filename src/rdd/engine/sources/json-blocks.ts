@@ -1,6 +1,6 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { TolerantText } from '../../plan/plan.ts'
-import type { PieceDrops } from '../../shared/drop-report.ts'
+import type { RangeDrops } from '../../shared/drop-report.ts'
 import type { Block } from '../../task/blocks/block.ts'
 import { pathColumns } from '../../io/formats/folder-columns.ts'
 import { jsonOfLine, jsonOfLines } from '../../io/formats/json-line.ts'
@@ -14,7 +14,7 @@ export function jsonOfBlocks(
   task: TaskContext,
   path: string,
   json: JsonSource,
-  drops: PieceDrops | undefined,
+  drops: RangeDrops | undefined,
 ): (block: Block) => unknown[] {
   const dropping = jsonOfLines(json, drops)
   const { added, check } = pathColumns(path, json)

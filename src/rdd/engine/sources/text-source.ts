@@ -2,7 +2,7 @@ import { textBytes, type TextDecodingOptions } from '../../../base/content/text-
 import { narrower } from '../../../rows/index.ts'
 import type { LineRange, PlanNode, TextSplit } from '../../plan/plan.ts'
 import { piecesOf } from '../../plan/inputs/text-splits.ts'
-import type { PieceDrops } from '../../shared/drop-report.ts'
+import type { RangeDrops } from '../../shared/drop-report.ts'
 import { lineDecoder, type BlockSource, type ChunkDecoder } from '../../task/blocks/block-source.ts'
 import { rowsBlock, type Block } from '../../task/blocks/block.ts'
 import { invalid, operatorName } from '../branch.ts'
@@ -38,7 +38,7 @@ function linesOf(
   task: TaskContext,
   node: TextNode,
   split: TextSplit,
-  drops: PieceDrops | undefined,
+  drops: RangeDrops | undefined,
 ): BlockSource {
   if (split.places === undefined)
     return split.packed
@@ -73,7 +73,7 @@ function tolerant(
   task: TaskContext,
   path: string,
   { json, pruning }: TextNode,
-  drops: PieceDrops | undefined,
+  drops: RangeDrops | undefined,
   decoder: ChunkDecoder,
 ): ChunkDecoder {
   if (json === undefined && drops === undefined) return decoder
@@ -99,7 +99,7 @@ function linesIn(
   node: TextNode,
   { path = node.path, fileId, block, blockId, blockBytes, offset = 0 }: TextSplit,
   range: LineRange,
-  drops?: PieceDrops,
+  drops?: RangeDrops,
 ): BlockSource {
   const operator = operatorName(node)
   const memory = task.reservation(operator)
@@ -139,7 +139,7 @@ function unsplittableLines(
   task: TaskContext,
   node: TextNode,
   { fileId, path = node.path, packed = [], end }: TextSplit,
-  drops: PieceDrops | undefined,
+  drops: RangeDrops | undefined,
 ): BlockSource {
   const operator = operatorName(node)
   const input = fileInput(task, { path, fileId, blocks: packed }, { start: 0, end }, operator)

@@ -3,7 +3,7 @@ import { sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { FileRange, Pruning, StoredFile } from '../../plan/plan.ts'
 import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
-import type { PieceDrops } from '../../shared/drop-report.ts'
+import type { RangeDrops } from '../../shared/drop-report.ts'
 import type { MemoryReservation } from '../../task/task-memory.ts'
 
 /** The input of a format reader: one range of one version of a file. */
@@ -26,7 +26,7 @@ export interface FileInput {
   /** Warns the program, once for each topic. */
   warn(topic: string, text: string): void
   /** Counts dropped records and files, if the source tolerates errors. */
-  drops?: PieceDrops | undefined
+  drops?: RangeDrops | undefined
   /** What the reader may leave out. */
   pruning?: Pruning | undefined
   /** `bytes` yields the decompressible prefix of a truncated file, which may end mid-record. */

@@ -1,5 +1,5 @@
 import { narrower } from '../../../rows/index.ts'
-import type { PieceDrops } from '../../shared/drop-report.ts'
+import type { RangeDrops } from '../../shared/drop-report.ts'
 import { isRounded } from './exact-number.ts'
 
 /** Finds numbers that a double may not hold: 16 digits with 12 before the point, or more than any double is printed with. */
@@ -67,7 +67,7 @@ export function jsonOfLine(
 /** Makes the function that parses texts of whole lines for `dropMalformed`. @param drops Undefined for a sample. */
 export function jsonOfLines(
   options: JsonOptions,
-  drops: PieceDrops | undefined,
+  drops: RangeDrops | undefined,
 ): (text: string) => unknown[] {
   const parse = jsonOfLine(options)
   return text => {

@@ -6,9 +6,9 @@ import {
   MANIFESTS,
   TASK_FOLDERS_MAX,
   tooManyFolders,
-  type FilePiece,
+  type SinkChunk,
   type WrittenFile,
-} from '../../plan/inputs/file-pieces.ts'
+} from '../../plan/inputs/sink-chunks.ts'
 import { PIECE_BYTES, type FolderStart } from '../../plan/fragment.ts'
 import type { Chunks, StreamFunction } from '../../task/stream-step.ts'
 import { folderName, folderValue } from './folder-columns.ts'
@@ -41,7 +41,7 @@ export function binaryFiles(): StreamFunction {
   }
 }
 
-function* filePieces(file: string, bytes: Uint8Array): Generator<FilePiece[], void> {
+function* filePieces(file: string, bytes: Uint8Array): Generator<SinkChunk[], void> {
   yield [{ file }, bytes.subarray(0, PIECE_BYTES)]
   for (let at = PIECE_BYTES; at < bytes.length; at += PIECE_BYTES)
     yield [bytes.subarray(at, at + PIECE_BYTES)]

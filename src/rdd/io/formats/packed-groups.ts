@@ -15,7 +15,7 @@ import type { EncodedGroup, RowGroupWriter } from './parquet/writer/row-group.ts
 const CHUNK_METADATA_BYTES = 80
 
 /** A piece of an encoded row group. */
-interface Piece {
+interface RowGroupChunk {
   piece: Uint8Array
   isLast: boolean
 }
@@ -56,7 +56,10 @@ export function packGroups(
   }
 }
 
-function* pieces(writer: RowGroupWriter, sizes: Map<string, number> | undefined): Generator<Piece[], void> {
+function* pieces(
+  writer: RowGroupWriter,
+  sizes: Map<string, number> | undefined,
+): Generator<RowGroupChunk[], void> {
   if (writer.rows === 0) return
   const group = writer.take()
   for (const [name, { chunks }] of group.columns)
@@ -71,7 +74,7 @@ function* pieces(writer: RowGroupWriter, sizes: Map<string, number> | undefined)
 export function unpackGroups(): StreamFunction {
   return async function* (chunks) {
     const held: Uint8Array[] = []
-    for await (const chunk of chunks as AsyncIterable<Iterable<Packed | Piece>>) {
+    for await (const chunk of chunks as AsyncIterable<Iterable<Packed | RowGroupChunk>>) {
       for (const element of chunk) {
         if (!('piece' in element)) {
           yield unpackRows(element)

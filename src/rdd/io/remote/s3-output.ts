@@ -4,7 +4,7 @@ import { hasCode, invalidPath, ShoalError } from '../../../base/errors.ts'
 import { isHidden } from '../../../base/glob.ts'
 import { checkAppend, FileNames, SUCCESS_NAME, type SaveMode } from '../../../base/output-layout.ts'
 import { partName } from '../../plan/detached-job.ts'
-import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import type { SinkChunk } from '../../plan/inputs/sink-chunks.ts'
 import type { CheckOptions } from '../../plan/job-runner.ts'
 import { isS3Path, shownPath, type S3Access } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
@@ -92,11 +92,11 @@ export async function checkS3Output(path: string, { append, signal }: CheckOptio
 export async function stagePartition(
   { path, access, id, isNamed, ending = '' }: S3Output,
   partition: number,
-  chunks: AsyncIterable<Iterable<FilePiece>>,
+  chunks: AsyncIterable<Iterable<SinkChunk>>,
   options: AbortOptions,
 ): Promise<StagedObject[]> {
   const { bucket, prefix } = placeOf(S3Client.of(access), path, options)
-  async function* pieces(): AsyncGenerator<FilePiece, void> {
+  async function* pieces(): AsyncGenerator<SinkChunk, void> {
     if (!isNamed) yield { file: partName(partition, ending) }
     for await (const chunk of chunks) yield* chunk
   }

@@ -1,6 +1,6 @@
 import { withDeadline } from '../../../base/time/deadline.ts'
 import { humanBytes } from '../../../base/units.ts'
-import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import type { SinkChunk } from '../../plan/inputs/sink-chunks.ts'
 import { REMOTE } from './config.ts'
 import { mapRequests, remoteFailure } from './requests.ts'
 import type { Bucket, Upload } from './s3-bucket.ts'
@@ -20,7 +20,7 @@ export interface StagedObject extends Upload {
 export async function stageObjects(
   bucket: Bucket,
   prefix: string,
-  pieces: AsyncIterable<FilePiece>,
+  pieces: AsyncIterable<SinkChunk>,
   writer: string,
   sizeBytes = 0,
 ): Promise<StagedObject[]> {

@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalidPath, ShoalError } from '../../../base/errors.ts'
-import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import type { SinkChunk } from '../../plan/inputs/sink-chunks.ts'
 import { isS3Path, shownPath } from '../../plan/remote-access.ts'
 import { blockIdOf, readRemote } from './remote-blocks.ts'
 import { remoteFailure, TransientError } from './requests.ts'
@@ -143,7 +143,7 @@ export class S3Target {
     const path = bucket.pathOf(key)
     if (!overwrite && (await bucket.head(key)) !== undefined)
       throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already; replace it with --overwrite`)
-    async function* pieces(): AsyncGenerator<FilePiece, void> {
+    async function* pieces(): AsyncGenerator<SinkChunk, void> {
       yield { file: key }
       yield* bytes
     }

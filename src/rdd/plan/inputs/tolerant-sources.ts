@@ -1,4 +1,4 @@
-import type { SourcePiece } from '../../shared/drop-ledger.ts'
+import type { SourceRange } from '../../shared/drop-ledger.ts'
 import { narrowInputs } from '../plan-graph.ts'
 import type { NodeId, Plan, PlanNode } from '../plan.ts'
 import { piecesOf } from './text-splits.ts'
@@ -12,7 +12,7 @@ export function isTolerant(node: PlanNode): node is FileSourceNode {
 }
 
 /** For each partition of the source, the file ranges that it reads. */
-export function sourcePieces(node: FileSourceNode): SourcePiece[][] {
+export function sourcePieces(node: FileSourceNode): SourceRange[][] {
   if (node.op === 'files')
     return node.parts.map(ranges =>
       ranges.map(({ file, start }) => ({ path: node.files[file]!.path, beginsFile: start === 0 })),

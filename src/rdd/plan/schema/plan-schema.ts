@@ -270,7 +270,7 @@ export const action = z.discriminatedUnion('kind', [
     path: text,
     format: z.enum(['lines', 'csv', 'binary']),
     replication: count.exactOptional(),
-    /** The elements are `FilePiece`s that name their files, and `path` is a staging directory. */
+    /** The elements are `SinkChunk`s that name their files, and `path` is a staging directory. */
     isNamed: z.boolean().exactOptional(),
   }),
 ])

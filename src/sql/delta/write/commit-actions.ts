@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { WrittenFile } from '../../../rdd/plan/inputs/file-pieces.ts'
+import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
 import type { Action, Add, Metadata } from '../log/actions.ts'
 import { fieldsOf } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'

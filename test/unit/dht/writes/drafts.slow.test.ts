@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { asBlockId } from '../../../../src/base/index.ts'
-import { draftsPrefixIn, DraftWriter, type DraftPiece, type FileFormat } from '../../../../src/dht/index.ts'
+import { draftsPrefixIn, DraftWriter, type DraftAppend, type FileFormat } from '../../../../src/dht/index.ts'
 import { bytesOf, chunked, DhtMesh, eventually, type MeshPeer } from '../../../support/dht/dht-mesh.ts'
 
 const PARTITION_BYTES = 100_000
@@ -13,9 +13,9 @@ const TEXT = Buffer.from(Array.from({ length: 20_000 }, (_, i) => `${i},"two\nli
 function drafted(
   { store }: MeshPeer,
   format: FileFormat = 'lines',
-): { directory: string; pieces: DraftPiece[] } {
+): { directory: string; pieces: DraftAppend[] } {
   const directory = mkdtempSync(draftsPrefixIn(join(dirname(store.pathOf(ANY_BLOCK)), '../..')))
-  const pieces: DraftPiece[] = []
+  const pieces: DraftAppend[] = []
   const writer = new DraftWriter({ directory, format, partitionBytes: PARTITION_BYTES }, 0, piece =>
     pieces.push(piece),
   )
@@ -142,7 +142,7 @@ test('the pipeline is closed while a task pauses', async () => {
   const [first, ...rest] = drafted(mesh.peer('a')).pieces.filter(({ end }) => end !== undefined)
   const { draft } = first!
   const other = mesh.peer('b')
-  async function* pausing(): AsyncGenerator<DraftPiece, void> {
+  async function* pausing(): AsyncGenerator<DraftAppend, void> {
     yield { draft, addedBytes: 80_000 }
     await sleep(100)
     await eventually('the pipeline is closed', () => other.store.busy() === 0)

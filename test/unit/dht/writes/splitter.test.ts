@@ -45,7 +45,7 @@ describe('splitter', () => {
   it('preserves every byte in non-empty partitions, however the input is chunked', () => {
     fc.assert(
       fc.property(input, chunking, sizes, format, (data, chunks, { partitionBytes, extra }, format) => {
-        const options = { format, partitionBytes, partitionBytesMax: partitionBytes + extra }
+        const options = { format, partitionBytes, blockBytesMax: partitionBytes + extra }
         const parts = split(data, options, chunks)
         expect(texts(parts).join('')).toBe(Buffer.from(data).toString('latin1'))
         expect(texts(parts)).not.toContain('')
@@ -96,11 +96,11 @@ describe('splitter', () => {
     ])
   })
 
-  it('splits a line at partitionBytesMax and marks the partition as midLine', () => {
+  it('splits a line at blockBytesMax and marks the partition as midLine', () => {
     const parts = split(bytes(`${'x'.repeat(25)}\ny\n`), {
       format: 'lines',
       partitionBytes: 5,
-      partitionBytesMax: 10,
+      blockBytesMax: 10,
     })
     expect(parts).toEqual([
       { text: 'x'.repeat(10), midLine: true },

@@ -69,7 +69,7 @@ async function startExecutor(pool: { workers: number; oldSpaceMb: number }): Pro
       // No bundle ever arrives.
       readFile: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) }),
       putPart: () => Promise.reject(new Error('no files here')),
-      draftPartitionBytes: () => undefined,
+      draftBlockBytes: () => undefined,
       replicaTargets: () => [],
       deliver: () => Promise.reject(new Error('the requester is away')),
       withAnswer: () => false,

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DropLedger } from '../../../../src/rdd/shared/drop-ledger.ts'
-import { emptyReport, PieceDrops, type DropReport } from '../../../../src/rdd/shared/drop-report.ts'
+import { emptyReport, RangeDrops, type DropReport } from '../../../../src/rdd/shared/drop-report.ts'
 
 /** The report of a task that read `read` lines of a partition. True stands for a malformed line. */
 function reportOf(lines: readonly boolean[], partition: number, read: number): DropReport {
   const report = emptyReport('source', partition)
-  const drops = new PieceDrops(report, {}, 0, '/a')
+  const drops = new RangeDrops(report, {}, 0, '/a')
   for (const isBad of lines.slice(0, read)) {
     drops.lines++
     if (isBad) drops.dropRecord(drops.lines, 'bad', '')

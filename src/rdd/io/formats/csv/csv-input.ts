@@ -26,7 +26,7 @@ const TYPED_RECORDS_MIN = 16
 const HEAD_BYTES_MAX = 64 * 2 ** 20
 
 /** Whole records as text. `start` is their byte offset in the range, after any decompression. */
-export interface Piece {
+export interface RecordText {
   text: string
   start: number
 }
@@ -113,7 +113,7 @@ export class CsvInput {
    * Yields the records after the header in pieces of at least PARSE_BYTES, except the last. For `dropMalformed`, pieces
    * end at any newline.
    */
-  async *pieces({ syntax }: CsvHead): AsyncGenerator<Piece, void, undefined> {
+  async *pieces({ syntax }: CsvHead): AsyncGenerator<RecordText, void, undefined> {
     const { start, end } = this.#input
     const quotes = this.#quotes(syntax.delimiter, isDropping(this.#options) ? '' : syntax.quote)
     const cutter = new RecordCutter(quotes)
@@ -154,7 +154,7 @@ export class CsvInput {
   }
 
   /** Builds the error, with the line number if that is cheap to compute, and a likely cause. */
-  async malformed({ text, start }: Piece, position: number, error: CsvError): Promise<Error> {
+  async malformed({ text, start }: RecordText, position: number, error: CsvError): Promise<Error> {
     const { path, start: rangeStart } = this.#input
     const before = rangeStart + start
     const lines = lineCount(text, position) + 1

@@ -2,7 +2,7 @@ import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import type { CsvWarning } from './csv-warnings.ts'
 import { headOf, type CsvHead } from './csv-head.ts'
-import { CsvInput, type Piece } from './csv-input.ts'
+import { CsvInput, type RecordText } from './csv-input.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, UnclosedQuote } from './csv-parser.ts'
 import { CsvRecords, MULTI_LINE_CHARS_MAX, RecordCrossesRange, type CsvRecord } from './csv-records.ts'
@@ -139,7 +139,7 @@ function addOrDrop(record: CsvRecord, rows: unknown[], { input, maker }: Reading
 
 interface HeldRecord {
   values: string[]
-  piece: Piece
+  piece: RecordText
   position: number
 }
 

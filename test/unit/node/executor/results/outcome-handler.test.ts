@@ -25,7 +25,7 @@ test('a map output that goes to disk at once is reported with its size', async (
       saveOf: () => undefined,
       putPart: unwanted,
       dataDirectory: '/nowhere',
-      draftPartitionBytes: () => undefined,
+      draftBlockBytes: () => undefined,
     }),
     results: new ResultSender({
       ...common,

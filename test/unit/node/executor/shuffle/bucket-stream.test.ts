@@ -6,7 +6,7 @@ import {
   viewOf,
   fetchFailed,
   BucketParser,
-  type BucketPiece,
+  type BucketSegment,
 } from '../../../../../src/node/executor/shuffle/bucket-stream.ts'
 import { mergeInMapOrder } from '../../../../../src/node/executor/shuffle/bucket-merge.ts'
 import { decodeRows, encodeRows, wholeBatchBytes } from '../../../../../src/rdd/index.ts'
@@ -40,7 +40,7 @@ async function* readBuckets(body: AsyncIterable<Uint8Array>): AsyncGenerator<Rea
   parser.end()
 }
 
-function pieceOf(map: number, bytes = encodeRows([map])): BucketPiece {
+function pieceOf(map: number, bytes = encodeRows([map])): BucketSegment {
   return { map, view: viewOf(bytes), path: undefined, start: 0, end: bytes.length, isLast: true }
 }
 
@@ -114,7 +114,7 @@ class Holders {
     this.failing = failing
   }
 
-  async *open(peer: PeerId, maps: number[]): AsyncGenerator<BucketPiece[]> {
+  async *open(peer: PeerId, maps: number[]): AsyncGenerator<BucketSegment[]> {
     this.opened.push(`${peer}: ${maps.join()}`)
     try {
       for (const map of maps) {
@@ -152,7 +152,7 @@ describe('merging', () => {
     }
     const source = {
       signal: new AbortController().signal,
-      async *open(peer: PeerId): AsyncGenerator<BucketPiece[]> {
+      async *open(peer: PeerId): AsyncGenerator<BucketSegment[]> {
         for (const [map, bytes] of given[peer]!) yield [pieceOf(map, encodeRows(bytes === 0 ? [] : [map]))]
       },
     }
@@ -201,7 +201,7 @@ describe('merging', () => {
   test('a bucket that ends inside a batch is not completed by the next one', async () => {
     const source = {
       signal: new AbortController().signal,
-      async *open(): AsyncGenerator<BucketPiece[]> {
+      async *open(): AsyncGenerator<BucketSegment[]> {
         yield [pieceOf(0, encodeRows([1, 2, 3]).subarray(0, 24)), pieceOf(1)]
       },
     }
@@ -246,7 +246,7 @@ test('a task has a bounded number of streams open, however many holders there ar
 async function readByTask(buckets: Uint8Array[], chunkBytes: number): Promise<Uint8Array[]> {
   const body = framed(buckets.map((bytes, map) => ({ map, bytes })))
   const parser = new BucketParser()
-  async function* open(): AsyncGenerator<BucketPiece[]> {
+  async function* open(): AsyncGenerator<BucketSegment[]> {
     for (let at = 0; at < body.length; at += chunkBytes) yield parser.push(body.subarray(at, at + chunkBytes))
   }
   async function* piped() {

@@ -2,14 +2,14 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { PartWriter } from '../../../../../src/node/executor/worker/part-writer.ts'
-import type { PartPiece } from '../../../../../src/node/executor/worker/worker-protocol.ts'
-import { decodePieces, encodePieces } from '../../../../../src/rdd/worker.ts'
+import type { PartChunk } from '../../../../../src/node/executor/worker/worker-protocol.ts'
+import { decodeSinkChunks, encodeSinkChunks } from '../../../../../src/rdd/worker.ts'
 import { tempFolder } from '../../../../support/temp-folder.ts'
 
 const MIB = 2 ** 20
 
 function writing(directory: string | undefined, { isNamed = false, reserveBytes = 0 } = {}) {
-  const sent: PartPiece[] = []
+  const sent: PartChunk[] = []
   const writer = new PartWriter({
     isNamed,
     reserveBytes,
@@ -28,7 +28,7 @@ async function fill(writer: PartWriter, chunks: number): Promise<Buffer> {
   return Buffer.concat(Array.from({ length: chunks }, (_, i) => Buffer.alloc(chunk.length, i)))
 }
 
-function contentOf(sent: readonly PartPiece[]): Buffer {
+function contentOf(sent: readonly PartChunk[]): Buffer {
   return Buffer.concat(
     sent.flatMap(piece =>
       piece instanceof Uint8Array ? piece : piece.end === undefined ? [] : readFileSync(piece.draft),
@@ -36,7 +36,7 @@ function contentOf(sent: readonly PartPiece[]): Buffer {
   )
 }
 
-const isBytes = (piece: PartPiece): piece is Uint8Array => piece instanceof Uint8Array
+const isBytes = (piece: PartChunk): piece is Uint8Array => piece instanceof Uint8Array
 
 test('a small part is sent as one message, and a large one is written only to draft files', async () => {
   await using folder = await tempFolder('drafts')
@@ -69,12 +69,12 @@ test('only large named files are written to drafts, and the order of files is pr
   await using folder = await tempFolder('drafts')
   const { writer, sent } = writing(folder.path, { isNamed: true })
   const [few, many] = [Buffer.alloc(5), Buffer.alloc(MIB + 1)]
-  await writer.write(encodePieces([{ file: 'a' }, few, { file: 'b' }, few]))
-  await writer.write(encodePieces([many, { file: 'empty' }, { file: 'c' }, many, { file: 'd' }, few]))
+  await writer.write(encodeSinkChunks([{ file: 'a' }, few, { file: 'b' }, few]))
+  await writer.write(encodeSinkChunks([many, { file: 'empty' }, { file: 'c' }, many, { file: 'd' }, few]))
   await writer.end()
   const told = sent.flatMap(piece =>
     isBytes(piece)
-      ? [...decodePieces(piece)].map(each => ('file' in each ? each.file : each.length))
+      ? [...decodeSinkChunks(piece)].map(each => ('file' in each ? each.file : each.length))
       : piece.end === undefined
         ? []
         : `draft of ${readFileSync(piece.draft).length}`,

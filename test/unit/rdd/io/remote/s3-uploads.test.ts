@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { Bucket } from '../../../../../src/rdd/io/remote/s3-bucket.ts'
 import { S3Client } from '../../../../../src/rdd/io/remote/s3-client.ts'
 import { stageObjects } from '../../../../../src/rdd/io/remote/s3-uploads.ts'
-import type { FilePiece } from '../../../../../src/rdd/plan/inputs/file-pieces.ts'
+import type { SinkChunk } from '../../../../../src/rdd/plan/inputs/sink-chunks.ts'
 import { serve, withLimits } from '../../../../support/rdd/use-s3.ts'
 
 let server: Awaited<ReturnType<typeof serve>>
@@ -27,7 +27,7 @@ beforeAll(async () => {
 beforeEach(() => void (requests = []))
 afterAll(() => server[Symbol.asyncDispose]())
 
-async function* file(sizeBytes: number): AsyncGenerator<FilePiece> {
+async function* file(sizeBytes: number): AsyncGenerator<SinkChunk> {
   yield { file: 'large' }
   for (let at = 0; at < sizeBytes; at++) yield Uint8Array.of(at)
 }

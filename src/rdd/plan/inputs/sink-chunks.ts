@@ -11,7 +11,7 @@ export interface FileStart {
 }
 
 /** An element of the stream that a sink makes of a partition. */
-export type FilePiece = Uint8Array | FileStart
+export type SinkChunk = Uint8Array | FileStart
 
 /** The folder in which each task of a write to a table lists its files, as JSON. */
 export const MANIFESTS = 'manifests'
@@ -30,7 +30,7 @@ const HEAD_BYTES = 5
 const START = 1
 
 /** Encodes pieces for a task to send to its peer. Results of several calls can be concatenated. */
-export function encodePieces(pieces: readonly FilePiece[]): Uint8Array {
+export function encodeSinkChunks(pieces: readonly SinkChunk[]): Uint8Array {
   return Buffer.concat(
     pieces.flatMap(piece => {
       const content = piece instanceof Uint8Array ? piece : Buffer.from(piece.file)
@@ -43,7 +43,7 @@ export function encodePieces(pieces: readonly FilePiece[]): Uint8Array {
 }
 
 /** The yielded bytes are views of `encoded`. */
-export function* decodePieces(encoded: Uint8Array): Generator<FilePiece, void> {
+export function* decodeSinkChunks(encoded: Uint8Array): Generator<SinkChunk, void> {
   const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length)
   for (let at = 0; at < bytes.length;) {
     const end = at + HEAD_BYTES + bytes.readUInt32LE(at + 1)
