@@ -138,6 +138,12 @@ const program = new Command('npm run bench --')
   )
   .option('--questions <list>', 'of TPC-H (default: all)', listOf(wholeNumber('--questions', 1, 22)))
   .option('--rounds <count>', 'timed runs of each question or job', wholeNumber('--rounds', 1, 100), 3)
+  .option(
+    '--repeat <count>',
+    'runs of each whole benchmark; the summary shows the medians',
+    wholeNumber('--repeat', 1, 100),
+    1,
+  )
   .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')
   .option('--tpcds-scale <factor>', 'of TPC-DS', numberFrom('--tpcds-scale', 0.01, 100), 0.1)
   .option('--queries <list>', 'of TPC-DS (default: all)', listOf(wholeNumber('--queries', 1, 99)))
@@ -185,7 +191,7 @@ try {
 } catch (error) {
   program.error(error instanceof Error ? error.message : String(error))
 }
-const options = program.opts<BenchOptions>()
+const options = program.opts<BenchOptions & { repeat: number }>()
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => {
     void stopAll().finally(() => process.exit(130))
@@ -194,7 +200,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 const figures = new Figures()
 for (const [name, bench] of Object.entries(BENCHES)) {
   if (program.args.length > 0 && !program.args.includes(name)) continue
-  console.log(`${name} …`)
-  await bench(figures, options)
+  for (let run = 0; run < options.repeat; run++) {
+    console.log(`${name} …`)
+    await bench(figures, options)
+  }
 }
 figures.print()

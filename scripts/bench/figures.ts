@@ -12,7 +12,7 @@ export interface Figure {
   target?: { atMost: number } | { atLeast: number }
 }
 
-/** Collects figures, shows each when it comes and all of them at the end. */
+/** Collects figures, and shows each when it comes. At the end it shows the median of those that share a name. */
 export class Figures {
   readonly #figures: Figure[] = []
 
@@ -25,7 +25,8 @@ export class Figures {
 
   print(): void {
     const header = ['figure', 'measured', 'against', 'score', 'target', '']
-    const rows = this.#figures.map(({ name, value, against = '', score, target }) => [
+    const medians = [...Map.groupBy(this.#figures, ({ name }) => name).values()].map(medianRun)
+    const rows = medians.map(({ name, value, against = '', score, target }) => [
       name,
       value,
       against,
@@ -46,6 +47,20 @@ export class Figures {
     const load = loadavg().map(average => average.toFixed(1))
     console.log(`\nload averages over 1, 5 and 15 minutes, these runs included: ${load.join(', ')}`)
   }
+}
+
+/** The run with the median score, so that a value stays beside its own baseline. Without a score, the value decides. */
+export function medianRun(runs: readonly Figure[]): Figure {
+  const rank = ({ score, value }: Figure): number => score ?? firstAmount(value)
+  return runs.toSorted((a, b) => rank(a) - rank(b))[Math.floor(runs.length / 2)]!
+}
+
+/** The factors of the units that can change between two runs of one figure. */
+const UNITS: Record<string, number> = { s: 1_000, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 }
+
+function firstAmount(text: string): number {
+  const [, number = '0', unit = ''] = /(\d[\d,.]*) ?(\w*)/.exec(text) ?? []
+  return Number.parseFloat(number.replaceAll(',', '')) * (UNITS[unit] ?? 1)
 }
 
 function reached(score: number, target: NonNullable<Figure['target']>): boolean {

@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { medianRun } from '../../scripts/bench/figures.ts'
 import { NODE, report, SHOAL, type Result } from '../../scripts/bench/peers/report.ts'
 import { TOKENISERS } from '../../scripts/bench/peers/workloads.ts'
 import { weight } from '../../scripts/bench/records/jobs.ts'
@@ -65,4 +66,11 @@ test('the checksum of saved records depends on their values, not on their order 
   const answer = await answerOf('a,u,1,view,DE,/x,4,5', 'b,v,2,cart,FR,/y,8,10')
   expect(await answerOf('b,v,2,cart,FR,/y,8.0,10.0', 'a,u,1,view,DE,/x,4.0,5.0')).toEqual(answer)
   expect(await answerOf('a,u,1,view,FR,/x,4,5', 'b,v,2,cart,DE,/y,8,10')).not.toEqual(answer)
+})
+
+test('a repeated benchmark reports the run with the median score, or else with the median value', () => {
+  const scored = [3, 1, 2].map(score => ({ name: 'write', value: `${10 - score * score} s`, score }))
+  expect(medianRun(scored).score).toBe(2)
+  const timed = ['1.20 s', '950 ms', '1.05 s'].map(value => ({ name: 'start', value }))
+  expect(medianRun(timed).value).toBe('1.05 s')
 })

@@ -28,9 +28,6 @@ export const NOISE = 1.15
 /** The highest allowed ratio of a first run to that of the release. */
 const FIRST_RUN_MAX = 1.2
 
-/** A run with more processor time is not repeated: such runs would take most of the benchmark's time. */
-const LONG_RUN_SECONDS = 15
-
 /** Runs each job in plain Node, in Shoal, in its last release, and in the other engines that are installed. */
 export async function peers(figures: Figures, options: PeersOptions): Promise<void> {
   await using release = options.engines.includes('release') ? await releasedShoal() : undefined
@@ -74,13 +71,13 @@ export async function firstAndWarm<O extends { job: string }>(
       await using started = new AsyncDisposableStack()
       const engine = started.use(await entry.contender.start())
       entry.first.push(await trial.run(engine))
-      if (round < rounds && !entry.contender.startsOnce && !entry.first.some(isLong)) continue
+      if (round < rounds && !entry.contender.startsOnce) continue
       entry.engine = engine
       running.use(started.move())
     }
   }
   for (let round = 1; round <= rounds; round++) {
-    for (const { engine, warm } of entries) if (!warm.some(isLong)) warm.push(await trial.run(engine!))
+    for (const { engine, warm } of entries) warm.push(await trial.run(engine!))
   }
   for (const { engine, first, warm } of entries)
     console.log(
@@ -100,10 +97,6 @@ interface Entry<O> {
   engine?: Engine<O>
   first: Cost[]
   warm: Cost[]
-}
-
-function isLong({ processorSeconds }: Cost): boolean {
-  return processorSeconds > LONG_RUN_SECONDS
 }
 
 function seconds({ processorSeconds, wallSeconds }: Cost): string {
@@ -153,7 +146,7 @@ async function series(
     const ratios = costs.map(({ processorSeconds }) => processorSeconds / costs[0]!.processorSeconds)
     rows.push([WORKLOADS[job].title, ...ratios.map(ratio => ratio.toFixed(2))])
   }
-  console.log(`\nProcessor time, where the first column has 1.\n\n${table(['job', ...columns], rows)}`)
+  console.log(`\nProcessor time, relative to the first column.\n\n${table(['job', ...columns], rows)}`)
 }
 
 /** The median cost of each engine's warm runs. They take turns. */

@@ -29,9 +29,9 @@ export function report(results: readonly Result[]): string {
     ),
   ])
   return [
-    "Shoal's processor time over all jobs, where the rival spends 1. Below 1, Shoal is faster.",
+    "Shoal's processor time over all jobs, relative to the rival; 0.5 means half the time.",
     table(['rival', 'first run', 'warm run'], ranges),
-    'Processor time of the first run / of a warm run, where plain Node spends 1 on the same run. Lower is better.',
+    'Processor time of the first run / of a warm run, relative to plain Node; 0.5 means half the time.',
     table(['job', 'rows', NODE, ...others], jobs),
   ].join('\n\n')
 }

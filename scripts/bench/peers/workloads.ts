@@ -44,7 +44,7 @@ interface Workload {
   title: string
   /** Of its order, at full size. */
   size: number
-  /** The processor time that Shoal aims at, where plain Node spends 1. */
+  /** The processor time that Shoal aims at, relative to plain Node. */
   target?: number
   /** Makes the lines of each input. */
   inputs(size: number): Line[]

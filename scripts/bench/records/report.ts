@@ -17,8 +17,8 @@ export function recordReport(results: readonly Result[], rivals: readonly string
     .map(rival => [rival, ...RUNS.map(run => range(results, rival, run))])
   return [
     'Processor seconds of the first run / of a warm run.',
-    table(['job', ...engines, ...bases.map(base => `${SHOAL}, where ${base} spends 1`)], jobs),
-    "Shoal's processor time over all jobs, where the rival spends 1. Below 1, Shoal is faster.",
+    table(['job', ...engines, ...bases.map(base => `${SHOAL} relative to ${base}`)], jobs),
+    "Shoal's processor time over all jobs, relative to the rival; 0.5 means half the time.",
     table(['rival', 'first run', 'warm run'], ranges),
   ].join('\n\n')
 }

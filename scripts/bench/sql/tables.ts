@@ -55,7 +55,7 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
     const contest = await prepare(stack, CORES, scale, options)
     const { bench, folder, asked, ask } = contest
     const name = `TPC-H ${scale}`
-    const rowCounts = await firstRun(figures, contest, scale)
+    const first = await firstRun(figures, contest, scale)
     const all: Measured[] = []
     for (const question of asked) {
       all.push(await measure(contest, question, options.rounds))
@@ -95,15 +95,18 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
     })
     if (spark === undefined) continue
     assert.deepEqual(
-      spark.map(({ rows }) => rows),
-      rowCounts,
+      spark.warm.map(({ rows }) => rows),
+      first.rowCounts,
     )
+    const against = (ours: Measured[], theirs: Cost[]): Measured[] =>
+      ours.map((each, at) => ({ ...each, theirs: theirs[at]! }))
     compare(
       figures,
-      `${name}, ${all.length} questions`,
+      `${name}, first run, ${all.length} questions and Spark`,
       'Spark SQL',
-      all.map((each, at) => ({ ...each, theirs: spark[at]! })),
+      against(first.all, spark.first),
     )
+    compare(figures, `${name}, ${all.length} questions and Spark`, 'Spark SQL', against(all, spark.warm))
   }
 }
 
@@ -117,9 +120,13 @@ export async function tablesFirstRun(figures: Figures, options: TablesOptions): 
 
 /**
  * Asks each question once of a mesh that has run no job, and checks the answer. DuckDB is timed warm, in its second run.
- * @returns the rows of each answer
+ * @returns the costs and the number of rows of each answer
  */
-async function firstRun(figures: Figures, contest: Contest, scale: number): Promise<number[]> {
+async function firstRun(
+  figures: Figures,
+  contest: Contest,
+  scale: number,
+): Promise<{ all: Measured[]; rowCounts: number[] }> {
   const { bench, judge, asked, ask } = contest
   const name = `TPC-H ${scale}, first run`
   const all: Measured[] = []
@@ -141,7 +148,7 @@ async function firstRun(figures: Figures, contest: Contest, scale: number): Prom
     all,
     hasTarget ? FIRST_RUN.atMost : undefined,
   )
-  return rowCounts
+  return { all, rowCounts }
 }
 
 /** Asks each question once for each of its steps, and kills one of three peers in the middle of that step. */

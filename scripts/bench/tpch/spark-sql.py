@@ -33,6 +33,5 @@ def measure(sql):
     return {"cpuMs": cpu_ms() - cpu, "tookMs": (time.perf_counter() - start) * 1000, "rows": rows}
 
 
-# The first run of each query warms the JVM up.
-print(json.dumps([[measure(sql) for _ in range(2)][-1] for sql in order["queries"]]))
+print(json.dumps({run: [measure(sql) for sql in order["queries"]] for run in ("first", "warm")}))
 spark.stop()

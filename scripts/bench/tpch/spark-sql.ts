@@ -6,21 +6,23 @@ import { z } from 'zod'
 import { TABLES } from './generate.ts'
 
 const SCRIPT = fileURLToPath(new URL('spark-sql.py', import.meta.url))
-const costs = z.array(z.object({ cpuMs: z.number(), tookMs: z.number(), rows: z.number() }))
+const PYTHON = process.env['SHOAL_BENCH_PYTHON'] ?? 'python3'
+const run = z.array(z.object({ cpuMs: z.number(), tookMs: z.number(), rows: z.number() }))
+const costs = z.object({ first: run, warm: run })
 
-/** What each query costs Spark SQL in one JVM, when it runs for the second time; undefined where `python3` has no PySpark. */
+/** What each query costs Spark SQL in one JVM, in a first and a second pass; undefined without PySpark. */
 export async function sparkCosts(order: {
   folder: string
   queries: string[]
   cores: number
   memoryMiB: number
 }): Promise<z.infer<typeof costs> | undefined> {
-  if (spawnSync('python3', ['-c', 'import pyspark'], { stdio: 'ignore' }).status !== 0) {
-    console.log('  python3 has no pyspark: not compared')
+  if (spawnSync(PYTHON, ['-c', 'import pyspark'], { stdio: 'ignore' }).status !== 0) {
+    console.log(`  ${PYTHON} has no pyspark: not compared`)
     return undefined
   }
   const { stdout } = await promisify(execFile)(
-    'python3',
+    PYTHON,
     [SCRIPT, JSON.stringify({ ...order, tables: TABLES })],
     { cwd: tmpdir(), maxBuffer: 2 ** 26 },
   )
