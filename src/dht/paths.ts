@@ -22,7 +22,7 @@ export function pathNames(path: string): string[] {
   for (const name of path.split('/')) {
     if (name === '' || name === '.') continue
     if (name === '..') throw invalidPath(path, 'it contains ..; give the path without it')
-    const nameBytes = utf8Bytes(name)
+    const nameBytes = Buffer.byteLength(name)
     if (nameBytes > NAME_BYTES_MAX) {
       throw invalidPath(path, `a name in it has ${nameBytes} bytes, more than ${NAME_BYTES_MAX}`)
     }
@@ -44,20 +44,7 @@ export function joinNames(names: readonly string[]): string {
 
 /** The UTF-8 length of a canonical path; 0 for the root. */
 export function pathBytes(path: string): number {
-  return path === '/' ? 0 : utf8Bytes(path)
+  return path === '/' ? 0 : Buffer.byteLength(path)
 }
 
 export { invalidPath }
-
-/** Length in UTF-8 of a well-formed string. */
-export function utf8Bytes(text: string): number {
-  let bytes = 0
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i)
-    if (unit < 0x80) bytes += 1
-    else if (unit < 0x800) bytes += 2
-    // Each half of a surrogate pair counts for two of its four bytes.
-    else bytes += unit >= 0xd800 && unit <= 0xdfff ? 2 : 3
-  }
-  return bytes
-}

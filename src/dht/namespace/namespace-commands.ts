@@ -5,40 +5,16 @@ import type { NamespaceCommand } from '../command-schemas.ts'
 export type { NamespaceCommand, SmallFile, StagedFile } from '../command-schemas.ts'
 export type { SessionSeq } from '../messages/message-fields.ts'
 
+export type CommandType = NamespaceCommand['type']
 /** The commands and their fields are defined and documented in `command-schemas.ts`. */
-type CommandOf<Type extends NamespaceCommand['type']> = Extract<NamespaceCommand, { type: Type }>
+export type CommandOf<Type extends CommandType> = Extract<NamespaceCommand, { type: Type }>
 
-export type Mkdir = CommandOf<'mkdir'>
-export type BeginFile = CommandOf<'begin-file'>
-export type BeginAppend = CommandOf<'begin-append'>
-export type AddBlocks = CommandOf<'add-blocks'>
 export type CommitFile = CommandOf<'commit-file'>
 export type CommitAppend = CommandOf<'commit-append'>
 export type Concat = CommandOf<'concat'>
 export type Truncate = CommandOf<'truncate'>
 export type PutFile = CommandOf<'put-file'>
-export type PutFiles = CommandOf<'put-files'>
-export type FencePuts = CommandOf<'fence-puts'>
-export type AbandonFile = CommandOf<'abandon-file'>
-export type ExtendLease = CommandOf<'extend-lease'>
-export type ExtendLeases = CommandOf<'extend-leases'>
-export type Mv = CommandOf<'mv'>
-export type Rename = CommandOf<'rename'>
-export type Rm = CommandOf<'rm'>
-export type Undelete = CommandOf<'undelete'>
-export type Expunge = CommandOf<'expunge'>
-export type SetQuota = CommandOf<'set-quota'>
-export type CreateSnapshot = CommandOf<'create-snapshot'>
-export type RenameSnapshot = CommandOf<'rename-snapshot'>
-export type DeleteSnapshot = CommandOf<'delete-snapshot'>
-export type SetReplication = CommandOf<'set-replication'>
-export type SetAttributes = CommandOf<'set-attributes'>
-export type Touch = CommandOf<'touch'>
 export type ReportHolders = CommandOf<'report-holders'>
-export type CommitOutput = CommandOf<'commit-output'>
-export type BeginFiles = CommandOf<'begin-files'>
-export type StageFiles = CommandOf<'stage-files'>
-export type MergeOutput = CommandOf<'merge-output'>
 
 /** Outside the parts directory, which holds only finished parts. */
 export function attemptDirectory(directory: string, attempt: string): string {

@@ -15,7 +15,7 @@ import {
 } from './tree/nodes.ts'
 import { namesOf } from './tree/quotas.ts'
 import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
-import { isADirectory, notADirectory } from '../../base/path-errors.ts'
+import { isADirectory } from '../../base/path-errors.ts'
 import type {
   BlockStatus,
   LeaseStatus,
@@ -245,8 +245,7 @@ export class NamespaceQueries implements NamespaceView {
   }
 
   quota(path: string): QuotaStatus {
-    const node = this.#state.tree.get(path)
-    if (node.kind === 'file') throw notADirectory(this.#state.tree.pathOf(node))
+    const node = this.#state.tree.getDirectory(path)
     const { names, bytes } = node.quota ?? {}
     return {
       path: this.#state.tree.pathOf(node),
@@ -256,8 +255,7 @@ export class NamespaceQueries implements NamespaceView {
   }
 
   snapshots(path: string): SnapshotStatus[] {
-    const node = this.#state.tree.get(path)
-    if (node.kind === 'file') throw notADirectory(this.#state.tree.pathOf(node))
+    const node = this.#state.tree.getDirectory(path)
     const names = this.#state.tree.namesOf(node)
     return (node.snapshots ?? []).map(({ name, createdMs }) => ({
       name,

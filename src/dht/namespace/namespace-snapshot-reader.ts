@@ -35,10 +35,9 @@ export class NamespaceSnapshotReader {
   #attributes: readonly (Attributes | undefined)[] = []
   #holders: readonly (readonly PeerId[])[] = []
 
-  /** @param state is cleared and rebuilt */
+  /** @param state an empty state, which is filled */
   constructor(state: NamespaceState) {
     this.#state = state
-    state.clear()
   }
 
   take(part: NamespacePart): void {
@@ -171,20 +170,14 @@ export class NamespaceSnapshotReader {
       made.set(id, block)
       return block
     })
-    const node: FileNode = {
-      kind: 'file',
-      name: copyString(name),
-      parent: undefined,
+    const node = this.#state.newFile({
+      name,
       fileId,
       blocks,
-      seams: undefined,
-      sizeBytes: blocks.reduce((sum, block) => sum + block.sizeBytes, 0),
-      modifiedMs,
       shape: this.#shapes[shape]!,
-      attributes: this.#attributes[attributes],
-      other: undefined,
-    }
-    this.#state.files.add(node)
+      timeMs: modifiedMs,
+    })
+    node.attributes = this.#attributes[attributes]
     return node
   }
 

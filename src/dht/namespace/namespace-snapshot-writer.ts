@@ -1,4 +1,5 @@
 import type { PeerId } from '../../base/index.ts'
+import { getOrInsert } from '../../base/maps.ts'
 import type { HolderGroup } from './tree/holder-groups.ts'
 import {
   idOf,
@@ -29,10 +30,8 @@ import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
 const PART_ITEMS = 512
 
 /** Serializes the namespace for `NamespaceSnapshotReader`, in an order that depends only on the log. */
-export function namespaceParts(state: NamespaceState): { parts: NamespacePart[]; isSpliced: boolean } {
-  const writer = new Writer(state)
-  const parts = writer.write()
-  return { parts, isSpliced: writer.isSpliced }
+export function namespaceParts(state: NamespaceState): NamespacePart[] {
+  return new Writer(state).write()
 }
 
 /** Dictionary encoding: numbers values in order of first appearance. */
@@ -40,10 +39,7 @@ class Positions<Value> {
   readonly #positions = new Map<Value, number>()
 
   of(value: Value): number {
-    const known = this.#positions.get(value)
-    if (known !== undefined) return known
-    this.#positions.set(value, this.#positions.size)
-    return this.#positions.size - 1
+    return getOrInsert(this.#positions, value, () => this.#positions.size)
   }
 
   /** Includes the values added during iteration. */
@@ -53,8 +49,6 @@ class Positions<Value> {
 }
 
 class Writer {
-  /** True once the output needs snapshot version 5. */
-  isSpliced = false
   readonly #state: NamespaceState
   readonly #peers = new Positions<PeerId>()
   readonly #groups = new Positions<HolderGroup>()
@@ -78,7 +72,6 @@ class Writer {
     }
     const openWrites = [...writes.values()].map(write => this.#openWrite(write))
     const absorbed = this.#state.absorbed.rows()
-    if (absorbed.length > 0) this.isSpliced = true
     const groups = [...this.#groups.values()].map(({ peers }) => peers.map(peer => this.#peers.of(peer)))
     return [
       {
@@ -140,7 +133,6 @@ class Writer {
       const seams = entries.flatMap(([, node], row): NonNullable<EntriesPart['seams']> =>
         node?.kind === 'file' && node.seams !== undefined ? [[row, [...node.seams]]] : [],
       )
-      if (seams.length > 0) this.isSpliced = true
       this.#entries.push({
         kind: 'entries',
         directory,
@@ -166,10 +158,7 @@ class Writer {
     for (const [position, block] of blocks.entries()) {
       hashes.push(block.hash)
       const values = this.#block(block)
-      if (!isNative(node, position)) {
-        values[0] = idOf(block)
-        this.isSpliced = true
-      }
+      if (!isNative(node, position)) values[0] = idOf(block)
       row.push(...values)
     }
     return row

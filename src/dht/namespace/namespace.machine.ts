@@ -2,9 +2,10 @@ import { invariant, ShoalError, toWire, type ApplyContext, type SubMachine } fro
 import { AGED_BETWEEN_TERMS_MS, NAMESPACE_DEFAULTS, type NamespaceLimits } from '../config.ts'
 import { beginAppend } from './commands/appends.ts'
 import * as changes from './commands/changes.ts'
-import type { NamespaceCommand, NamespaceResult } from './namespace-commands.ts'
-import { badCommand, type CommandContext } from './commands/command-context.ts'
+import type { CommandOf, CommandType, NamespaceCommand, NamespaceResult } from './namespace-commands.ts'
+import { badCommand, type Apply, type CommandContext } from './commands/command-context.ts'
 import * as leases from './commands/leases.ts'
+import { extendLeases } from './commands/legacy-outputs.ts'
 import { mergeOutput } from './commands/merged-outputs.ts'
 import { mv, rename } from './commands/moves.ts'
 import { commitOutput } from './commands/outputs.ts'
@@ -21,11 +22,43 @@ import { beginFiles, stageFiles } from './commands/staged-files.ts'
 import * as writes from './commands/writes.ts'
 import { SessionTable, type SessionRow } from './session-table.ts'
 
-/**
- * Version 5 adds seams, borrowed blocks and the sources of `concat`. A state without these is written as version 4, the
- * format that 0.2.0 stored.
- */
-const SNAPSHOT_VERSION = { plain: 4, spliced: 5 } as const
+/** Version 5 only adds to version 4: seams, borrowed blocks and the sources of `concat`. Both are read. */
+const SNAPSHOT_VERSION = 5
+
+const COMMANDS: { [Type in CommandType]: Apply<Type> } = {
+  mkdir: changes.mkdir,
+  'begin-file': writes.beginFile,
+  'begin-append': beginAppend,
+  'add-blocks': writes.addBlocks,
+  'commit-file': writes.commitFile,
+  'commit-append': writes.commitAppend,
+  concat,
+  truncate,
+  'put-file': putFile,
+  'put-files': putFiles,
+  'fence-puts': fencePuts,
+  'abandon-file': leases.abandonFile,
+  'extend-lease': leases.extendLease,
+  'extend-leases': extendLeases,
+  'expire-leases': leases.expireLeases,
+  'commit-output': commitOutput,
+  'begin-files': beginFiles,
+  'stage-files': stageFiles,
+  'merge-output': mergeOutput,
+  mv,
+  rename,
+  rm: removals.rm,
+  undelete: removals.undelete,
+  expunge: removals.expunge,
+  'set-quota': changes.setQuota,
+  'set-replication': changes.setReplication,
+  'set-attributes': changes.setAttributes,
+  touch: changes.touch,
+  'create-snapshot': snapshots.createSnapshot,
+  'rename-snapshot': snapshots.renameSnapshot,
+  'delete-snapshot': snapshots.deleteSnapshot,
+  'report-holders': changes.reportHolders,
+}
 
 interface FirstPart {
   version: number
@@ -76,7 +109,7 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
     const { session } = command
     const first = session === undefined ? undefined : this.#sessions.cachedResult(session)
     if (first !== undefined) return first
-    const result = attempt({ state: this.#state, limits: this.#limits, timeMs, index }, command)
+    const result = attempt({ state: this.#state, limits: this.#limits, timeMs, index }, command.type, command)
     // BUSY is not cached, because a retry may succeed.
     const final = result.ok || result.error.code !== 'BUSY'
     if (session !== undefined && final) this.#sessions.cacheResult(session, result, timeMs)
@@ -95,21 +128,19 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
 
   /** Returns small parts, so that restoring can yield between them. */
   snapshot(): unknown[] {
-    const { parts, isSpliced } = namespaceParts(this.#state)
-    const version = SNAPSHOT_VERSION[isSpliced ? 'spliced' : 'plain']
-    const first: FirstPart = { version, timeMs: this.#timeMs, term: this.#term }
+    const first: FirstPart = { version: SNAPSHOT_VERSION, timeMs: this.#timeMs, term: this.#term }
     const sessions = this.#sessions.snapshot().map((rows): SessionsPart => ({ kind: 'sessions', rows }))
-    return [first, ...sessions, ...parts]
+    return [first, ...sessions, ...namespaceParts(this.#state)]
   }
 
   restore(parts: unknown): void {
     for (const _ of this.restoring(parts as unknown[]));
   }
 
-  /** Restores incrementally, yielding after each part. The namespace must not be read until it finishes. */
+  /** Fills a new namespace, yielding after each part. It must not be read until it finishes. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
+    invariant(this.#term === 0 && this.#timeMs === 0, 'only a new namespace is restored')
     const reader = new NamespaceSnapshotReader(this.#state)
-    this.#sessions.clear()
     let begun = false
     for (const part of parts) {
       if (!begun) this.#begin(part as FirstPart)
@@ -123,7 +154,7 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
   }
 
   #begin({ version, timeMs, term }: FirstPart): void {
-    const isKnown = version === SNAPSHOT_VERSION.plain || version === SNAPSHOT_VERSION.spliced
+    const isKnown = version === 4 || version === SNAPSHOT_VERSION
     invariant(isKnown, `a namespace snapshot of version ${version} is known`)
     this.#timeMs = timeMs
     this.#term = term
@@ -137,82 +168,17 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
   }
 }
 
-function attempt(context: CommandContext, command: NamespaceCommand): NamespaceResult {
+function attempt<Type extends CommandType>(
+  context: CommandContext,
+  type: Type,
+  command: CommandOf<Type>,
+): NamespaceResult {
   try {
-    return perform(context, command)
+    // A newer leader's command: every peer of this version refuses it alike.
+    if (!Object.hasOwn(COMMANDS, type)) throw badCommand(command, 'this version does not know it')
+    return COMMANDS[type](context, command)
   } catch (error) {
     if (error instanceof ShoalError) return { ok: false, error: toWire(error) }
     throw error
   }
-}
-
-function perform(context: CommandContext, command: NamespaceCommand): NamespaceResult {
-  switch (command.type) {
-    case 'mkdir':
-      return changes.mkdir(context, command)
-    case 'begin-file':
-      return writes.beginFile(context, command)
-    case 'begin-append':
-      return beginAppend(context, command)
-    case 'add-blocks':
-      return writes.addBlocks(context, command)
-    case 'commit-file':
-      return writes.commitFile(context, command)
-    case 'commit-append':
-      return writes.commitMergingAppend(context, command)
-    case 'concat':
-      return concat(context, command)
-    case 'truncate':
-      return truncate(context, command)
-    case 'put-file':
-      return putFile(context, command)
-    case 'put-files':
-      return putFiles(context, command)
-    case 'fence-puts':
-      return fencePuts(context, command)
-    case 'abandon-file':
-      return leases.abandonFile(context, command)
-    case 'extend-lease':
-      return leases.extendLease(context, command)
-    case 'extend-leases':
-      return leases.extendLeases(context, command)
-    case 'expire-leases':
-      return leases.expireLeases(context)
-    case 'commit-output':
-      return commitOutput(context, command)
-    case 'begin-files':
-      return beginFiles(context, command)
-    case 'stage-files':
-      return stageFiles(context, command)
-    case 'merge-output':
-      return mergeOutput(context, command)
-    case 'mv':
-      return mv(context, command)
-    case 'rename':
-      return rename(context, command)
-    case 'rm':
-      return removals.rm(context, command)
-    case 'undelete':
-      return removals.undelete(context, command)
-    case 'expunge':
-      return removals.expunge(context, command)
-    case 'set-quota':
-      return changes.setQuota(context, command)
-    case 'set-replication':
-      return changes.setReplication(context, command)
-    case 'set-attributes':
-      return changes.setAttributes(context, command)
-    case 'touch':
-      return changes.touch(context, command)
-    case 'create-snapshot':
-      return snapshots.createSnapshot(context, command)
-    case 'rename-snapshot':
-      return snapshots.renameSnapshot(context, command)
-    case 'delete-snapshot':
-      return snapshots.deleteSnapshot(context, command)
-    case 'report-holders':
-      return changes.reportHolders(context, command)
-  }
-  // A newer leader's command: every peer of this version refuses it alike.
-  throw badCommand(command, 'this version does not know it')
 }

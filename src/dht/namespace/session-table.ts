@@ -90,10 +90,6 @@ export class SessionTable {
     )
   }
 
-  clear(): void {
-    this.#sessions.clear()
-  }
-
   /** Adds the sessions of one part of a snapshot. */
   restore(rows: readonly SessionRow[]): void {
     for (const [clientId, seenMs, forgottenSeq, results] of rows) {

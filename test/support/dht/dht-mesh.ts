@@ -41,7 +41,7 @@ import { FaultyFs } from './faulty-fs.ts'
 import { MemoryNetwork } from '../net/memory-transport.ts'
 
 /** Few enough that a test can look at all of them. */
-const SLOTS = 64
+export const SLOTS = 64
 
 export interface MeshPeer {
   name: string
@@ -158,7 +158,7 @@ export class WatchedStore implements BlockStore {
  */
 export class DhtMesh implements AsyncDisposable {
   readonly network = new MemoryNetwork()
-  readonly namespace = new Namespace({ slotCount: SLOTS })
+  namespace = new Namespace({ slotCount: SLOTS })
   readonly slots = new SlotTable(SLOTS)
   readonly peers = new Map<string, MeshPeer>()
   readonly applied: DhtCommand[] = []

@@ -1,7 +1,6 @@
 import { ShoalError } from '../../../base/index.ts'
-import type { BeginAppend, CommitFile, NamespaceAnswers } from '../namespace-commands.ts'
-import { badCommand, creatablePath, type CommandContext } from './command-context.ts'
-import { leasedWrite, leaseMsOf, checkLeaseLimit, checkToken } from './leases.ts'
+import { creatablePath, type Apply, type CommandContext } from './command-context.ts'
+import { leaseMsOf, checkLeaseLimit, checkToken } from './leases.ts'
 import type { FileNode } from '../tree/nodes.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
@@ -33,7 +32,7 @@ export function checkNoAppend({ state, timeMs }: CommandContext, node: FileNode)
   )
 }
 
-export function beginAppend(context: CommandContext, command: BeginAppend): NamespaceAnswers['begin-append'] {
+export const beginAppend: Apply<'begin-append'> = (context, command) => {
   const { state, timeMs } = context
   checkToken(command, command.token)
   const node = appendable(context, command.path)
@@ -60,45 +59,18 @@ export function beginAppend(context: CommandContext, command: BeginAppend): Name
     blocks,
   })
   const { format, replication, partitionBytes } = shape
-  const partitions = node.blocks.length
-  const answer = {
+  return {
     ok: true,
     expiresAtMs,
     fileId,
     lease: context.index,
     blocks: blocks.size,
-    partitions,
-  } as const
-  return {
-    ...answer,
+    partitions: node.blocks.length,
     sizeBytes,
     format,
     replication,
     ...(partitionBytes !== undefined && { partitionBytes }),
   }
-}
-
-/** Commits an append that rewrites at most the last block. Clients of 0.2.0 and stored logs need this. */
-export function commitAppend(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {
-  const { state, timeMs } = context
-  const { fileId, blockCount, from } = command
-  const write = leasedWrite(context, fileId, command.lease)
-  const node = appendedTo(context, write)
-  const partitions = node.blocks.length
-  if (from === undefined || from > partitions || from < Math.max(partitions - 1, 0)) {
-    throw badCommand(command, `an append to ${partitions} partitions goes on from the last one or behind it`)
-  }
-  const inRange = write.blocks.keys().every(index => index >= from && index < blockCount)
-  if (!inRange || write.blocks.size !== blockCount - from) {
-    throw badCommand(command, `${fileId} has ${write.blocks.size} of ${blockCount - from} blocks`)
-  }
-  const lastBytes = node.blocks.at(-1)?.sizeBytes ?? 0
-  if (from < partitions && (write.blocks.get(from)?.sizeBytes ?? 0) < lastBytes) {
-    throw badCommand(command, 'an append does not shorten the last partition')
-  }
-  checkAppendQuota(context, write, [])
-  const { sizeBytes, blocks } = state.append(write, node, from, timeMs)
-  return { ok: true, sizeBytes, partitions: blocks.length }
 }
 
 /** The file that an append adds to, wherever it is now. */

@@ -1,15 +1,6 @@
 import { FILE_ID_PATTERN } from '../../block-id.ts'
 import { REPLICATION } from '../../config.ts'
-import type {
-  Mkdir,
-  NamespaceAnswers,
-  NamespaceCommand,
-  ReportHolders,
-  SetAttributes,
-  SetQuota,
-  SetReplication,
-  Touch,
-} from '../namespace-commands.ts'
+import type { NamespaceCommand } from '../namespace-commands.ts'
 import {
   badCommand,
   mutablePath,
@@ -17,6 +8,8 @@ import {
   creatablePath,
   checkReplication,
   checkEntryLimit,
+  checkIdUnused,
+  type Apply,
   type CommandContext,
 } from './command-context.ts'
 import {
@@ -27,13 +20,13 @@ import {
   type TreeNode,
 } from '../tree/nodes.ts'
 import { checkQuota } from '../tree/quotas.ts'
-import { alreadyExists, isADirectory, notADirectory, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, isADirectory, notFound } from '../../../base/path-errors.ts'
 import { joinNames } from '../../paths.ts'
 
 const MODE_MAX = 0o7777
 const OWNER_PATTERN = /^[^\0-\x20:]{0,64}$/u
 
-export function mkdir(context: CommandContext, { path, parents = false }: Mkdir): NamespaceAnswers['mkdir'] {
+export const mkdir: Apply<'mkdir'> = (context, { path, parents = false }) => {
   const { tree } = context.state
   const names = creatablePath(path)
   const there = tree.find(names)
@@ -49,9 +42,8 @@ export function mkdir(context: CommandContext, { path, parents = false }: Mkdir)
   return { ok: true, created: true }
 }
 
-export function setQuota({ state }: CommandContext, command: SetQuota): NamespaceAnswers['set-quota'] {
-  const node = state.tree.get(joinNames(mutablePath(command.path)))
-  if (node.kind === 'file') throw notADirectory(state.tree.pathOf(node))
+export const setQuota: Apply<'set-quota'> = ({ state }, command) => {
+  const node = state.tree.getDirectory(joinNames(mutablePath(command.path)))
   const limitOf = (wanted: number | null | undefined, before: number | undefined): number | undefined => {
     if (wanted === undefined) return before
     if (wanted === null) return undefined
@@ -64,10 +56,7 @@ export function setQuota({ state }: CommandContext, command: SetQuota): Namespac
   return { ok: true }
 }
 
-export function setReplication(
-  context: CommandContext,
-  command: SetReplication,
-): NamespaceAnswers['set-replication'] {
+export const setReplication: Apply<'set-replication'> = (context, command) => {
   const { state } = context
   const { replication, recursive = false } = command
   checkReplication(command, replication)
@@ -110,10 +99,7 @@ function checkInnerQuotas(
     checkQuota(tree, directory, { bytes }, new Set(ancestors(directory.parent)))
 }
 
-export function setAttributes(
-  context: CommandContext,
-  command: SetAttributes,
-): NamespaceAnswers['set-attributes'] {
+export const setAttributes: Apply<'set-attributes'> = (context, command) => {
   const { state } = context
   const { mode, owner, group, modifiedMs, recursive = false } = command
   if (mode !== undefined && !(Number.isInteger(mode) && mode >= 0 && mode <= MODE_MAX)) {
@@ -134,7 +120,7 @@ export function setAttributes(
   return { ok: true, entries: nodes.length }
 }
 
-export function touch(context: CommandContext, command: Touch): NamespaceAnswers['touch'] {
+export const touch: Apply<'touch'> = (context, command) => {
   const { state, timeMs } = context
   const { fileId, modifiedMs = timeMs, create = true } = command
   checkTime(command, command.modifiedMs)
@@ -147,8 +133,7 @@ export function touch(context: CommandContext, command: Touch): NamespaceAnswers
   if (!create) throw notFound(joinNames(names))
   creatablePath(command.path)
   if (!FILE_ID_PATTERN.test(fileId)) throw badCommand(command, 'a file id has 32 hexadecimal digits')
-  if (state.files.has(fileId) || state.writes.has(fileId))
-    throw badCommand(command, `file id ${fileId} is in use`)
+  checkIdUnused(context, command, fileId)
   const { parent, name } = state.tree.parentOf(names)
   checkEntryLimit(context, 1)
   checkQuota(state.tree, parent, { names: 1 })
@@ -158,10 +143,7 @@ export function touch(context: CommandContext, command: Touch): NamespaceAnswers
   return { ok: true, created: true }
 }
 
-export function reportHolders(
-  { state, limits }: CommandContext,
-  command: ReportHolders,
-): NamespaceAnswers['report-holders'] {
+export const reportHolders: Apply<'report-holders'> = ({ state, limits }, command) => {
   const limit = limits.blocksPerCommandMax
   if (command.blocks.length > limit) throw badCommand(command, `at most ${limit} blocks an entry`)
   let changed = 0

@@ -1,6 +1,6 @@
-import { ShoalError } from '../../../base/index.ts'
+import { ShoalError, type FileId } from '../../../base/index.ts'
 import type { NamespaceLimits } from '../../config.ts'
-import type { NamespaceCommand } from '../namespace-commands.ts'
+import type { CommandOf, CommandType, NamespaceAnswers, NamespaceCommand } from '../namespace-commands.ts'
 import type { NamespaceState } from '../tree/namespace-state.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { readOnly, SNAPSHOT_NAME } from '../tree/snapshots.ts'
@@ -14,6 +14,12 @@ export interface CommandContext {
   /** Log index. */
   readonly index: number
 }
+
+/** Applies a command of this type. To refuse it, it throws a `ShoalError` before it changes anything. */
+export type Apply<Type extends CommandType> = (
+  context: CommandContext,
+  command: CommandOf<Type>,
+) => NamespaceAnswers[Type]
 
 /** Limit on the replicas of one block, which bounds what a bad command can store. */
 export const HOLDERS_MAX = 16
@@ -53,4 +59,10 @@ export function checkEntryLimit({ state, limits }: CommandContext, count: number
 export function checkReplication(command: NamespaceCommand, replication: number): void {
   if (Number.isInteger(replication) && replication >= 1 && replication <= HOLDERS_MAX) return
   throw badCommand(command, `replication is a whole number from 1 to ${HOLDERS_MAX}`)
+}
+
+/** Throws BAD_MESSAGE if a file or an open write has this id. */
+export function checkIdUnused({ state }: CommandContext, command: NamespaceCommand, fileId: FileId): void {
+  if (state.files.has(fileId) || state.writes.has(fileId))
+    throw badCommand(command, `file id ${fileId} is in use`)
 }

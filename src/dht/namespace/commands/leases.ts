@@ -1,51 +1,27 @@
 import { ShoalError, type FileId } from '../../../base/index.ts'
-import type {
-  AbandonFile,
-  ExtendLease,
-  ExtendLeases,
-  NamespaceAnswers,
-  NamespaceCommand,
-} from '../namespace-commands.ts'
-import { badCommand, type CommandContext } from './command-context.ts'
+import type { NamespaceCommand } from '../namespace-commands.ts'
+import { badCommand, type Apply, type CommandContext } from './command-context.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 
 /** Commands and checks for the leases of open writes. */
 
 const TOKEN_PATTERN = /^[0-9A-Za-z_-]{1,64}$/
 
-export function abandonFile(
-  { state }: CommandContext,
-  { fileId, lease }: AbandonFile,
-): NamespaceAnswers['abandon-file'] {
+export const abandonFile: Apply<'abandon-file'> = ({ state }, { fileId, lease }) => {
   const write = state.writes.get(fileId)
   if (write === undefined || !isLease(write, lease)) return { ok: true, abandoned: false }
   state.dropWrite(write)
   return { ok: true, abandoned: true }
 }
 
-export function extendLease(context: CommandContext, command: ExtendLease): NamespaceAnswers['extend-lease'] {
+export const extendLease: Apply<'extend-lease'> = (context, command) => {
   const write = leasedWrite(context, command.fileId, command.lease)
   const leaseMs = leaseMsOf(context, { leaseMs: command.leaseMs, token: write.token })
   write.expiresAtMs = Math.max(write.expiresAtMs, context.timeMs + leaseMs)
   return { ok: true, expiresAtMs: write.expiresAtMs }
 }
 
-export function extendLeases(
-  context: CommandContext,
-  { fileIds, leaseMs }: ExtendLeases,
-): NamespaceAnswers['extend-leases'] {
-  const { state, timeMs } = context
-  let extended = 0
-  for (const fileId of fileIds) {
-    const write = state.writes.get(fileId)
-    if (write === undefined || write.expiresAtMs <= timeMs || !isLease(write, undefined)) continue
-    write.expiresAtMs = Math.max(write.expiresAtMs, timeMs + leaseMsOf(context, { leaseMs }))
-    extended++
-  }
-  return { ok: true, extended }
-}
-
-export function expireLeases({ state, timeMs }: CommandContext): NamespaceAnswers['expire-leases'] {
+export const expireLeases: Apply<'expire-leases'> = ({ state, timeMs }) => {
   let expired = 0
   for (const write of state.writes.values()) {
     if (write.expiresAtMs > timeMs) continue
@@ -72,7 +48,7 @@ export function leasedWrite(
 }
 
 /** Only writes that can be taken over (appends, and those with a token) must present their lease. */
-function isLease(write: OpenWrite, lease: number | undefined): boolean {
+export function isLease(write: OpenWrite, lease: number | undefined): boolean {
   if (lease === undefined) return !write.append && write.token === undefined
   return lease === write.lease
 }

@@ -1,7 +1,13 @@
 import { checkAppend, savedTwice, SUCCESS_NAME } from '../../../base/output-layout.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
-import { badCommand, creatablePath, checkEntryLimit, type CommandContext } from './command-context.ts'
-import type { MergeOutput, NamespaceAnswers } from '../namespace-commands.ts'
+import {
+  badCommand,
+  creatablePath,
+  checkEntryLimit,
+  checkIdUnused,
+  type Apply,
+  type CommandContext,
+} from './command-context.ts'
 import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
 import { sumsOf, ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { addSuccessMarker } from './outputs.ts'
@@ -11,7 +17,7 @@ import { checkNoSnapshots } from './snapshot-changes.ts'
 
 /** Outputs whose files were staged: the parts of all tasks move into one tree, which may have files already. */
 
-export function mergeOutput(context: CommandContext, command: MergeOutput): NamespaceAnswers['merge-output'] {
+export const mergeOutput: Apply<'merge-output'> = (context, command) => {
   const { state, timeMs } = context
   const { tree } = state
   const { winner, merge, marker } = command
@@ -33,8 +39,7 @@ export function mergeOutput(context: CommandContext, command: MergeOutput): Name
     there === undefined ? tree.resolvePrefix(names) : { lowest: there.parent ?? tree.root, missing: 1 }
   if ([...ancestors(lowest)].includes(job) || [...ancestors(job)].some(above => above === there))
     throw badCommand(command, `${path} and ${command.directory} lie inside each other`)
-  if (state.files.has(marker) || state.writes.has(marker))
-    throw badCommand(command, `file id ${marker} is in use`)
+  checkIdUnused(context, command, marker)
   checkNoSnapshots(context, from)
 
   const old = merge.mode === 'append' ? there : undefined

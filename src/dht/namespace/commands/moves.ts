@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../base/index.ts'
-import type { Mv, NamespaceAnswers, Rename } from '../namespace-commands.ts'
-import { mutablePath, creatablePath, type CommandContext } from './command-context.ts'
+import type { CommandOf, NamespaceAnswers } from '../namespace-commands.ts'
+import { mutablePath, creatablePath, type Apply, type CommandContext } from './command-context.ts'
 import { ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { checkMoveLimits } from '../tree/quotas.ts'
 import { pruneTrash, rm } from './removals.ts'
@@ -8,7 +8,7 @@ import { checkNoSnapshots } from './snapshot-changes.ts'
 import { alreadyExists, isADirectory, notADirectory, notFound } from '../../../base/path-errors.ts'
 import { invalidPath, joinNames, TRASH_NAME } from '../../paths.ts'
 
-export function mv(context: CommandContext, command: Mv): NamespaceAnswers['mv'] {
+export const mv: Apply<'mv'> = (context, command) => {
   const { tree } = context.state
   const source = sourceOf(context, command)
   const there = tree.find(source.to)
@@ -17,7 +17,7 @@ export function mv(context: CommandContext, command: Mv): NamespaceAnswers['mv']
   return move(context, source, place, false)
 }
 
-export function rename(context: CommandContext, command: Rename): NamespaceAnswers['rename'] {
+export const rename: Apply<'rename'> = (context, command) => {
   const source = sourceOf(context, command)
   return move(context, source, context.state.tree.parentOf(source.to), command.overwrite)
 }
@@ -28,7 +28,7 @@ interface Source {
   to: string[]
 }
 
-function sourceOf({ state }: CommandContext, command: Mv | Rename): Source {
+function sourceOf({ state }: CommandContext, command: CommandOf<'mv' | 'rename'>): Source {
   const from = mutablePath(command.from)
   const to = creatablePath(command.to)
   if (from.length === 0) throw invalidPath('/', 'the root cannot be moved')

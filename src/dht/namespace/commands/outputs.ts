@@ -1,25 +1,29 @@
 import { asFileId, invariant, ShoalError, type FileId } from '../../../base/index.ts'
 import { SUCCESS_NAME } from '../../../base/output-layout.ts'
 import { REPLICATION } from '../../config.ts'
-import type { CommitOutput, NamespaceAnswers } from '../namespace-commands.ts'
-import { badCommand, creatablePath, checkEntryLimit, type CommandContext } from './command-context.ts'
+import type { CommandOf } from '../namespace-commands.ts'
+import {
+  badCommand,
+  creatablePath,
+  checkEntryLimit,
+  checkIdUnused,
+  type Apply,
+  type CommandContext,
+} from './command-context.ts'
+import { commitLeasedParts } from './legacy-outputs.ts'
 import { ancestors, type DirectoryNode } from '../tree/nodes.ts'
-import { checkMoveLimits, checkQuota } from '../tree/quotas.ts'
+import { checkMoveLimits } from '../tree/quotas.ts'
 import { rm } from './removals.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
 import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
-import { completeWrite } from './writes.ts'
 import { copyString } from '../tree/compact-strings.ts'
-import { joinNames, pathNames } from '../../paths.ts'
+import { joinNames } from '../../paths.ts'
 
 /** Job output commit: all parts become visible atomically, and only one attempt wins. */
 
-export function commitOutput(
-  context: CommandContext,
-  command: CommitOutput,
-): NamespaceAnswers['commit-output'] {
-  const { state, limits, timeMs } = context
-  const { winner, parts, suffix = '', overwrite = false, marker } = command
+export const commitOutput: Apply<'commit-output'> = (context, command) => {
+  const { state } = context
+  const { winner, gathered, overwrite = false, marker } = command
   const names = creatablePath(command.path)
   const path = joinNames(names)
   const there = state.tree.find(names)
@@ -29,29 +33,10 @@ export function commitOutput(
     throw new ShoalError('ALREADY_COMMITTED', details, `${path} was committed already by ${there.winner}`)
   }
   if (there !== undefined && !overwrite) throw alreadyExists(path)
-  const limit = limits.outputPartsMax
   if (winner === '') throw badCommand(command, 'the winner has a name')
-  if (command.gathered !== undefined) return commitGathered(context, command, command.gathered)
-  if (parts.length > limit) throw badCommand(command, `an output has at most ${limit} parts`)
-  if (pathNames(`/part-00000${suffix}`).length !== 1) throw badCommand(command, 'a suffix has no slash')
-  pathNames(`${path}/part-${'0'.repeat(5)}${suffix}`)
-  if (new Set(parts.map(part => part.fileId)).size !== parts.length)
-    throw badCommand(command, 'a part is named twice')
-  const writes = parts.map(part => completeWrite(context, command, part))
-  const files = parts.length + (marker === undefined ? 0 : 1)
-  if (marker !== undefined && (state.files.has(marker) || state.writes.has(marker)))
-    throw badCommand(command, `file id ${marker} is in use`)
-  // The old and the new output coexist for a while, so quotas count both.
-  const { lowest, missing } = state.tree.resolvePrefix(names)
-  checkEntryLimit(context, missing + files)
-  const bytes = writes.reduce((sum, write) => sum + write.sizeBytes * write.shape.replication, 0)
-  checkQuota(state.tree, lowest, { names: missing + files, bytes })
-  if (there !== undefined) rm(context, { type: 'rm', path, recursive: true, trash: true })
-  const directory = state.tree.makeDirectories(names, timeMs)
+  const directory =
+    gathered === undefined ? commitLeasedParts(context, command) : commitGathered(context, command, gathered)
   directory.winner = winner
-  for (const [index, write] of writes.entries()) {
-    state.commitWrite(write, directory, `part-${String(index).padStart(5, '0')}${suffix}`, timeMs)
-  }
   if (marker !== undefined) addSuccessMarker(context, marker, directory)
   return { ok: true, ...outputOf(directory) }
 }
@@ -59,11 +44,11 @@ export function commitOutput(
 /** Commits a directory of individually committed part files, after checking that all are present. */
 function commitGathered(
   context: CommandContext,
-  command: CommitOutput,
-  { directory: from, files }: NonNullable<CommitOutput['gathered']>,
-): NamespaceAnswers['commit-output'] {
+  command: CommandOf<'commit-output'>,
+  { directory: from, files }: NonNullable<CommandOf<'commit-output'>['gathered']>,
+): DirectoryNode {
   const { state, timeMs } = context
-  const { winner, parts, marker } = command
+  const { parts, marker } = command
   const names = creatablePath(command.path)
   const name = names.at(-1)
   const node = state.tree.find(creatablePath(from))
@@ -71,11 +56,13 @@ function commitGathered(
   if (node.kind === 'file') throw notADirectory(from)
   if (name === undefined || node === state.tree.root || parts.length > 0)
     throw badCommand(command, 'gathered parts are a directory, and all there is')
-  const are = [...node.entries.values()].filter(entry => entry.kind === 'file').length
-  if (are !== files || node.entries.size !== files)
-    throw badCommand(command, `${from} has ${are} of ${files} parts, and ${node.entries.size - are} others`)
-  if (marker !== undefined && (state.files.has(marker) || state.writes.has(marker)))
-    throw badCommand(command, `file id ${marker} is in use`)
+  const found = [...node.entries.values()].filter(entry => entry.kind === 'file').length
+  if (found !== files || node.entries.size !== files)
+    throw badCommand(
+      command,
+      `${from} has ${found} of ${files} parts, and ${node.entries.size - found} others`,
+    )
+  if (marker !== undefined) checkIdUnused(context, command, marker)
   const above = names.slice(0, -1)
   const { lowest, missing } = state.tree.resolvePrefix(above)
   const there = state.tree.find(names)
@@ -90,9 +77,7 @@ function commitGathered(
   state.move(node, state.tree.makeDirectories(above, timeMs), name, timeMs)
   const directory = state.tree.find(names)
   invariant(directory?.kind === 'directory', 'what was moved is where it was moved to')
-  directory.winner = winner
-  if (marker !== undefined) addSuccessMarker(context, marker, directory)
-  return { ok: true, ...outputOf(directory) }
+  return directory
 }
 
 /** Adds the `_SUCCESS` marker for external tools; datasets ignore it. */

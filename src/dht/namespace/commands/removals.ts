@@ -1,6 +1,5 @@
 import { ShoalError } from '../../../base/index.ts'
-import type { Expunge, NamespaceAnswers, Rm, Undelete } from '../namespace-commands.ts'
-import { mutablePath, creatablePath, type CommandContext } from './command-context.ts'
+import { mutablePath, creatablePath, type Apply, type CommandContext } from './command-context.ts'
 import { checkMoveLimits } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
 import { sumsOf } from '../tree/nodes.ts'
@@ -8,7 +7,7 @@ import { alreadyExists, notFound } from '../../../base/path-errors.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes, TRASH_NAME } from '../../paths.ts'
 import { trashNames } from '../tree/trash.ts'
 
-export function rm(context: CommandContext, command: Rm): NamespaceAnswers['rm'] {
+export const rm: Apply<'rm'> = (context, command) => {
   const { state, timeMs } = context
   const names = mutablePath(command.path)
   const path = joinNames(names)
@@ -38,7 +37,7 @@ export function rm(context: CommandContext, command: Rm): NamespaceAnswers['rm']
   return { ok: true, files, directories, sizeBytes }
 }
 
-export function undelete(context: CommandContext, command: Undelete): NamespaceAnswers['undelete'] {
+export const undelete: Apply<'undelete'> = (context, command) => {
   const { state, timeMs } = context
   const { tree } = state
   const names = mutablePath(command.path)
@@ -62,7 +61,7 @@ export function undelete(context: CommandContext, command: Undelete): NamespaceA
   return { ok: true, path: joinNames(to) }
 }
 
-export function expunge(context: CommandContext, { ageMs }: Expunge): NamespaceAnswers['expunge'] {
+export const expunge: Apply<'expunge'> = (context, { ageMs }) => {
   const { state, limits, timeMs } = context
   let entries = 0
   let files = 0

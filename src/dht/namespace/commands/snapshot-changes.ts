@@ -1,22 +1,13 @@
 import { ShoalError } from '../../../base/index.ts'
-import type {
-  CreateSnapshot,
-  DeleteSnapshot,
-  NamespaceAnswers,
-  RenameSnapshot,
-} from '../namespace-commands.ts'
-import { mutablePath, type CommandContext } from './command-context.ts'
+import { mutablePath, type Apply, type CommandContext } from './command-context.ts'
 import { ancestors, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
-import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, notFound } from '../../../base/path-errors.ts'
 import { counted } from '../../../base/units.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { SNAPSHOT_NAME } from '../tree/snapshots.ts'
 
-export function createSnapshot(
-  context: CommandContext,
-  command: CreateSnapshot,
-): NamespaceAnswers['create-snapshot'] {
+export const createSnapshot: Apply<'create-snapshot'> = (context, command) => {
   const { state, limits, timeMs } = context
   const directory = directoryAt(context, command.path)
   const name = snapshotName(context, directory, command.name)
@@ -37,10 +28,7 @@ export function createSnapshot(
   return { ok: true, path: snapshotPath(context, directory, name) }
 }
 
-export function renameSnapshot(
-  context: CommandContext,
-  command: RenameSnapshot,
-): NamespaceAnswers['rename-snapshot'] {
+export const renameSnapshot: Apply<'rename-snapshot'> = (context, command) => {
   const directory = directoryAt(context, command.path)
   const record = snapshotNamed(context, directory, command.name)
   const to = command.to === record.name ? record.name : snapshotName(context, directory, command.to)
@@ -48,10 +36,7 @@ export function renameSnapshot(
   return { ok: true, path: snapshotPath(context, directory, to) }
 }
 
-export function deleteSnapshot(
-  context: CommandContext,
-  command: DeleteSnapshot,
-): NamespaceAnswers['delete-snapshot'] {
+export const deleteSnapshot: Apply<'delete-snapshot'> = (context, command) => {
   const directory = directoryAt(context, command.path)
   context.state.deleteSnapshot(directory, snapshotNamed(context, directory, command.name))
   return { ok: true }
@@ -78,9 +63,7 @@ function hasSnapshots({ state }: CommandContext, directory: DirectoryNode, reaso
 }
 
 function directoryAt({ state }: CommandContext, path: string): DirectoryNode {
-  const node = state.tree.get(joinNames(mutablePath(path)))
-  if (node.kind === 'file') throw notADirectory(state.tree.pathOf(node))
-  return node
+  return state.tree.getDirectory(joinNames(mutablePath(path)))
 }
 
 function snapshotNamed({ state }: CommandContext, directory: DirectoryNode, name: string): SnapshotRecord {

@@ -3,19 +3,19 @@ import { parseBlockId } from '../../block-id.ts'
 import { CONCAT_SOURCES_MAX } from '../../config.ts'
 import type { Seam } from '../../namespace-types.ts'
 import { invalidPath } from '../../paths.ts'
-import type { Concat, NamespaceAnswers, Truncate } from '../namespace-commands.ts'
+import type { CommandOf } from '../namespace-commands.ts'
 import { idOf, seamsBefore, type FileNode } from '../tree/nodes.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import { appendable, checkNoAppend } from './appends.ts'
-import { badCommand, type CommandContext } from './command-context.ts'
+import { badCommand, type Apply, type CommandContext } from './command-context.ts'
 import { leasedWrite } from './leases.ts'
 import { rm } from './removals.ts'
-import { blockReportError } from './writes.ts'
+import { checkBlockReport } from './writes.ts'
 
 /** `concat` and `truncate`, which build a file from existing blocks. */
 
-export function concat(context: CommandContext, command: Concat): NamespaceAnswers['concat'] {
+export const concat: Apply<'concat'> = (context, command) => {
   const { state, limits, timeMs } = context
   const target = appendable(context, command.path)
   const sources = sourcesOf(context, command, target)
@@ -45,7 +45,11 @@ export function concat(context: CommandContext, command: Concat): NamespaceAnswe
 }
 
 /** The rules are those of HDFS. */
-function sourcesOf(context: CommandContext, { path, sources }: Concat, target: FileNode): FileNode[] {
+function sourcesOf(
+  context: CommandContext,
+  { path, sources }: CommandOf<'concat'>,
+  target: FileNode,
+): FileNode[] {
   if (sources.length === 0 || sources.length > CONCAT_SOURCES_MAX)
     throw invalidPath(path, `concat takes 1 to ${CONCAT_SOURCES_MAX} sources, not ${sources.length}`)
   const found = new Set<FileNode>()
@@ -64,7 +68,7 @@ function sourcesOf(context: CommandContext, { path, sources }: Concat, target: F
 function joined(
   target: FileNode,
   sources: readonly FileNode[],
-  { recordEnds }: Concat,
+  { recordEnds }: CommandOf<'concat'>,
 ): Pick<FileNode, 'seams'> & Pick<FileNode['shape'], 'format'> {
   const { format } = target.shape
   if (format === 'binary') return { format, seams: undefined }
@@ -91,7 +95,7 @@ function joined(
   return { format, seams: seams.size === 0 ? undefined : seams }
 }
 
-export function truncate(context: CommandContext, command: Truncate): NamespaceAnswers['truncate'] {
+export const truncate: Apply<'truncate'> = (context, command) => {
   const { state, timeMs } = context
   const { path, sizeBytes, fileId, skipTrash } = command
   const node = appendable(context, path)
@@ -114,7 +118,7 @@ export function truncate(context: CommandContext, command: Truncate): NamespaceA
   const blocks = node.blocks.slice(0, whole)
   if (cut !== undefined) {
     const write = state.writes.get(fileId)!
-    state.addBlock(write, parseBlockId(cut.blockId)!.writeId, cut)
+    state.addBlock(write, cut)
     blocks.push(write.blocks.get(whole)!)
     state.writes.delete(fileId)
   }
@@ -127,17 +131,21 @@ export function truncate(context: CommandContext, command: Truncate): NamespaceA
 }
 
 /** Validates the shortened copy of the block that contains the new end. */
-function cutOf(context: CommandContext, command: Truncate, node: FileNode, index: number, sizeBytes: number) {
+function cutOf(
+  context: CommandContext,
+  command: CommandOf<'truncate'>,
+  node: FileNode,
+  index: number,
+  sizeBytes: number,
+) {
   const { cut, fileId } = command
   if (cut?.of !== node.fileId || cut.block.index !== index || cut.block.sizeBytes !== sizeBytes)
     throw outdated(command.path)
   const write = leasedWrite(context, fileId, cut.lease)
   const name = parseBlockId(cut.block.blockId)
   const isNamed = name?.fileId === fileId && name.index === index && write.blocks.size === 0
-  const reason = isNamed
-    ? blockReportError(cut.block, context.limits.blocksPerFileMax)
-    : 'it is of another write'
-  if (reason !== undefined) throw badCommand(command, `${cut.block.blockId}: ${reason}`)
+  if (!isNamed) throw badCommand(command, `${cut.block.blockId}: it is of another write`)
+  checkBlockReport(context, command, cut.block)
   return cut.block
 }
 

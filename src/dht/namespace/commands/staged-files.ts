@@ -1,4 +1,4 @@
-import { asFileId, ShoalError, type FileId } from '../../../base/index.ts'
+import { ShoalError, type FileId } from '../../../base/index.ts'
 import { FileNames, SAVED_FILES_MAX, savedTwice, tooManyFiles } from '../../../base/output-layout.ts'
 import { FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
 import { joinNames, pathNames } from '../../paths.ts'
@@ -7,29 +7,24 @@ import {
   creatablePath,
   checkReplication,
   checkEntryLimit,
+  type Apply,
   type CommandContext,
 } from './command-context.ts'
 import { leaseMsOf, checkLeaseLimit } from './leases.ts'
-import {
-  attemptDirectory,
-  type BeginFiles,
-  type NamespaceAnswers,
-  type StagedFile,
-  type StageFiles,
-} from '../namespace-commands.ts'
-import type { OpenWrite } from '../tree/namespace-state.ts'
+import { attemptDirectory, type CommandOf, type StagedFile } from '../namespace-commands.ts'
+import { newWrite, type OpenWrite } from '../tree/namespace-state.ts'
 import { notADirectory } from '../../../base/path-errors.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
-import { completeWrite, blockReportError } from './writes.ts'
+import { checkBlockReport, completeWrite } from './writes.ts'
 
 /**
  * Task output with custom file names. It is staged in batches in a per-attempt directory, which becomes a part of the
  * job.
  */
 
-export function beginFiles(context: CommandContext, command: BeginFiles): NamespaceAnswers['begin-files'] {
+export const beginFiles: Apply<'begin-files'> = (context, command) => {
   const { state, timeMs, index } = context
   const { fileIds, format, replication } = command
   checkReplication(command, replication)
@@ -40,22 +35,14 @@ export function beginFiles(context: CommandContext, command: BeginFiles): Namesp
   checkLeaseLimit(context, fileIds.length)
   const expiresAtMs = timeMs + leaseMsOf(context, command)
   const shape = state.shapeOf({ format, replication, partitionBytes: undefined })
-  for (const id of fileIds) {
-    const fileId = asFileId(copyString(id))
-    const lease = {
-      token: undefined,
-      append: false,
-      expiresAtMs,
-      lease: index,
-      overwrite: false,
-      parents: false,
-    }
-    state.writes.set(fileId, { fileId, path, ...lease, shape, sizeBytes: 0, blocks: new Map() })
+  for (const fileId of fileIds) {
+    const write = newWrite({ fileId, path, shape, expiresAtMs, lease: index })
+    state.writes.set(write.fileId, write)
   }
   return { ok: true }
 }
 
-export function stageFiles(context: CommandContext, command: StageFiles): NamespaceAnswers['stage-files'] {
+export const stageFiles: Apply<'stage-files'> = (context, command) => {
   const { state, timeMs } = context
   const { tree } = state
   const { files, before, part } = command
@@ -106,27 +93,25 @@ export function stageFiles(context: CommandContext, command: StageFiles): Namesp
   for (const [at, write] of writes.entries()) {
     const { block } = files[at]!
     const place = places[at]!
-    if (block !== undefined) state.addBlock(write, parseBlockId(block.blockId)!.writeId, block)
+    if (block !== undefined) state.addBlock(write, block)
     state.commitWrite(write, tree.makeDirectories(place.slice(0, -1), timeMs), place.at(-1)!, timeMs)
   }
   if (part !== undefined) state.move(directory, parts, part, timeMs)
   return { ok: true }
 }
 
-function writeOf(context: CommandContext, command: StageFiles, file: StagedFile): OpenWrite {
+function writeOf(context: CommandContext, command: CommandOf<'stage-files'>, file: StagedFile): OpenWrite {
   const write = completeWrite(context, command, file)
   const { block } = file
   if (block === undefined) return write
   const name = parseBlockId(block.blockId)
   const isOnly =
     name?.fileId === file.fileId && name.index === 0 && block.index === 0 && file.blockCount === 0
-  const reason = isOnly
-    ? blockReportError(block, context.limits.blocksPerFileMax)
-    : `it is not the only block of ${file.fileId}`
-  if (reason !== undefined) throw badCommand(command, `${block.blockId}: ${reason}`)
+  if (!isOnly) throw badCommand(command, `${block.blockId}: it is not the only block of ${file.fileId}`)
+  checkBlockReport(context, command, block)
   return write
 }
 
-function checkDistinct(command: BeginFiles | StageFiles, fileIds: readonly FileId[]): void {
+function checkDistinct(command: CommandOf<'begin-files' | 'stage-files'>, fileIds: readonly FileId[]): void {
   if (new Set(fileIds).size < fileIds.length) throw badCommand(command, 'a file id is named twice')
 }

@@ -1,24 +1,19 @@
 import { asFileId, type FileId } from '../../../base/index.ts'
 import { appendLeaseOf, FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
 import { REPLICATION } from '../../config.ts'
-import { appendedTo, commitAppend, firstOfAppend, checkAppendQuota, sizesOf } from './appends.ts'
-import type {
-  AddBlocks,
-  BeginFile,
-  CommitAppend,
-  CommitFile,
-  NamespaceAnswers,
-  NamespaceCommand,
-} from '../namespace-commands.ts'
+import { appendedTo, firstOfAppend, checkAppendQuota, sizesOf } from './appends.ts'
+import type { CommandOf, NamespaceCommand } from '../namespace-commands.ts'
 import {
   badCommand,
   HOLDERS_MAX,
   creatablePath,
   checkReplication,
   checkEntryLimit,
+  type Apply,
   type CommandContext,
 } from './command-context.ts'
 import { leasedWrite, leaseMsOf, checkLeaseLimit, checkToken, withToken } from './leases.ts'
+import { commitLegacyAppend } from './legacy-appends.ts'
 import type { FileNode } from '../tree/nodes.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
@@ -31,7 +26,7 @@ import { joinNames, pathNames } from '../../paths.ts'
 
 const SHA256_PATTERN = /^[0-9a-f]{64}$/
 
-export function beginFile(context: CommandContext, command: BeginFile): NamespaceAnswers['begin-file'] {
+export const beginFile: Apply<'begin-file'> = (context, command) => {
   const { state, timeMs } = context
   const overwrite = command.overwrite === true
   const parents = command.parents === true
@@ -69,7 +64,7 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
   return { ok: true, expiresAtMs, fileId, lease, blocks: open?.blocks.size ?? 0 }
 }
 
-export function addBlocks(context: CommandContext, command: AddBlocks): NamespaceAnswers['add-blocks'] {
+export const addBlocks: Apply<'add-blocks'> = (context, command) => {
   const { write, record } = checkBlocks(context, command)
   // Fail early, rather than at the commit after the whole upload.
   if (write.append) checkAppendQuota(context, write, command.blocks)
@@ -84,10 +79,7 @@ export function addBlocks(context: CommandContext, command: AddBlocks): Namespac
   return { ok: true }
 }
 
-export function commitMergingAppend(
-  context: CommandContext,
-  command: CommitAppend,
-): NamespaceAnswers['commit-append'] {
+export const commitAppend: Apply<'commit-append'> = (context, command) => {
   const { state, timeMs } = context
   const { from, blockCount, seam } = command
   const { write, record } = checkBlocks(context, command)
@@ -112,32 +104,30 @@ export function commitMergingAppend(
 /** Checks the blocks that a command reports, and changes nothing before `record`. */
 function checkBlocks(
   context: CommandContext,
-  command: AddBlocks | CommitAppend,
+  command: CommandOf<'add-blocks' | 'commit-append'>,
 ): { write: OpenWrite; record: () => void } {
   const { state, limits } = context
   const limit = limits.blocksPerCommandMax
   if (command.blocks.length > limit) throw badCommand(command, `at most ${limit} blocks an entry`)
   const write = leasedWrite(context, command.fileId, command.lease)
   const first = write.append ? firstOfAppend(context, write) : 0
-  const writeIds = command.blocks.map(report => {
+  for (const report of command.blocks) {
     const name = parseBlockId(report.blockId)
     if (name === undefined || name.fileId !== command.fileId || name.index !== report.index) {
       throw badCommand(command, `${report.blockId} is not block ${report.index} of ${command.fileId}`)
     }
-    const reason = blockReportError(report, limits.blocksPerFileMax)
-    if (reason !== undefined) throw badCommand(command, `${report.blockId}: ${reason}`)
+    checkBlockReport(context, command, report)
     // Only an append that merges blocks names its lease in them.
     if (report.index < first && appendLeaseOf(name.writeId) !== write.lease)
       throw badCommand(command, `an append writes from block ${first} on`)
-    return name.writeId
-  })
+  }
   const record = (): void => {
-    for (const [at, report] of command.blocks.entries()) state.addBlock(write, writeIds[at]!, report)
+    for (const report of command.blocks) state.addBlock(write, report)
   }
   return { write, record }
 }
 
-export function commitFile(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {
+export const commitFile: Apply<'commit-file'> = (context, command) => {
   const { state, timeMs } = context
   const { fileId, blockCount } = command
   const visible = state.files.visible(fileId)
@@ -146,7 +136,7 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
   if (visible !== undefined && open === undefined) {
     return { ok: true, sizeBytes: visible.sizeBytes, partitions: visible.blocks.length }
   }
-  if (open?.append === true) return commitAppend(context, command)
+  if (open?.append === true) return commitLegacyAppend(context, command)
   const write = completeWrite(context, command, { fileId, blockCount, lease: command.lease })
   const { names, replaced } = checkTarget(context, write, {
     bytes: write.sizeBytes * write.shape.replication,
@@ -154,13 +144,8 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
   if (replaced !== undefined) state.remove(replaced, timeMs)
   const parent = state.tree.makeDirectories(names.slice(0, -1), timeMs)
   const node = state.commitWrite(write, parent, names.at(-1)!, timeMs)
-  const answer: NamespaceAnswers['commit-file'] = {
-    ok: true,
-    sizeBytes: node.sizeBytes,
-    partitions: node.blocks.length,
-  }
-  if (replaced !== undefined) answer.replaced = replaced.fileId
-  return answer
+  const answer = { ok: true, sizeBytes: node.sizeBytes, partitions: node.blocks.length } as const
+  return replaced === undefined ? answer : { ...answer, replaced: replaced.fileId }
 }
 
 /** Checks that a file may be created at the path, and returns the file that it would replace. */
@@ -205,7 +190,17 @@ export function completeWrite(
   return write
 }
 
-export function blockReportError(
+/** Throws BAD_MESSAGE if the block's index, size, hash or holders are invalid. */
+export function checkBlockReport(
+  { limits }: CommandContext,
+  command: NamespaceCommand,
+  report: BlockReport,
+): void {
+  const reason = blockReportError(report, limits.blocksPerFileMax)
+  if (reason !== undefined) throw badCommand(command, `${report.blockId}: ${reason}`)
+}
+
+function blockReportError(
   { index, sizeBytes, sha256, holders }: BlockReport,
   blocksMax: number,
 ): string | undefined {

@@ -1,4 +1,5 @@
 import { invariant, type PeerId } from '../../../base/index.ts'
+import { getOrInsert } from '../../../base/maps.ts'
 import { HolderGroups, type HolderGroup } from './holder-groups.ts'
 import type { BlockRecord } from './nodes.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
@@ -24,10 +25,7 @@ export class BlockIndex {
   }
 
   add(block: BlockRecord): void {
-    const slot = this.slotOf(block)
-    const blocks = this.#slots.get(slot)
-    if (blocks === undefined) this.#slots.set(slot, new Set([block]))
-    else blocks.add(block)
+    getOrInsert(this.#slots, this.slotOf(block), () => new Set()).add(block)
   }
 
   delete(block: BlockRecord): void {
@@ -71,11 +69,6 @@ export class BlockIndex {
         for (const block of this.inSlot(slot)) if (block.holders === group) yield { block, holders }
       }
     }
-  }
-
-  clear(): void {
-    this.#slots.clear()
-    this.#groups.clear()
   }
 
   /** @param owned every block with its replication factor, which is undefined for those of open writes */

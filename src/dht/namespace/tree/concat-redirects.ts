@@ -31,8 +31,4 @@ export class ConcatRedirects {
   rows(): RedirectRow[] {
     return [...this.#rows.values()]
   }
-
-  clear(): void {
-    this.#rows.clear()
-  }
 }

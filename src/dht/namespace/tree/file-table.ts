@@ -110,12 +110,6 @@ export class FileTable {
     })
   }
 
-  clear(): void {
-    this.#files.clear()
-    this.#borrowed.clear()
-    this.#count = 0
-  }
-
   /** @param found all file versions */
   assertInvariants(found: ReadonlySet<FileNode>): void {
     invariant(found.size === this.#count, 'every version of a file is counted')

@@ -69,11 +69,6 @@ export class HolderGroups {
     return found.sort((a, b) => a.holders - b.holders)
   }
 
-  clear(): void {
-    this.#groups.clear()
-    this.#peers.clear()
-  }
-
   /** @param seen independently recomputed counts for each group */
   assertInvariants(seen: ReadonlyMap<HolderGroup, { uses: number; shown: number }>): void {
     invariant(seen.size === this.#groups.size, 'every group of holders is used')

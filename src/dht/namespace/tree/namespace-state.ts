@@ -1,4 +1,4 @@
-import { invariant, type BlockId, type FileId, type PeerId } from '../../../base/index.ts'
+import { asFileId, invariant, type BlockId, type FileId, type PeerId } from '../../../base/index.ts'
 import { ConcatRedirects } from './concat-redirects.ts'
 import { BlockIndex } from './block-index.ts'
 import { parseBlockId } from '../../block-id.ts'
@@ -40,10 +40,18 @@ export interface OpenWrite {
   blocks: Map<number, BlockRecord>
 }
 
-export interface Removed {
-  files: number
-  directories: number
-  sizeBytes: number
+/** The write of a new file, without a token or blocks. Its commit command decides where the file goes. */
+export function newWrite(
+  write: Pick<OpenWrite, 'fileId' | 'path' | 'shape' | 'expiresAtMs' | 'lease'>,
+): OpenWrite {
+  const defaults = { token: undefined, append: false, overwrite: false, parents: false }
+  return {
+    ...write,
+    ...defaults,
+    fileId: asFileId(copyString(write.fileId)),
+    sizeBytes: 0,
+    blocks: new Map(),
+  }
 }
 
 /** The fields of a visible file that commands may change. */
@@ -72,7 +80,7 @@ export class NamespaceState {
   readonly files: FileTable
   readonly #shapes = new Interner<FileShape>()
   readonly #attributes = new Interner<Attributes>()
-  tree = new NamespaceTree(this.snapshots)
+  readonly tree = new NamespaceTree(this.snapshots)
   /** Blocks that were written without a lease at this log index or before can no longer become files. */
   putFence = 0
 
@@ -89,13 +97,14 @@ export class NamespaceState {
     return Object.keys(attributes).length === 0 ? undefined : this.#attributes.of(attributes)
   }
 
-  addBlock(write: OpenWrite, writeId: string, report: BlockReport): void {
+  /** The caller has validated the report. */
+  addBlock(write: OpenWrite, report: BlockReport): void {
     const old = write.blocks.get(report.index)
     if (old !== undefined) this.blocks.delete(old)
     const record: BlockRecord = {
       fileId: write.fileId,
       index: report.index,
-      writeId: copyString(writeId),
+      writeId: copyString(parseBlockId(report.blockId)!.writeId),
       sizeBytes: report.sizeBytes,
       hash: packHex(report.sha256),
       holders: this.blocks.groupOf(report.holders),
@@ -185,14 +194,12 @@ export class NamespaceState {
   }
 
   /** Removes a subtree; blocks left unreferenced become garbage. */
-  remove(node: TreeNode, timeMs: number): Removed {
-    const { files, directories, sizeBytes } = sumsOf(node)
+  remove(node: TreeNode, timeMs: number): void {
     // Children first, because the covering snapshots are found through parent links.
     for (const each of [...this.tree.walk(node)].reverse()) {
       const inSnapshot = this.tree.unlink(each, timeMs)
       if (each.kind === 'file' && !inSnapshot) this.files.remove(each)
     }
-    return { files, directories, sizeBytes }
   }
 
   /** Moves a node. The target name must be unused. */
@@ -246,17 +253,6 @@ export class NamespaceState {
       }
     }
     return { directories, files }
-  }
-
-  clear(): void {
-    this.putFence = 0
-    this.writes.clear()
-    this.blocks.clear()
-    this.files.clear()
-    this.trash.clear()
-    this.absorbed.clear()
-    this.snapshots.restore(0)
-    this.tree = new NamespaceTree(this.snapshots)
   }
 
   assertInvariants(): void {

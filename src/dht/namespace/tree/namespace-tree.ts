@@ -2,7 +2,7 @@ import { invariant } from '../../../base/index.ts'
 import { notADirectory, notFound } from '../../../base/path-errors.ts'
 import { addSums, newDirectory, sumsOf, ancestors, type DirectoryNode, type TreeNode } from './nodes.ts'
 import { SortedNameCache } from './sorted-name-cache.ts'
-import { invalidPath, joinNames, pathNames, utf8Bytes } from '../../paths.ts'
+import { invalidPath, joinNames, pathNames } from '../../paths.ts'
 import type { Snapshots } from './snapshots.ts'
 
 /** Directories totalled between yields while restoring. */
@@ -65,6 +65,13 @@ export class NamespaceTree {
     return node
   }
 
+  /** Like `get`, but throws NOT_A_DIRECTORY for a file. */
+  getDirectory(path: string): DirectoryNode {
+    const node = this.get(path)
+    if (node.kind === 'file') throw notADirectory(this.pathOf(node))
+    return node
+  }
+
   /** The directory that holds the last name. Throws NOT_FOUND, NOT_A_DIRECTORY, or INVALID_PATH for the root. */
   parentOf(names: readonly string[]): { parent: DirectoryNode; name: string } {
     const name = names.at(-1)
@@ -122,7 +129,7 @@ export class NamespaceTree {
     let { name } = node
     for (let above: DirectoryNode | undefined = parent; above !== undefined; above = above.parent) {
       addSums(above.sums, sums)
-      reachBytes += utf8Bytes(name) + 1
+      reachBytes += Buffer.byteLength(name) + 1
       above.reachBytes = Math.max(above.reachBytes, reachBytes)
       name = above.name
     }
@@ -193,7 +200,7 @@ export class NamespaceTree {
       const [directory, bytes] = next
       if (bytes > limitBytes) return true
       for (const [name, entry] of directory.entries) {
-        const entryBytes = bytes + utf8Bytes(name) + 1
+        const entryBytes = bytes + Buffer.byteLength(name) + 1
         if (entryBytes > limitBytes) return true
         if (entry.kind === 'directory') stack.push([entry, entryBytes])
       }
@@ -225,5 +232,5 @@ export class NamespaceTree {
 function countIn(above: DirectoryNode, node: TreeNode): void {
   addSums(above.sums, sumsOf(node))
   const below = node.kind === 'directory' ? node.reachBytes : 0
-  above.reachBytes = Math.max(above.reachBytes, below + utf8Bytes(node.name) + 1)
+  above.reachBytes = Math.max(above.reachBytes, below + Buffer.byteLength(node.name) + 1)
 }

@@ -3,7 +3,7 @@ import { blockIdOf } from '../../block-id.ts'
 import type { HolderGroup } from './holder-groups.ts'
 import type { FileFormat, Seam } from '../../namespace-types.ts'
 
-/** One partition. It must stay small: every peer holds one for each block of the mesh. */
+/** One block. It must stay small: every peer holds one for each block of the mesh. */
 export interface BlockRecord {
   /** With `index` and `writeId`, forms the block id. After `concat` or `truncate`, other files may use the block. */
   readonly fileId: FileId

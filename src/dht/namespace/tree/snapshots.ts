@@ -1,4 +1,5 @@
 import { invariant, ShoalError } from '../../../base/index.ts'
+import { getOrInsert } from '../../../base/maps.ts'
 import { TRASH_NAME } from '../../paths.ts'
 import {
   ancestors,
@@ -126,17 +127,11 @@ export class Snapshots {
   /** Adds a version, either new or restored from a Raft snapshot. */
   restoreVersion(directory: DirectoryNode, version: DirectoryVersion): void {
     directory.versions = [...(directory.versions ?? []), version]
-    for (const seq of version.needed) {
-      const versioned = this.#versioned.get(seq)
-      if (versioned === undefined) this.#versioned.set(seq, new Set([directory]))
-      else versioned.add(directory)
-    }
+    for (const seq of version.needed) getOrInsert(this.#versioned, seq, () => new Set()).add(directory)
   }
 
   restore(lastSeq: number): void {
     this.#lastSeq = lastSeq
-    this.#roots.clear()
-    this.#versioned.clear()
   }
 
   restoreRoot(directory: DirectoryNode, records: SnapshotRecord[]): void {

@@ -88,16 +88,9 @@ export class Trash {
   }
 
   restore([lastMs, removals, jumps]: ReturnType<Trash['snapshot']>): void {
-    this.clear()
     this.#jumps = [...jumps]
     for (const [deletedMs, names] of removals) this.#removals.set(deletedMs, names)
     this.#lastMs = lastMs
-  }
-
-  clear(): void {
-    this.#removals.clear()
-    this.#jumps = []
-    this.#lastMs = 0
   }
 
   assertInvariants(tree: NamespaceTree): void {

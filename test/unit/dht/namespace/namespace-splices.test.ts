@@ -275,13 +275,14 @@ describe('an append that merges blocks', () => {
 })
 
 describe('the stored format', () => {
-  it('stays at version 4, which release 0.2.0 reads, until a file needs version 5', () => {
+  it('is written as version 5, and read from version 4 too', () => {
     const files = new Files()
     files.put('/f', ['1\n'])
-    files.append('/f', '2')
-    expect(files.namespace.snapshot()[0]).toMatchObject({ version: 4 })
-    files.append('/f', '\n', 0, 'line')
-    expect(files.namespace.snapshot()[0]).toMatchObject({ version: 5 })
+    const [first, ...rest] = files.namespace.snapshot()
+    expect(first).toMatchObject({ version: 5 })
+    const namespace = new Namespace({ slotCount: 16 })
+    namespace.restore([{ version: 4, timeMs: files.timeMs, term: 1 }, ...rest])
+    expect(namespace.blocksOf('/f')).toEqual(files.namespace.blocksOf('/f'))
   })
 
   it('can be restored from a version 5 fixture', () => {

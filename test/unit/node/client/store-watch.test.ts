@@ -2,10 +2,11 @@ import { setImmediate } from 'node:timers/promises'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/index.ts'
 import { namespaceWatch } from '../../../../src/dht/client.ts'
+import { Namespace } from '../../../../src/dht/index.ts'
 import { MeshStore } from '../../../../src/node/client/mesh-store.ts'
 import { meshVersions } from '../../../../src/node/client/mesh-versions.ts'
 import { createLocal } from '../../../../src/node/local/create-local.ts'
-import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
+import { DhtMesh, SLOTS } from '../../../support/dht/dht-mesh.ts'
 
 afterEach(() => void vi.useRealTimers())
 
@@ -109,7 +110,9 @@ describe('a watch of the mesh', () => {
       changed: 1,
     })
     expect(await isPending(waiting)).toBe(true)
-    mesh.namespace.restore(mesh.namespace.snapshot())
+    const snapshot = mesh.namespace.snapshot()
+    mesh.namespace = new Namespace({ slotCount: SLOTS })
+    mesh.namespace.restore(snapshot)
     for (const listener of mesh.listeners) listener()
     expect(await isPending(waiting)).toBe(false)
   })
