@@ -39,6 +39,7 @@ import { survival } from './failures/survival.ts'
 import { tables, tablesFirstRun, tablesSurvival, type TablesOptions } from './sql/tables.ts'
 import type { ThroughputOptions } from './throughput/against-release.ts'
 import { appends } from './throughput/appends.ts'
+import { saveCommits, saveRoundTrips } from './throughput/save-commits.ts'
 import { saves } from './throughput/saves.ts'
 import { smallFiles, smallFilesGrowth } from './throughput/small-files.ts'
 import { smallTables } from './throughput/small-tables.ts'
@@ -88,6 +89,8 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   records,
   restore,
   'row-change': rowChange,
+  'save-commits': saveCommits,
+  'save-round-trips': saveRoundTrips,
   saves,
   scale,
   'three-peers': threePeers,
