@@ -377,16 +377,6 @@ export const DETACHED_DRIVER = {
   orphanMs: 600_000,
 } as const
 
-/** A client's failover to another peer. */
-export const FAILOVER = {
-  /** Attempts at a request whose peer is lost, each through the currently attached peer. */
-  triesMax: 6,
-  /** The first delay of the exponential backoff between them. */
-  retryMs: 150,
-  /** The maximum backoff. */
-  retryMaxMs: 5_000,
-} as const
-
 /** Requests about detached jobs. */
 export const DETACHED_CLIENT = {
   /** How long the answer may take beyond the time that the peer was asked to wait. */

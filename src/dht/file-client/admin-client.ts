@@ -1,5 +1,5 @@
 import { invariant, type AbortOptions } from '../../base/index.ts'
-import type { FileRequests } from './file-requests.ts'
+import type { FileRequests, ReadOptions } from './file-requests.ts'
 import {
   namespaceExpunge,
   namespaceOpenWrites,
@@ -17,14 +17,19 @@ import {
   type QuotaStatus,
   type SnapshotStatus,
 } from '../messages/admin-messages.ts'
+import {
+  meshBlockHealth,
+  replicationStatus,
+  type MeshHealth,
+  type ReplicationHealth,
+} from '../messages/block-messages.ts'
+import { fileCheck, fileVerify, type CheckedFile, type VerifiedBlock } from '../messages/file-messages.ts'
 
-/** The options of calls that read metadata. */
-interface QueryOptions extends AbortOptions {
-  /** `stale` reads the attached peer's local metadata, and works without a leader. @default 'linearizable' */
-  consistency?: 'linearizable' | 'stale'
-}
+/** Blocks verified by one request, and how long that may take: each of them may be 2 GiB on a slow disk. */
+const VERIFY_PAGE = 4
+const VERIFY_TIMEOUT_MS = 600_000
 
-/** The operations on the trash, quotas, snapshots, replication factors and attributes. */
+/** The operations on the trash, quotas, snapshots, replication factors and attributes, and the checks of replicas. */
 export class AdminClient {
   readonly #requests: FileRequests
 
@@ -41,7 +46,7 @@ export class AdminClient {
    * const entries = await mesh.fs.trash()
    * entries.some(entry => entry.path === '/trashed.txt') // → true
    */
-  async trash(options: QueryOptions = {}): Promise<TrashEntry[]> {
+  async trash(options: ReadOptions = {}): Promise<TrashEntry[]> {
     const { signal, ...head } = options
     const all: TrashEntry[] = []
     for (;;) {
@@ -108,7 +113,7 @@ export class AdminClient {
    * const { names } = await mesh.fs.quota('/quota')
    * names.used // → 2
    */
-  async quota(path: string, options: QueryOptions = {}): Promise<QuotaStatus> {
+  async quota(path: string, options: ReadOptions = {}): Promise<QuotaStatus> {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceQuota, { path, ...head }, signal)
   }
@@ -183,7 +188,7 @@ export class AdminClient {
    * const [{ path }] = await mesh.fs.snapshots('/snapshots')
    * path // → '/snapshots/.snapshot/monday'
    */
-  async snapshots(directory: string, options: QueryOptions = {}): Promise<SnapshotStatus[]> {
+  async snapshots(directory: string, options: ReadOptions = {}): Promise<SnapshotStatus[]> {
     const { signal, ...head } = options
     return (await this.#requests.ask(namespaceSnapshots, { path: directory, ...head }, signal)).snapshots
   }
@@ -268,7 +273,7 @@ export class AdminClient {
   /** Lists the unfinished writes and appends at or below a path. */
   async openWrites(
     path: string,
-    options: QueryOptions & {
+    options: ReadOptions & {
       /** Returns only the resumable write with this token, including its blocks. */
       token?: string
     } = {},
@@ -287,6 +292,102 @@ export class AdminClient {
       startAt += head.token === undefined ? writes.length : (writes[0]?.blocks.length ?? 0)
       if (!more || writes.length === 0) return all
     }
+  }
+
+  /**
+   * Returns the replication health of all files, as the attached peer sees it.
+   * @example
+   * const { missing } = await mesh.fs.health()
+   * missing // → 0
+   */
+  async health(
+    options: AbortOptions & {
+      /** The maximum length of `worst`, up to 1,000. @default 100 */
+      worstMax?: number
+    } = {},
+  ): Promise<ReplicationHealth> {
+    const { signal, ...head } = options
+    return this.#requests.ask(replicationStatus, head, signal)
+  }
+
+  /**
+   * Yields the replication state of each file at or below a path, sorted by name. Unlike `verify`, it reads no data.
+   * @example
+   * await mesh.fs.put('/fsck.txt', 'one')
+   * const [file] = await Array.fromAsync(mesh.fs.fsck('/fsck.txt'))
+   * file.missing // → 0
+   */
+  async *fsck(
+    path: string,
+    options: ReadOptions & {
+      /** Also lists each file's blocks and their holders. @default false */
+      blocks?: boolean
+    } = {},
+  ): AsyncGenerator<CheckedFile, void> {
+    const { signal, ...head } = options
+    let startAfter: { startAfter: string } | undefined
+    for (;;) {
+      const { files, more, next } = await this.#requests.ask(
+        fileCheck,
+        { path, ...head, ...startAfter },
+        signal,
+      )
+      for (const file of files) {
+        if (head.blocks === true) await this.#allBlocks(file, head, signal)
+        yield file
+      }
+      if (!more || next === undefined) return
+      startAfter = { startAfter: next }
+    }
+  }
+
+  /**
+   * Fetches the remaining pages of a large file's blocks. The list may stay partial if the file is replaced meanwhile.
+   */
+  async #allBlocks(
+    { path, partitions: blockCount, blocks = [] }: CheckedFile,
+    head: Omit<ReadOptions, 'signal'>,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    while (blocks.length < blockCount) {
+      const request = { path, ...head, blocks: true, startBlock: blocks.length }
+      const { files } = await this.#requests.ask(fileCheck, request, signal)
+      const next = files[0]?.blocks ?? []
+      if (next.length === 0) return
+      blocks.push(...next)
+    }
+  }
+
+  /**
+   * Makes all holders check their replicas of a file against its checksums, and repair bad ones. Yields each partition.
+   * @example
+   * await mesh.fs.put('/verify.txt', 'one', { replication: 1 })
+   * const [block] = await Array.fromAsync(mesh.fs.verify('/verify.txt'))
+   * block.replicas.map(replica => replica.found) // → [ 'good' ]
+   */
+  async *verify(path: string, options: ReadOptions = {}): AsyncGenerator<VerifiedBlock, void> {
+    const { signal, ...head } = options
+    for (let startAt = 0; ;) {
+      const { blocks, more } = await this.#requests.ask(
+        fileVerify,
+        { path, ...head, startAt, limit: VERIFY_PAGE },
+        signal,
+        VERIFY_TIMEOUT_MS,
+      )
+      yield* blocks
+      if (!more || blocks.length === 0) return
+      startAt += blocks.length
+    }
+  }
+
+  /**
+   * Returns the state of each live peer's block store: disk space, bad replicas and the block scanner's progress.
+   * @example
+   * const { peers } = await mesh.fs.blockHealth()
+   * peers.some(peer => (peer.health?.freeBytes ?? 0) > 0) // → true
+   */
+  async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
+    return this.#requests.ask(meshBlockHealth, {}, options.signal)
   }
 }
 

@@ -1,31 +1,26 @@
 import { RepeatableContent, type FileContent } from './file-content.ts'
 import {
   bodyOf,
+  inParallel,
   invalidOption,
   invariant,
+  Retries,
   WholeBody,
   type AbortOptions,
   type FileId,
   type Reply,
-  inParallel,
 } from '../../base/index.ts'
 import { firstLines, lastLines } from './file-lines.ts'
 import {
   FileRequests,
+  retryIfReplaced,
   type FileClientOptions,
   type FileClientPort,
-  retryIfReplaced,
+  type ReadOptions,
 } from './file-requests.ts'
-import {
-  meshBlockHealth,
-  replicationStatus,
-  type MeshHealth,
-  type ReplicationHealth,
-} from '../messages/block-messages.ts'
 import {
   fileAppend,
   fileAppendOnce,
-  fileCheck,
   fileConcat,
   fileGet,
   fileLocate,
@@ -34,16 +29,13 @@ import {
   filePutMany,
   filePutOnce,
   fileTruncate,
-  fileVerify,
   LOCATE_SMALL_MAX,
   type AppendReply,
-  type CheckedFile,
   type GetReply,
   type LocatedBlock,
   type PutOutcome,
   type PutReply,
   type SpliceReply,
-  type VerifiedBlock,
 } from '../messages/file-messages.ts'
 import { PAGE_MAX, type AsOf } from '../messages/message-fields.ts'
 import {
@@ -58,20 +50,14 @@ import {
   type Usage,
 } from '../messages/namespace-messages.ts'
 import type { FileFormat } from '../namespace-types.ts'
-import { writeOnce } from './write-once.ts'
+import { writeOnce, writeRetries } from './write-once.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { AdminClient } from './admin-client.ts'
 
-export { RepeatableContent, retryIfReplaced }
+export { AdminClient, RepeatableContent, retryIfReplaced, writeRetries, type ReadOptions }
 
 /** Requests of one `locateSmall` in flight, so that the peer and the client work at the same time. */
 const LOCATES_AT_ONCE = 4
-
-/** The options of all calls that read files or metadata. */
-export interface ReadOptions extends AbortOptions {
-  /** `stale` reads the attached peer's local metadata, and works without a leader. @default 'linearizable' */
-  consistency?: 'linearizable' | 'stale'
-}
 
 /** The options of `fs.put`. */
 export interface ClientPutOptions extends AbortOptions {
@@ -120,17 +106,16 @@ export interface Located {
   partitions: LocatedBlock[]
 }
 
-/** Partitions verified by one request, and how long that may take: each of them may be 2 GiB on a slow disk. */
-const VERIFY_PAGE = 4
-const VERIFY_TIMEOUT_MS = 600_000
-/** `truncate` copies a partition, and `concat` reads the last one of each CSV file. */
+/** `truncate` copies a block, and `concat` reads the last one of each CSV file. */
 const SPLICE_TIMEOUT_MS = 600_000
 
-function formatOf(path: string): FileFormat | undefined {
-  return /\.[ct]sv$/i.test(path) ? 'csv' : undefined
+/** The fields of a request to write a file. Its name decides the default format. */
+function putRequest(path: string, { signal: _signal, ...head }: ClientPutOptions) {
+  const format = head.format ?? (/\.[ct]sv$/i.test(path) ? 'csv' : undefined)
+  return { path, ...head, ...(format !== undefined && { format }) }
 }
 
-/** The operations on files and directories that do not involve the local disk. */
+/** The operations on the content and the names of files that do not involve the local disk. */
 export class FileClient extends AdminClient {
   readonly #requests: FileRequests
 
@@ -150,15 +135,39 @@ export class FileClient extends AdminClient {
    * bytes // → 8
    */
   async put(path: string, content: FileContent, options: ClientPutOptions = {}): Promise<PutReply> {
-    const { signal, ...head } = options
-    const format = head.format ?? formatOf(path)
-    const request = { path, ...head, ...(format !== undefined && { format }) }
+    return await this.#put(path, content, options)
+  }
+
+  /**
+   * Like `put`, for a caller that overwrites, or that recognizes its own file after ALREADY_EXISTS. The write then goes on
+   * through an election, for as long as `retries` allows. Static, so that it is not part of `mesh.fs`.
+   * @internal
+   */
+  static async putIdempotent(
+    client: FileClient,
+    path: string,
+    content: FileContent,
+    options: ClientPutOptions,
+    retries: Retries,
+  ): Promise<PutReply> {
+    return await client.#put(path, content, options, retries)
+  }
+
+  async #put(
+    path: string,
+    content: FileContent,
+    options: ClientPutOptions,
+    idempotentRetries?: Retries,
+  ): Promise<PutReply> {
+    const { signal } = options
+    const request = putRequest(path, options)
     return await writeOnce(this.#requests, {
       path,
       content,
       signal,
       isAppend: false,
-      isResumable: head.token !== undefined || head.from !== undefined,
+      isResumable: options.token !== undefined || options.from !== undefined,
+      idempotentRetries,
       send: (body, attempt) => {
         const sized = { ...request, ...(body instanceof WholeBody && { small: true }) }
         return attempt === undefined
@@ -175,10 +184,7 @@ export class FileClient extends AdminClient {
     files: readonly { path: string; content: Uint8Array; options: ClientPutOptions }[],
     { signal }: AbortOptions,
   ): Promise<PutOutcome[]> {
-    const heads = files.map(({ path, content, options: { signal: _signal, ...head } }) => {
-      const format = head.format ?? formatOf(path)
-      return { path, bytes: content.length, ...head, ...(format !== undefined && { format }) }
-    })
+    const heads = files.map(file => ({ ...putRequest(file.path, file.options), bytes: file.content.length }))
     const body = bodyOf(Buffer.concat(files.map(({ content }) => content)))
     return (await client.#requests.send(filePutMany, { files: heads }, body, signal)).files
   }
@@ -262,7 +268,7 @@ export class FileClient extends AdminClient {
     const { signal, ...request } = options
     let opened: GetReply | undefined
     let at = 0
-    const retries = this.#requests.retries(signal)
+    const retries = new Retries({ signal })
     for (;;) {
       const range: typeof request = opened === undefined ? request : { ...request, start: opened.start + at }
       if (opened !== undefined) range.end = opened.start + opened.bytes
@@ -474,22 +480,6 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Returns the replication health of all files, as the attached peer sees it.
-   * @example
-   * const { missing } = await mesh.fs.health()
-   * missing // → 0
-   */
-  async health(
-    options: AbortOptions & {
-      /** The maximum length of `worst`, up to 1,000. @default 100 */
-      worstMax?: number
-    } = {},
-  ): Promise<ReplicationHealth> {
-    const { signal, ...head } = options
-    return this.#requests.ask(replicationStatus, head, signal)
-  }
-
-  /**
    * Returns the partitions of a file, and the peers that store them.
    * @example
    * await mesh.fs.put('/locate.txt', 'one', { replication: 1 })
@@ -498,19 +488,19 @@ export class FileClient extends AdminClient {
    */
   async locate(path: string, options: ReadOptions = {}): Promise<Located> {
     const { signal, ...head } = options
-    const partitions: LocatedBlock[] = []
+    const blocks: LocatedBlock[] = []
     for (let fileId: FileId | undefined; ;) {
-      // Pages overlap by one partition, which shows whether the file's blocks have changed in between.
-      const last = partitions.pop()
-      const page = await this.#requests.ask(fileLocate, { path, ...head, startAt: partitions.length }, signal)
+      // Pages overlap by one block, which shows whether the file's blocks have changed in between.
+      const last = blocks.pop()
+      const page = await this.#requests.ask(fileLocate, { path, ...head, startAt: blocks.length }, signal)
       if (last !== undefined && (page.fileId !== fileId || page.places[0]?.blockId !== last.blockId)) {
-        partitions.length = 0
+        blocks.length = 0
         continue
       }
       fileId = page.fileId
-      partitions.push(...page.places)
+      blocks.push(...page.places)
       if (!page.more || page.places.length <= 1) {
-        return { fileId: page.fileId, sizeBytes: page.sizeBytes, format: page.format, partitions }
+        return { fileId: page.fileId, sizeBytes: page.sizeBytes, format: page.format, partitions: blocks }
       }
     }
   }
@@ -549,85 +539,5 @@ export class FileClient extends AdminClient {
     options: SmallFileOptions = {},
   ): AsyncGenerator<SmallFile | undefined, void> {
     return readSmallFiles(client.#requests, paths, options)
-  }
-
-  /**
-   * Yields the replication state of each file at or below a path, sorted by name. Unlike `verify`, it reads no data.
-   * @example
-   * await mesh.fs.put('/fsck.txt', 'one')
-   * const [file] = await Array.fromAsync(mesh.fs.fsck('/fsck.txt'))
-   * file.missing // → 0
-   */
-  async *fsck(
-    path: string,
-    options: ReadOptions & {
-      /** Also lists each file's blocks and their holders. @default false */
-      blocks?: boolean
-    } = {},
-  ): AsyncGenerator<CheckedFile, void> {
-    const { signal, ...head } = options
-    let startAfter: { startAfter: string } | undefined
-    for (;;) {
-      const { files, more, next } = await this.#requests.ask(
-        fileCheck,
-        { path, ...head, ...startAfter },
-        signal,
-      )
-      for (const file of files) {
-        if (head.blocks === true) await this.#allBlocks(file, head, signal)
-        yield file
-      }
-      if (!more || next === undefined) return
-      startAfter = { startAfter: next }
-    }
-  }
-
-  /**
-   * Fetches the remaining pages of a large file's blocks. The list may stay partial if the file is replaced meanwhile.
-   */
-  async #allBlocks(
-    { path, partitions, blocks = [] }: CheckedFile,
-    head: Omit<ReadOptions, 'signal'>,
-    signal: AbortSignal | undefined,
-  ): Promise<void> {
-    while (blocks.length < partitions) {
-      const request = { path, ...head, blocks: true, startBlock: blocks.length }
-      const { files } = await this.#requests.ask(fileCheck, request, signal)
-      const next = files[0]?.blocks ?? []
-      if (next.length === 0) return
-      blocks.push(...next)
-    }
-  }
-
-  /**
-   * Makes all holders check their replicas of a file against its checksums, and repair bad ones. Yields each partition.
-   * @example
-   * await mesh.fs.put('/verify.txt', 'one', { replication: 1 })
-   * const [block] = await Array.fromAsync(mesh.fs.verify('/verify.txt'))
-   * block.replicas.map(replica => replica.found) // → [ 'good' ]
-   */
-  async *verify(path: string, options: ReadOptions = {}): AsyncGenerator<VerifiedBlock, void> {
-    const { signal, ...head } = options
-    for (let startAt = 0; ;) {
-      const { blocks, more } = await this.#requests.ask(
-        fileVerify,
-        { path, ...head, startAt, limit: VERIFY_PAGE },
-        signal,
-        VERIFY_TIMEOUT_MS,
-      )
-      yield* blocks
-      if (!more || blocks.length === 0) return
-      startAt += blocks.length
-    }
-  }
-
-  /**
-   * Returns the state of each live peer's block store: disk space, bad replicas and the block scanner's progress.
-   * @example
-   * const { peers } = await mesh.fs.blockHealth()
-   * peers.some(peer => (peer.health?.freeBytes ?? 0) > 0) // → true
-   */
-  async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
-    return this.#requests.ask(meshBlockHealth, {}, options.signal)
   }
 }

@@ -38,7 +38,7 @@ export function isRepeatable(content: FileContent): boolean {
   )
 }
 
-/** @throws VALUE_REFUSED at the first piece that is neither text nor bytes */
+/** @throws VALUE_REFUSED at the first chunk that is neither text nor bytes */
 export async function* contentBytes(path: string, content: FileContent): AsyncGenerator<Uint8Array, void> {
   if (typeof content === 'string' || content instanceof Uint8Array) {
     yield bytesOf(path, content)
@@ -49,13 +49,13 @@ export async function* contentBytes(path: string, content: FileContent): AsyncGe
     content !== null &&
     (Symbol.asyncIterator in content || Symbol.iterator in content)
   if (!isSource) throw refused(path, content)
-  for await (const piece of content) yield bytesOf(path, piece)
+  for await (const chunk of content) yield bytesOf(path, chunk)
 }
 
-function bytesOf(path: string, piece: unknown): Uint8Array {
-  if (piece instanceof Uint8Array) return piece
-  if (typeof piece === 'string') return Buffer.from(piece)
-  throw refused(path, piece)
+function bytesOf(path: string, chunk: unknown): Uint8Array {
+  if (chunk instanceof Uint8Array) return chunk
+  if (typeof chunk === 'string') return Buffer.from(chunk)
+  throw refused(path, chunk)
 }
 
 function refused(path: string, value: unknown): ShoalError<'VALUE_REFUSED'> {

@@ -1,11 +1,10 @@
 import {
-  Backoff,
   hasCode,
   hexDigits,
-  slowdown,
   systemRandom,
+  withFailover,
+  type AbortOptions,
   type CallOptions,
-  type ErrorCode,
   type MessageType,
   type Random,
   type Reply,
@@ -23,52 +22,33 @@ export interface FileClientPort {
 }
 
 export interface FileClientOptions {
-  /** Identifies this client's mutations, so that retries are deduplicated. @default random */
-  clientId?: string
-  /** Marks all mutations, so that the log can fence this client. It is also the prefix of the `clientId`. */
+  /** Marks all mutations, so that the log can fence this client. It is also the prefix of the client's id. */
   writer?: string | undefined
   /** @default systemRandom */
   random?: Random
-  /** Timeout for a reply to begin. Longer than a leader election. @default 30_000 */
-  timeoutMs?: number
-  /** Longest `put`; its answer comes after the last byte. @default 86_400_000 */
-  putTimeoutMs?: number
-  /** How many times a request or read fails over to another peer. @default 5 */
-  retriesMax?: number
 }
 
-/** Errors after which another peer may succeed. An unrequested CANCELLED means that the peer is shutting down. */
-const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED']
-/** Before the first retry; doubled each time, so that five take about 2 s: time to find another peer. */
-const RETRY_MS = 80
-const RETRY_MS_MAX = 5_000
-const DAY_MS = 86_400_000
-
-/** The retry budget of one operation. */
-export interface Retries {
-  /** Waits before the next retry, or rethrows if the error is not retryable or the retries are used up. */
-  after(error: unknown): Promise<void>
-  /** The operation has made progress. */
-  reset(): void
+/** The options of all calls that read files or metadata. */
+export interface ReadOptions extends AbortOptions {
+  /** `stale` reads the attached peer's local metadata, and works without a leader. @default 'linearizable' */
+  consistency?: 'linearizable' | 'stale'
 }
+
+/** The timeout for a reply to begin. It is longer than a leader election. */
+const REPLY_TIMEOUT_MS = 30_000
+/** A write may take a day, because its reply comes after the last byte. */
+const WRITE_TIMEOUT_MS = 86_400_000
 
 /** Sends a client's requests and retries them when a peer dies. Mutations are numbered for deduplication. */
 export class FileRequests {
   readonly #port: FileClientPort
   readonly sessions: ClientSessions
   readonly #writer: { writer?: string }
-  readonly #timeoutMs: number
-  readonly #putTimeoutMs: number
-  readonly #retriesMax: number
 
-  constructor(port: FileClientPort, options: FileClientOptions) {
-    const { random = systemRandom, timeoutMs = 30_000, putTimeoutMs = DAY_MS, retriesMax = 5 } = options
+  constructor(port: FileClientPort, { writer, random = systemRandom }: FileClientOptions) {
     this.#port = port
-    this.sessions = new ClientSessions((options.writer ?? '') + (options.clientId ?? hexDigits(random, 4)))
-    this.#writer = options.writer === undefined ? {} : { writer: options.writer }
-    this.#timeoutMs = timeoutMs
-    this.#putTimeoutMs = putTimeoutMs
-    this.#retriesMax = retriesMax
+    this.sessions = new ClientSessions((writer ?? '') + hexDigits(random, 4))
+    this.#writer = writer === undefined ? {} : { writer }
   }
 
   /** Sends a mutation with retries. It takes effect once. */
@@ -87,16 +67,9 @@ export class FileRequests {
     type: MessageType<Request, ReplyHead>,
     head: Request,
     signal: AbortSignal | undefined,
-    timeoutMs = this.#timeoutMs,
+    timeoutMs = REPLY_TIMEOUT_MS,
   ): Promise<ReplyHead> {
-    const retries = this.retries(signal)
-    for (;;) {
-      try {
-        return (await this.#port.call(type, head, { timeoutMs, signal })).head
-      } catch (error) {
-        await retries.after(error)
-      }
-    }
+    return (await withFailover(() => this.#port.call(type, head, { timeoutMs, signal }), { signal })).head
   }
 
   /** Sends a request with a body, without retries. */
@@ -106,41 +79,17 @@ export class FileRequests {
     body: AsyncIterable<Uint8Array>,
     signal: AbortSignal | undefined,
   ): Promise<ReplyHead> {
-    return (
-      await this.#port.call(
-        type,
-        { ...head, ...this.#writer },
-        { body, timeoutMs: this.#putTimeoutMs, signal },
-      )
-    ).head
+    const options = { body, timeoutMs: WRITE_TIMEOUT_MS, signal }
+    return (await this.#port.call(type, { ...head, ...this.#writer }, options)).head
   }
 
-  /** Opens a streamed reply, without retries. The caller resumes with `retries`. */
+  /** Opens a streamed reply, without retries. The caller resumes it. */
   async open<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
     head: Request,
     signal: AbortSignal | undefined,
   ): Promise<Reply<ReplyHead>> {
-    return this.#port.call(type, head, { timeoutMs: this.#timeoutMs, signal })
-  }
-
-  /** @param alsoOn Retryable errors besides the loss of the peer. */
-  retries(signal: AbortSignal | undefined, alsoOn: readonly ErrorCode[] = []): Retries {
-    let backoff: Backoff | undefined
-    let retries = 0
-    return {
-      after: async error => {
-        signal?.throwIfAborted()
-        if (![...PEER_GONE, ...alsoOn].some(code => hasCode(error, code)) || retries++ === this.#retriesMax)
-          throw error
-        backoff ??= new Backoff({ minMs: RETRY_MS * slowdown(), maxMs: RETRY_MS_MAX })
-        await backoff.wait({ signal })
-      },
-      reset() {
-        backoff = undefined
-        retries = 0
-      },
-    }
+    return this.#port.call(type, head, { timeoutMs: REPLY_TIMEOUT_MS, signal })
   }
 }
 

@@ -1,4 +1,4 @@
-import { collect, ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
+import { collect, ShoalError, withFailover, type AbortOptions, type FileId } from '../../base/index.ts'
 import { SMALL_READS } from '../config.ts'
 import { fileGetSmall } from '../messages/small-read-messages.ts'
 import type { FileRequests } from './file-requests.ts'
@@ -22,7 +22,8 @@ export async function* readSmallFiles(
   options: SmallFileOptions,
 ): AsyncGenerator<SmallFile | undefined, void> {
   for (let at = 0; at < paths.length;) {
-    const files = await readSome(requests, paths.slice(at, at + SMALL_READS.files), options)
+    const some = paths.slice(at, at + SMALL_READS.files)
+    const files = await withFailover(() => readSome(requests, some, options), options)
     yield* files
     at += files.length
   }
@@ -34,20 +35,13 @@ async function readSome(
   paths: string[],
   { signal, ...request }: SmallFileOptions,
 ): Promise<(SmallFile | undefined)[]> {
-  const retries = requests.retries(signal)
-  for (;;) {
-    try {
-      const { head, body } = await requests.open(fileGetSmall, { paths, ...request }, signal)
-      const all = await collect(body, SMALL_READS.bytes)
-      let at = 0
-      const files = head.files.map(file =>
-        file === null ? undefined : { fileId: file.fileId, bytes: all.subarray(at, (at += file.bytes)) },
-      )
-      if (at === all.length && files.length <= paths.length) return files
-      const reason = `it has ${all.length} bytes for ${paths.length} paths, and names ${at} in ${files.length} files`
-      throw new ShoalError('BAD_MESSAGE', { type: fileGetSmall.name, reason })
-    } catch (error) {
-      await retries.after(error)
-    }
-  }
+  const { head, body } = await requests.open(fileGetSmall, { paths, ...request }, signal)
+  const all = await collect(body, SMALL_READS.bytes)
+  let at = 0
+  const files = head.files.map(file =>
+    file === null ? undefined : { fileId: file.fileId, bytes: all.subarray(at, (at += file.bytes)) },
+  )
+  if (at === all.length && files.length <= paths.length) return files
+  const reason = `it has ${all.length} bytes for ${paths.length} paths, and names ${at} in ${files.length} files`
+  throw new ShoalError('BAD_MESSAGE', { type: fileGetSmall.name, reason })
 }

@@ -1,5 +1,13 @@
 import { randomUUID } from 'node:crypto'
-import { hasCode, ShoalError, WholeBody, withDeadline, type ErrorCode } from '../../base/index.ts'
+import {
+  hasCode,
+  Retries,
+  ShoalError,
+  WholeBody,
+  withDeadline,
+  type ErrorCode,
+  type RetryOptions,
+} from '../../base/index.ts'
 import { NAMESPACE_DEFAULTS } from '../config.ts'
 import { fileSettle, type PutReply, type WriteAttempt } from '../messages/file-messages.ts'
 import { contentBytes, isRepeatable, type FileContent } from './file-content.ts'
@@ -13,6 +21,8 @@ export interface Write<Result> {
   /** Its caller resumes it by a token instead. */
   isResumable?: boolean
   signal: AbortSignal | undefined
+  /** Given for a write that may take effect twice. It is repeated even if a failed attempt cannot be settled. */
+  idempotentRetries?: Retries | undefined
   /** Sends one request. Without `attempt` it cannot be settled. */
   send(body: AsyncIterable<Uint8Array>, attempt?: WriteAttempt): Promise<Result>
   /** Builds the result of an attempt that committed, but whose reply was lost. */
@@ -20,17 +30,29 @@ export interface Write<Result> {
 }
 
 /** Besides the loss of the peer, these errors end an attempt and not the write. */
-const TRANSIENT: readonly ErrorCode[] = ['NO_QUORUM', 'UNKNOWN_OUTCOME', 'LEASE_LOST']
+const TRANSIENT: readonly ErrorCode[] = [
+  'NO_QUORUM',
+  'NOT_LEADER',
+  'UNKNOWN_OUTCOME',
+  'TIMEOUT',
+  'LEASE_LOST',
+  'UNDER_REPLICATED',
+]
 /** An attempt has waited for a leader already. This is enough if the client has since moved to a peer that has one. */
 const LEADERLESS_MS = 2_000
+
+/** The retry policy of all writes of a client: puts, appends, copies and uploads. Only their budgets differ. */
+export function writeRetries(options: Omit<RetryOptions, 'alsoRetryOn'>): Retries {
+  return new Retries({ ...options, alsoRetryOn: TRANSIENT })
+}
 
 /**
  * Performs a put or an append exactly once. A failed attempt is settled in the log: either it has committed, or it never
  * will, and only then are the bytes sent again. A stream gets one attempt.
  */
 export async function writeOnce<Result>(requests: FileRequests, write: Write<Result>): Promise<Result> {
-  const { path, isAppend, signal } = write
-  const retries = requests.retries(signal, TRANSIENT)
+  const { path, isAppend, signal, idempotentRetries } = write
+  const retries = idempotentRetries ?? writeRetries({ signal })
   const token = randomUUID()
   let { content } = write
   /** A small put takes no lease, and is fenced if it is too slow. Its repetition is streamed, which takes one. */
@@ -59,6 +81,7 @@ export async function writeOnce<Result>(requests: FileRequests, write: Write<Res
         .catch(() => undefined)
       if (settled?.file !== undefined) return write.recover(settled.file, sentBytes)
       signal?.throwIfAborted()
+      if (idempotentRetries !== undefined) continue
       // While this machine slept, the mesh may have forgotten the session, and with it the commit.
       if (settled === undefined || Date.now() - readAtMs > NAMESPACE_DEFAULTS.sessionIdleMs / 2) throw error
     }

@@ -1,8 +1,5 @@
-import { hasCode, ShoalError } from '../../base/index.ts'
+import { isPeerGone, ShoalError } from '../../base/index.ts'
 import type { MeshAccess } from './mesh-access.ts'
-
-/** The errors that calls get once the connection is closed. */
-const DISCONNECT_CODES = ['UNREACHABLE', 'CONNECTION_LOST', 'CANCELLED'] as const
 
 /**
  * Wraps the access of a `Mesh`, so that calls after `close()` fail with a clear error instead of "peer unreachable".
@@ -18,18 +15,14 @@ export class ClosableAccess {
       try {
         return await call()
       } catch (error) {
-        throw this.#isClosed && DISCONNECT_CODES.some(code => hasCode(error, code)) ? closedTooEarly() : error
+        throw this.#isClosed && isPeerGone(error) ? closedTooEarly() : error
       }
     }
     this.access = {
-      writer: given.writer,
-      requester: () => given.requester(),
+      ...given,
       callLeader: (type, head, options) => open(() => given.callLeader(type, head, options)),
       callPeer: (peer, type, head, options) => open(() => given.callPeer(peer, type, head, options)),
       callAttached: (type, head, options) => open(() => given.callAttached(type, head, options)),
-      handle: (type, handler) => given.handle(type, handler),
-      onLeaderChange: listener => given.onLeaderChange(listener),
-      onReattached: listener => given.onReattached(listener),
     }
   }
 

@@ -4,6 +4,7 @@ import type { Requester } from '../../rdd/index.ts'
 /**
  * How a requester, the program that calls actions, reaches the mesh. A client goes through the peer that it is attached
  * to, and a program that embeds a peer goes through that one. `Mesh` and its parts work over both.
+ * It is a plain object, because wrappers spread it.
  */
 export interface MeshAccess {
   /** Set in a submitted program: the prefix of its ids (run-identity.ts). */

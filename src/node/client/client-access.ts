@@ -2,6 +2,7 @@ import {
   adaptiveTimeout,
   Backoff,
   bodyOf,
+  FAILOVER_BACKOFF,
   hasCode,
   raceAbort,
   ShoalError,
@@ -14,7 +15,6 @@ import {
 import { currentWriter } from '../run-identity.ts'
 import { Attachment } from './attachment.ts'
 import { dialAny } from './dial-any.ts'
-import { FAILOVER } from '../config.ts'
 import type { LeaderWaitOptions } from './leader-retry.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -131,7 +131,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
     { signal }: AbortOptions,
     ask: (peer: PeerId, signal: AbortSignal) => Promise<T>,
   ): Promise<T> => {
-    const backoff = new Backoff({ minMs: FAILOVER.retryMs, maxMs: FAILOVER.retryMaxMs })
+    const backoff = new Backoff(FAILOVER_BACKOFF)
     for (let tries = 1; ; tries++) {
       const waiting = attachment.peer()
       const peer = await (signal === undefined ? waiting : raceAbort(waiting, signal))

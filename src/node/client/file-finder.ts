@@ -1,9 +1,8 @@
 import { LRUCache } from 'lru-cache'
-import { collect, ShoalError, type AbortOptions } from '../../base/index.ts'
+import { collect, ShoalError, withFailover, type AbortOptions } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES } from '../../dht/client.ts'
 import { sizeOf, type SmallReadOptions, type StoredFile } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { withFailover } from '../access/failover.ts'
 import { findFiles, foundList } from '../messages/find-messages.ts'
 import { type SearchResult, type MeshFile, type Sample, type Search } from './file-search.ts'
 

@@ -41,16 +41,11 @@ export function withLeaderRetry(access: MeshAccess, waitOptions: LeaderWaitOptio
     }
   }
   return {
-    writer: access.writer,
-    requester: () => access.requester(),
+    ...access,
     callLeader: (type, head, options = {}) => retry(() => access.callLeader(type, head, options), options),
-    callPeer: (peer, type, head, options) => access.callPeer(peer, type, head, options),
     callAttached: (type, head, options = {}) =>
       options.body === undefined
         ? retry(() => access.callAttached(type, head, options), options)
         : access.callAttached(type, head, options),
-    handle: (type, handler) => access.handle(type, handler),
-    onLeaderChange: listener => access.onLeaderChange(listener),
-    onReattached: listener => access.onReattached(listener),
   }
 }

@@ -1,5 +1,5 @@
 import { hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
-import { asPeerId, type AbortOptions, type MessageType } from '../../base/index.ts'
+import { asPeerId, withFailover, type AbortOptions, type MessageType } from '../../base/index.ts'
 import { asOfSchema, type AsOf } from '../../dht/client.ts'
 import {
   cancelJob,
@@ -31,7 +31,6 @@ import { placedPartitions, type MeshHistory, type Placement } from '../messages/
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
 import type { LeaderWaitOptions } from './leader-retry.ts'
 import { markLagging } from './lagging-peers.ts'
-import { withFailover } from '../access/failover.ts'
 import {
   drainPeer,
   drainStatus,

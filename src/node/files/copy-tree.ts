@@ -1,8 +1,10 @@
-import { type AbortOptions, inParallel, hasCode } from '../../base/index.ts'
+import { hasCode, inParallel, type AbortOptions, type Retries } from '../../base/index.ts'
 import {
   FileClient,
   invalidPath,
+  RepeatableContent,
   SMALL_BLOCK_BYTES,
+  writeRetries,
   type ClientPutOptions,
   type FileEntry,
   type PutReply,
@@ -25,19 +27,30 @@ export interface TreeCopyOptions extends AbortOptions {
 
 /** Low, because all bytes pass through this process. */
 const COPIES_PARALLEL = 16
-/** After these errors of a batch, its files are copied through the next peer. */
-const PEER_LOST = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED'] as const
-
-type Copier = FileClient & {
-  cp: (
-    from: string,
-    to: string,
-    options: Omit<TreeCopyOptions, 'parallel' | 'onFile'> & { parents: true },
-  ) => Promise<PutReply>
-}
 
 interface Copy extends SmallUpload {
   from: FileEntry
+}
+
+/** Copies a file within the mesh. @param retries For a copy that overwrites, as in `FileClient.putIdempotent`. */
+export async function copyFile(
+  files: FileClient,
+  from: string,
+  to: string,
+  { onBytes, ...given }: ClientPutOptions & Pick<TreeCopyOptions, 'onBytes'>,
+  retries?: Retries,
+): Promise<PutReply> {
+  const { signal } = given
+  const entry = await files.stat(from, { signal })
+  const version = entry.fileId === undefined ? {} : { fileId: entry.fileId }
+  const content = new RepeatableContent(
+    () => files.get(from, { signal, ...version, end: entry.sizeBytes }),
+    onBytes,
+  )
+  const options = { ...layoutOptionsOf(entry), ...given }
+  return await (retries
+    ? FileClient.putIdempotent(files, to, content, options, retries)
+    : files.put(to, content, options))
 }
 
 /**
@@ -45,7 +58,7 @@ interface Copy extends SmallUpload {
  * @throws INVALID_PATH for a copy into itself, and as `cp` does
  */
 export async function copyTree(
-  files: Copier,
+  files: FileClient,
   from: string,
   to: string,
   options: TreeCopyOptions = {},
@@ -67,11 +80,11 @@ export async function copyTree(
     }
   }
   const alone = async (copy: Copy, stop: AbortSignal, failed?: unknown): Promise<void> => {
-    if (failed !== undefined && !PEER_LOST.some(code => hasCode(failed, code))) throw failed
+    if (failed !== undefined) await writeRetries({ signal: stop }).after(failed)
     // The lost batch may have been committed. Replacing an identical file does no harm.
     const isStored = failed !== undefined && (await isCopied(files, copy, stop))
     const how = { ...rest, ...(isStored && { overwrite: true }), signal: stop }
-    const reply = await files.cp(copy.from.path, copy.path, { ...how, parents: true })
+    const reply = await copyFile(files, copy.from.path, copy.path, { ...how, parents: true })
     onFile?.(reply)
   }
   const { onBytes, overwrite = false } = rest
@@ -99,7 +112,7 @@ export async function copyTree(
   await inParallel(large, parallel, signal, alone)
 }
 
-async function isCopied(files: Copier, { from, path }: Copy, signal: AbortSignal): Promise<boolean> {
+async function isCopied(files: FileClient, { from, path }: Copy, signal: AbortSignal): Promise<boolean> {
   try {
     const target = await checksumOf(files, path, { signal })
     return target.value === (await checksumOf(files, from.path, { signal })).value
@@ -109,8 +122,8 @@ async function isCopied(files: Copier, { from, path }: Copy, signal: AbortSignal
   }
 }
 
-/** The options that give a copy this file's format, partition size and replication. */
-export function layoutOptionsOf({ format, partitionBytes, replication }: FileEntry): ClientPutOptions {
+/** The options that give a copy this file's format, block size and replication. */
+function layoutOptionsOf({ format, partitionBytes, replication }: FileEntry): ClientPutOptions {
   return {
     ...(format !== undefined && { format }),
     ...(partitionBytes !== undefined && { partitionBytes }),

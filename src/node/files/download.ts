@@ -290,7 +290,7 @@ export function isPerFileError(error: unknown): boolean {
   return error instanceof ShoalError && PER_FILE_CODES.has(error.code)
 }
 
-export async function* counted(
+async function* counted(
   source: AsyncIterable<Uint8Array>,
   onBytes: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array, void> {

@@ -1,7 +1,7 @@
 import { textBytes, type TextDecodingOptions } from '../../base/index.ts'
 import {
+  AdminClient,
   FileClient,
-  RepeatableContent,
   type ClientPutOptions,
   type FileEntry,
   type PutReply,
@@ -9,7 +9,7 @@ import {
 } from '../../dht/client.ts'
 import { useCallerStacks } from '../../rdd/watch.ts'
 import { checksumOf, type FileChecksum } from './checksum.ts'
-import { copyTree, layoutOptionsOf, type TreeCopyOptions } from './copy-tree.ts'
+import { copyFile, copyTree, type TreeCopyOptions } from './copy-tree.ts'
 import {
   downloadFile,
   downloadTree,
@@ -115,15 +115,7 @@ export class FileSystem extends FileClient {
       onBytes?: (bytes: number) => void
     } = {},
   ): Promise<PutReply> {
-    const { onBytes, ...given } = options
-    const { signal } = given
-    const entry = await this.stat(from, { signal })
-    const version = entry.fileId === undefined ? {} : { fileId: entry.fileId }
-    const content = new RepeatableContent(
-      () => this.get(from, { signal, ...version, end: entry.sizeBytes }),
-      onBytes,
-    )
-    return await this.put(to, content, { ...layoutOptionsOf(entry), ...given })
+    return await copyFile(this, from, to, options)
   }
 
   /**
@@ -190,4 +182,4 @@ export class FileSystem extends FileClient {
   }
 }
 
-for (const { prototype } of [FileClient, FileSystem]) useCallerStacks(prototype)
+for (const { prototype } of [AdminClient, FileClient, FileSystem]) useCallerStacks(prototype)

@@ -1,5 +1,5 @@
 import { ignoring, ShoalError, inParallel } from '../../base/index.ts'
-import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient, type FileEntry } from '../../dht/client.ts'
+import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient } from '../../dht/client.ts'
 import { isPerFileError } from './download.ts'
 import { mapBlocking, readLocal, readSmallLocal } from './local-file.ts'
 import type { LocalEntry, LocalTree } from './local-tree.ts'
@@ -103,7 +103,7 @@ async function isInto(
   target: string,
   { signal, parents = false }: UploadOptions,
 ): Promise<boolean> {
-  const there = await statOr(files, target, signal)
+  const there = await files.stat(target, { signal }).catch(ignoring('NOT_FOUND'))
   if (there?.type === 'directory') return true
   if (trees.length === 1 && !target.endsWith('/')) return false
   if (there !== undefined)
@@ -123,7 +123,7 @@ async function makeRoot(
   root: string,
   { signal, parents = false }: UploadOptions,
 ): Promise<void> {
-  const there = await statOr(files, root, signal)
+  const there = await files.stat(root, { signal }).catch(ignoring('NOT_FOUND'))
   if (there?.type === 'file')
     throw new ShoalError(
       'NOT_A_DIRECTORY',
@@ -139,14 +139,6 @@ function emptyFolders(tree: LocalTree): LocalEntry[] {
     [...tree.files, ...tree.folders].map(({ relative }) => relative.replace(/\/[^/]*$/, '')),
   )
   return tree.folders.slice(1).filter(({ relative }) => !used.has(relative))
-}
-
-async function statOr(
-  files: FileClient,
-  path: string,
-  signal: AbortSignal | undefined,
-): Promise<FileEntry | undefined> {
-  return await files.stat(path, { signal }).catch(ignoring('NOT_FOUND'))
 }
 
 /** Joins paths without normalizing them. The mesh validates the names. */

@@ -1,7 +1,13 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { Backoff, hasCode, ShoalError, type ErrorCode } from '../../base/index.ts'
-import type { ClientPutOptions, FileClient, PutReply } from '../../dht/index.ts'
-import { counted, matchingBytes } from './download.ts'
+import { hasCode, ShoalError } from '../../base/index.ts'
+import {
+  FileClient,
+  RepeatableContent,
+  writeRetries,
+  type ClientPutOptions,
+  type PutReply,
+} from '../../dht/client.ts'
+import { matchingBytes } from './download.ts'
 import type { LocalSource } from './local-file.ts'
 
 /** The options of `fs.upload`. */
@@ -28,21 +34,8 @@ export interface Uploaded extends PutReply {
   unchanged?: true
 }
 
-/** Errors after which another try may succeed: the peer is gone, or the mesh has no leader at the moment. */
-const RETRYABLE: readonly ErrorCode[] = [
-  'CONNECTION_LOST',
-  'UNREACHABLE',
-  'CANCELLED',
-  'TIMEOUT',
-  'NO_QUORUM',
-  'NOT_LEADER',
-  'UNKNOWN_OUTCOME',
-  'UNDER_REPLICATED',
-]
 /** Attempts without progress. With their backoff they outlast an election. */
-const TRIES_MAX = 8
-const RETRY_MS = 150
-const RETRY_MS_MAX = 5_000
+const TRIES_MAX = 9
 /** Smaller files are sent again as a whole. */
 const RESUMABLE_BYTES_MIN = 2 ** 20
 
@@ -60,79 +53,106 @@ export async function uploadFile(
   failed?: unknown,
 ): Promise<Uploaded> {
   const { resume = false, onBytes = () => {}, onRetry, ...put } = options
-  const { openAt } = source
-  if (openAt === undefined) {
-    if (resume) throw notResumable(source.label)
-    return { path, ...(await putFrom(files, path, source.bytes, put, onBytes)) }
+  const { signal } = put
+  const { openAt, sizeBytes = 0 } = source
+  if (openAt === undefined && resume) throw notResumable(source.label)
+  const reader = new ReportingReader(onBytes)
+  /** Whether an earlier attempt, or an earlier call, may have stored blocks or the whole file. */
+  let isRepeated = resume
+  let furthestBytes = 0
+  const retries = writeRetries({
+    signal,
+    triesMax: TRIES_MAX,
+    onRetry: error => {
+      isRepeated = true
+      onRetry?.(error, furthestBytes)
+    },
+  })
+
+  const putResumable = async (open: OpenAt): Promise<Omit<Uploaded, 'path'>> => {
+    const token = resume ? tokenOf(source, path, put) : randomBytes(16).toString('hex')
+    for (;;) {
+      try {
+        const { blocks, bytes } = isRepeated ? await storedOf(files, path, token, open, signal) : NOTHING
+        if (bytes > furthestBytes) retries.reset()
+        furthestBytes = Math.max(bytes, furthestBytes)
+        const rest = { ...put, token, keep: resume, ...(blocks > 0 && { from: blocks }) }
+        const reply = await files.put(path, reader.read(open(bytes), bytes), rest)
+        return { ...reply, ...(bytes > 0 && { resumedAt: bytes }) }
+      } catch (error) {
+        await retries.after(error)
+      }
+    }
   }
-  const token = resume ? tokenOf(source, path, put) : randomBytes(16).toString('hex')
-  const isResumable = resume || (source.sizeBytes ?? 0) >= RESUMABLE_BYTES_MIN
-  let reported = 0
-  let furthest = 0
-  const backoff = new Backoff({ minMs: RETRY_MS, maxMs: RETRY_MS_MAX })
-  const report = (bytes: number, before?: boolean): void => {
-    reported += bytes
-    onBytes(bytes, before)
+
+  try {
+    if (failed !== undefined) await retries.after(failed)
+    if (openAt === undefined) return { path, ...(await files.put(path, reader.read(source.bytes, 0), put)) }
+    if (resume || sizeBytes >= RESUMABLE_BYTES_MIN) return { path, ...(await putResumable(openAt)) }
+    const content = new RepeatableContent(() => reader.read(openAt(0), 0))
+    return { path, ...(await FileClient.putIdempotent(files, path, content, put, retries)) }
+  } catch (error) {
+    signal?.throwIfAborted()
+    // An earlier attempt may have succeeded, and only its reply was lost.
+    const mayBeOwn = hasCode(error, 'ALREADY_EXISTS') && isRepeated
+    const there = mayBeOwn ? await sameContent(files, path, source, signal) : undefined
+    if (there === undefined) throw reader.failure ?? error
+    reader.skipTo(there.bytes)
+    return { path, ...there, unchanged: true }
   }
-  for (let tries = 0; ; tries++) {
-    let start = NOTHING
+}
+
+/** Reports the progress of all attempts at one upload, so that the reported bytes add up to the file's size. */
+class ReportingReader {
+  /** The source's own error in the latest attempt. The mesh's error only says that the bytes stopped. */
+  failure: unknown
+  readonly #onBytes: NonNullable<UploadOptions['onBytes']>
+  #reportedBytes = 0
+
+  constructor(onBytes: NonNullable<UploadOptions['onBytes']>) {
+    this.#onBytes = onBytes
+  }
+
+  skipTo(offset: number): void {
+    this.#onBytes(offset - this.#reportedBytes, true)
+    this.#reportedBytes = offset
+  }
+
+  /** Passes on the chunks of an attempt that begins at `offset` of the file. */
+  async *read(chunks: AsyncIterable<Uint8Array>, offset: number): AsyncGenerator<Uint8Array, void> {
+    this.failure = undefined
+    this.skipTo(offset)
     try {
-      if (tries === 0 && failed !== undefined) throw failed
-      if (isResumable && (resume || tries > 0)) start = await storedOf(files, path, token, openAt, put.signal)
-      if (start.bytes > furthest) {
-        furthest = start.bytes
-        tries = 0
-        backoff.reset()
+      for await (const chunk of chunks) {
+        this.#reportedBytes += chunk.length
+        this.#onBytes(chunk.length)
+        yield chunk
       }
-      report(start.bytes - reported, true)
-      const from = start.blocks > 0 ? { from: start.blocks } : {}
-      const resumable = isResumable ? { token, keep: resume, ...from } : {}
-      const reply = await putFrom(files, path, openAt(start.bytes), { ...put, ...resumable }, bytes =>
-        report(bytes),
-      )
-      return { path, ...reply, ...(start.bytes > 0 && { resumedAt: start.bytes }) }
     } catch (error) {
-      put.signal?.throwIfAborted()
-      // An earlier try may have succeeded, and only its answer was lost.
-      if (hasCode(error, 'ALREADY_EXISTS') && (resume || tries > 0)) {
-        const there = await sameContent(files, path, openAt, source.sizeBytes, put.signal)
-        if (there !== undefined) {
-          report(there.bytes - reported, true)
-          return { path, ...there, unchanged: true }
-        }
-      }
-      // The stored blocks may have been dropped meanwhile, or another process may continue them.
-      const isRetryable =
-        RETRYABLE.some(code => hasCode(error, code)) || (isResumable && hasCode(error, 'LEASE_LOST'))
-      if (!isRetryable || tries >= TRIES_MAX) throw error
-      onRetry?.(error, furthest)
-      await backoff.wait({ signal: put.signal })
+      this.failure = error
+      throw error
     }
   }
 }
 
-/** The blocks of an interrupted upload that the mesh has, and that match the local file. */
-interface Stored {
-  blocks: number
-  bytes: number
-}
+type OpenAt = NonNullable<LocalSource['openAt']>
 
-const NOTHING: Stored = { blocks: 0, bytes: 0 }
+const NOTHING = { blocks: 0, bytes: 0 }
 
+/** Counts the blocks of an interrupted upload that the mesh has, if they match the local file. */
 async function storedOf(
   files: FileClient,
   path: string,
   token: string,
-  openAt: NonNullable<LocalSource['openAt']>,
+  openAt: OpenAt,
   signal: AbortSignal | undefined,
-): Promise<Stored> {
+): Promise<{ blocks: number; bytes: number }> {
   const [open] = await files.openWrites(path, { token, signal })
   const blocks = (open?.blocks ?? []).toSorted((a, b) => a.index - b.index)
-  const gap = blocks.findIndex(({ index }, at) => index !== at)
-  const run = (gap === -1 ? blocks : blocks.slice(0, gap)).map(({ sizeBytes, sha256 }) => ({
-    bytes: sizeBytes,
-    sha256,
-  }))
+  // After a gap, no block's index equals its position.
+  const run = blocks
+    .filter(({ index }, at) => index === at)
+    .map(({ sizeBytes, sha256 }) => ({ bytes: sizeBytes, sha256 }))
   const bytes = run.reduce((sum, block) => sum + block.bytes, 0)
   if (bytes === 0) return NOTHING
   // All blocks must match, because a difference would shift the boundaries of the later ones.
@@ -143,36 +163,13 @@ async function storedOf(
 async function sameContent(
   files: FileClient,
   path: string,
-  openAt: NonNullable<LocalSource['openAt']>,
-  sizeBytes: number | undefined,
+  { openAt, sizeBytes }: LocalSource,
   signal: AbortSignal | undefined,
 ): Promise<PutReply | undefined> {
-  const there = await files.locate(path, { signal })
-  if (there.sizeBytes !== sizeBytes) return undefined
-  if ((await matchingBytes(openAt(0), there.partitions)) !== sizeBytes) return undefined
-  return { fileId: there.fileId, bytes: sizeBytes, partitions: there.partitions.length, index: 0 }
-}
-
-async function putFrom(
-  files: FileClient,
-  path: string,
-  source: AsyncIterable<Uint8Array>,
-  options: ClientPutOptions,
-  onBytes: (bytes: number) => void,
-): Promise<PutReply> {
-  const failure: { error?: unknown } = {}
-  const watched = async function* (): AsyncGenerator<Uint8Array, void> {
-    try {
-      yield* counted(source, onBytes)
-    } catch (error) {
-      failure.error = error
-      throw error
-    }
-  }
-  return await files.put(path, watched(), options).catch((error: unknown) => {
-    // The mesh's error only says that the bytes stopped. The source's own error says why.
-    throw failure.error ?? error
-  })
+  const { fileId, sizeBytes: bytes, partitions: blocks } = await files.locate(path, { signal })
+  if (openAt === undefined || bytes !== sizeBytes) return undefined
+  if ((await matchingBytes(openAt(0), blocks)) !== bytes) return undefined
+  return { fileId, bytes, partitions: blocks.length, index: 0 }
 }
 
 /** The resume token. It depends on the target path, the layout options, and the file's size and modification time. */

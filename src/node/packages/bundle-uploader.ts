@@ -1,6 +1,7 @@
 import { raceAbort, type AbortOptions } from '../../base/index.ts'
+import { writeRetries } from '../../dht/client.ts'
 import type { Bundle, Plan, RuntimeEnvOptions } from '../../rdd/client.ts'
-import { withFailover } from '../access/failover.ts'
+import { copyFile } from '../files/copy-tree.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import type { LocalProgress } from '../files/session-files.ts'
 import type { BundleBuilder, BundleNeeds } from './bundle-builder.ts'
@@ -73,9 +74,6 @@ export async function pinBundle(
   { signal }: AbortOptions,
 ): Promise<Bundle> {
   const path = `${directory}/${BUNDLES.pinName}`
-  await withFailover(() => fs.cp(from, path, { parents: true, overwrite: true, signal }), {
-    signal,
-    alsoRetryOn: 'UNKNOWN_OUTCOME',
-  })
+  await copyFile(fs, from, path, { parents: true, overwrite: true, signal }, writeRetries({ signal }))
   return { hash, path }
 }

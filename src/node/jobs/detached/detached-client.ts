@@ -1,5 +1,14 @@
 import { createHash } from 'node:crypto'
-import { collect, fromWire, hasCode, ShoalError, type AbortOptions, bodyOf } from '../../../base/index.ts'
+import {
+  bodyOf,
+  collect,
+  fromWire,
+  hasCode,
+  ShoalError,
+  withFailover,
+  type AbortOptions,
+} from '../../../base/index.ts'
+import { FileClient, writeRetries } from '../../../dht/client.ts'
 import {
   cancelJob,
   decodePlan,
@@ -33,9 +42,9 @@ import {
   type SubmitOptions,
 } from '../../../rdd/client.ts'
 import { DETACHED_CLIENT } from '../../config.ts'
+import { copyFile } from '../../files/copy-tree.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { withFailover } from '../../access/failover.ts'
 import { newSessionId } from '../../run-identity.ts'
 import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
@@ -99,10 +108,8 @@ export class DetachedClient implements Detacher {
     const planHash = createHash('sha256').update(bytes).digest('hex')
     await this.#files.mkdir(partsDirectory({ jobId }), { parents: true, signal })
     const path = `${detachedDirectory(jobId)}/plan`
-    await withFailover(
-      () => this.#files.put(path, bodyOf(bytes), { format: 'binary', overwrite: true, signal }),
-      { signal, triesMax, alsoRetryOn: 'UNKNOWN_OUTCOME' },
-    )
+    const put = { format: 'binary', overwrite: true, signal } as const
+    await FileClient.putIdempotent(this.#files, path, bodyOf(bytes), put, writeRetries({ signal, triesMax }))
     const sent = runtimeEnv.bundle && { bundle: runtimeEnv.bundle, packages: plan.packages ?? [] }
     const head = {
       jobId,
@@ -129,11 +136,8 @@ export class DetachedClient implements Detacher {
     const files: typeof node.files = []
     for (const file of node.files) {
       const path = `${detachedDirectory(jobId)}/table-${id}-${files.length}`
-      await withFailover(() => this.#files.cp(file.path, path, { parents: true, overwrite: true, signal }), {
-        signal,
-        triesMax,
-        alsoRetryOn: 'UNKNOWN_OUTCOME',
-      })
+      const put = { parents: true, overwrite: true, signal }
+      await copyFile(this.#files, file.path, path, put, writeRetries({ signal, triesMax }))
       const { fileId, partitions } = await this.#files.locate(path, { signal })
       files.push({ path, fileId, blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })) })
     }
@@ -179,7 +183,7 @@ export class DetachedClient implements Detacher {
     if (startsOver)
       await this.#files.mkdir(partsDirectory({ jobId, partsRun: run + 1 }), { parents: true, signal })
     const ask = () => this.#access.callLeader(resumeJob, { jobId, run, startsOver }, { signal })
-    await withFailover(ask, { signal, triesMax, alsoRetryOn: 'UNKNOWN_OUTCOME' })
+    await withFailover(ask, { signal, triesMax, alsoRetryOn: ['UNKNOWN_OUTCOME'] })
   }
 
   async #storedPlan(jobId: string, options: AbortOptions): Promise<Plan> {

@@ -1,8 +1,7 @@
 import { bodyOf, type AbortOptions } from '../../../base/index.ts'
+import { FileClient, writeRetries } from '../../../dht/client.ts'
 import { isMovable, ROWS, type ParallelizeNode, type Slice, type StoredBlock } from '../../../rdd/client.ts'
-import { withFailover } from '../../access/failover.ts'
 import { DETACHED_CLIENT } from '../../config.ts'
-import type { FileSystem } from '../../files/file-system.ts'
 
 /**
  * Stores the rows of a `parallelize` with replicas, in files whose paths begin with `prefix`.
@@ -11,7 +10,7 @@ import type { FileSystem } from '../../files/file-system.ts'
 export async function withStoredRows(
   node: ParallelizeNode,
   prefix: string,
-  files: Pick<FileSystem, 'put' | 'locate'>,
+  files: FileClient,
   { signal }: AbortOptions,
 ): Promise<ParallelizeNode> {
   const blocks: StoredBlock[] = []
@@ -24,11 +23,8 @@ export async function withStoredRows(
       overwrite: true,
       signal,
     } as const
-    await withFailover(() => files.put(path, bodyOf(...chunks), options), {
-      signal,
-      triesMax: DETACHED_CLIENT.triesMax,
-      alsoRetryOn: 'UNKNOWN_OUTCOME',
-    })
+    const retries = writeRetries({ signal, triesMax: DETACHED_CLIENT.triesMax })
+    await FileClient.putIdempotent(files, path, bodyOf(...chunks), options, retries)
     const { partitions } = await files.locate(path, { signal })
     for (const { blockId, bytes } of partitions) blocks.push({ blockId, bytes })
   }

@@ -3,6 +3,7 @@ import {
   collect,
   hasCode,
   ignoring,
+  isPeerGone,
   ShoalError,
   sleep,
   type AbortOptions,
@@ -49,17 +50,13 @@ interface Source {
   hasEnded: () => Promise<boolean>
 }
 
-/** What a reader sees while peers are lost or restart. A restarted peer may not know the run yet. */
+/** What a reader sees while other peers than its own are lost or restart. */
 const TRANSIENT: readonly ErrorCode[] = [
-  'CONNECTION_LOST',
-  'UNREACHABLE',
-  'CANCELLED',
   'TIMEOUT',
   'BUSY',
   'NO_QUORUM',
   'UNKNOWN_OUTCOME',
   'BLOCK_UNAVAILABLE',
-  'JOB_UNKNOWN',
 ]
 
 /** Yields each piece of a run's output once, in order. With `follow`, it outlasts the loss of peers. */
@@ -79,8 +76,11 @@ export async function* readRunOutput(
       if (isLast) return
       failingSinceMs = undefined
     } catch (error) {
+      // A restarted peer may not know the run yet.
       const isTransient =
-        TRANSIENT.some(code => hasCode(error, code)) && (isKnown || !hasCode(error, 'JOB_UNKNOWN'))
+        isPeerGone(error) ||
+        TRANSIENT.some(code => hasCode(error, code)) ||
+        (isKnown && hasCode(error, 'JOB_UNKNOWN'))
       failingSinceMs ??= performance.now()
       if (!follow || !isTransient || performance.now() - failingSinceMs > RUN_OUTPUT.outageMs) throw error
     }

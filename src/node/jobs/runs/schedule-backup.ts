@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
-import { collect, ignoring, invalidOption, type AbortOptions } from '../../../base/index.ts'
-import { withFailover } from '../../access/failover.ts'
+import { collect, ignoring, invalidOption, withFailover, type AbortOptions } from '../../../base/index.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import { listVariables, type Schedule } from '../../messages/run-messages.ts'

@@ -1,5 +1,5 @@
 import { basename, isAbsolute } from 'node:path'
-import { hasCode, type AbortOptions } from '../../../base/index.ts'
+import { hasCode, withFailover, type AbortOptions } from '../../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkProgram,
@@ -9,7 +9,6 @@ import {
   type ProgramFiles,
   type RuntimeEnvOptions,
 } from '../../../rdd/client.ts'
-import { withFailover } from '../../access/failover.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newRunId } from '../../run-identity.ts'
 import type { FileSystem } from '../../files/file-system.ts'

@@ -74,6 +74,14 @@ test('a write is not retried when its session may have expired', async () => {
   await expect(mesh.client('ada').append('/log', 'two\n')).rejects.toMatchObject({ code: LOST.code })
 })
 
+test('a put fails at once if its attempt cannot be settled', async () => {
+  mesh.quorum = false
+  const port = mesh.port('ada')
+  const call = vi.spyOn(port, 'call')
+  await expect(new FileClient(port).put('/f', LARGE)).rejects.toMatchObject({ code: 'NO_QUORUM' })
+  expect(call.mock.calls.map(([{ name }]) => name)).toEqual(['dht.file.put.once', 'dht.file.settle'])
+})
+
 test('a retried rename returns its original result even after 100 later changes', async () => {
   const port = mesh.port('ada')
   let calls = 0

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { seededRandom } from '../../../../src/base/index.ts'
+import { seededRandom, ShoalError } from '../../../../src/base/index.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { scanLocal } from '../../../../src/node/files/local-tree.ts'
 import { uploadTrees } from '../../../../src/node/files/upload-tree.ts'
@@ -240,6 +240,40 @@ describe('uploads', () => {
 
     await writeFile(local, Buffer.alloc(600_000, 1))
     await expect(other.upload(local, '/big.bin', options)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+  })
+
+  it.each([
+    ['a small file', 100_000],
+    ['a resumable file', 2 ** 20],
+  ])('of %s outlast an election, during which no attempt can be settled', async (_what, sizeBytes) => {
+    await using folder = await tempFolder('upload')
+    const local = join(folder.path, 'file')
+    await writeFile(local, patterned(sizeBytes))
+    let [sent, retries] = [0, 0]
+    mesh.quorum = false
+    await fs.upload(local, '/file', {
+      onBytes: step => (sent += step),
+      onRetry: () => (mesh.quorum = ++retries === 2),
+    })
+    expect([sent, retries]).toEqual([sizeBytes, 2])
+    expect((await bytesOf(fs.get('/file'))).equals(patterned(sizeBytes))).toBe(true)
+  })
+
+  it('recognize their own file if a lost attempt commits just before the next one resumes', async () => {
+    await using folder = await tempFolder('upload')
+    const local = join(folder.path, 'file')
+    await writeFile(local, patterned(2 ** 20))
+    const { ports } = mesh.peer('ada')
+    const propose = ports.propose.bind(ports)
+    const late: Parameters<typeof propose>[0][] = []
+    ports.propose = async (command, options) => {
+      if (command.type === 'begin-file') for (const commit of late.splice(0)) mesh.apply(commit)
+      if (command.type !== 'commit-file') return await propose(command, options)
+      late.push(command)
+      throw new ShoalError('CONNECTION_LOST', { peer: 'bob' })
+    }
+    const stored = await fs.upload(local, '/file', { format: 'binary', partitionBytes: 2 ** 17 })
+    expect(stored).toMatchObject({ bytes: 2 ** 20, unchanged: true })
   })
 
   it('from stdin reject the resume option, with the reason', async () => {
