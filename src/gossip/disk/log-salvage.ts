@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { ignoring, unpack, type PeerId } from '../../base/index.ts'
 import { DiskLogStore } from './disk-log-store.ts'
 import { readLife, readChecksummed, setAside } from './log-damage.ts'
-import { readableEntries, segmentFirstIndex } from './log-segment.ts'
+import { scanSegment, segmentFirstIndex } from './log-segment.ts'
 import { peerId } from '../messages.ts'
 import type { HardState, RaftEntry, Snapshot } from '../raft/raft-types.ts'
 import { readSnapshotFile, snapshotIndex } from './snapshot-file.ts'
@@ -46,13 +46,15 @@ export async function salvageLog(directory: string): Promise<SalvagedLog> {
   for (const name of names) {
     const firstIndex = segmentFirstIndex(name)
     if (firstIndex === undefined) continue
-    const found = readableEntries(await readFile(path.join(directory, name)), firstIndex)
+    const file = path.join(directory, name)
+    const bytes = await readFile(file)
+    const found = scanSegment(file, bytes, firstIndex)
     for (const entry of found.entries) {
       const expected = (entries.at(-1)?.index ?? snapshot?.index ?? 0) + 1
       if (entry.index === expected) entries.push(entry)
       else if (entry.index > expected) isDamaged = true
     }
-    if (!found.isWhole) isDamaged = true
+    if (found.end === 0 || found.end < bytes.byteLength) isDamaged = true
   }
   const life = await readLife(directory).catch(() => undefined)
   return {

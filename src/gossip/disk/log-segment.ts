@@ -86,23 +86,29 @@ function hasRecordAfter(bytes: Buffer, offset: number, index: number): boolean {
   return false
 }
 
-/** Decodes the longest valid prefix of a segment. `isWhole` is true if that is all of it. */
-export function readableEntries(
-  bytes: Buffer,
-  firstIndex: number,
-): { entries: RaftEntry[]; isWhole: boolean } {
-  const entries: RaftEntry[] = []
-  if (!bytes.subarray(0, MAGIC.byteLength).equals(MAGIC)) return { entries, isWhole: false }
-  let offset = MAGIC.byteLength
-  while (offset < bytes.byteLength) {
-    const record = recordAt(bytes, offset)
-    if (record === undefined) break
-    const entry = decodeRecord('', offset, record)
-    if (entry.index !== firstIndex + entries.length) break
-    entries.push(entry)
-    offset += record.byteLength
+interface SegmentScan {
+  entries: RaftEntry[]
+  /** Where each entry's record begins. */
+  offsets: number[]
+  /** Where the valid prefix ends; 0 if the magic is damaged. */
+  end: number
+  /** The index of an intact entry at `end` that is out of sequence. */
+  misplaced?: number
+}
+
+/** Decodes the longest valid prefix of a segment. */
+export function scanSegment(file: string, bytes: Buffer, firstIndex: number): SegmentScan {
+  const scan: SegmentScan = { entries: [], offsets: [], end: 0 }
+  if (!bytes.subarray(0, MAGIC.byteLength).equals(MAGIC)) return scan
+  scan.end = MAGIC.byteLength
+  for (let record = recordAt(bytes, scan.end); record !== undefined; record = recordAt(bytes, scan.end)) {
+    const entry = decodeRecord(file, scan.end, record)
+    if (entry.index !== firstIndex + scan.entries.length) return { ...scan, misplaced: entry.index }
+    scan.entries.push(entry)
+    scan.offsets.push(scan.end)
+    scan.end += record.byteLength
   }
-  return { entries, isWhole: offset === bytes.byteLength }
+  return scan
 }
 
 /** One file of the log, open for appending: the entries from `firstIndex` on, and where each begins. */
@@ -159,45 +165,27 @@ export class LogSegment {
   ): Promise<{ segment: LogSegment; entries: RaftEntry[] }> {
     const file = path.join(directory, segmentName(firstIndex))
     const bytes = await readFile(file)
-    const entries: RaftEntry[] = []
-    const offsets: number[] = []
-    let offset = bytes.subarray(0, MAGIC.byteLength).equals(MAGIC) ? MAGIC.byteLength : 0
-    while (offset > 0 && offset < bytes.byteLength) {
-      const record = recordAt(bytes, offset)
-      if (record === undefined) break
-      const entry = decodeRecord(file, offset, record)
-      if (entry.index !== firstIndex + entries.length) {
-        throw corrupt(
-          file,
-          offset,
-          `entry ${entry.index} stands where ${firstIndex + entries.length} belongs`,
-        )
-      }
-      offsets.push(offset)
-      entries.push(entry)
-      offset += record.byteLength
-    }
+    const { entries, offsets, end, misplaced } = scanSegment(file, bytes, firstIndex)
+    const expected = firstIndex + entries.length
+    if (misplaced !== undefined)
+      throw corrupt(file, end, `entry ${misplaced} stands where ${expected} belongs`)
     const handle = await openFile(file, 'a', 0o600)
     try {
-      if (offset < bytes.byteLength || offset === 0) {
-        const expected = firstIndex + entries.length
-        if (!last)
-          throw corrupt(file, offset, `entry ${expected} is damaged, and entries follow in later files`)
-        if (hasRecordAfter(bytes, offset, expected)) {
-          throw corrupt(file, offset, `entry ${expected} is damaged, and whole entries follow it`)
+      if (end < bytes.byteLength || end === 0) {
+        if (!last) throw corrupt(file, end, `entry ${expected} is damaged, and entries follow in later files`)
+        if (hasRecordAfter(bytes, end, expected)) {
+          throw corrupt(file, end, `entry ${expected} is damaged, and whole entries follow it`)
         }
-        await handle.truncate(offset)
-        if (offset === 0) {
-          await handle.appendFile(MAGIC)
-          offset = MAGIC.byteLength
-        }
+        await handle.truncate(end)
+        if (end === 0) await handle.appendFile(MAGIC)
         await handle.datasync()
       }
     } catch (error) {
       await handle.close()
       throw error
     }
-    return { segment: new LogSegment(file, firstIndex, handle, offsets, offset), entries }
+    const sizeBytes = Math.max(end, MAGIC.byteLength)
+    return { segment: new LogSegment(file, firstIndex, handle, offsets, sizeBytes), entries }
   }
 
   get lastIndex(): number {

@@ -26,7 +26,7 @@ import { RaftMachine } from '../raft/raft.machine.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { SnapshotTransfer } from './snapshot-transfer.ts'
 import { VotersDriver } from './voters-driver.ts'
-import { TickTimer } from './tick-timer.ts'
+import { TickTimer } from '../tick-timer.ts'
 
 export interface ReplicatedLogInit {
   transport: Transport

@@ -7,30 +7,16 @@ import type { MembershipContext } from './membership-context.ts'
 import { DIGEST_MAX } from '../messages.ts'
 import { suspicionTimeoutMs } from './suspicion.ts'
 
-/** The rules of `Membership` that guard against false positives. */
-export interface DetectorRules {
-  mayAccuse(): boolean
-  mustCheck(): boolean
-  slowdownFor(peer: PeerId): number
-}
-
 /** Turns failed probes into accusations, and unrefuted suspicions into deaths. */
 export class FailureDetector {
   readonly #context: MembershipContext
   readonly #pinger: MemberPinger
   readonly #lifecycle: MemberLifecycle
-  readonly #rules: DetectorRules
 
-  constructor(
-    context: MembershipContext,
-    pinger: MemberPinger,
-    lifecycle: MemberLifecycle,
-    rules: DetectorRules,
-  ) {
+  constructor(context: MembershipContext, pinger: MemberPinger, lifecycle: MemberLifecycle) {
     this.#context = context
     this.#pinger = pinger
     this.#lifecycle = lifecycle
-    this.#rules = rules
   }
 
   probeFailed(probe: Probe): void {
@@ -39,7 +25,8 @@ export class FailureDetector {
     health.worsen((probe.helpers?.length ?? 0) - probe.nacked.size)
     const entry = table.get(probe.target)
     if (entry === undefined || entry.incarnation !== probe.incarnation || entry.state === 'left') return
-    if ((entry.state !== 'dead' && !this.#rules.mayAccuse()) || entry.accusers.includes(self.peerId)) return
+    if ((entry.state !== 'dead' && !this.#context.rules.mayAccuse()) || entry.accusers.includes(self.peerId))
+      return
     if (entry.state === 'alive') this.#lifecycle.enter(entry, 'suspect')
     const isConfirmed = entry.accusers.length > options.confirmations
     if (entry.accusers.length >= options.accusersMax) entry.accusers.pop()
@@ -50,7 +37,7 @@ export class FailureDetector {
   /** Probes the suspects that are due, and declares dead those whose time is up. */
   checkSuspects(): void {
     const { options, random, self, table, broadcasts, nowMs } = this.#context
-    if (table.entriesIn('suspect').size === 0 || !this.#rules.mayAccuse()) return
+    if (table.entriesIn('suspect').size === 0 || !this.#context.rules.mayAccuse()) return
     const members = table.liveCount
     const distant: PeerId[] = []
     for (const entry of table.entriesIn('suspect')) {
@@ -58,7 +45,7 @@ export class FailureDetector {
       if (nowMs >= entry.checkAtMs) {
         entry.checkAtMs = this.#lifecycle.checkTime()
         if (!this.#observes(entry)) distant.push(entry.peerId)
-        else if (this.#rules.mustCheck()) this.#pinger.probe(entry.peerId)
+        else if (this.#context.rules.mustCheck()) this.#pinger.probe(entry.peerId)
       }
       if (nowMs - entry.sinceMs < limitMs) continue
       this.#lifecycle.enter(entry, 'dead')
@@ -81,7 +68,7 @@ export class FailureDetector {
   delaySuspicions(passedMs: number, stalledMs: number): void {
     const { table, nowMs } = this.#context
     for (const entry of table.entriesIn('suspect')) {
-      const countedMs = (passedMs - stalledMs) / this.#rules.slowdownFor(entry.peerId)
+      const countedMs = (passedMs - stalledMs) / this.#context.rules.slowdownFor(entry.peerId)
       const delayMs = Math.min(passedMs - countedMs, nowMs - entry.sinceMs)
       entry.checkAtMs += delayMs
       entry.sinceMs = Math.min(nowMs, entry.sinceMs + delayMs)

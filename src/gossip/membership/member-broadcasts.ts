@@ -1,15 +1,8 @@
 import { invariant, type PeerId } from '../../base/index.ts'
+import type { MembershipOptions } from '../config.ts'
 import { estimatedBytes, PiggybackQueue } from './piggyback-queue.ts'
 import { compareVersions } from './member-table.ts'
 import type { MemberUpdate } from '../messages.ts'
-
-/** A subset of `MembershipOptions`. */
-export interface BroadcastOptions {
-  publishIntervalMs: number
-  publishBatchesMax: number
-  batchBytes: number
-  retransmitFactor: number
-}
 
 /**
  * Member updates that this peer has to disseminate. All are piggybacked on pings and acks (`PiggybackQueue`); those
@@ -17,12 +10,12 @@ export interface BroadcastOptions {
  * holds only the newest update per member.
  */
 export class MemberBroadcasts {
-  readonly #options: BroadcastOptions
+  readonly #options: MembershipOptions
   readonly #piggybacks = new PiggybackQueue()
   readonly #unpublished = new Map<PeerId, MemberUpdate>()
   #publishAtMs: number
 
-  constructor(options: BroadcastOptions, nowMs: number) {
+  constructor(options: MembershipOptions, nowMs: number) {
     this.#options = options
     this.#publishAtMs = nowMs
   }

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../base/index.ts'
 import type { MemberPinger } from './member-pinger.ts'
 import { compareVersions, recordOf, updateOf, type MemberEntry, type Version } from './member-table.ts'
-import type { MembershipContext } from './membership-context.ts'
+import type { MembershipContext, Via } from './membership-context.ts'
 import type { MemberInfo, MemberState, MemberUpdate } from '../messages.ts'
 import { suspicionTimeoutMs } from './suspicion.ts'
 
@@ -12,34 +12,15 @@ import { suspicionTimeoutMs } from './suspicion.ts'
 const CHECK_FROM = 0.2
 const CHECK_TO = 0.55
 
-/**
- * How an update arrived: by current gossip (`rumour`), by anti-entropy, where it may be stale (`exchange`), or with
- * most of a table, which only a new member receives (`bulk`).
- */
-export type Via = 'rumour' | 'exchange' | 'bulk'
-
-/** The rules of `Membership` that decide which updates to believe, and when members expire. */
-export interface LifecycleRules {
-  isNewer(reported: Version, known: Version): boolean
-  mustRefute(update: MemberUpdate): boolean
-  refutingIncarnation(update: MemberUpdate): number
-  mustVerifyDeath(via: Via, entry: MemberEntry): boolean
-  mustForget(goneMs: number): boolean
-  countsAsFlap(diedAtMs: number): boolean
-  endedQuarantines(nowMs: number): PeerId[]
-}
-
 /** Adds members, changes their states and forgets them, and keeps the neighbours, probes and quarantines in step. */
 export class MemberLifecycle {
   readonly #context: MembershipContext
   readonly #pinger: MemberPinger
-  readonly #rules: LifecycleRules
   #isolatedAtMs = -Infinity
 
-  constructor(context: MembershipContext, pinger: MemberPinger, rules: LifecycleRules) {
+  constructor(context: MembershipContext, pinger: MemberPinger) {
     this.#context = context
     this.#pinger = pinger
-    this.#rules = rules
   }
 
   /** When recent deaths last equalled or exceeded the live members, which suggests that this peer was isolated. */
@@ -55,12 +36,12 @@ export class MemberLifecycle {
     if (entry === undefined) return this.#addMember(update, via)
     broadcasts.dropSubsumed(update)
     const isRumour = update.state === 'dead' && update.stopped !== true
-    const unverified = isRumour && entry.state !== 'dead' && this.#rules.mustVerifyDeath(via, entry)
+    const unverified = isRumour && entry.state !== 'dead' && this.#context.rules.mustVerifyDeath(via, entry)
     const reported = {
       incarnation: update.incarnation,
       state: unverified ? 'suspect' : update.state,
     } as const
-    const isNewer = this.#rules.isNewer(reported, entry)
+    const isNewer = this.#context.rules.isNewer(reported, entry)
     if (isNewer) {
       this.#applyVersion(entry, reported, update.info)
       if (update.stopped === true) entry.stopped = true
@@ -113,7 +94,8 @@ export class MemberLifecycle {
     const { peerId, incarnation, state, info, goneMs = 0 } = update
     const isGone = state === 'dead' || state === 'left'
     // Peers expire a member at slightly different times. Adding it again would make it circulate forever.
-    if (info === undefined || (isGone && this.#rules.mustForget(goneMs)) || !this.#ensureCapacity()) return
+    if (info === undefined || (isGone && this.#context.rules.mustForget(goneMs)) || !this.#ensureCapacity())
+      return
     const sinceMs = isGone ? nowMs - goneMs : nowMs
     const entry: MemberEntry = {
       peerId,
@@ -184,7 +166,7 @@ export class MemberLifecycle {
     // They may have failed with it, and all their observers too.
     if (before === 'suspect') for (const peer of replacements) this.#pinger.probe(peer)
     this.#context.changed(state, entry)
-    if (!returns || before !== 'dead' || stopped || !this.#rules.countsAsFlap(sinceMs)) return
+    if (!returns || before !== 'dead' || stopped || !this.#context.rules.countsAsFlap(sinceMs)) return
     if (quarantine.recordFlap(peerId, nowMs)) this.#context.changed('quarantined', entry)
   }
 
@@ -208,8 +190,8 @@ export class MemberLifecycle {
   /** Overrides a wrong or stale update about this peer with a higher incarnation. */
   #refute(update: MemberUpdate): void {
     const { self, table, health } = this.#context
-    if (self.state === 'left' || !this.#rules.mustRefute(update)) return
-    table.raise(self, this.#rules.refutingIncarnation(update))
+    if (self.state === 'left' || !this.#context.rules.mustRefute(update)) return
+    table.raise(self, this.#context.rules.refutingIncarnation(update))
     // Being suspected suggests that this peer is slow.
     if (update.state === 'suspect' || update.state === 'dead') health.worsen()
     this.#context.announce(self)
@@ -220,10 +202,10 @@ export class MemberLifecycle {
     const { table, nowMs } = this.#context
     for (const state of ['dead', 'left'] as const) {
       for (const entry of table.entriesIn(state)) {
-        if (this.#rules.mustForget(nowMs - entry.sinceMs)) this.#forget(entry.peerId)
+        if (this.#context.rules.mustForget(nowMs - entry.sinceMs)) this.#forget(entry.peerId)
       }
     }
-    for (const peer of this.#rules.endedQuarantines(nowMs)) {
+    for (const peer of this.#context.rules.endedQuarantines(nowMs)) {
       const entry = table.get(peer)
       if (entry !== undefined) this.#context.changed('released', entry)
     }

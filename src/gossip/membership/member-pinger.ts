@@ -4,20 +4,12 @@ import { updateOf } from './member-table.ts'
 import type { MembershipContext } from './membership-context.ts'
 import type { MemberUpdate } from '../messages.ts'
 
-/** The rules of `Membership` that set the timeouts of pings. */
-export interface PingerRules {
-  timeFactor(about: PeerId): number
-  slowdownFor(peer: PeerId): number
-}
-
 /** Sends and answers direct and indirect pings, with piggybacked updates. `MemberProbes` tracks their deadlines. */
 export class MemberPinger {
   readonly #context: MembershipContext
-  readonly #rules: PingerRules
 
-  constructor(context: MembershipContext, rules: PingerRules) {
+  constructor(context: MembershipContext) {
     this.#context = context
-    this.#rules = rules
   }
 
   /** Pings a member, unless it is being probed already or too many others are. */
@@ -26,7 +18,12 @@ export class MemberPinger {
     const entry = table.get(target)
     if (entry === undefined || entry === self || entry.state === 'left' || self.state === 'left') return
     if (probes.inFlight > options.probesMax || probes.isProbing(target)) return
-    const { sequence } = probes.start(target, entry.incarnation, nowMs, this.#rules.timeFactor(target))
+    const { sequence } = probes.start(
+      target,
+      entry.incarnation,
+      nowMs,
+      this.#context.rules.timeFactor(target),
+    )
     this.#context.send(target, { type: 'ping', sequence, updates: this.#piggyback(target) })
   }
 
@@ -68,7 +65,7 @@ export class MemberPinger {
       this.#context.send(from, { type: 'ack', sequence: askerSequence, updates: this.#piggyback(from) })
       return
     }
-    const sequence = probes.relay(target, from, askerSequence, nowMs, this.#rules.slowdownFor(target))
+    const sequence = probes.relay(target, from, askerSequence, nowMs, this.#context.rules.slowdownFor(target))
     if (sequence === undefined) return
     this.#context.send(target, { type: 'ping', sequence, updates: this.#piggyback(target) })
   }

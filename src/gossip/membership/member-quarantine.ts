@@ -1,12 +1,5 @@
 import { invariant, type PeerId } from '../../base/index.ts'
-
-/** A subset of `MembershipOptions`. */
-export interface QuarantineOptions {
-  flapTurns: number
-  flapWindowMs: number
-  quarantineMs: number
-  quarantineMaxMs: number
-}
+import type { MembershipOptions } from '../config.ts'
 
 interface Flapper {
   /** Times of its dead-to-alive transitions, oldest first; at most `flapTurns`. */
@@ -24,10 +17,10 @@ interface Flapper {
  * of quarantine for `quarantineMaxMs`. Holds one entry per member that returned recently.
  */
 export class MemberQuarantine {
-  readonly #options: QuarantineOptions
+  readonly #options: MembershipOptions
   readonly #flappers = new Map<PeerId, Flapper>()
 
-  constructor(options: QuarantineOptions) {
+  constructor(options: MembershipOptions) {
     this.#options = options
   }
 

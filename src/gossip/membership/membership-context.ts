@@ -5,15 +5,37 @@ import { LocalHealth } from './local-health.ts'
 import { MemberBroadcasts } from './member-broadcasts.ts'
 import { MemberProbes } from './member-probes.ts'
 import { MemberQuarantine } from './member-quarantine.ts'
-import { memberOf, MemberTable, updateOf, type MemberEntry } from './member-table.ts'
+import { memberOf, MemberTable, updateOf, type MemberEntry, type Version } from './member-table.ts'
 import type { MemberChange, MembershipEffect, MembershipInit } from './membership-types.ts'
 import type { MembershipMessage, MemberUpdate } from '../messages.ts'
 import { Neighbours } from './neighbours.ts'
+
+/**
+ * How an update arrived: by current gossip (`rumour`), by anti-entropy, where it may be stale (`exchange`), or with
+ * most of a table, which only a new member receives (`bulk`).
+ */
+export type Via = 'rumour' | 'exchange' | 'bulk'
+
+/** The rules that the parts obey. `Membership` defines and explains them. */
+export interface MembershipRules {
+  isNewer(reported: Version, known: Version): boolean
+  mustRefute(update: MemberUpdate): boolean
+  refutingIncarnation(update: MemberUpdate): number
+  mayAccuse(): boolean
+  timeFactor(about: PeerId): number
+  slowdownFor(peer: PeerId): number
+  mustCheck(): boolean
+  mustVerifyDeath(via: Via, entry: MemberEntry): boolean
+  mustForget(goneMs: number): boolean
+  countsAsFlap(diedAtMs: number): boolean
+  endedQuarantines(nowMs: number): PeerId[]
+}
 
 /** The state that the parts of one `Membership` share, and the effects of its step in progress. */
 export class MembershipContext {
   readonly options: MembershipOptions
   readonly random: Random
+  readonly rules: MembershipRules
   readonly self: MemberEntry
   readonly table = new MemberTable()
   readonly neighbours: Neighbours
@@ -32,10 +54,11 @@ export class MembershipContext {
   nowMs: number
   effects: MembershipEffect[] = []
 
-  constructor(init: MembershipInit, options: MembershipOptions, random: Random) {
+  constructor(init: MembershipInit, options: MembershipOptions, random: Random, rules: MembershipRules) {
     const { self, info, incarnation, nowMs } = init
     this.options = options
     this.random = random
+    this.rules = rules
     this.self = {
       peerId: self,
       incarnation,

@@ -22,8 +22,9 @@ import {
   MEMBERS_TOPIC,
   membersBatch,
   membershipMessageType,
+  type MemberInfo,
 } from '../messages.ts'
-import type { MemberInfo } from '../messages.ts'
+import { TickTimer } from '../tick-timer.ts'
 
 export interface MembershipDriverInit {
   transport: Transport
@@ -50,8 +51,7 @@ export class MembershipDriver implements AsyncDisposable {
   readonly #logger: Logger
   readonly #listeners = new Set<MemberListener>()
   readonly #self: PeerId
-  #timer: NodeJS.Timeout | undefined
-  #timerAtMs = Infinity
+  readonly #timer: TickTimer
   #stopped = false
 
   /** Throws CONFIG_INVALID if other peers would reject `init.info`. */
@@ -63,6 +63,7 @@ export class MembershipDriver implements AsyncDisposable {
     this.#self = transport.self
     this.#clock = init.clock ?? systemClock
     this.#logger = init.logger ?? silentLogger
+    this.#timer = new TickTimer(this.#clock, 0, () => this.#step({ type: 'tick', slowdown: slowdown() }))
     const incarnation = init.incarnation ?? Date.now()
     const nowMs = this.#clock.nowMs()
     this.#machine = new Membership(
@@ -77,7 +78,7 @@ export class MembershipDriver implements AsyncDisposable {
     transport.onConnection((peer, state) => {
       this.#step({ type: state === 'open' ? 'connection-opened' : 'connection-closed', peer })
     })
-    this.#schedule()
+    this.#timer.set(this.#machine.tickAtMs)
   }
 
   /** All known members, including this peer. */
@@ -87,11 +88,6 @@ export class MembershipDriver implements AsyncDisposable {
 
   member(peer: PeerId): Member | undefined {
     return this.#machine.member(peer)
-  }
-
-  /** Peers whose own probe of this one failed. */
-  accusersOf(peer: PeerId): PeerId[] {
-    return this.#machine.accusersOf(peer)
   }
 
   /** Whether the leader has enough evidence to propose `peer-down`; `probe` gathers its own. */
@@ -159,7 +155,7 @@ export class MembershipDriver implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     this.#stopped = true
-    clearTimeout(this.#timer)
+    this.#timer.clear()
     return Promise.resolve()
   }
 
@@ -174,22 +170,8 @@ export class MembershipDriver implements AsyncDisposable {
   #step(event: MembershipEvent): void {
     if (this.#stopped) return
     const effects = this.#machine.step(event, this.#clock.nowMs())
-    this.#schedule()
+    this.#timer.set(this.#machine.tickAtMs)
     for (const effect of effects) this.#perform(effect)
-  }
-
-  #schedule(): void {
-    const { tickAtMs } = this.#machine
-    if (tickAtMs === this.#timerAtMs) return
-    clearTimeout(this.#timer)
-    this.#timerAtMs = tickAtMs
-    if (tickAtMs === Infinity) return
-    const tick = (): void => {
-      this.#timerAtMs = Infinity
-      this.#step({ type: 'tick', slowdown: slowdown() })
-    }
-    // Timers may fire a millisecond early, which would cost a second tick.
-    this.#timer = setTimeout(tick, Math.max(0, Math.ceil(tickAtMs - this.#clock.nowMs())) + 1)
   }
 
   #perform(effect: MembershipEffect): void {

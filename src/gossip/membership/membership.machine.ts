@@ -1,11 +1,11 @@
 import { invariant, shuffled, type PeerId, type Random } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
 import { FailureDetector } from './failure-detector.ts'
-import { MemberLifecycle, type Via } from './member-lifecycle.ts'
+import { MemberLifecycle } from './member-lifecycle.ts'
 import { MemberPinger } from './member-pinger.ts'
 import { compareVersions, memberOf, recordOf, updateOf } from './member-table.ts'
 import type { Member, MemberEntry, Version } from './member-table.ts'
-import { MembershipContext } from './membership-context.ts'
+import { MembershipContext, type MembershipRules, type Via } from './membership-context.ts'
 import type { MembershipEffect, MembershipEvent, MembershipInit } from './membership-types.ts'
 import type { MembershipMessage, MemberUpdate } from '../messages.ts'
 import { enoughAccusers } from './suspicion.ts'
@@ -34,7 +34,7 @@ const SEEKERS_PER_DEAD = 3
  * leaves; a peer that has just stalled neither accuses a live member nor declares one dead; at most `probesMax + 1` probes
  * are in flight.
  */
-export class Membership {
+export class Membership implements MembershipRules {
   readonly #context: MembershipContext
   readonly #pinger: MemberPinger
   readonly #lifecycle: MemberLifecycle
@@ -49,25 +49,10 @@ export class Membership {
 
   constructor(init: MembershipInit, options: MembershipOptions, random: Random) {
     const { nowMs } = init
-    this.#context = new MembershipContext(init, options, random)
-    this.#pinger = new MemberPinger(this.#context, {
-      timeFactor: about => this.timeFactor(about),
-      slowdownFor: peer => this.slowdownFor(peer),
-    })
-    this.#lifecycle = new MemberLifecycle(this.#context, this.#pinger, {
-      isNewer: (reported, known) => this.isNewer(reported, known),
-      mustRefute: update => this.mustRefute(update),
-      refutingIncarnation: update => this.refutingIncarnation(update),
-      mustVerifyDeath: (via, entry) => this.mustVerifyDeath(via, entry),
-      mustForget: goneMs => this.mustForget(goneMs),
-      countsAsFlap: diedAtMs => this.countsAsFlap(diedAtMs),
-      endedQuarantines: atMs => this.endedQuarantines(atMs),
-    })
-    this.#detector = new FailureDetector(this.#context, this.#pinger, this.#lifecycle, {
-      mayAccuse: () => this.mayAccuse(),
-      mustCheck: () => this.mustCheck(),
-      slowdownFor: peer => this.slowdownFor(peer),
-    })
+    this.#context = new MembershipContext(init, options, random, this)
+    this.#pinger = new MemberPinger(this.#context)
+    this.#lifecycle = new MemberLifecycle(this.#context, this.#pinger)
+    this.#detector = new FailureDetector(this.#context, this.#pinger, this.#lifecycle)
     this.#lastTickMs = nowMs
     this.#tickAtMs = nowMs + options.tickMs
     this.#sweepAtMs = nowMs
@@ -173,7 +158,7 @@ export class Membership {
   // ---- Rules, each a method of its own so that tests can break one at a time
 
   /** Versions only increase, so peers converge in whatever order they receive updates. */
-  protected isNewer(reported: Version, known: Version): boolean {
+  isNewer(reported: Version, known: Version): boolean {
     return compareVersions(reported, known) > 0
   }
 
@@ -181,38 +166,38 @@ export class Membership {
    * Whether to refute an update about this peer. That includes "alive" with a higher incarnation, which comes from an
    * earlier run whose clock was ahead.
    */
-  protected mustRefute(update: MemberUpdate): boolean {
+  mustRefute(update: MemberUpdate): boolean {
     return this.isNewer(update, this.#context.self)
   }
 
   /** An incarnation that overrides the update everywhere. */
-  protected refutingIncarnation(update: MemberUpdate): number {
+  refutingIncarnation(update: MemberUpdate): number {
     return update.incarnation + 1
   }
 
   /** After a stall, a failed probe or a silent suspect proves nothing: the replies may be unread. */
-  protected mayAccuse(): boolean {
+  mayAccuse(): boolean {
     return this.#context.nowMs >= this.#graceUntilMs
   }
 
   /** How much of a late tick counts as a stall of this process. */
-  protected stalledMs(lateMs: number): number {
+  stalledMs(lateMs: number): number {
     return lateMs
   }
 
   /** The multiplier of this peer's timeouts. */
-  protected timeFactor(about?: PeerId): number {
+  timeFactor(about?: PeerId): number {
     return Math.max(this.#context.health.factor, this.slowdownFor(about))
   }
 
   /** The factor by which lack of processor time may delay a member's replies. */
-  protected slowdownFor(peer: PeerId | undefined): number {
+  slowdownFor(peer: PeerId | undefined): number {
     const { disconnected, slowdown } = this.#context
     return peer !== undefined && disconnected.has(peer) ? 1 : slowdown
   }
 
   /** Whether to probe a suspect before declaring it dead, in case its refutation was lost. */
-  protected mustCheck(): boolean {
+  mustCheck(): boolean {
     return true
   }
 
@@ -220,7 +205,7 @@ export class Membership {
    * Whether to treat a reported death as a suspicion: after a partition, the report may be the other side's stale view.
    * A large mesh has such reports in circulation. A true one follows a suspicion that this peer has known for a while.
    */
-  protected mustVerifyDeath(via: Via, { state, sinceMs }: MemberEntry): boolean {
+  mustVerifyDeath(via: Via, { state, sinceMs }: MemberEntry): boolean {
     const { options, neighbours, slowdown, nowMs } = this.#context
     if (via !== 'rumour') return true
     const suspectedMs = state === 'suspect' ? (nowMs - sinceMs) * slowdown : 0
@@ -228,23 +213,23 @@ export class Membership {
   }
 
   /** Whether to remove a member that has been dead or departed for `goneMs`. */
-  protected mustForget(goneMs: number): boolean {
+  mustForget(goneMs: number): boolean {
     return goneMs >= this.#context.options.forgetMs
   }
 
   /** Whether this peer contacts a dead member now; in a large mesh only a few do. */
-  protected maySeekDead(dead: number, live: number): boolean {
+  maySeekDead(dead: number, live: number): boolean {
     return this.#context.random.next() * live < dead * SEEKERS_PER_DEAD
   }
 
   /**
    * A member's return counts as a flap, unless this peer has itself been isolated since it declared the member dead.
    */
-  protected countsAsFlap(diedAtMs: number): boolean {
+  countsAsFlap(diedAtMs: number): boolean {
     return this.#lifecycle.isolatedAtMs < diedAtMs
   }
 
-  protected endedQuarantines(nowMs: number): PeerId[] {
+  endedQuarantines(nowMs: number): PeerId[] {
     return this.#context.quarantine.release(nowMs)
   }
 

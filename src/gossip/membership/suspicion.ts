@@ -1,9 +1,4 @@
-/** The options that decide how long a suspect has to refute. */
-export interface SuspicionOptions {
-  suspicionMs: number
-  suspicionMaxFactor: number
-  confirmations: number
-}
+import type { MembershipOptions } from '../config.ts'
 
 /**
  * Milliseconds from suspicion to death (Lifeguard, section IV-B; memberlist `remainingSuspicionTime`).
@@ -14,7 +9,7 @@ export interface SuspicionOptions {
  * @param members live ones, the suspect and this peer included
  * @param confirmed accusers beyond the first
  */
-export function suspicionTimeoutMs(members: number, confirmed: number, options: SuspicionOptions): number {
+export function suspicionTimeoutMs(members: number, confirmed: number, options: MembershipOptions): number {
   const shortestMs = options.suspicionMs * Math.max(1, Math.log10(Math.max(1, members)))
   const enough = Math.min(options.confirmations, members - 2)
   if (enough < 1) return shortestMs

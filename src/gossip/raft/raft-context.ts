@@ -5,10 +5,27 @@ import type { RaftLog } from './raft-log.ts'
 import type { RaftOutbox } from './raft-outbox.ts'
 import type { LogLife } from './raft-types.ts'
 
+/** The safety rules that the parts obey. `RaftMachine` defines and explains them. */
+export interface RaftRules {
+  mayPromise(): boolean
+  mayCount(life: LogLife | undefined): boolean
+  mayKeepLife(): boolean
+  mayCommitUnseen(index: number): boolean
+  mayVoteFor(candidate: PeerId, lastIndex: number, lastTerm: number): boolean
+  mayDisturbLeader(): boolean
+  mayCampaign(): boolean
+  mayCommit(index: number): boolean
+  hasCommittedInTerm(): boolean
+  mayChangeConfig(): boolean
+  mayAnswerRead(acks: ReadonlySet<PeerId>): boolean
+  ownMatch(): number
+}
+
 /** What the parts of one `RaftMachine` share. */
 export interface RaftContext {
   readonly self: PeerId
   readonly options: RaftOptions
+  readonly rules: RaftRules
   readonly log: RaftLog
   readonly out: RaftOutbox
   readonly time: LogTime

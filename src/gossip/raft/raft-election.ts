@@ -6,14 +6,9 @@ import type { ElectionReport, Fitness, HardState, MessageOf, RaftMessage, RaftRo
 /** Cap on a candidate's exponential backoff, in election timeouts. */
 const BACKOFF_FACTOR_MAX = 4
 
-/** The safety rules and leadership callbacks that `RaftMachine` provides. */
-export interface ElectionHost {
-  mayCampaign(): boolean
-  mayDisturbLeader(): boolean
-  mayPromise(): boolean
-  mayVoteFor(candidate: PeerId, lastIndex: number, lastTerm: number): boolean
+/** Tells `RaftMachine` when this peer's leadership begins and ends. */
+interface LeadershipListener {
   won(): void
-  /** This peer has lost leadership. */
   deposed(): void
 }
 
@@ -24,7 +19,7 @@ export interface ElectionHost {
 export class RaftElection {
   readonly #context: RaftContext
   readonly #random: Random
-  readonly #host: ElectionHost
+  readonly #listener: LeadershipListener
   #term: number
   #votedFor: PeerId | undefined
   #role: Exclude<RaftRole, 'learner'> = 'follower'
@@ -59,10 +54,10 @@ export class RaftElection {
   /** Set by the machine. */
   fitness: Fitness = 'fit'
 
-  constructor(context: RaftContext, hardState: HardState, random: Random, host: ElectionHost) {
+  constructor(context: RaftContext, hardState: HardState, random: Random, listener: LeadershipListener) {
     this.#context = context
     this.#random = random
-    this.#host = host
+    this.#listener = listener
     this.#term = hardState.term
     this.#votedFor = hardState.votedFor
     const { voters } = context.log
@@ -139,7 +134,7 @@ export class RaftElection {
 
   get dueMs(): number {
     const context = this.#context
-    if (this.#host.mayCampaign()) return realTimeOf(context, this.#electionAtMs)
+    if (this.#context.rules.mayCampaign()) return realTimeOf(context, this.#electionAtMs)
     if (this.#leader === undefined) return Infinity
     return realTimeOf(context, this.#heardLeaderAwakeMs + 2 * context.options.electionMaxMs)
   }
@@ -155,7 +150,7 @@ export class RaftElection {
     const { awakeMs, options, out } = this.#context
     if (awakeMs < this.#electionAtMs) return
     // Messages wait until the term and vote are durable, so no reply can have arrived before that.
-    if (this.#host.mayCampaign()) return out.hardStateDurable ? this.#askPreVotes() : undefined
+    if (this.#context.rules.mayCampaign()) return out.hardStateDurable ? this.#askPreVotes() : undefined
     // A learner cannot campaign, but eventually forgets a silent leader.
     if (this.#leader === undefined || awakeMs - this.#heardLeaderAwakeMs < 2 * options.electionMaxMs) return
     this.#reason = `${this.#leader} is silent`
@@ -178,7 +173,7 @@ export class RaftElection {
     this.#leader = leader
     this.#votes.clear()
     this.#resetTimer()
-    if (led) this.#host.deposed()
+    if (led) this.#listener.deposed()
   }
 
   /** Accepts the sender as leader: a term has at most one. */
@@ -230,8 +225,8 @@ export class RaftElection {
     if (!this.#context.out.hardStateDurable) return
     if (term <= this.#term) {
       this.#send(from, { type: 'pre-vote-reply', term: this.#term, granted: false })
-    } else if (this.#host.mayDisturbLeader()) {
-      const granted = this.#host.mayPromise() && log.isUpToDate(lastIndex, lastTerm)
+    } else if (this.#context.rules.mayDisturbLeader()) {
+      const granted = this.#context.rules.mayPromise() && log.isUpToDate(lastIndex, lastTerm)
       this.#send(from, { type: 'pre-vote-reply', term: granted ? term : this.#term, granted })
       this.#avoidSplitVote(from, granted)
     }
@@ -253,9 +248,10 @@ export class RaftElection {
   }
 
   onVote(from: PeerId, { term, lastIndex, lastTerm, transfer }: MessageOf<'vote'>): void {
-    if (term >= this.#term && transfer !== true && !this.#host.mayDisturbLeader()) return
+    const { rules } = this.#context
+    if (term >= this.#term && transfer !== true && !rules.mayDisturbLeader()) return
     if (term > this.#term) this.becomeFollower(term, undefined, `${from} asks for votes`)
-    const granted = term === this.#term && this.#host.mayVoteFor(from, lastIndex, lastTerm)
+    const granted = term === this.#term && rules.mayPromise() && rules.mayVoteFor(from, lastIndex, lastTerm)
     if (granted) {
       this.#setVote(from)
       this.#resetTimer()
@@ -288,7 +284,7 @@ export class RaftElection {
 
   /** The leader is transferring leadership to this peer. */
   onTimeoutNow(): void {
-    if (this.#role !== 'leader' && this.#host.mayCampaign()) this.#campaign(true)
+    if (this.#role !== 'leader' && this.#context.rules.mayCampaign()) this.#campaign(true)
   }
 
   #lose(): void {
@@ -335,7 +331,7 @@ export class RaftElection {
     this.#votes.clear()
     this.#failedCampaigns = 0
     if (this.#candidacy !== undefined) this.#candidacy.won = true
-    this.#host.won()
+    this.#listener.won()
   }
 
   #askVoters(message: RaftMessage): void {

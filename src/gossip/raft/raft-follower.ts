@@ -5,12 +5,6 @@ import type { RaftElection } from './raft-election.ts'
 import { nextLife } from './raft-types.ts'
 import type { LifeField, MessageOf, RaftEntry, RaftMessage, Snapshot } from './raft-types.ts'
 
-/** The safety rules of `RaftMachine` that apply to a follower. */
-export interface FollowerRules {
-  mayCommitUnseen(index: number): boolean
-  mayKeepLife(): boolean
-}
-
 /**
  * Handles the leader's appends, heartbeats and snapshots. It also detects a log restored from a backup: the leader then
  * knows of an acknowledgement, or a `LogLife`, that the log lacks.
@@ -19,15 +13,13 @@ export class RaftFollower {
   readonly #context: RaftContext
   readonly #election: RaftElection
   readonly #applied: RaftApplied
-  readonly #rules: FollowerRules
   /** This peer's match index in its current `LogLife`, according to the leader of that term. */
   #acknowledged: { term: number; index: number } | undefined
 
-  constructor(context: RaftContext, election: RaftElection, applied: RaftApplied, rules: FollowerRules) {
+  constructor(context: RaftContext, election: RaftElection, applied: RaftApplied) {
     this.#context = context
     this.#election = election
     this.#applied = applied
-    this.#rules = rules
   }
 
   onAppend(from: PeerId, message: MessageOf<'append'>): void {
@@ -77,7 +69,7 @@ export class RaftFollower {
     const ownLife = this.#context.life?.number ?? 0
     if (life === ownLife) this.#acknowledged = { term, index: match }
     if (life > ownLife || (life === ownLife && match > log.lastIndex)) this.#beginLife(life)
-    if (this.#rules.mayCommitUnseen(commit)) log.commitTo(commit)
+    if (this.#context.rules.mayCommitUnseen(commit)) log.commitTo(commit)
     const message: RaftMessage = {
       type: 'heartbeat-reply',
       term: this.#election.term,
@@ -123,7 +115,7 @@ export class RaftFollower {
 
   /** Keeps the entries, which are as valid as a lagging follower's. @param after the highest known life number */
   #beginLife(after = this.#context.life?.number ?? 0): void {
-    if (this.#rules.mayKeepLife()) return
+    if (this.#context.rules.mayKeepLife()) return
     const life = nextLife(after, this.#context.startedWallMs)
     this.#context.life = life
     this.#context.out.draft.life = life

@@ -5,20 +5,10 @@ import type { RaftProgress } from './raft-progress.ts'
 import { RaftProposals } from './raft-proposals.ts'
 import { hasMajority, majorityValue, votersDifference } from './raft-quorum.ts'
 import { RaftReads, type Read } from './raft-reads.ts'
-import type { PeerProgress, LifeField, LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
+import type { PeerProgress, LifeField, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
 import { RaftAnnouncer } from './raft-announcer.ts'
 import { RaftTracker } from './raft-tracker.ts'
 import { RaftTransfer } from './raft-transfer.ts'
-
-/** The safety rules of `RaftMachine` that apply to a leader. */
-export interface LeaderRules {
-  hasCommittedInTerm(): boolean
-  mayCommit(index: number): boolean
-  mayChangeConfig(): boolean
-  mayAnswerRead(acks: ReadonlySet<PeerId>): boolean
-  mayCount(life: LogLife | undefined): boolean
-  ownMatch(): number
-}
 
 /**
  * The leader's volatile state: each peer's replication progress, pending proposals and pending reads. It is created on
@@ -28,7 +18,6 @@ export class RaftLeader {
   readonly term: number
   readonly transfer: RaftTransfer
   readonly #context: RaftContext
-  readonly #rules: LeaderRules
   readonly #tracker: RaftTracker
   readonly #progress: ReadonlyMap<PeerId, RaftProgress>
   readonly #announcer: RaftAnnouncer
@@ -40,10 +29,9 @@ export class RaftLeader {
   #learnerHeartbeatAtMs: number
   #tickedMs: number
 
-  constructor(context: RaftContext, term: number, rules: LeaderRules) {
+  constructor(context: RaftContext, term: number) {
     this.term = term
     this.#context = context
-    this.#rules = rules
     this.#tracker = new RaftTracker(context)
     this.#progress = this.#tracker.progress
     this.transfer = new RaftTransfer(context, term, this.#progress)
@@ -82,7 +70,7 @@ export class RaftLeader {
       const progress = this.#progress.get(voter)
       return (
         progress !== undefined &&
-        this.#rules.mayCount(progress.life) &&
+        this.#context.rules.mayCount(progress.life) &&
         awakeMs - progress.heardAwakeMs < options.quorumWindowMs
       )
     })
@@ -94,7 +82,7 @@ export class RaftLeader {
     return majorityValue(log.voters, voter => {
       if (voter === self) return nowMs
       const progress = this.#progress.get(voter)
-      return progress === undefined || !this.#rules.mayCount(progress.life) ? 0 : progress.heardMs
+      return progress === undefined || !this.#context.rules.mayCount(progress.life) ? 0 : progress.heardMs
     })
   }
 
@@ -184,7 +172,7 @@ export class RaftLeader {
 
   #configChangeError(voters: readonly PeerId[], learner: PeerId | undefined): string | undefined {
     if (this.transfer.pausesProposals) return 'leadership is being handed over'
-    if (!this.#rules.mayChangeConfig())
+    if (!this.#context.rules.mayChangeConfig())
       return 'the last change, or the first entry of this term, is not committed yet'
     if (voters.length === 0 || new Set(voters).size !== voters.length) return 'voters must be a non-empty set'
     const difference = votersDifference(this.#context.log.voters, voters)
@@ -226,7 +214,7 @@ export class RaftLeader {
   /** Replicates to the peers that `RaftTracker` requires, and to `others` until they have caught up. */
   track(others: readonly PeerId[] = []): void {
     for (const peer of this.#tracker.track(others))
-      if (this.#rules.hasCommittedInTerm()) this.#sendAppend(peer, true)
+      if (this.#context.rules.hasCommittedInTerm()) this.#sendAppend(peer, true)
   }
 
   #sendAppends(): void {
@@ -300,7 +288,7 @@ export class RaftLeader {
     progress.unfit = reply.unfit === true
     progress.resume()
     if (progress.match < log.lastIndex || progress.state === 'probe') this.#sendAppend(from, true)
-    if (this.#rules.mayCount(reply.life)) this.#reads.acknowledged(from, reply.round)
+    if (this.#context.rules.mayCount(reply.life)) this.#reads.acknowledged(from, reply.round)
     this.#answerReads()
   }
 
@@ -341,21 +329,22 @@ export class RaftLeader {
   maybeCommit(): void {
     const { log, out, self } = this.#context
     const index = majorityValue(log.voters, voter =>
-      voter === self ? this.#rules.ownMatch() : this.#countedMatch(voter),
+      voter === self ? this.#context.rules.ownMatch() : this.#countedMatch(voter),
     )
-    if (index <= log.commitIndex || !this.#rules.mayCommit(index)) return
+    if (index <= log.commitIndex || !this.#context.rules.mayCommit(index)) return
     const configWasPending = log.configPending
     this.#proposals.committed(index)
     log.commitTo(index)
     this.#sendAppends()
-    if (this.#rules.hasCommittedInTerm()) for (const read of this.#reads.takeWaiting()) this.#beginRead(read)
+    if (this.#context.rules.hasCommittedInTerm())
+      for (const read of this.#reads.takeWaiting()) this.#beginRead(read)
     if (!configWasPending || log.configPending) return
     out.late({ type: 'voters-committed', voters: [...log.voters], index: log.configIndex })
   }
 
   #countedMatch(voter: PeerId): number {
     const progress = this.#progress.get(voter)
-    return progress === undefined || !this.#rules.mayCount(progress.life) ? 0 : progress.match
+    return progress === undefined || !this.#context.rules.mayCount(progress.life) ? 0 : progress.match
   }
 
   // ---- Reading
@@ -363,7 +352,7 @@ export class RaftLeader {
   /** False when too many reads wait already. */
   read(read: Read): boolean {
     if (this.#reads.size >= this.#context.options.readsMax) return false
-    if (this.#rules.hasCommittedInTerm()) this.#beginRead(read)
+    if (this.#context.rules.hasCommittedInTerm()) this.#beginRead(read)
     else this.#reads.wait(read)
     return true
   }
@@ -371,14 +360,17 @@ export class RaftLeader {
   #beginRead(read: Read): void {
     this.#sendHeartbeats()
     const { from, confirms = false } = read
-    const counts = confirms && from !== undefined && this.#rules.mayCount(this.#progress.get(from)?.life)
+    const counts =
+      confirms && from !== undefined && this.#context.rules.mayCount(this.#progress.get(from)?.life)
     this.#reads.begin(read, this.#context.log.commitIndex, this.#round, counts ? [from] : [])
     this.#answerReads()
   }
 
   #answerReads(): void {
     const { out } = this.#context
-    for (const { read, index } of this.#reads.takeConfirmed(acks => this.#rules.mayAnswerRead(acks))) {
+    for (const { read, index } of this.#reads.takeConfirmed(acks =>
+      this.#context.rules.mayAnswerRead(acks),
+    )) {
       const { id, from } = read
       if (from === undefined) out.late({ type: 'read-ready', id, index })
       else

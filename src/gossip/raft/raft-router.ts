@@ -5,14 +5,7 @@ import type { RaftFollower } from './raft-follower.ts'
 import type { RaftLeader } from './raft-leader.ts'
 import type { Read } from './raft-reads.ts'
 import type { RaftTree } from './tree/raft-tree.ts'
-import type { LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
-
-/** What the router needs from its `RaftMachine`. */
-export interface RouterHost {
-  /** Undefined unless this peer leads. Handling a message may change it. */
-  leading(): RaftLeader | undefined
-  mayCount(life: LogLife | undefined): boolean
-}
+import type { MessageOf, Proposal, RaftMessage } from './raft-types.ts'
 
 /** Passes each request and message to the part that handles it in this peer's role and term, or refuses it. */
 export class RaftRouter {
@@ -20,24 +13,25 @@ export class RaftRouter {
   readonly #election: RaftElection
   readonly #following: RaftFollower
   readonly #tree: RaftTree
-  readonly #host: RouterHost
+  readonly #getLeading: () => RaftLeader | undefined
 
   constructor(
     context: RaftContext,
     election: RaftElection,
     following: RaftFollower,
     tree: RaftTree,
-    host: RouterHost,
+    getLeading: () => RaftLeader | undefined,
   ) {
     this.#context = context
     this.#election = election
     this.#following = following
     this.#tree = tree
-    this.#host = host
+    this.#getLeading = getLeading
   }
 
+  /** Undefined unless this peer leads. Handling a message may change it. */
   get #leading(): RaftLeader | undefined {
-    return this.#host.leading()
+    return this.#getLeading()
   }
 
   // ---- Requests
@@ -61,7 +55,7 @@ export class RaftRouter {
     if (this.#leading !== undefined) {
       if (!this.#leading.read(read)) this.refuseRead(read)
     } else if (read.from === undefined && this.#election.leader !== undefined) {
-      const confirms = this.#host.mayCount(this.#context.life)
+      const confirms = this.#context.rules.mayCount(this.#context.life)
       const { term } = this.#election
       const { position } = this.#tree.subscriber
       this.#send(this.#election.leader, {

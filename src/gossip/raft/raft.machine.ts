@@ -1,7 +1,7 @@
 import { invariant, type PeerId, type Random } from '../../base/index.ts'
 import type { RaftOptions } from '../config.ts'
 import { LogTime } from './log-time.ts'
-import type { RaftContext } from './raft-context.ts'
+import type { RaftContext, RaftRules } from './raft-context.ts'
 import { RaftApplied } from './raft-applied.ts'
 import { RaftElection } from './raft-election.ts'
 import { RaftFollower } from './raft-follower.ts'
@@ -48,9 +48,9 @@ export interface RaftComponents {
  * so that all disks write in parallel. It counts its own entries only once they are durable, and a follower replies
  * only after its `persist`.
  *
- * Every rule whose violation loses data is a small protected method (`may…`), so that tests can break one at a time.
+ * Every rule whose violation loses data is a small method (`may…`), so that tests can break one at a time.
  */
-export class RaftMachine {
+export class RaftMachine implements RaftRules {
   readonly self: PeerId
   readonly log: RaftLog
   protected readonly options: RaftOptions
@@ -81,6 +81,7 @@ export class RaftMachine {
     this.#context = {
       self,
       options,
+      rules: this,
       log: this.log,
       out: this.#out,
       time: new LogTime(),
@@ -93,24 +94,14 @@ export class RaftMachine {
       hasTree: false,
     }
     this.#election = new RaftElection(this.#context, state.hardState, random, {
-      mayCampaign: () => this.mayCampaign(),
-      mayDisturbLeader: () => this.mayDisturbLeader(),
-      mayVoteFor: (candidate, lastIndex, lastTerm) =>
-        this.mayPromise() && this.mayVoteFor(candidate, lastIndex, lastTerm),
-      mayPromise: () => this.mayPromise(),
       won: () => this.#lead(),
       deposed: () => this.#stopLeading(),
     })
     this.#applied = new RaftApplied(this.#context)
-    this.#following = new RaftFollower(this.#context, this.#election, this.#applied, {
-      mayCommitUnseen: index => this.mayCommitUnseen(index),
-      mayKeepLife: () => this.mayKeepLife(),
-    })
-    this.#tree = new RaftTree(this.#context, this.#election, this.#following, () => this.#leading)
-    this.#router = new RaftRouter(this.#context, this.#election, this.#following, this.#tree, {
-      leading: () => this.#leading,
-      mayCount: life => this.mayCount(life),
-    })
+    this.#following = new RaftFollower(this.#context, this.#election, this.#applied)
+    const leading = (): RaftLeader | undefined => this.#leading
+    this.#tree = new RaftTree(this.#context, this.#election, this.#following, leading)
+    this.#router = new RaftRouter(this.#context, this.#election, this.#following, this.#tree, leading)
     this.#tickAtMs = this.#nextTickMs()
     this.#reportedRole = this.#roleKey()
   }
@@ -232,17 +223,17 @@ export class RaftMachine {
   /**
    * A peer that lost its log may have promised anything: a vote, or that an entry is safe. It makes no new promises.
    */
-  protected mayPromise(): boolean {
+  mayPromise(): boolean {
     return !this.forgot
   }
 
   /** A leader counts no answer of a peer that lost its log: that peer may have forgotten a later leader too. */
-  protected mayCount(life: LogLife | undefined): boolean {
+  mayCount(life: LogLife | undefined): boolean {
     return life?.forgot !== true
   }
 
   /** A peer that lacks acknowledged entries was restored from a backup, and may lack votes and terms too. */
-  protected mayKeepLife(): boolean {
+  mayKeepLife(): boolean {
     return false
   }
 
@@ -250,19 +241,19 @@ export class RaftMachine {
    * A heartbeat has no consistency check, and a restored log may hold different entries from those acknowledged. Only
    * an entry of the leader's term proves that the logs match up to it.
    */
-  protected mayCommitUnseen(index: number): boolean {
+  mayCommitUnseen(index: number): boolean {
     return this.log.termAt(index) === this.term
   }
 
   /** Raft §5.2, §5.4.1: one vote per term, and only for a candidate whose log is at least as up to date. */
-  protected mayVoteFor(candidate: PeerId, lastIndex: number, lastTerm: number): boolean {
+  mayVoteFor(candidate: PeerId, lastIndex: number, lastTerm: number): boolean {
     return (
       (this.votedFor === undefined || this.votedFor === candidate) && this.log.isUpToDate(lastIndex, lastTerm)
     )
   }
 
   /** Leader stickiness (thesis §4.2.3): ignore candidates while the leader is heard. A leader relies on CheckQuorum. */
-  protected mayDisturbLeader(): boolean {
+  mayDisturbLeader(): boolean {
     return this.#leading === undefined && !this.#election.hearsLeader(this.options.quorumWindowMs)
   }
 
@@ -271,19 +262,19 @@ export class RaftMachine {
    * until its removal is committed, without counting its own vote: the voters that stay cannot elect one of themselves
    * while its log is longer than theirs (thesis §4.2.2).
    */
-  protected mayCampaign(): boolean {
+  mayCampaign(): boolean {
     if (!this.mayPromise() || this.#election.fitness === 'unfit') return false
     if (this.isVoter || !this.configPending) return this.isVoter
     return this.log.votersAt(this.log.configIndex - 1).includes(this.self)
   }
 
   /** Raft §5.4.2: entries of earlier terms are committed only along with one of this term, never by counting. */
-  protected mayCommit(index: number): boolean {
+  mayCommit(index: number): boolean {
     return this.log.termAt(index) === this.term
   }
 
   /** Until an entry of its term is committed, a leader does not know which entries of earlier terms are. */
-  protected hasCommittedInTerm(): boolean {
+  hasCommittedInTerm(): boolean {
     return this.log.termAt(this.commitIndex) === this.term
   }
 
@@ -291,17 +282,17 @@ export class RaftMachine {
    * A leader changes one voter at a time, and none before its term's first entry is committed: two changes in progress
    * may have disjoint majorities.
    */
-  protected mayChangeConfig(): boolean {
+  mayChangeConfig(): boolean {
     return !this.configPending && this.hasCommittedInTerm()
   }
 
   /** A majority confirmed this leader after the read arrived, so no later leader had committed anything by then. */
-  protected mayAnswerRead(acks: ReadonlySet<PeerId>): boolean {
+  mayAnswerRead(acks: ReadonlySet<PeerId>): boolean {
     return hasMajority(this.voters, voter => voter === this.self || acks.has(voter))
   }
 
   /** The leader's own match index: only durable entries count towards a quorum. */
-  protected ownMatch(): number {
+  ownMatch(): number {
     return this.#out.durableIndex
   }
 
@@ -414,14 +405,7 @@ export class RaftMachine {
   // ---- Leadership
 
   #lead(): void {
-    this.#leading = new RaftLeader(this.#context, this.term, {
-      hasCommittedInTerm: () => this.hasCommittedInTerm(),
-      mayCommit: index => this.mayCommit(index),
-      mayChangeConfig: () => this.mayChangeConfig(),
-      mayAnswerRead: acks => this.mayAnswerRead(acks),
-      mayCount: life => this.mayCount(life),
-      ownMatch: () => this.ownMatch(),
-    })
+    this.#leading = new RaftLeader(this.#context, this.term)
     this.#leading.begin()
   }
 

@@ -36,7 +36,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'never refutes a suspicion': class extends Membership {
-        protected override mustRefute(): boolean {
+        override mustRefute(): boolean {
           return false
         }
       },
@@ -60,12 +60,12 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'refutes without raising its incarnation': class extends Membership {
-        protected override refutingIncarnation(): number {
+        override refutingIncarnation(): number {
           return 1
         }
       },
       'never contacts members that were declared dead': class extends Membership {
-        protected override maySeekDead(): boolean {
+        override maySeekDead(): boolean {
           return false
         }
       },
@@ -87,7 +87,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'never removes dead members from its table': class extends Membership {
-        protected override mustForget(): boolean {
+        override mustForget(): boolean {
           return false
         }
       },
@@ -115,11 +115,11 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'suspects other peers after its own pause': class extends Membership {
-        protected override mayAccuse(): boolean {
+        override mayAccuse(): boolean {
           return true
         }
 
-        protected override stalledMs(): number {
+        override stalledMs(): number {
           return 0
         }
       },
@@ -148,12 +148,12 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'never ends a quarantine': class extends Membership {
-        protected override endedQuarantines(): [] {
+        override endedQuarantines(): [] {
           return []
         }
       },
       'never counts a restart as flapping': class extends Membership {
-        protected override countsAsFlap(): boolean {
+        override countsAsFlap(): boolean {
           return false
         }
       },
@@ -184,7 +184,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'quarantines other peers after its own partition': class extends Membership {
-        protected override countsAsFlap(): boolean {
+        override countsAsFlap(): boolean {
           return true
         }
       },

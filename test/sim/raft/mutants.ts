@@ -11,14 +11,14 @@ import type { Mutant } from './raft-program.ts'
 export const MUTANTS = {
   'votes twice in a term': {
     machine: class extends RaftMachine {
-      protected override mayVoteFor(_candidate: PeerId, lastIndex: number, lastTerm: number): boolean {
+      override mayVoteFor(_candidate: PeerId, lastIndex: number, lastTerm: number): boolean {
         return this.log.isUpToDate(lastIndex, lastTerm)
       }
     },
   },
   'votes for a log that lacks entries': {
     machine: class extends RaftMachine {
-      protected override mayVoteFor(candidate: PeerId): boolean {
+      override mayVoteFor(candidate: PeerId): boolean {
         return this.votedFor === undefined || this.votedFor === candidate
       }
     },
@@ -32,70 +32,70 @@ export const MUTANTS = {
   'acknowledges before the disk has it': { sendBeforeSync: true },
   'counts its own entries before its disk has them': {
     machine: class extends RaftMachine {
-      protected override ownMatch(): number {
+      override ownMatch(): number {
         return this.log.lastIndex
       }
     },
   },
   'commits entries of earlier terms by counting': {
     machine: class extends RaftMachine {
-      protected override mayCommit(): boolean {
+      override mayCommit(): boolean {
         return true
       }
     },
   },
   'changes voters before its own first entry is committed': {
     machine: class extends RaftMachine {
-      protected override mayChangeConfig(): boolean {
+      override mayChangeConfig(): boolean {
         return !this.configPending
       }
     },
   },
   'changes voters while a change is pending': {
     machine: class extends RaftMachine {
-      protected override mayChangeConfig(): boolean {
+      override mayChangeConfig(): boolean {
         return this.hasCommittedInTerm()
       }
     },
   },
   'votes after losing its log': {
     machine: class extends RaftMachine {
-      protected override mayPromise(): boolean {
+      override mayPromise(): boolean {
         return true
       }
     },
   },
   'counts the answers of a peer that lost its log': {
     machine: class extends RaftMachine {
-      protected override mayCount(): boolean {
+      override mayCount(): boolean {
         return true
       }
     },
   },
   'goes on as before on an earlier copy of its disk': {
     machine: class extends RaftMachine {
-      protected override mayKeepLife(): boolean {
+      override mayKeepLife(): boolean {
         return true
       }
     },
   },
   'commits whatever it holds up to the index of a heartbeat': {
     machine: class extends RaftMachine {
-      protected override mayCommitUnseen(index: number): boolean {
+      override mayCommitUnseen(index: number): boolean {
         return index <= this.log.lastIndex
       }
     },
   },
   'answers reads without asking a majority': {
     machine: class extends RaftMachine {
-      protected override mayAnswerRead(): boolean {
+      override mayAnswerRead(): boolean {
         return true
       }
     },
   },
   'answers reads before its own first entry is committed': {
     machine: class extends RaftMachine {
-      protected override hasCommittedInTerm(): boolean {
+      override hasCommittedInTerm(): boolean {
         return true
       }
     },
@@ -107,12 +107,12 @@ export type MutantName = keyof typeof MUTANTS
 /** The same for membership. */
 export const MEMBER_MUTANTS = {
   'believes old news': class extends Membership {
-    protected override isNewer(): boolean {
+    override isNewer(): boolean {
       return true
     }
   },
   'never refutes': class extends Membership {
-    protected override mustRefute(): boolean {
+    override mustRefute(): boolean {
       return false
     }
   },

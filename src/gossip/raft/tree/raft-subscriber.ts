@@ -34,7 +34,7 @@ export class RaftSubscriber {
   /** On the `awakeMs` clock: when to ask the leader for `#wanted`, and the last request that a batch caused. */
   #retryAtMs = 0
   #askedMs = -Infinity
-  /** A batch proves that the mesh knows `fetch`, before a restarted peer has applied the entry that says so. */
+  /** A batch proves that the mesh has a tree, before a restarted learner knows enough peers to conclude that. */
   #hasSeenBatch = false
 
   constructor(context: RaftContext, election: RaftElection, following: RaftFollower) {

@@ -1,4 +1,4 @@
-import { timerMs, type Clock } from '../../base/index.ts'
+import { timerMs, type Clock } from '../base/index.ts'
 
 /** One timer for a machine's next deadline. */
 export class TickTimer {
@@ -15,9 +15,11 @@ export class TickTimer {
     this.#onTick = onTick
   }
 
+  /** An infinite deadline stops the timer. */
   set(atMs: number): void {
     if (atMs >= this.#atMs && atMs <= this.#atMs + this.#slackMs) return
     this.clear()
+    if (atMs === Infinity) return
     this.#atMs = atMs
     // Node's timers may fire a millisecond early.
     const delayMs = timerMs(Math.ceil(Math.max(atMs - this.#clock.nowMs(), 0)) + 1)
