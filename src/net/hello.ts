@@ -14,53 +14,41 @@ export const BULK_PROTOCOL = '/shoal/bulk/1'
 /** A peer stores data and can be a member. A client only uses the mesh. */
 export type Role = 'peer' | 'client'
 
-/** The first message from each end of a channel. Its content is not verified: any holder of the mesh key is trusted. */
-export interface Hello {
-  /** The sender's `HELLO_VERSION`. */
-  version: number
-  role: Role
-  /** The display name. */
-  name: string
-  /** Undefined for a client, and for a peer that is about to join. */
-  meshId?: MeshId | undefined
-  /** Where a peer listens. */
-  addresses: string[]
-  /** Identifies a peer's process. Clients omit it. */
-  run?: ProcessInstance | undefined
-  /** The token by which a bulk connection joins this channel. Absent if the sender accepts none. */
-  bulk?: string | undefined
-  /** True when the sender relays for members, and lets itself be reached through them. */
-  relays?: boolean | undefined
-}
-
-/** Identifies one process of a peer in its hello. Two live ones with one peer id indicate a copied machine image. */
-export interface ProcessInstance {
-  /** Random. */
-  id: string
-  /** When the process began, by its wall clock: ms since 1970. */
-  startedMs: number
-}
-
 /** Tells releases apart, so each one raises it. 1: releases up to 0.4.0. 2: 0.5.0. */
 export const HELLO_VERSION = 2
 export const NAME_CHARS_MAX = 64
 const ADDRESSES_MAX = 16
 const ADDRESS_CHARS_MAX = 200
 
+const processInstance = z.object({
+  /** Random. */
+  id: z.string().max(64),
+  /** When the process began, by its wall clock: ms since 1970. */
+  startedMs: z.number(),
+})
+/** Identifies one process of a peer in its hello. Two live ones with one peer id indicate a copied machine image. */
+export type ProcessInstance = z.infer<typeof processInstance>
+
+const meshId = z.string().regex(/^[0-9a-f]{32}$/)
 const helloSchema = z.object({
+  /** The sender's `HELLO_VERSION`. */
   version: z.int().positive(),
   role: z.enum(['peer', 'client']),
+  /** The display name. */
   name: z.string().max(NAME_CHARS_MAX),
-  meshId: z
-    .string()
-    .regex(/^[0-9a-f]{32}$/)
-    .transform(asMeshId)
-    .optional(),
+  /** Undefined for a client, and for a peer that is about to join. */
+  meshId: meshId.transform(asMeshId).optional(),
+  /** Where a peer listens. */
   addresses: z.array(z.string().max(ADDRESS_CHARS_MAX)).max(ADDRESSES_MAX),
-  run: z.object({ id: z.string().max(64), startedMs: z.number() }).optional(),
+  /** Identifies a peer's process. Clients omit it. */
+  run: processInstance.optional(),
+  /** The token by which a bulk connection joins this channel. Absent if the sender accepts none. */
   bulk: z.string().max(64).optional(),
+  /** True when the sender relays for members, and lets itself be reached through them. */
   relays: z.boolean().optional(),
 })
+/** The first message from each end of a channel. Its content is not verified: any holder of the mesh key is trusted. */
+export type Hello = z.infer<typeof helloSchema>
 
 export function encodeHello(hello: Hello): Uint8Array {
   return pack({ ...hello, addresses: hello.addresses.slice(0, ADDRESSES_MAX) })

@@ -1,17 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import {
-  access,
-  chmod,
-  chown,
-  link,
-  open,
-  readFile,
-  realpath,
-  rename,
-  rm,
-  stat,
-  writeFile,
-} from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { chmod, chown, link, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { ShoalError, syncDirectory } from '../../base/index.ts'
 
@@ -34,20 +23,18 @@ export async function createSecretFile(
   const directory = dirname(path)
   const draft = draftOf(path)
   try {
-    const file = await open(draft, 'wx', 0o600)
-    try {
-      await file.writeFile(`${Buffer.from(secret).toString('hex')}\n`)
-      await file.sync()
-    } finally {
-      await file.close()
-    }
+    await writeFile(draft, `${Buffer.from(secret).toString('hex')}\n`, {
+      flag: 'wx',
+      mode: 0o600,
+      flush: true,
+    })
     try {
       // Unlike a rename, a link never replaces a key that another process has just created.
       await linkFile(draft, path)
     } catch (error) {
       if (isErrno(error, 'EEXIST')) return false
       if (!NO_LINKS.some(code => isErrno(error, code))) throw error
-      if (await isThere(path)) return false
+      if (existsSync(path)) return false
       await rename(draft, path)
     } finally {
       await rm(draft, { force: true })
@@ -104,13 +91,6 @@ export async function readSecretFile(path: string): Promise<Uint8Array | undefin
     dirname(path),
     `${basename(path)} does not hold ${SECRET_BYTES * 2} hexadecimal digits`,
     undefined,
-  )
-}
-
-async function isThere(path: string): Promise<boolean> {
-  return await access(path).then(
-    () => true,
-    () => false,
   )
 }
 
