@@ -1,6 +1,6 @@
 import { asBlockId, asFileId, hexDigits, type BlockId, type FileId, type Random } from '../base/index.ts'
 
-/** A parsed block id: partition `index` of file `fileId`, as written by the attempt `writeId`. */
+/** A parsed block id: block `index` of file `fileId`, as written by the attempt `writeId`. */
 export interface BlockName {
   fileId: FileId
   index: number

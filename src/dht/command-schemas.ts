@@ -29,7 +29,7 @@ const peerIds = z.array(peerId).max(64)
 const leaseMs = z.number().nonnegative()
 const session = sessionSeq.exactOptional()
 
-/** One stored partition as the writer reports it: every holder has acknowledged it as durable. */
+/** One stored block as the writer reports it: every holder has acknowledged it as durable. */
 const block = z.object({
   index: count,
   blockId,
@@ -126,9 +126,9 @@ const namespaceCommand = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('commit-file'),
     fileId,
-    /** Partitions of the whole file; refused unless exactly 0 … blockCount − 1 (for an append: `from` … blockCount − 1) were added. */
+    /** Blocks of the whole file; refused unless exactly 0 … blockCount − 1 (for an append: `from` … blockCount − 1) were added. */
     blockCount: count,
-    /** The first partition that an append wrote: either a new one, or the last one, rewritten and extended. */
+    /** Legacy, for appends of 0.2.0: the first block written, which is a new one or the last one, extended. */
     from: count.exactOptional(),
     lease,
     writer,
@@ -183,7 +183,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
   z.object({ type: z.literal('fence-puts'), index: count, session }),
   z.object({ type: z.literal('abandon-file'), fileId, lease, session }),
   z.object({ type: z.literal('extend-lease'), fileId, leaseMs, lease, session }),
-  /** Renews many leases, such as those of a job's uncommitted parts. Writes that no longer exist are skipped. */
+  /** Legacy: renews the leases of a job's uncommitted parts. Writes that no longer exist are skipped. */
   z.object({
     type: z.literal('extend-leases'),
     /** Appends and writes with a token are skipped too. */
@@ -293,11 +293,11 @@ const namespaceCommand = z.discriminatedUnion('type', [
     path,
     /** Names the attempt that commits, e.g. job id and term; the same winner again gets the first answer. */
     winner: z.string().min(1).max(256),
-    /** Open writes, in partition order; each must have all its blocks. None with `gathered`. */
+    /** Legacy: complete open writes, one for each partition of the RDD, in order. Empty with `gathered`. */
     parts: z.array(z.object({ fileId, blockCount: count })).max(outputPartsMax),
     /** Instead of `parts`: a directory with exactly `files` files, which is moved to `path`. */
     gathered: z.object({ directory: path, files: count }).exactOptional(),
-    /** Appended to each part's name, e.g. `.json`. @default '' */
+    /** Appended to the name of each of `parts`, e.g. `.json`. @default '' */
     suffix: z.string().max(64).exactOptional(),
     /** Move an existing `path` to the trash, unless the same winner committed it. @default false: ALREADY_EXISTS */
     overwrite: z.boolean().exactOptional(),

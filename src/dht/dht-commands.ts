@@ -10,12 +10,12 @@ import type { SlotCommand, SlotResult } from './slots/slot-table.machine.ts'
 export type DhtCommand = NamespaceCommand | SlotCommand
 export type DhtResult = NamespaceResult | SlotResult
 
+/** The result of each command on success. */
+export interface DhtAnswers
+  extends NamespaceAnswers, Record<SlotCommand['type'], Exclude<SlotResult, Refusal>> {}
+
 /** The result of applying a command of this type. */
-export type ResultOf<Command extends DhtCommand> = Command extends SlotCommand
-  ? SlotResult
-  : Command['type'] extends keyof NamespaceAnswers
-    ? NamespaceAnswers[Command['type']] | Refusal
-    : never
+export type ResultOf<Command extends DhtCommand> = DhtAnswers[Command['type']] | Refusal
 
 const SLOT_COMMANDS: ReadonlySet<string> = new Set<SlotCommand['type']>([
   'slots-assign',

@@ -11,7 +11,7 @@ import {
 import type { BlockStore } from './store/block-store.ts'
 import type { DhtCommand, ResultOf } from './dht-commands.ts'
 import type { AsOf } from './messages/message-fields.ts'
-import type { NamespaceView } from './namespace-types.ts'
+import type { NamespaceView } from './namespace/namespace-view.ts'
 import { replicaOwners, type RingPeer } from './slots/ring.ts'
 import type { SlotView } from './slots/slot-table.machine.ts'
 

@@ -8,7 +8,7 @@ import type { UnderReplicatedBlock } from './messages/block-messages.ts'
 export type { BlockReport, FileFormat, Seam }
 export type FileStatus = FileEntry
 
-/** A committed partition and its holders. */
+/** A committed block and its holders. */
 export interface BlockStatus {
   blockId: BlockId
   index: number
@@ -78,15 +78,16 @@ export interface NamespaceView {
   revisionOf(path: string, since: string | undefined, newId: () => string): Revision
   /** Entries in code-unit order of their names; of a file, the file itself. `startAfter`: a name, exclusive. */
   list(path: string, options?: { startAfter?: string; limit?: number }): FileEntry[]
-  /** The partitions of a file in order: all, or those with bytes of a range. */
+  /** The blocks of a file in order: all, or those with bytes of a range. */
   blocksOf(path: string, within?: { start: number; end: number }): BlockStatus[]
-  /** One visible partition by its id. */
+  /** One visible block by its id. */
   blockOf(blockId: BlockId): BlockStatus | undefined
   /** The block that has a byte of a file now, and where in it that byte is. It follows the sources of `concat` into their target. */
   blockAt(fileId: FileId, offset: number): { path: string; block: BlockStatus; start: number } | undefined
   pathOf(fileId: FileId): string | undefined
   /** A path to show in messages: that of some file that contains the block. */
   pathOfBlock(blockId: BlockId): string | undefined
+  hasLease(fileId: FileId): boolean
   leaseOf(fileId: FileId): LeaseStatus | undefined
   openWrite(fileId: FileId): OpenWriteStatus | undefined
   /** Open writes of a path (appends by the file's present path), or those of all paths below a directory. */

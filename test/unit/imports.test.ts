@@ -70,7 +70,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'block-reader block-service block-writer hedge-policy replica-batch replica-service small-block-reader',
     },
     {
-      namespace: 'namespace-commands namespace.machine',
+      namespace: 'namespace-commands namespace-view namespace.machine',
       store:
         'block-file block-paths block-store disk-block-store running-checksums store-fs stream-checksums system-fs',
     },

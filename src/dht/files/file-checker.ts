@@ -1,3 +1,4 @@
+import type { z } from 'zod'
 import { hasCode, sleep, type BlockId, type PeerId, type Transport, inParallel } from '../../base/index.ts'
 import type { BlockHealth } from '../health/block-health.ts'
 import type { FileServicePorts } from '../file-ports.ts'
@@ -10,8 +11,9 @@ import {
   type VerifiedBlock,
 } from '../messages/file-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
-import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
-import { handleRead } from './reads.ts'
+import type { BlockStatus } from '../namespace-types.ts'
+import type { NamespaceView } from '../namespace/namespace-view.ts'
+import { handleRead } from './handlers.ts'
 import type { FileEntry } from '../messages/namespace-messages.ts'
 
 /** Blocks checked per page, which bounds the time on the event loop and the size of the reply. */
@@ -48,12 +50,12 @@ export class FileChecker {
   }
 
   register(transport: Transport): void {
-    handleRead(transport, this.#ports, fileCheck, async (_, { head, signal }) => {
+    handleRead(this.#ports, fileCheck, async (_, { head, signal }) => {
       const isFirstPage = head.startAfter === undefined && head.startBlock === undefined
       const reports = this.#cachedReports(isFirstPage) ?? (await this.#fetchReports(signal))
       return { ...this.#page(head, reports), unheard: [...reports.unheard] }
     })
-    handleRead(transport, this.#ports, fileVerify, async (namespace, { head, signal }) => {
+    handleRead(this.#ports, fileVerify, async (namespace, { head, signal }) => {
       const { path, startAt = 0, limit = VERIFY_MAX } = head
       const blocks = namespace.blocksOf(path)
       const page = blocks.slice(startAt, startAt + limit)
@@ -66,13 +68,7 @@ export class FileChecker {
   }
 
   #page(
-    head: {
-      path: string
-      startAfter?: string | undefined
-      blocks?: boolean | undefined
-      startBlock?: number | undefined
-      filesMax?: number | undefined
-    },
+    head: z.infer<typeof fileCheck.request>,
     reports: HealthReports,
   ): { files: CheckedFile[]; more: boolean; next?: string } {
     const { path, startAfter, startBlock = 0, filesMax = PAGE_MAX } = head

@@ -1,34 +1,11 @@
-import { ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
+import { ShoalError, type AbortOptions } from '../../base/index.ts'
 import type { FileServicePorts } from '../file-ports.ts'
+import type { GetReply, GetRequest } from '../messages/file-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import type { RangeReader, Slice } from './range-reader.ts'
 
-export type Consistency = 'linearizable' | 'stale'
-
-export interface OpenOptions extends AbortOptions {
-  /** First byte; negative counts from the end. @default 0 */
-  start?: number | undefined
-  /** One past the last byte; past the end means the end. @default the end */
-  end?: number | undefined
-  /** Read only this partition; `start` and `end` are then relative to it. */
-  partition?: number | undefined
-  /** NOT_FOUND unless the path still names this version. */
-  fileId?: FileId | undefined
-  /** `stale` skips the read barrier, and may miss the latest commits. @default 'linearizable' */
-  consistency?: Consistency | undefined
-}
-
-export interface OpenedFile {
-  fileId: FileId
-  /** Length of `body`. */
-  bytes: number
-  /** Where `body` starts in the file, or in the partition when one was asked for. */
-  start: number
-  /** The size of the whole file. */
-  sizeBytes: number
-  partitions: number
-  body: AsyncGenerator<Uint8Array, void>
-}
+export type OpenOptions = Omit<GetRequest, 'path'> & AbortOptions
+export type OpenedFile = GetReply & { body: AsyncGenerator<Uint8Array, void> }
 
 /** Reads files by their paths. */
 export class FileReader {

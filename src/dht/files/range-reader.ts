@@ -1,6 +1,7 @@
 import { hasCode, ShoalError, type AbortOptions, type BlockId, type FileId } from '../../base/index.ts'
 import { parseBlockId, spanOf } from '../block-id.ts'
-import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
+import type { BlockStatus } from '../namespace-types.ts'
+import type { NamespaceView } from '../namespace/namespace-view.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
 import { prefetched } from './prefetched.ts'
 import type { ReadBlock } from '../writes/write-opening.ts'

@@ -2,7 +2,7 @@ import { bodyOf, type FileId } from '../../base/index.ts'
 import { SMALL_BLOCK_BYTES } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import { fileGetSmall } from '../messages/small-read-messages.ts'
-import type { NamespaceView } from '../namespace-types.ts'
+import type { NamespaceView } from '../namespace/namespace-view.ts'
 import { SmallBatch, type SmallBlockReader } from '../transfer/small-block-reader.ts'
 
 /** Serves many small files in one reply, behind one read barrier. */

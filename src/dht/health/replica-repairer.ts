@@ -6,19 +6,9 @@ import { NAMESPACE_DEFAULTS, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
 import { slotOf } from '../slots/ring.ts'
-import type { ReplicaVerdict } from '../messages/block-messages.ts'
+import type { ReplicaVerdict, StoreHealth } from '../messages/block-messages.ts'
 
-/** Counted since this peer started. */
-export interface RepairCounts {
-  /** Replicas of this peer that differed from their checksums or could not be read. */
-  corruptFound: number
-  /** Replicas that the log lists for this peer but that are not on its disk. */
-  missingFound: number
-  /** Corrupt and missing replicas that were fetched again from another holder. */
-  repaired: number
-  /** Corrupt and missing replicas that were left to the leader's repair. */
-  reported: number
-}
+type RepairCounts = Pick<StoreHealth, 'corruptFound' | 'missingFound' | 'repaired' | 'reported'>
 
 export interface DamagedReplica {
   blockId: BlockId

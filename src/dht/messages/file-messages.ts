@@ -20,13 +20,13 @@ import {
   writer,
 } from './message-fields.ts'
 
-/** Partitions verified by one request: each may be read whole by all its holders. */
+/** Blocks verified by one request: each may be read whole by all its holders. */
 export const VERIFY_MAX = 16
 
-/** Largest partition a client may ask for; the store takes blocks up to twice this (lines longer than a partition). */
+/** The largest block size that a client may ask for. A long line can make a block up to twice as large. */
 const BLOCK_BYTES_MAX = 2 ** 30
 
-const partitionPlace = documented({
+const locatedBlock = documented({
   /** The index of the partition in its file. */
   index: count,
   /** The id of the block that stores it. */
@@ -57,7 +57,7 @@ const partitionPlace = documented({
   healthy: z.boolean(),
 })
 /** A partition of a file, and the peers that store it. */
-export type LocatedBlock = z.infer<typeof partitionPlace>
+export type LocatedBlock = z.infer<typeof locatedBlock>
 
 const token = z.string().regex(/^[\w-]{1,64}$/)
 
@@ -242,6 +242,7 @@ export const fileGet = message({
   request: getRequest,
   reply: getReply,
 })
+export type GetRequest = z.infer<typeof getRequest>
 export type GetReply = z.infer<typeof getReply>
 
 export const fileLocate = message({
@@ -258,8 +259,8 @@ export const fileLocate = message({
     sizeBytes: count,
     partitions: count,
     format: format.optional(),
-    places: z.array(partitionPlace),
-    /** True if more partitions follow `places`. */
+    places: z.array(locatedBlock),
+    /** True if more blocks follow `places`. */
     more: z.boolean(),
     asOf,
   }),
@@ -282,7 +283,7 @@ export const fileLocateSmall = message({
               fileId,
               sizeBytes: count,
               format: format.optional(),
-              partitions: z.array(partitionPlace).max(1),
+              partitions: z.array(locatedBlock).max(1),
             })
             .nullable(),
         )

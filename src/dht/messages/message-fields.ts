@@ -34,6 +34,7 @@ export const session = sessionSeq.optional()
 export const writer = z.string().max(128).exactOptional()
 /** `stale` reads the peer's local state, and works without a leader. */
 export const consistency = z.enum(['linearizable', 'stale']).optional()
+export type Consistency = NonNullable<z.infer<typeof consistency>>
 
 export const asOfSchema = documented({
   /** The index of the last log entry that the reply reflects. */

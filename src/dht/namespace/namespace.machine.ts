@@ -9,7 +9,7 @@ import { extendLeases } from './commands/legacy-outputs.ts'
 import { mergeOutput } from './commands/merged-outputs.ts'
 import { mv, rename } from './commands/moves.ts'
 import { commitOutput } from './commands/outputs.ts'
-import { NamespaceQueries } from './namespace-queries.ts'
+import { NamespaceView } from './namespace-view.ts'
 import * as removals from './commands/removals.ts'
 import * as snapshots from './commands/snapshot-changes.ts'
 import { NamespaceState } from './tree/namespace-state.ts'
@@ -80,7 +80,7 @@ interface SessionsPart {
  * when no file or snapshot references it; a block's last holder is never removed; an output directory has one winner; a
  * snapshot never changes.
  */
-export class Namespace extends NamespaceQueries implements SubMachine<NamespaceCommand, NamespaceResult> {
+export class Namespace extends NamespaceView implements SubMachine<NamespaceCommand, NamespaceResult> {
   readonly #state: NamespaceState
   readonly #limits: NamespaceLimits
   readonly #sessions: SessionTable

@@ -1,14 +1,9 @@
 import { ShoalError, toWire } from '../../base/index.ts'
+import type { NamespaceLimits } from '../config.ts'
 import type { NamespaceResult, SessionSeq } from './namespace-commands.ts'
 
 /** Sessions per snapshot part; each has up to 64 results. */
 const SESSIONS_IN_PART = 32
-
-export interface SessionLimits {
-  sessionsMax: number
-  sessionIdleMs: number
-  resultsPerSessionMax: number
-}
 
 interface Session {
   /** Log time of its last mutation. */
@@ -31,10 +26,10 @@ export type SessionRow = [
  * only on log time and log order, so it is the same on every peer. Sessions are stored in LRU order.
  */
 export class SessionTable {
-  readonly #limits: SessionLimits
+  readonly #limits: NamespaceLimits
   readonly #sessions = new Map<string, Session>()
 
-  constructor(limits: SessionLimits) {
+  constructor(limits: NamespaceLimits) {
     this.#limits = limits
   }
 

@@ -29,7 +29,7 @@ export function hashText(text: string, seed = 0): number {
   return mix(hash)
 }
 
-/** The slot of partition `index` of a file: partitions of one file spread over the whole ring. */
+/** The slot of block `index` of a file. The blocks of one file spread over the whole ring. */
 export function slotOf(fileId: FileId, index: number, slotCount: number = SLOT_COUNT): number {
   return mix(hashText(fileId) ^ Math.imul(index + 1, 0x9e3779b1)) % slotCount
 }

@@ -19,7 +19,6 @@ import { isADirectory } from '../../base/path-errors.ts'
 import type {
   BlockStatus,
   LeaseStatus,
-  NamespaceView,
   OpenWriteStatus,
   ReplicaCounts,
   SlotBlock,
@@ -33,8 +32,8 @@ import type { Usage, FileEntry } from '../messages/namespace-messages.ts'
 import type { TrashEntry, QuotaStatus, SnapshotStatus } from '../messages/admin-messages.ts'
 import type { UnderReplicatedBlock } from '../messages/block-messages.ts'
 
-/** Read-only queries on the namespace. */
-export class NamespaceQueries implements NamespaceView {
+/** Read-only queries on the local namespace. They throw `ShoalError` for invalid or missing paths. */
+export class NamespaceView {
   readonly #state: NamespaceState
   readonly #slotCount: number
 
@@ -62,6 +61,7 @@ export class NamespaceQueries implements NamespaceView {
     }
   }
 
+  /** Its id changes with everything below a directory, or beside a file. @param newId Never repeats a value. */
   revisionOf(path: string, since: string | undefined, newId: () => string): Revision {
     const names = pathNames(path)
     // The content of a snapshot never changes.
@@ -77,6 +77,7 @@ export class NamespaceQueries implements NamespaceView {
     return { id: prefix + paths.length, changed }
   }
 
+  /** Entries in code-unit order of their names; of a file, the file itself. `startAfter`: a name, exclusive. */
   list(
     path: string,
     { startAfter, limit = Infinity }: { startAfter?: string; limit?: number } = {},
@@ -107,6 +108,7 @@ export class NamespaceQueries implements NamespaceView {
     return names.map(name => this.#status(entries.get(name)!, prefix + name, name, seq))
   }
 
+  /** The blocks of a file in order: all, or those with bytes of a range. */
   blocksOf(path: string, { start, end } = { start: 0, end: Infinity }): BlockStatus[] {
     const found = lookUp(this.#state, path)
     if (found.kind === 'snapshots' || found.node.kind === 'directory')
@@ -121,6 +123,7 @@ export class NamespaceQueries implements NamespaceView {
     return blocks
   }
 
+  /** One visible block by its id. */
   blockOf(blockId: BlockId): BlockStatus | undefined {
     const block = this.#state.block(blockId)
     const file = block === undefined ? undefined : this.#state.files.versionWith(block)
@@ -130,6 +133,7 @@ export class NamespaceQueries implements NamespaceView {
     return this.#blockStatus(file, position, offset)
   }
 
+  /** The block that has a byte of a file now, and where in it that byte is. It follows the sources of `concat` into their target. */
   blockAt(fileId: FileId, offset: number): { path: string; block: BlockStatus; start: number } | undefined {
     const { files, absorbed } = this.#state
     let place: ReturnType<typeof absorbed.find> = { fileId, offset }
@@ -145,6 +149,7 @@ export class NamespaceQueries implements NamespaceView {
     return undefined
   }
 
+  /** A path to show in messages: that of some file that contains the block. */
   pathOfBlock(blockId: BlockId): string | undefined {
     const block = this.#state.block(blockId)
     const file = block && this.#state.files.versionWith(block)
@@ -154,6 +159,10 @@ export class NamespaceQueries implements NamespaceView {
   pathOf(fileId: FileId): string | undefined {
     const file = this.#state.files.visible(fileId)
     return file === undefined ? undefined : this.#state.tree.pathOf(file)
+  }
+
+  hasLease(fileId: FileId): boolean {
+    return this.#state.writes.has(fileId)
   }
 
   leaseOf(fileId: FileId): LeaseStatus | undefined {
@@ -167,6 +176,7 @@ export class NamespaceQueries implements NamespaceView {
     return write === undefined ? undefined : this.#writeStatus(write)
   }
 
+  /** Open writes of a path (appends by the file's present path), or those of all paths below a directory. */
   openWritesAt(path: string, token?: string): OpenWriteStatus[] {
     const wanted = normalisePath(path)
     const within = wanted === '/' ? '/' : `${wanted}/`
@@ -179,10 +189,12 @@ export class NamespaceQueries implements NamespaceView {
       .map(write => this.#writeStatus(write))
   }
 
+  /** Open writes; an expired one is among them until an `expire-leases` entry drops it. */
   openWrites(): number {
     return this.#state.writes.size
   }
 
+  /** True while a file, snapshot or open write may need the block. Other blocks are garbage, but see `fenceFor`. */
   isReferenced(blockId: BlockId): boolean {
     const name = parseBlockId(blockId)
     if (name === undefined) return false
@@ -193,6 +205,10 @@ export class NamespaceQueries implements NamespaceView {
     return isLeased || this.#state.block(blockId) !== undefined
   }
 
+  /**
+   * For a block that nothing references but that a `put-file` may still name: the index for the `fence-puts` that must be applied
+   * before it is deleted.
+   */
   fenceFor(blockId: BlockId, appliedIndex: number): number | undefined {
     const index = unleasedIndexOf(blockId)
     // An index beyond the applied one comes from a log that was lost.
@@ -200,6 +216,7 @@ export class NamespaceQueries implements NamespaceView {
     return this.isReferenced(blockId) ? undefined : index
   }
 
+  /** Blocks of a slot, of visible files, of snapshots and of open writes. */
   blocksInSlot(slot: number): SlotBlock[] {
     return [...this.#state.blocks.inSlot(slot)].map(block => ({
       blockId: idOf(block),
@@ -214,10 +231,12 @@ export class NamespaceQueries implements NamespaceView {
     return this.#state.blocks.slots()
   }
 
+  /** Counts under-replicated blocks without scanning them. */
   replicaCounts(live: ReadonlySet<PeerId>): ReplicaCounts {
     return this.#state.blocks.counts(live)
   }
 
+  /** Visible blocks with fewer live holders than `min(replication, live peers)`, the worst first. */
   underReplicated(live: ReadonlySet<PeerId>, limit = Infinity): UnderReplicatedBlock[] {
     const found: UnderReplicatedBlock[] = []
     if (limit <= 0) return found
@@ -233,6 +252,7 @@ export class NamespaceQueries implements NamespaceView {
     return found
   }
 
+  /** Totals of a subtree, excluding data that only snapshots reference. */
   usage(path = '/'): Usage {
     const found = lookUp(this.#state, path)
     const from = found.kind === 'node' ? found.node : undefined
@@ -254,6 +274,7 @@ export class NamespaceQueries implements NamespaceView {
     }
   }
 
+  /** Snapshots of a directory, oldest first. */
   snapshots(path: string): SnapshotStatus[] {
     const node = this.#state.tree.getDirectory(path)
     const names = this.#state.tree.namesOf(node)
@@ -264,6 +285,7 @@ export class NamespaceQueries implements NamespaceView {
     }))
   }
 
+  /** Lists the trash, oldest first. */
   trash({
     startAfterMs = -1,
     limit = Infinity,
@@ -282,6 +304,7 @@ export class NamespaceQueries implements NamespaceView {
     return found
   }
 
+  /** Log time of the oldest removal in the trash. */
   oldestTrashMs(): number | undefined {
     return this.#state.trash.oldestMs()
   }
