@@ -1,4 +1,5 @@
 import { asPeerId, invariant, type PeerId } from '../../../base/index.ts'
+import { addCount } from '../../../base/maps.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
 import { copyString } from './compact-strings.ts'
 
@@ -39,8 +40,8 @@ export class HolderGroups {
   }
 
   count(group: HolderGroup, slot: number, replication: number, sign: 1 | -1): void {
-    tally(group.shown, replication, sign)
-    tally(group.slots, slot, sign)
+    addCount(group.shown, replication, sign)
+    addCount(group.slots, slot, sign)
   }
 
   counts(live: ReadonlySet<PeerId>): ReplicaCounts {
@@ -91,10 +92,4 @@ export class HolderGroups {
 
 function liveCountOf({ peers }: HolderGroup, live: ReadonlySet<PeerId>): number {
   return peers.reduce((count, peer) => count + (live.has(peer) ? 1 : 0), 0)
-}
-
-function tally(counts: Map<number, number>, key: number, sign: 1 | -1): void {
-  const count = (counts.get(key) ?? 0) + sign
-  if (count === 0) counts.delete(key)
-  else counts.set(key, count)
 }

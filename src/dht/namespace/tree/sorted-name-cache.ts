@@ -1,3 +1,4 @@
+import { setBounded } from '../../../base/maps.ts'
 import type { DirectoryNode } from './nodes.ts'
 
 /** Smaller directories take a page or two to list, so sorting is cheaper than caching. */
@@ -25,13 +26,7 @@ export class SortedNameCache {
       return pageOf(entries.keys(), startAfter, limit)
     }
     const names = this.#orders.get(directory)?.names ?? [...entries.keys()].sort()
-    // Reinsert it as the most recently used.
-    this.#orders.delete(directory)
-    this.#orders.set(directory, { names, changes: 0 })
-    for (const [oldest] of this.#orders) {
-      if (this.#orders.size <= CACHED_DIRECTORIES_MAX) break
-      this.#orders.delete(oldest)
-    }
+    setBounded(this.#orders, directory, { names, changes: 0 }, CACHED_DIRECTORIES_MAX)
     const from = startAfter === undefined ? 0 : lowerBound(names, startAfter)
     const isThere = names[from] === startAfter
     const start = startAfter !== undefined && isThere ? from + 1 : from
