@@ -19,6 +19,7 @@ import { packages } from './packages.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
 import { network } from './network/network.ts'
+import { roundTrips } from './network/round-trips.ts'
 import { notebook } from './notebook.ts'
 import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
@@ -88,6 +89,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   placement,
   records,
   restore,
+  'round-trips': roundTrips,
   'row-change': rowChange,
   'save-commits': saveCommits,
   'save-round-trips': saveRoundTrips,

@@ -4,7 +4,6 @@ import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { ms, timeMs, type Figures } from '../figures.ts'
 import { Lab } from './lab.ts'
-import { roundTrips } from './round-trips.ts'
 
 const LAB_CLIENT = fileURLToPath(new URL('lab-client.ts', import.meta.url))
 const RATE = '20mbit'
@@ -20,11 +19,6 @@ const outcomeSchema = z.object({ tookMs: z.number(), dataBytes: z.number(), sent
 export async function network(figures: Figures): Promise<void> {
   const obstacle = Lab.obstacle()
   if (obstacle !== undefined) return console.log(`  skipped: ${obstacle}`)
-  await onSlowLinks(figures)
-  await roundTrips(figures)
-}
-
-async function onSlowLinks(figures: Figures): Promise<void> {
   using lab = new Lab()
   lab.open()
   const bench = new LabBench(lab, figures)

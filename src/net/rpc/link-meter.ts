@@ -24,6 +24,11 @@ const PINGS_MAX = 1024
 const OVERLOADED = 2
 /** A remote's report expires, so that a past spike does not delay the detection of its failure. */
 const SLOWDOWN_EXPIRY_MS = 8_000
+/**
+ * A route has become slower if, in the last `periods` periods that had a ping, every round trip exceeded the shortest
+ * ever by `riseMs`. A smaller or briefer rise also occurs within one busy host.
+ */
+const ROUTE_CHANGE = { periods: 4, periodMs: 2_000, riseMs: 20 }
 
 interface Ping {
   sentMs: number
@@ -105,7 +110,10 @@ export class LinkMeter {
   #recentBytes = 0
   #pongMs = 0
   #burst = { bytes: 0, startMs: 0, lastMs: 0 }
+  /** The shortest round trip ever. The send window uses it, since a window that grew with a queue would lengthen it. */
   #rttMs: number | undefined
+  /** The shortest round trip of each recent period, the newest first. */
+  #periods: { startMs: number; rttMs: number }[] = []
   /** False while all round trips were measured under overload. */
   #isRttValid = false
   /** A bulk connection shares the rate of its control connection. */
@@ -128,7 +136,7 @@ export class LinkMeter {
   link(nowMs: number): Link {
     const bytesPerSecond = this.rate.bytesPerSecond(nowMs)
     return {
-      ...(this.#rttMs === undefined || !this.#isRttValid ? {} : { rttMs: this.#rttMs }),
+      ...(this.#rttMs === undefined || !this.#isRttValid ? {} : { rttMs: this.#currentRtt(this.#rttMs) }),
       ...(bytesPerSecond === undefined ? {} : { bytesPerSecond }),
     }
   }
@@ -181,10 +189,25 @@ export class LinkMeter {
     if (isValid && ping.burstBytes > 0)
       this.rate.add(ping.burstBytes, nowMs - Math.max(this.#pongMs, ping.burstMs + this.#rttMs), nowMs)
     const bytes = ping.offset - this.#confirmedBytes
+    this.#addRoundTrip(ping.sentMs, nowMs - ping.sentMs, isValid && ping.burstBytes === 0)
     this.#recentBytes = this.#recent(nowMs) + bytes
     this.#confirmedBytes = ping.offset
     this.#pongMs = nowMs
     return bytes >= CONFIRM_BYTES
+  }
+
+  /** A ping under overload or behind large frames has waited. It starts no period, so it can only lower the estimate. */
+  #addRoundTrip(sentMs: number, rttMs: number, mayRaise: boolean): void {
+    const [newest] = this.#periods
+    if (mayRaise && sentMs - (newest?.startMs ?? -Infinity) >= ROUTE_CHANGE.periodMs)
+      this.#periods = [{ startMs: sentMs, rttMs }, ...this.#periods].slice(0, ROUTE_CHANGE.periods)
+    else if (newest !== undefined) newest.rttMs = Math.min(newest.rttMs, rttMs)
+  }
+
+  #currentRtt(shortestMs: number): number {
+    if (this.#periods.length < ROUTE_CHANGE.periods) return shortestMs
+    const recentMs = Math.min(...this.#periods.map(({ rttMs }) => rttMs))
+    return recentMs >= shortestMs + ROUTE_CHANGE.riseMs ? recentMs : shortestMs
   }
 
   #recent(nowMs: number): number {

@@ -19,6 +19,8 @@ export interface LivenessMonitorOptions {
 const TRANSFER_BYTES = 4096
 /** Pings also measure the link, so one is sent after this many keep-alive intervals whatever the traffic. */
 const MEASURE_INTERVALS = 4
+/** A request is preceded by a ping after this many ping intervals, so that a link in use has a current round trip. */
+const REMEASURE_INTERVALS = 2
 /** A keep-alive is early by up to this share of its interval. The end that hears it then need not send its own. */
 const JITTER_SHARE = 0.1
 
@@ -68,7 +70,11 @@ export class LivenessMonitor {
 
   /** Starts monitoring, until no request is in flight. */
   begin(): void {
-    this.#busyMs ??= performance.now()
+    const nowMs = performance.now()
+    const isStale = nowMs - this.#pingedMs >= REMEASURE_INTERVALS * this.#options.limits.pingIntervalMs
+    // `#measureAfter` sends the first pings of a new connection.
+    if (isStale && this.#pingedMs > 0) this.#ping()
+    this.#busyMs ??= nowMs
     this.#startPolling()
   }
 
