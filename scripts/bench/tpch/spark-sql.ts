@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { z } from 'zod'
+import { PYTHON } from '../peers/other-engine.ts'
 import { TABLES } from './generate.ts'
 
 const SCRIPT = fileURLToPath(new URL('spark-sql.py', import.meta.url))
-const PYTHON = process.env['SHOAL_BENCH_PYTHON'] ?? 'python3'
 const run = z.array(z.object({ cpuMs: z.number(), tookMs: z.number(), rows: z.number() }))
 const costs = z.object({ first: run, warm: run })
 
