@@ -50,6 +50,8 @@ export interface FileServicePorts {
   appliedIndex(): number
   /** The staleness of the locally applied state. */
   asOf(): AsOf
+  /** True while block copies may exceed `copyBytesPerSecond`: no task runs here, and that rate is only the default. */
+  hasSpareCapacity?(): boolean
   clock: Clock
   random: Random
   log: Logger
