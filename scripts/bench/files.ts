@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { BenchMesh, residentBytes } from './bench-mesh.ts'
 import { BenchText } from './support/bench-text.ts'
 import { encryptedStreamMs } from './support/encrypted-stream.ts'
+import { hashingChainMs } from './support/hashing-chain.ts'
 import { interleaved, ms, timeMs, type Figures } from './figures.ts'
 import { ProcessorTime } from './support/processor-time.ts'
 
@@ -10,8 +11,10 @@ const PEERS = 3
 const COPIES = 3
 const ROUNDS = 3
 const CHUNK_BYTES = 1024 * 1024
-/** 3.5 s where the writes take 1.8 s, and 1.5 s where the stream takes 1.2 s. */
-const PUT_TARGET = 1.94
+/** A write may take this multiple of the disk's time, or `FLOOR_TARGET` times what TLS and hashing need if that is longer still. */
+const PUT_TARGET = 2
+const FLOOR_TARGET = 1.3
+/** 1.5 s where the stream takes 1.2 s. */
 const GET_TARGET = 1.25
 
 /** A file goes in and comes out again, against what the disk and the encrypted connections alone can do. */
@@ -31,16 +34,17 @@ export async function files(figures: Figures): Promise<void> {
         await fs.rm(`/text-${round}.txt`, { skipTrash: true })
       }),
     disks: () => timeMs(() => durableWrites(bench.directory, COPIES, sizeBytes)),
+    floor: () => hashingChainMs(COPIES, sizeBytes),
     stream: () => encryptedStreamMs(sizeBytes),
   })
-  const { put, get, disks, stream } = await interleaved(ROUNDS, contenders)
+  const { put, get, disks, floor, stream } = await interleaved(ROUNDS, contenders)
   spent.report(figures, 'files', 'put')
   figures.add({
     name: `storing 500 MB in ${COPIES} copies`,
     value: ms(put),
-    against: `${COPIES} synced writes at once ${ms(disks)}`,
+    against: `${COPIES} synced writes at once ${ms(disks)}, TLS and hashing alone ${ms(floor)}`,
     score: put / disks,
-    target: { atMost: PUT_TARGET },
+    target: { atMost: floor > PUT_TARGET * disks ? (FLOOR_TARGET * floor) / disks : PUT_TARGET },
   })
   figures.add({
     name: 'reading them back',

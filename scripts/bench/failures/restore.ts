@@ -5,6 +5,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import { encryptedStreamMs } from '../support/encrypted-stream.ts'
+import { hashingChainMs } from '../support/hashing-chain.ts'
 import { mbPerSecond, ms, timeMs, type Figures } from '../figures.ts'
 
 const PEERS = 5
@@ -44,11 +45,13 @@ export async function restore(figures: Figures): Promise<void> {
   })
   const disk = await timeMs(() => rawCopy(join(bench.directory, 'raw'), lostBytes))
   const stream = await encryptedStreamMs(lostBytes)
+  const floor = await hashingChainMs(1, lostBytes)
   figures.add({
     name: `copying of its ${Math.round(lostBytes / 1e6)} MB to four peers`,
     value: mbPerSecond(lostBytes, copyMs),
-    against: `raw durable write ${mbPerSecond(lostBytes, disk)}, one encrypted stream ${mbPerSecond(lostBytes, stream)}`,
+    against: `raw durable write ${mbPerSecond(lostBytes, disk)}, one encrypted stream ${mbPerSecond(lostBytes, stream)}, TLS and hashing alone ${mbPerSecond(lostBytes, floor)}`,
     score: Math.max(disk, stream) / copyMs,
+    target: { atLeast: 0.5 },
   })
 }
 
