@@ -14,6 +14,11 @@ export function markSingleWrite({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer) unwritten.set(buffer, byteLength)
 }
 
+/** Cancels the mark of bytes that go to a reader in this process, which may retain them or write them several times. */
+export function unmarkSingleWrite({ buffer }: Uint8Array): void {
+  if (buffer instanceof ArrayBuffer) unwritten.delete(buffer)
+}
+
 /** `stream.write` for a socket or pipe, which does not refer to bytes that it has reported as written. */
 export function writeAndFree(stream: Writable, bytes: Uint8Array): boolean {
   const { buffer, byteLength } = bytes

@@ -1,4 +1,5 @@
 import { fromWire, toWire } from '../../../base/index.ts'
+import { unmarkSingleWrite } from '../../../base/single-write.ts'
 import { InboundBody } from './inbound-body.ts'
 
 export interface PipedBodyOptions {
@@ -49,6 +50,7 @@ export function pipedBody(options: PipedBodyOptions): InboundBody {
         return
       }
       queuedBytes += step.value.byteLength
+      unmarkSingleWrite(step.value)
       body.push(step.value)
       while (full() && body.open) {
         await new Promise<void>(resolve => {

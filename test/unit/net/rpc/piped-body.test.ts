@@ -1,5 +1,8 @@
+import { PassThrough } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { bodyOf, markSingleWrite, writeAndFree } from '../../../../src/base/index.ts'
 import { pipedBody } from '../../../../src/net/rpc/bodies/piped-body.ts'
 import { stillHeld } from '../../../support/garbage.ts'
 
@@ -25,4 +28,14 @@ test('a piped body with a slow reader retains only its window, not the chunks al
   }
   expect(await stillHeld(sent)).toBeLessThan(10)
   body.cancel()
+})
+
+test('does not let a socket free the chunks of a local reader', async () => {
+  const bytes = new Uint8Array(100)
+  markSingleWrite(bytes)
+  const body = pipedBody({ what: 'a body', source: bodyOf(bytes), windowBytes: 1_000, idleTimeoutMs: 1_000 })
+  const socket = new PassThrough().resume()
+  for await (const chunk of body) writeAndFree(socket, chunk)
+  await finished(socket.end())
+  expect(bytes.buffer.detached).toBe(false)
 })
