@@ -192,7 +192,8 @@ export const FILE_DEFAULTS = {
   copyTimeoutMs: 120_000,
   /**
    * Total rate at which one peer pulls blocks for repair and rebalancing. It leaves most of a disk and of a 1 Gbit/s
-   * link to users. Blocks with a single live replica are not throttled.
+   * link to users. Blocks with a single live replica are not throttled. Unless the rate is set explicitly, neither are
+   * copies between idle peers.
    */
   copyBytesPerSecond: 32 * 2 ** 20,
   /** Concurrent on-demand checks and repairs of replicas, local and remote; more are left to the scrub. */

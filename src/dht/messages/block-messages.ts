@@ -102,8 +102,14 @@ export const blockRead = message({
   name: 'dht.block.read',
   from: 'peers',
   bodyClass: 'fetch',
-  request: z.object({ blockId, start: offset.optional(), end: offset.optional() }),
-  reply: z.object({ bytes: count }),
+  request: z.object({
+    blockId,
+    start: offset.optional(),
+    end: offset.optional(),
+    isCopy: z.boolean().optional(),
+  }),
+  /** `isIdle` answers `isCopy`: the holder has no other work, so the copy need not be throttled. */
+  reply: z.object({ bytes: count, isIdle: z.boolean().optional() }),
 })
 
 /**

@@ -1,6 +1,6 @@
 import type { BlockId, PeerId } from '../../base/index.ts'
 import type { ReportHolders } from '../namespace/namespace-commands.ts'
-import type { NamespaceView } from '../namespace-types.ts'
+import type { NamespaceView } from '../namespace/namespace-view.ts'
 import type { RingPeer } from '../slots/ring.ts'
 import type { SlotCommand, SlotView } from '../slots/slot-table.machine.ts'
 

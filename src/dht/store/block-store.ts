@@ -15,14 +15,19 @@ export interface SmallBlock {
   bytes: Uint8Array
 }
 
-export interface BlockWriteOptions extends AbortOptions {
+export interface BlockIoOptions extends AbortOptions {
+  /** The bytes are a copy for repair or rebalancing, which `busy` can leave out. @default false */
+  isCopy?: boolean
+}
+
+export interface BlockWriteOptions extends BlockIoOptions {
   /** The expected size and hash. A mismatch fails with CORRUPT_REPLICA and stores nothing. */
   expect?: { sizeBytes?: number; sha256?: string }
   /** A longer source fails with TOO_LARGE. @default blockBytesMax of the store */
   sizeBytesMax?: number
 }
 
-export interface BlockReadOptions extends AbortOptions {
+export interface BlockReadOptions extends BlockIoOptions {
   /** First byte. @default 0 */
   start?: number
   /** One past the last byte; past the end means to the end. @default the end */
@@ -35,7 +40,7 @@ export interface SmallReadProgress extends AbortOptions {
 }
 
 export interface BlockVerifyOptions extends AbortOptions {
-  /** Awaited with the length of each piece read, so that background verification can be throttled. */
+  /** Awaited with the length of each chunk read, so that background verification can be throttled. */
   pace?: (bytes: number) => Promise<void>
 }
 
@@ -84,6 +89,8 @@ export interface BlockStore extends AsyncDisposable {
   /** Whole small blocks, each verified against the given size and SHA-256; undefined for one that is missing, unreadable or corrupt. */
   readSmall(blocks: readonly StoredBlock[], options?: SmallReadProgress): Promise<(Uint8Array | undefined)[]>
   has(blockId: BlockId): boolean
+  /** Undefined when there is no such block. */
+  sizeOf(blockId: BlockId): number | undefined
   /** From the checksum file; undefined when there is no such block. */
   stat(blockId: BlockId): Promise<StoredBlock | undefined>
   list(): BlockId[]
@@ -105,8 +112,8 @@ export interface BlockStore extends AsyncDisposable {
   /** Deletes the block's quarantined copy. */
   release(blockId: BlockId): Promise<void>
   usage(): Promise<StoreUsage>
-  /** The number of reads and writes in progress, excluding `verify`. */
-  busy(): number
+  /** The number of reads and writes in progress, excluding `verify`. Copies count by default. */
+  busy(options?: { withCopies: boolean }): number
   /** Calls the listener immediately for every existing block, and then on each change. */
   onChange(listener: StoreListener): void
   /** Tests the disk in that block's directory. If it fails, returns false and sets `failure` permanently. */

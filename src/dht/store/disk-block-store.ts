@@ -7,6 +7,7 @@ import { BLOCK_ID_PATTERN } from '../block-id.ts'
 import { BlockPacks } from './block-packs.ts'
 import { blockDataPath, shardOf } from './block-paths.ts'
 import type {
+  BlockIoOptions,
   BlockReadOptions,
   BlockStore,
   BlockVerifyOptions,
@@ -63,9 +64,10 @@ export class DiskBlockStore implements BlockStore {
   readonly #writing = new Set<Promise<unknown>>()
   readonly #locks = new Map<BlockId, Promise<void>>()
   readonly #closing = new AbortController()
+  /** Reads and writes in progress. */
+  readonly #busy = { copies: 0, others: 0 }
   #usedBytes = 0
   #tmpCount = 0
-  #busy = 0
 
   /** Makes the directories, removes what a crash left behind, lists the blocks. Rejects with DISK_FAILED. */
   static async open(options: DiskBlockStoreOptions): Promise<DiskBlockStore> {
@@ -141,21 +143,14 @@ export class DiskBlockStore implements BlockStore {
     return this.#store(blockId, options, tmp => adoptBlockFiles(this.#disk, blockId, tmp, path, checksums))
   }
 
-  async #store(blockId: BlockId, options: AbortOptions, make: MakeFiles): Promise<StoredBlock> {
+  async #store(blockId: BlockId, options: BlockIoOptions, make: MakeFiles): Promise<StoredBlock> {
     this.#disk.throwIfFailed()
     const signal = AbortSignal.any([
       this.#closing.signal,
       ...(options.signal === undefined ? [] : [options.signal]),
     ])
-    const writing = this.#write(blockId, make, signal)
-    this.#writing.add(writing)
-    this.#busy++
-    try {
-      return await writing
-    } finally {
-      this.#busy--
-      this.#writing.delete(writing)
-    }
+    using _ = this.#beginIo(options)
+    return await this.#track(this.#write(blockId, make, signal))
   }
 
   async #write(blockId: BlockId, make: MakeFiles, signal: AbortSignal): Promise<StoredBlock> {
@@ -197,43 +192,29 @@ export class DiskBlockStore implements BlockStore {
       if (!isNew) known.add(block.blockId)
       return isNew
     })
-    this.#writing.add(writing)
-    this.#busy++
-    try {
-      const stored = await writing
-      // An existing replica stays in place, so verify it before acknowledging it.
-      for (const [at, { blockId }] of stored.entries())
-        if (known.has(blockId)) stored[at] = await this.verify(blockId)
-      return stored
-    } finally {
-      this.#busy--
-      this.#writing.delete(writing)
-    }
+    using _ = this.#beginIo()
+    const stored = await this.#track(writing)
+    // An existing replica stays in place, so verify it before acknowledging it.
+    for (const [at, { blockId }] of stored.entries())
+      if (known.has(blockId)) stored[at] = await this.verify(blockId)
+    return stored
   }
 
   async *read(blockId: BlockId, options: BlockReadOptions = {}): AsyncGenerator<Uint8Array, void> {
-    this.#busy++
-    try {
-      yield* this.#read(blockId, options)
-    } finally {
-      this.#busy--
-    }
+    using _ = this.#beginIo(options)
+    yield* this.#read(blockId, options)
   }
 
   async readSmall(
     blocks: readonly StoredBlock[],
     options: SmallReadProgress = {},
   ): Promise<(Uint8Array | undefined)[]> {
-    this.#busy++
-    try {
-      const unpacked = blocks.filter(({ blockId }) => !this.#packs.has(blockId))
-      const found = await this.#packs.readMany(blocks, options)
-      for (const [at, bytes] of (await readSmallBlocks(this.#disk, unpacked, options)).entries())
-        found.set(unpacked[at]!.blockId, bytes)
-      return blocks.map(({ blockId }) => found.get(blockId))
-    } finally {
-      this.#busy--
-    }
+    using _ = this.#beginIo()
+    const unpacked = blocks.filter(({ blockId }) => !this.#packs.has(blockId))
+    const found = await this.#packs.readMany(blocks, options)
+    for (const [at, bytes] of (await readSmallBlocks(this.#disk, unpacked, options)).entries())
+      found.set(unpacked[at]!.blockId, bytes)
+    return blocks.map(({ blockId }) => found.get(blockId))
   }
 
   #read(blockId: BlockId, options: BlockReadOptions): AsyncGenerator<Uint8Array, void> {
@@ -251,6 +232,10 @@ export class DiskBlockStore implements BlockStore {
 
   has(blockId: BlockId): boolean {
     return this.#entries.has(blockId)
+  }
+
+  sizeOf(blockId: BlockId): number | undefined {
+    return this.#entries.get(blockId)?.sizeBytes
   }
 
   list(): BlockId[] {
@@ -359,8 +344,8 @@ export class DiskBlockStore implements BlockStore {
     return { blocks: this.#entries.size, usedBytes: this.#usedBytes, freeBytes }
   }
 
-  busy(): number {
-    return this.#busy
+  busy({ withCopies } = { withCopies: true }): number {
+    return this.#busy.others + (withCopies ? this.#busy.copies : 0)
   }
 
   onChange(listener: StoreListener): void {
@@ -385,6 +370,19 @@ export class DiskBlockStore implements BlockStore {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'writing a block: the peer is stopping' }))
     await Promise.allSettled([...this.#writing, ...this.#locks.values()])
     await this.#packs.close()
+  }
+
+  /** Counts a read or write in `busy` until the result is disposed. */
+  #beginIo({ isCopy = false }: BlockIoOptions = {}): Disposable {
+    const kind = isCopy ? 'copies' : 'others'
+    this.#busy[kind]++
+    return { [Symbol.dispose]: () => void this.#busy[kind]-- }
+  }
+
+  /** Makes the store's disposal wait for a write. */
+  #track<Result>(writing: Promise<Result>): Promise<Result> {
+    this.#writing.add(writing)
+    return writing.finally(() => this.#writing.delete(writing))
   }
 
   async #checksums(blockId: BlockId): Promise<BlockChecksums> {

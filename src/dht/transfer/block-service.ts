@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { pipe } from 'it-pipe'
+import type { z } from 'zod'
 import {
   raceAbort,
   ShoalError,
@@ -187,11 +188,13 @@ export class BlockService implements Disposable {
     return copyTimeoutMs + copyDeadlineMs(bytes) + Math.ceil((bytes * 8_000) / copyBytesPerSecond)
   }
 
-  async #read({
-    head,
-    signal,
-  }: Incoming<{ blockId: BlockId; start?: number | undefined; end?: number | undefined }>) {
-    const { blockId } = head
+  /** True if copies may use all of this peer's disk and link, because nothing else does. */
+  #isIdle(): boolean {
+    return this.#ports.hasSpareCapacity?.() === true && this.#ports.store.busy({ withCopies: false }) === 0
+  }
+
+  async #read({ head, signal }: Incoming<z.infer<typeof blockRead.request>>) {
+    const { blockId, isCopy = false } = head
     const stored = await this.#ports.store.stat(blockId)
     if (stored === undefined) {
       const { self } = this.#ports.transport
@@ -199,7 +202,8 @@ export class BlockService implements Disposable {
     }
     const end = Math.min(head.end ?? stored.sizeBytes, stored.sizeBytes)
     const start = Math.min(head.start ?? 0, end)
-    return { head: { bytes: end - start }, body: this.#ports.store.read(blockId, { start, end, signal }) }
+    const body = this.#ports.store.read(blockId, { start, end, signal, isCopy })
+    return { head: { bytes: end - start, ...(isCopy && { isIdle: this.#isIdle() }) }, body }
   }
 
   async #copy(request: CopyRequest, report: () => void): Promise<CopyResult> {
@@ -272,15 +276,17 @@ export class BlockService implements Disposable {
     const reply = await this.#ports.transport.call(
       source,
       blockRead,
-      { blockId },
+      { blockId, isCopy: true },
       { timeoutMs: readHeadTimeoutMs, signal, onProgress },
     )
+    const isIdle = (): boolean => reply.head.isIdle === true && this.#isIdle()
+    const expect = { sizeBytes: bytes, sha256 }
     try {
       return await pipe(
         reply.body,
         body => idle.watch(body, signal, report),
-        body => (request.urgent === true ? body : this.#throttle.paced(body, signal)),
-        body => this.#ports.store.write(blockId, body, { signal, expect: { sizeBytes: bytes, sha256 } }),
+        body => (request.urgent === true ? body : this.#throttle.paced(body, signal, isIdle)),
+        body => this.#ports.store.write(blockId, body, { signal, expect, isCopy: true }),
       )
     } finally {
       // A full disk fails before reading, and an unread body would hold its share of the flow-control budget.

@@ -2,6 +2,8 @@ import { sleep, type Clock } from '../../base/index.ts'
 
 /** The bucket's capacity. One second's worth lets small blocks pass without delay. */
 const BURST_SECONDS = 1
+/** The limit stays in force this long after other work was seen, which bridges the gaps between tasks or requests. */
+const BUSY_HOLD_MS = 2_000
 
 /**
  * A token bucket that limits the total rate at which this peer pulls blocks for repair. Each chunk is charged on
@@ -12,6 +14,7 @@ export class CopyThrottle {
   readonly #clock: Clock
   #tokens: number
   #filledMs: number
+  #busyUntilMs = -Infinity
 
   /** @param bytesPerSecond more than 0; Infinity for no bound. */
   constructor(bytesPerSecond: number, clock: Clock) {
@@ -21,10 +24,19 @@ export class CopyThrottle {
     this.#filledMs = clock.nowMs()
   }
 
-  /** Passes the chunks on, at the rate that is left over by the other copies. */
-  async *paced(source: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+  /**
+   * Passes the chunks on, at the rate that is left over by the other copies.
+   * @param isIdle While it returns true, the copy competes with no other work and is not limited.
+   */
+  async *paced(
+    source: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+    isIdle: () => boolean,
+  ): AsyncGenerator<Uint8Array, void> {
     for await (const chunk of source) {
-      const waitMs = this.take(chunk.byteLength)
+      const nowMs = this.#clock.nowMs()
+      if (!isIdle()) this.#busyUntilMs = nowMs + BUSY_HOLD_MS
+      const waitMs = nowMs < this.#busyUntilMs ? this.take(chunk.byteLength) : 0
       if (waitMs > 0) await sleep(waitMs, { signal })
       yield chunk
     }

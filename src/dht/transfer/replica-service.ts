@@ -142,7 +142,7 @@ export class ReplicaService implements Disposable {
     // A lagging peer cannot know the lease yet. The orphan collector removes any block that it accepts wrongly.
     if (this.#ports.appliedIndex() < leaseIndex || unleasedIndexOf(blockId) !== undefined) return
     const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
-    if (this.#ports.namespace().leaseOf(fileId) !== undefined) return
+    if (this.#ports.namespace().hasLease(fileId)) return
     throw new ShoalError(
       'LEASE_LOST',
       { path },

@@ -102,6 +102,9 @@ export class WatchedStore implements BlockStore {
   has(blockId: BlockId) {
     return this.disk.has(blockId)
   }
+  sizeOf(blockId: BlockId) {
+    return this.disk.sizeOf(blockId)
+  }
   stat(blockId: BlockId) {
     return this.disk.stat(blockId)
   }
@@ -123,8 +126,8 @@ export class WatchedStore implements BlockStore {
   release(blockId: BlockId) {
     return this.disk.release(blockId)
   }
-  busy() {
-    return this.disk.busy()
+  busy(...args: Parameters<BlockStore['busy']>) {
+    return this.disk.busy(...args)
   }
   onChange(listener: StoreListener) {
     this.disk.onChange(listener)

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { asFileId, asPeerId, ShoalError } from '../../../../src/base/index.ts'
 import { blockIdOf, Namespace } from '../../../../src/dht/index.ts'
 import { slotBatch } from '../../../../src/dht/slots/slot-table.machine.ts'
@@ -167,10 +167,32 @@ describe('the copy throttle', () => {
     expect(throttle.take(1_000)).toBe(1_000)
   })
 
+  it('charges nothing while idle, but for two seconds after other work was seen', async () => {
+    let nowMs = 0
+    let isIdle = true
+    const throttle = new CopyThrottle(1_000, { nowMs: () => nowMs })
+    using take = vi.spyOn(throttle, 'take')
+    const isCharged = async (): Promise<boolean> => {
+      take.mockClear()
+      await Array.fromAsync(
+        throttle.paced(chunked(new Uint8Array(1)), new AbortController().signal, () => isIdle),
+      )
+      return take.mock.calls.length > 0
+    }
+    expect(await isCharged()).toBe(false)
+    isIdle = false
+    expect(await isCharged()).toBe(true)
+    isIdle = true
+    nowMs = 1_999
+    expect(await isCharged()).toBe(true)
+    nowMs = 2_000
+    expect(await isCharged()).toBe(false)
+  })
+
   it('stops waiting as soon as the copy is cancelled', async () => {
     const throttle = new CopyThrottle(1, { nowMs: () => 0 })
     const stop = new AbortController()
-    const paced = throttle.paced(chunked(new Uint8Array(10_000)), stop.signal)
+    const paced = throttle.paced(chunked(new Uint8Array(10_000)), stop.signal, () => false)
     const next = paced.next()
     stop.abort(new ShoalError('CANCELLED', { what: 'the copy' }))
     await expect(next).rejects.toMatchObject({ code: 'CANCELLED' })

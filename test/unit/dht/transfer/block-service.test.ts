@@ -1,7 +1,8 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { asBlockId, asFileId, asPeerId, hasCode, type ErrorCode } from '../../../../src/base/index.ts'
 import { blockIdOf } from '../../../../src/dht/index.ts'
 import { blockCopy, blockDelete, blockRead, blockWrite } from '../../../../src/dht/messages/block-messages.ts'
+import { CopyThrottle } from '../../../../src/dht/transfer/copy-throttle.ts'
 import { bytesOf, chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const BYTES = Buffer.from('some bytes of a block')
@@ -35,6 +36,32 @@ describe('block service', () => {
     await expect(write(ports.appliedIndex())).rejects.toSatisfy(coded('LEASE_LOST'))
     expect(await write(ports.appliedIndex() + 1)).toMatchObject({ durable: true })
   })
+
+  it.each([
+    ['neither peer has other work', {}, false],
+    ['the receiver runs tasks, or has an explicit rate', { busy: 'bob' }, true],
+    ['the source runs tasks', { busy: 'ada' }, true],
+    ['the receiver serves a read', { reading: 'bob' }, true],
+    ['the source serves a read', { reading: 'ada' }, true],
+  ] as [string, { busy?: string; reading?: string }, boolean][])(
+    'throttles a copy only beside other work: %s',
+    async (_, { busy, reading }, isThrottled) => {
+      mesh = await DhtMesh.start(['ada', 'bob'])
+      const [ada, bob] = [mesh.peer('ada'), mesh.peer('bob')]
+      for (const { name, ports } of [ada, bob]) ports.hasSpareCapacity = () => name !== busy
+      const { sha256 } = await ada.store.write(BLOCK, chunked(BYTES))
+      await using reads = new AsyncDisposableStack()
+      if (reading !== undefined) {
+        const { disk } = mesh.peer(reading).store
+        const { blockId } = await disk.write(blockIdOf(FILE, 1, 'a1'), chunked(BYTES))
+        await reads.use(disk.read(blockId)).next()
+      }
+      using take = vi.spyOn(CopyThrottle.prototype, 'take')
+      const request = { blockId: BLOCK, bytes: BYTES.length, sha256, from: [ada.id] }
+      expect((await ada.transport.call(bob.id, blockCopy, request)).head.copied).toBe(true)
+      expect(take.mock.calls.length > 0).toBe(isThrottled)
+    },
+  )
 
   it('discards a partial replica when its sender dies', async () => {
     mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
