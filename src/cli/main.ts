@@ -1,6 +1,7 @@
 /**
  * The `shoal` command line, with the REPL and the Jupyter kernel. `commands/` declares each command and imports its
- * implementation lazily, to keep start-up fast. Read `settings.ts`, `attached.ts` and `peer/peer-process.ts` first.
+ * implementation lazily, to keep start-up fast. Read `commands/command-builder.ts`, `attached.ts` and
+ * `peer/peer-process.ts` first.
  */
 import { createRequire } from 'node:module'
 import { Command, CommanderError } from 'commander'

@@ -17,8 +17,8 @@ export interface Settings {
   debug: boolean
 }
 
-/** Adds the options that all commands share, and usage examples. */
-export function shared(command: Command, ...examples: string[]): Command {
+/** Adds the options that all commands share. */
+export function addSharedOptions(command: Command): Command {
   return command
     .option('--peer <address>', 'peer to connect to: an address or a local peer name (env: SHOAL_PEER)')
     .option('--key <file>', 'mesh key file (env: SHOAL_KEY)')
@@ -29,7 +29,6 @@ export function shared(command: Command, ...examples: string[]): Command {
       'allow stale reads from the connected peer, even without a leader, and report their age',
     )
     .option('--debug', 'show stack traces')
-    .addHelpText('after', `\nExample:\n${examples.map(example => `  $ ${example}`).join('\n')}`)
 }
 
 /** Reads the shared options. One given after the command's name overrides one before it. */

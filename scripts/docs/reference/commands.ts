@@ -1,10 +1,10 @@
 import { Command, type Option } from 'commander'
 import { program } from '../../../src/cli/main.ts'
 import { variableOf } from '../../../src/cli/option-sources.ts'
-import { shared } from '../../../src/cli/settings.ts'
+import { addSharedOptions } from '../../../src/cli/settings.ts'
 import { blocks, code, fenced, prose, table } from './markdown.ts'
 
-const COMMON = shared(new Command()).options
+const COMMON = addSharedOptions(new Command()).options
 
 /** All commands, in the groups of `shoal --help`. */
 export function commandsPage(): string {

@@ -14,7 +14,11 @@ import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
 /** Exits with 0 only if the history is proven linearizable; an undecided check fails. */
-export async function checkHistory(file: string, model: ModelName, settings: Settings): Promise<void> {
+export async function checkHistory(
+  file: string,
+  { model }: { model: ModelName },
+  settings: Settings,
+): Promise<void> {
   const result = checked(model, await readHistory(file))
   if (settings.json) printJson(result)
   else print(describeCheck(result))

@@ -1,72 +1,57 @@
 import { Command } from 'commander'
-import type { DrainOptions } from '../mesh/mesh-drain.ts'
-import type { RecoverOptions } from '../peer/recover.ts'
-import { settingsOf, several, shared } from '../settings.ts'
+import { several } from '../settings.ts'
+import { command } from './command-builder.ts'
 
 export function drainCommand(): Command {
-  const command = new Command('drain')
-    .description(
-      'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. Then it leaves the mesh and stops. Run the command again to see the progress.',
-    )
+  return command(
+    'drain',
+    'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. Then it leaves the mesh and stops. Run the command again to see the progress.',
+  )
     .argument('<peer>', 'peer name or id')
     .option('--cancel', 'cancel the drain: the peer stays and stores its share of the data again')
     .option('--for-good', 'keep the peer out even if it restarts, until `shoal start` or --cancel')
     .option('--degraded', 'proceed even if too few peers remain for the replication factor')
-  return shared(command, 'shoal drain p4', 'shoal drain p4 --cancel').action(
-    async (peer: string, options: DrainOptions, self: Command) => {
-      const { drain } = await import('../mesh/mesh-drain.ts')
-      await drain(peer, options, settingsOf(self))
-    },
-  )
+    .examples('shoal drain p4', 'shoal drain p4 --cancel')
+    .runs(async () => (await import('../mesh/mesh-drain.ts')).drain)
 }
 
 export function forgetCommand(): Command {
-  const command = new Command('forget')
-    .description(
-      'Remove a dead peer from the mesh. Use it when the peer will not be restarted. It is refused while the peer is alive or has the only replica of a partition.',
-    )
+  return command(
+    'forget',
+    'Remove a dead peer from the mesh. Use it when the peer will not be restarted. It is refused while the peer is alive or has the only replica of a partition.',
+  )
     .argument('<peer>', 'peer name or id')
-  return shared(command, 'shoal forget p4').action(async (peer: string, _options: unknown, self: Command) => {
-    const { forget } = await import('../mesh/mesh-drain.ts')
-    await forget(peer, settingsOf(self))
-  })
+    .examples('shoal forget p4')
+    .runs(async () => (await import('../mesh/mesh-drain.ts')).forget)
 }
 
 export function weighCommand(): Command {
-  const command = new Command('weigh')
-    .description(
-      'Set the storage weight of a running peer. Its share of the data is proportional to its weight; with 0 it stores none.',
-    )
+  return command(
+    'weigh',
+    'Set the storage weight of a running peer. Its share of the data is proportional to its weight; with 0 it stores none.',
+  )
     .argument('<peer>', 'peer name or id')
     .argument('<weight>', '0 to 1000; peers start with 1')
-  return shared(command, 'shoal weigh p4 2').action(
-    async (peer: string, weight: string, _options: unknown, self: Command) => {
-      const { weigh } = await import('../mesh/mesh-drain.ts')
-      await weigh(peer, weight, settingsOf(self))
-    },
-  )
+    .examples('shoal weigh p4 2')
+    .runs(async () => (await import('../mesh/mesh-drain.ts')).weigh)
 }
 
 export function planCommand(): Command {
-  const command = new Command('plan')
-    .description('Predict the effect of a peer failure. Changes nothing.')
+  return command('plan', 'Predict the effect of a peer failure. Changes nothing.')
     .requiredOption(
       '--if-peer-dies <peer>',
       'peer name or id: show what would be re-replicated, between which peers, how long it would take, and which files would be at risk',
+      String,
     )
-  return shared(command, 'shoal plan --if-peer-dies p2').action(
-    async ({ ifPeerDies }: { ifPeerDies: string }, self: Command) => {
-      const { showFailurePlan } = await import('../mesh/mesh-plan.ts')
-      await showFailurePlan(ifPeerDies, settingsOf(self))
-    },
-  )
+    .examples('shoal plan --if-peer-dies p2')
+    .runs(async () => (await import('../mesh/mesh-plan.ts')).showFailurePlan)
 }
 
 export function recoverCommand(): Command {
-  const command = new Command('recover')
-    .description(
-      'Recover from quorum loss or from a backup. Use it when a majority of the voters is permanently lost, or after restoring a data directory. The peers must be stopped.',
-    )
+  return command(
+    'recover',
+    'Recover from quorum loss or from a backup. Use it when a majority of the voters is permanently lost, or after restoring a data directory. The peers must be stopped.',
+  )
     .argument('<dir...>', 'peer data directories, such as .shoal/peers/p1')
     .option('--inspect', 'only show what is readable in each directory, and which has the longest log')
     .option(
@@ -79,30 +64,23 @@ export function recoverCommand(): Command {
       'mark the directories as restored from a backup: their peers catch up before they vote',
     )
     .option('--yes', 'do not ask for confirmation')
-  return shared(
-    command,
-    'shoal recover --inspect .shoal/peers/*',
-    'shoal recover --unsafe .shoal/peers/p2',
-    'shoal recover --rejoin 0123…cdef .shoal/peers/p4',
-    'shoal recover --restored .shoal/peers/p3',
-  ).action(async (directories: string[], options: RecoverOptions, self: Command) => {
-    const { recover } = await import('../peer/recover.ts')
-    await recover(directories, options, settingsOf(self))
-  })
+    .examples(
+      'shoal recover --inspect .shoal/peers/*',
+      'shoal recover --unsafe .shoal/peers/p2',
+      'shoal recover --rejoin 0123…cdef .shoal/peers/p4',
+      'shoal recover --restored .shoal/peers/p3',
+    )
+    .runs(async () => (await import('../peer/recover.ts')).recover)
 }
 
 export function keyCommand(): Command {
-  const rotate = new Command('rotate')
-    .description(
-      'Rotate the mesh key and the HTTP token. The mesh keeps running; peers and clients with only the old key can no longer connect.',
-    )
-    .option('--without <peer>', 'skip a peer that is down or must not get the new key (repeatable)', several)
-  shared(rotate, 'shoal key rotate', 'shoal key rotate --without p4').action(
-    async ({ without = [] }: { without?: string[] }, self: Command) => {
-      const { rotateMeshKey } = await import('../mesh/rotate-mesh-key.ts')
-      await rotateMeshKey(without, settingsOf(self))
-    },
+  const rotate = command(
+    'rotate',
+    'Rotate the mesh key and the HTTP token. The mesh keeps running; peers and clients with only the old key can no longer connect.',
   )
+    .option('--without <peer>', 'skip a peer that is down or must not get the new key (repeatable)', several)
+    .examples('shoal key rotate', 'shoal key rotate --without p4')
+    .runs(async () => (await import('../mesh/rotate-mesh-key.ts')).rotateMeshKey)
   return new Command('key')
     .description('Manage the mesh key.')
     .addHelpText('after', '\nExample:\n  $ shoal key rotate')

@@ -1,21 +1,20 @@
-import { Option, type Command } from 'commander'
 import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
 import { byteCount } from '../settings.ts'
+import type { CommandBuilder } from './command-builder.ts'
 
 /** Adds the options of `shoal peer` and `shoal up` that say what each peer offers to tasks. */
-export function addBudgetOptions(command: Command): Command {
-  return command
+export function withBudgetOptions<Options>(builder: CommandBuilder<[], Options>) {
+  return builder
     .option(
       '--resources <labels>',
       'custom resources of each peer, which tasks request with withResources(), such as gpu=1,ssd=2 (repeatable)',
       parseResources,
     )
-    .addOption(
-      new Option(
-        '--tasks <place>',
-        'run tasks in child processes or in threads of the peer (default: processes on Linux, elsewhere threads)',
-      ).choices(['processes', 'threads']),
+    .choice(
+      '--tasks <place>',
+      'run tasks in child processes or in threads of the peer (default: processes on Linux, elsewhere threads)',
+      ['processes', 'threads'],
     )
     .option(
       '--memory <size>',

@@ -1,22 +1,27 @@
-import { Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { FAULTS, MODELS, type FaultName, type ModelName } from '../chaos/names.ts'
-import type { ChaosOptions } from '../chaos/run-chaos.ts'
-import { settingsOf, shared, wholeNumber } from '../settings.ts'
+import { wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
 
 export function chaosCommand(): Command {
-  const command = new Command('chaos')
-    .description(
-      'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
-        'write is lost, no read returns wrong bytes, and the history is linearizable. Exits with 1 if a check fails.',
-    )
-    .option(
+  const check = command('check', 'Check a recorded history for linearizability.')
+    .argument('<file>', 'JSON lines written by --history')
+    .requiredOption('--model <name>', `model to check against: ${MODELS.join(', ')}`, parseModel, 'namespace')
+    .examples('shoal chaos check chaos.jsonl')
+    .runs(async () => (await import('../chaos/check-history.ts')).checkHistory)
+  return command(
+    'chaos',
+    'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
+      'write is lost, no read returns wrong bytes, and the history is linearizable. Exits with 1 if a check fails.',
+  )
+    .requiredOption(
       '--actions <list>',
       `comma-separated faults: ${FAULTS.join(', ')}; cut (a network partition) and fill (a full disk) need peers with --allow-chaos`,
       parseFaults,
       ['kill', 'pause', 'corrupt'],
     )
-    .option('--rounds <n>', 'number of faults to inject', wholeNumber('--rounds', 1, 100_000), 5)
-    .option('--clients <n>', 'number of concurrent clients', wholeNumber('--clients', 1, 64), 6)
+    .requiredOption('--rounds <n>', 'number of faults to inject', wholeNumber('--rounds', 1, 100_000), 5)
+    .requiredOption('--clients <n>', 'number of concurrent clients', wholeNumber('--clients', 1, 64), 6)
     .option(
       '--seed <n>',
       'seed for choosing faults and peers (default: random)',
@@ -25,29 +30,13 @@ export function chaosCommand(): Command {
     .option('--history <file>', 'record each client operation and its result as a JSON line')
     .option('--dir <dir>', 'directory that contains .shoal (default: search upwards from here)')
     .option('--yes', 'do not ask for confirmation')
-    .addCommand(checkCommand())
-  return shared(
-    command,
-    'shoal up --peers 5 --allow-chaos',
-    'shoal chaos --actions kill,kill-worker,pause,cut,corrupt,fill --rounds 10 --history chaos.jsonl',
-    'shoal chaos check chaos.jsonl',
-  ).action(async (options: ChaosOptions, self: Command) => {
-    const { runChaos } = await import('../chaos/run-chaos.ts')
-    await runChaos(options, settingsOf(self))
-  })
-}
-
-function checkCommand(): Command {
-  const command = new Command('check')
-    .description('Check a recorded history for linearizability.')
-    .argument('<file>', 'JSON lines written by --history')
-    .option('--model <name>', `model to check against: ${MODELS.join(', ')}`, parseModel, 'namespace')
-  return shared(command, 'shoal chaos check chaos.jsonl').action(
-    async (file: string, options: { model: ModelName }, self: Command) => {
-      const { checkHistory } = await import('../chaos/check-history.ts')
-      await checkHistory(file, options.model, settingsOf(self))
-    },
-  )
+    .examples(
+      'shoal up --peers 5 --allow-chaos',
+      'shoal chaos --actions kill,kill-worker,pause,cut,corrupt,fill --rounds 10 --history chaos.jsonl',
+      'shoal chaos check chaos.jsonl',
+    )
+    .runs(async () => (await import('../chaos/run-chaos.ts')).runChaos)
+    .addCommand(check)
 }
 
 function parseFaults(text: string): FaultName[] {

@@ -1,15 +1,15 @@
-import { Command } from 'commander'
-import type { UpOptions } from '../mesh/mesh-up.ts'
-import { settingsOf, shared, wholeNumber } from '../settings.ts'
-import { addBudgetOptions } from './budget-options.ts'
+import type { Command } from 'commander'
+import { wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
+import { withBudgetOptions } from './budget-options.ts'
 
 const DIR = 'directory that contains .shoal (default: search upwards from here)'
 
 export function upCommand(): Command {
-  const command = new Command('up')
-    .description(
-      'Start a mesh on this machine. If one exists, start its stopped peers. Without --listen, each peer counts as a separate host for replica placement.',
-    )
+  const up = command(
+    'up',
+    'Start a mesh on this machine. If one exists, start its stopped peers. Without --listen, each peer counts as a separate host for replica placement.',
+  )
     .option(
       '--peers <n>',
       'number of peers (default: the previous number, or 3; with --listen, 1)',
@@ -24,7 +24,7 @@ export function upCommand(): Command {
       'task workers per peer (default: the cores divided among the peers, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
     )
-  addBudgetOptions(command)
+  return withBudgetOptions(up)
     .option(
       '--packages <dir>',
       'directory whose node_modules has the npm packages that programs cannot send (default: the directory that contains .shoal)',
@@ -37,51 +37,31 @@ export function upCommand(): Command {
     .option('--no-http', 'disable the HTTP server')
     .option('--allow-chaos', 'let `shoal chaos` inject network partitions and full disks')
     .option('--foreground', 'stay in the foreground, and stop all peers on Ctrl-C')
-  return shared(
-    command,
-    'shoal up --peers 5',
-    'shoal up --peers 2 --memory 512mb',
-    'shoal up --listen 0.0.0.0',
-  ).action(async (options: UpOptions, self: Command) => {
-    const { up } = await import('../mesh/mesh-up.ts')
-    await up(options, settingsOf(self))
-  })
+    .examples('shoal up --peers 5', 'shoal up --peers 2 --memory 512mb', 'shoal up --listen 0.0.0.0')
+    .runs(async () => (await import('../mesh/mesh-up.ts')).up)
 }
 
 export function downCommand(): Command {
-  const command = new Command('down')
-    .description('Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
+  return command('down', 'Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
     .option('--dir <dir>', DIR)
-  return shared(command, 'shoal down').action(async (options: { dir?: string }, self: Command) => {
-    const { down } = await import('../mesh/mesh-down.ts')
-    await down(options, settingsOf(self))
-  })
+    .examples('shoal down')
+    .runs(async () => (await import('../mesh/mesh-down.ts')).down)
 }
 
 export function stopCommand(): Command {
-  const command = new Command('stop')
-    .description('Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
+  return command('stop', 'Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
     .argument('<peer>', 'peer name')
     .option('--kill', 'kill the process at once, to simulate a crash')
     .option('--dir <dir>', DIR)
-  return shared(command, 'shoal stop p2', 'shoal stop p2 --kill').action(
-    async (peer: string, options: { dir?: string; kill?: boolean }, self: Command) => {
-      const { stopOne } = await import('../peer/one-peer.ts')
-      await stopOne(peer, options, settingsOf(self))
-    },
-  )
+    .examples('shoal stop p2', 'shoal stop p2 --kill')
+    .runs(async () => (await import('../peer/one-peer.ts')).stopOne)
 }
 
 export function startCommand(): Command {
-  const command = new Command('start')
-    .description('Restart one local peer. It uses the options of its last start.')
+  return command('start', 'Restart one local peer. It uses the options of its last start.')
     .argument('<peer>', 'peer name')
     .option('--dir <dir>', DIR)
     .option('--foreground', 'run it in this process and log to standard error, as for a service manager')
-  return shared(command, 'shoal start p2').action(
-    async (peer: string, options: { dir?: string; foreground?: boolean }, self: Command) => {
-      const { startOne } = await import('../peer/one-peer.ts')
-      await startOne(peer, options, settingsOf(self))
-    },
-  )
+    .examples('shoal start p2')
+    .runs(async () => (await import('../peer/one-peer.ts')).startOne)
 }

@@ -1,13 +1,12 @@
-import { Command } from 'commander'
-import type { LogsOptions } from '../log/show-logs.ts'
-import type { StatusOptions } from '../mesh/mesh-status.ts'
-import { numberFrom, settingsOf, shared, wholeNumber } from '../settings.ts'
+import type { Command } from 'commander'
+import { numberFrom, wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
 
 export function statusCommand(): Command {
-  const command = new Command('status')
-    .description(
-      'Show the health of the mesh. Lists the peers, the leader, the replication state, slow or broken links and any problems.',
-    )
+  return command(
+    'status',
+    'Show the health of the mesh. Lists the peers, the leader, the replication state, slow or broken links and any problems.',
+  )
     .option(
       '--watch [seconds]',
       'refresh until Ctrl-C (default: every 2 s)',
@@ -18,63 +17,38 @@ export function statusCommand(): Command {
       '--check',
       'print only problems, for monitoring; exits with 0 if healthy, 3 if degraded, 4 if there is no leader or partitions are missing, and 1 if no peer answers',
     )
-  return shared(
-    command,
-    'shoal status',
-    'shoal status --check',
-    'shoal status --watch',
-    'shoal status --peer p2 --json',
-  ).action(async ({ check, ...options }: StatusOptions & { check?: true }, self: Command) => {
-    if (check === true) {
-      const { showCheck } = await import('../mesh/mesh-check.ts')
-      await showCheck(settingsOf(self))
-      return
-    }
-    const { showStatus } = await import('../mesh/mesh-status.ts')
-    await showStatus(options, settingsOf(self))
-  })
+    .examples('shoal status', 'shoal status --check', 'shoal status --watch', 'shoal status --peer p2 --json')
+    .action(async (options, settings) => {
+      if (options.check) await (await import('../mesh/mesh-check.ts')).showCheck(settings)
+      else await (await import('../mesh/mesh-status.ts')).showStatus(options, settings)
+    })
 }
 
 export function reportCommand(): Command {
-  const command = new Command('report').description(
+  return command(
+    'report',
     'Show details of each peer. Lists its version, disk, replicas, scrub progress, log position and load.',
   )
-  return shared(command, 'shoal report', 'shoal report --json').action(
-    async (_options: unknown, self: Command) => {
-      const { showReport } = await import('../mesh/mesh-report.ts')
-      await showReport(settingsOf(self))
-    },
-  )
+    .examples('shoal report', 'shoal report --json')
+    .runs(async () => (await import('../mesh/mesh-report.ts')).showReport)
 }
 
 export function leaderCommand(): Command {
-  const command = new Command('leader')
-    .description('Show the current leader.')
+  return command('leader', 'Show the current leader.')
     .option('--why', 'also show its votes, the progress of its followers, and earlier elections')
-  return shared(command, 'shoal leader', 'shoal leader --why').action(
-    async ({ why }: { why?: boolean }, self: Command) => {
-      if (why === true) {
-        const { showElection } = await import('../mesh/election-report.ts')
-        await showElection(settingsOf(self))
-        return
-      }
-      const { showLeader } = await import('../mesh/mesh-status.ts')
-      await showLeader(settingsOf(self))
-    },
-  )
+    .examples('shoal leader', 'shoal leader --why')
+    .action(async ({ why }, settings) => {
+      if (why) await (await import('../mesh/election-report.ts')).showElection(settings)
+      else await (await import('../mesh/mesh-status.ts')).showLeader(settings)
+    })
 }
 
 export function logsCommand(): Command {
-  const command = new Command('logs')
-    .description('Show the logs of local peers. With --json, print the raw JSON lines.')
+  return command('logs', 'Show the logs of local peers. With --json, print the raw JSON lines.')
     .argument('[peer]', 'peer name (default: all peers, merged by time)')
     .option('-f, --follow', 'print new lines until Ctrl-C')
     .option('-n, --lines <n>', 'number of lines (default: 100)', wholeNumber('--lines', 0, 1_000_000))
     .option('--dir <dir>', 'directory that contains .shoal (default: search upwards from here)')
-  return shared(command, 'shoal logs', 'shoal logs p2 --follow').action(
-    async (peer: string | undefined, options: LogsOptions, self: Command) => {
-      const { showLogs } = await import('../log/show-logs.ts')
-      await showLogs(peer, options, settingsOf(self))
-    },
-  )
+    .examples('shoal logs', 'shoal logs p2 --follow')
+    .runs(async () => (await import('../log/show-logs.ts')).showLogs)
 }

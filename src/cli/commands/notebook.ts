@@ -1,13 +1,12 @@
 import { Command } from 'commander'
-import type { InstallOptions } from '../notebook/kernel-spec.ts'
-import type { NotebookOptions } from '../notebook/open-notebook.ts'
-import { settingsOf, shared, wholeNumber } from '../settings.ts'
+import { wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
 
 export function notebookCommand(): Command {
-  const command = new Command('notebook')
-    .description(
-      'Open JupyterLab with the TypeScript kernel. Installs the kernel, and starts a local mesh if none is running. The mesh keeps running afterwards.',
-    )
+  return command(
+    'notebook',
+    'Open JupyterLab with the TypeScript kernel. Installs the kernel, and starts a local mesh if none is running. The mesh keeps running afterwards.',
+  )
     .argument('[file]', 'notebook to open or create')
     .option('--lecture', 'copy the seven notebooks of the lecture to ./lecture, and start five peers there')
     .option('--no-browser', 'only print the URL')
@@ -16,15 +15,13 @@ export function notebookCommand(): Command {
       "JupyterLab's port (default: the first free one from 8888)",
       wholeNumber('--port', 1, 65_535),
     )
-  return shared(command, 'shoal notebook', 'shoal notebook flights.ipynb', 'shoal notebook --lecture').action(
-    async (file: string | undefined, options: NotebookOptions, self: Command) => {
-      const settings = settingsOf(self)
+    .examples('shoal notebook', 'shoal notebook flights.ipynb', 'shoal notebook --lecture')
+    .action(async (file, options, settings, self) => {
       if (options.lecture === true && (file ?? settings.peer) !== undefined)
         self.error('error: --lecture has notebooks and a mesh of its own, so it takes no file and no --peer')
       const { openNotebook } = await import('../notebook/open-notebook.ts')
       await openNotebook(file, options, settings)
-    },
-  )
+    })
 }
 
 export function jupyterCommand(version: string): Command {
@@ -36,21 +33,17 @@ export function jupyterCommand(version: string): Command {
 }
 
 function installCommand(): Command {
-  const command = new Command('install')
-    .description(
-      'Register the kernel with Jupyter and VS Code. With --peer and --key, the kernel always connects to that mesh.',
-    )
+  return command(
+    'install',
+    'Register the kernel with Jupyter and VS Code. With --peer and --key, the kernel always connects to that mesh.',
+  )
     .option(
       '--sys-prefix <dir>',
       "install into this Python environment (default: JUPYTER_DATA_DIR, or the user's Jupyter data directory)",
     )
     .option('--remove', 'remove the kernel')
-  return shared(command, 'shoal jupyter install', 'shoal jupyter install --sys-prefix .venv').action(
-    async (options: InstallOptions, self: Command) => {
-      const { install } = await import('../notebook/kernel-spec.ts')
-      await install(options, settingsOf(self))
-    },
-  )
+    .examples('shoal jupyter install', 'shoal jupyter install --sys-prefix .venv')
+    .runs(async () => (await import('../notebook/kernel-spec.ts')).install)
 }
 
 /** Some frontends, such as `jupyter run`, pass their own arguments on to the kernel. */

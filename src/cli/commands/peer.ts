@@ -1,23 +1,22 @@
-import { Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { givenOptions } from '../option-sources.ts'
-import type { PeerProcessOptions } from '../peer/peer-process.ts'
-import { byteCount, numberFrom, settingsOf, several, shared, wholeNumber } from '../settings.ts'
-import { addBudgetOptions } from './budget-options.ts'
+import { byteCount, numberFrom, several, wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
+import { withBudgetOptions } from './budget-options.ts'
 
 /** A smaller log would not hold a peer's start-up messages. */
 const LOG_BYTES_MIN = 64 * 1024
 
 export function peerCommand(): Command {
-  const command = new Command('peer')
-    .description('Run one peer in the foreground. Ctrl-C stops it.')
-    .option('--data <dir>', 'data directory; peers cannot share one', '.shoal/peers/NAME')
+  const peer = command('peer', 'Run one peer in the foreground. Ctrl-C stops it.')
+    .requiredOption('--data <dir>', 'data directory; peers cannot share one', String, '.shoal/peers/NAME')
     .option(
       '--join <address>',
       'address of a peer to join (repeatable); needed only at the first start, where omitting it creates a new mesh',
       several,
     )
-    .option('--mesh-key <file>', 'mesh key file, required to join', '.shoal/mesh.key')
-    .option('--name <name>', 'peer name', 'p1')
+    .requiredOption('--mesh-key <file>', 'mesh key file, required to join', String, '.shoal/mesh.key')
+    .requiredOption('--name <name>', 'peer name', String, 'p1')
     .option(
       '--listen <address>',
       'listen address, such as 10.0.0.1:4001 (repeatable; default: 127.0.0.1 and the last port used)',
@@ -46,7 +45,7 @@ export function peerCommand(): Command {
       'number of task workers (default: one per core, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
     )
-  addBudgetOptions(command)
+  return withBudgetOptions(peer)
     .option(
       '--packages <dir>',
       'directory whose node_modules has the npm packages that programs cannot send (default: the working directory)',
@@ -56,11 +55,7 @@ export function peerCommand(): Command {
       'HTTP server address, such as 10.0.0.1:4040 (default: 127.0.0.1 and the last port used, or the first free port from 4040)',
     )
     .option('--no-http', 'disable the HTTP server')
-    .addOption(
-      new Option('--http-open <scope>', 'allow reads without a token, for trusted networks').choices([
-        'read',
-      ]),
-    )
+    .choice('--http-open <scope>', 'allow reads without a token, for trusted networks', ['read'])
     .option('--http-host <name>', 'additional host name that HTTP clients may use (repeatable)', several)
     .option('--http-cert <file>', 'TLS certificate (PEM), enables HTTPS')
     .option('--http-key <file>', 'TLS private key (PEM)')
@@ -71,24 +66,23 @@ export function peerCommand(): Command {
       'rotate the log to FILE.1 at this size, such as 10mb, and keep three old files (default: never)',
       byteCount('--log-size', LOG_BYTES_MIN),
     )
-  const own = [...command.options]
-  command
     .option(
       '--config <file>',
       'read further options from a file with lines such as SHOAL_LISTEN=10.0.0.1:4001',
     )
-    .addHelpText(
-      'after',
-      '\nOptions can also be set in the environment: SHOAL_MESH_KEY sets --mesh-key, and\nSHOAL_LOG_FILE sets --log. The command line overrides the environment, which\noverrides --config. SHOAL_LOG sets the log level: debug, info or warn.',
+    .moreHelp(
+      'Options can also be set in the environment: SHOAL_MESH_KEY sets --mesh-key, and\nSHOAL_LOG_FILE sets --log. The command line overrides the environment, which\noverrides --config. SHOAL_LOG sets the log level: debug, info or warn.',
     )
-  return shared(
-    command,
-    'shoal peer --name p1 --listen 10.0.0.1:4001',
-    'shoal peer --name p2 --join 10.0.0.1:4001 --mesh-key mesh.key --listen 0.0.0.0:4001',
-    'shoal peer --config /etc/shoal/peer.conf',
-  ).action(async ({ config }: { config?: string }, self: Command) => {
-    const options: PeerProcessOptions = givenOptions(self, own, config)
-    const { runPeer } = await import('../peer/peer-process.ts')
-    await runPeer(options, settingsOf(self))
-  })
+    .examples(
+      'shoal peer --name p1 --listen 10.0.0.1:4001',
+      'shoal peer --name p2 --join 10.0.0.1:4001 --mesh-key mesh.key --listen 0.0.0.0:4001',
+      'shoal peer --config /etc/shoal/peer.conf',
+    )
+    .action(async ({ config }, settings, self) => {
+      // The options that are declared before --config may also come from the environment or from that file.
+      const configAt = self.options.findIndex(({ long }) => long === '--config')
+      const options = givenOptions(self, self.options.slice(0, configAt), config)
+      const { runPeer } = await import('../peer/peer-process.ts')
+      await runPeer(options, settings)
+    })
 }

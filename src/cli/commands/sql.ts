@@ -1,24 +1,22 @@
-import { Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { invalidOption } from '../../base/errors.ts'
-import { settingsOf, shared, wholeNumber } from '../settings.ts'
-import type { SqlCommandOptions } from '../sql/run-sql.ts'
+import { wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
 
 export function sqlCommand(): Command {
-  const formats = ['table', 'csv', 'tsv', 'json', 'jsonl', 'parquet']
-  const command = new Command('sql')
-    .description(
-      "Run SQL. Queries in DuckDB's dialect read tables and CSV, JSON, Parquet and .xlsx files; statements such as CREATE, INSERT, MERGE and COPY write.",
-    )
+  return command(
+    'sql',
+    "Run SQL. Queries in DuckDB's dialect read tables and CSV, JSON, Parquet and .xlsx files; statements such as CREATE, INSERT, MERGE and COPY write.",
+  )
     .argument(
       '[query]',
       'statements separated by semicolons, as one quoted argument (default: read from stdin)',
     )
     .option('-f, --file <file>', 'read the statements from a local file')
-    .addOption(
-      new Option(
-        '--format <format>',
-        'output format (default: table; with --out, from its extension, or parquet)',
-      ).choices(formats),
+    .choice(
+      '--format <format>',
+      'output format (default: table; with --out, from its extension, or parquet)',
+      ['table', 'csv', 'tsv', 'json', 'jsonl', 'parquet'],
     )
     .option('--escape-formulas', "in CSV and TSV, put ' before text that a spreadsheet would evaluate")
     .option('--out <path>', 'save the result as part files in this mesh or s3:// directory')
@@ -39,35 +37,24 @@ export function sqlCommand(): Command {
       named('--value'),
     )
     .option('--time-zone <zone>', 'time zone, such as Europe/Berlin (default: UTC)')
-    .addOption(new Option('--explain', 'show the query plan without running it').conflicts(['out', 'format']))
-    .addOption(
-      new Option('--analyze', 'run the query and show its plan with actual sizes').conflicts([
-        'out',
-        'format',
-      ]),
+    .option('--explain', 'show the query plan without running it')
+    .conflicts('out', 'format')
+    .option('--analyze', 'run the query and show its plan with actual sizes')
+    .conflicts('out', 'format')
+    .examples(
+      'shoal sql "select origin, avg(delay) from \'/flights/*.parquet\' group by origin order by 2 desc limit 10"',
+      'shoal sql "create table sales as from \'/raw/2025/*.csv\'"',
+      'shoal sql "from \'/flights\'" --format csv > flights.csv',
+      'shoal sql --file report.sql --table sales=/sales/2025 --value city=Oslo --out /report',
     )
-  return shared(
-    command,
-    `shoal sql "select origin, avg(delay) from '/flights/*.parquet' group by origin order by 2 desc limit 10"`,
-    `shoal sql "create table sales as from '/raw/2025/*.csv'"`,
-    `shoal sql "from '/flights'" --format csv > flights.csv`,
-    'shoal sql --file report.sql --table sales=/sales/2025 --value city=Oslo --out /report',
-  ).action(async (query: string | undefined, options: SqlCommandOptions, self: Command) => {
-    const { runSql } = await import('../sql/run-sql.ts')
-    await runSql(query, options, settingsOf(self))
-  })
+    .runs(async () => (await import('../sql/run-sql.ts')).runSql)
 }
 
 export function typesCommand(): Command {
-  const command = new Command('types')
-    .description('Print TypeScript declarations of the stored tables and views.')
+  return command('types', 'Print TypeScript declarations of the stored tables and views.')
     .option('--check <file>', 'compare the tables with a file of declarations, and fail if they differ')
-  return shared(command, 'shoal types > tables.d.ts', 'shoal types --check tables.d.ts').action(
-    async ({ check }: { check?: string }, self: Command) => {
-      const { runTypes } = await import('../sql/run-types.ts')
-      await runTypes(check, settingsOf(self))
-    },
-  )
+    .examples('shoal types > tables.d.ts', 'shoal types --check tables.d.ts')
+    .runs(async () => (await import('../sql/run-types.ts')).runTypes)
 }
 
 /** A parser for repeatable `NAME=TEXT` options. */

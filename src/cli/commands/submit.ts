@@ -1,14 +1,14 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { RUN_LIMITS, RUNS } from '../../node/run-config.ts'
-import { byteCount, duration, settingsOf, several, shared, wholeNumber } from '../settings.ts'
-import type { SubmitOptions } from '../submit/submit-job.ts'
+import { byteCount, duration, several, wholeNumber } from '../settings.ts'
+import { command } from './command-builder.ts'
 
 export function submitCommand(): Command {
-  const command = new Command('submit')
-    .description(
-      'Run a program in the mesh, once or on a schedule. It takes the same files as `shoal run`. The program runs on a peer, ' +
-        'and restarts on another if that peer is lost. Put arguments that begin with a dash after `--`.',
-    )
+  return command(
+    'submit',
+    'Run a program in the mesh, once or on a schedule. It takes the same files as `shoal run`. The program runs on a peer, ' +
+      'and restarts on another if that peer is lost. Put arguments that begin with a dash after `--`.',
+  )
     .argument('<file>', 'job module')
     .argument('[args...]', 'arguments for the program')
     .option('--name <name>', 'name of the run or schedule (default: the file name)')
@@ -44,20 +44,16 @@ export function submitCommand(): Command {
       'also send this npm package, which the program does not import (repeatable)',
       several,
     )
-  shared(
-    command,
-    'shoal submit nightly.ts 2027-01-04',
-    'shoal submit --wait --env DATABASE_URL nightly.ts -- --dry-run',
-    "shoal submit nightly.ts --name nightly --schedule '0 3 * * *' --time-zone Europe/Berlin",
-  )
-  return command
-    .option('--wait', 'print its output until it ends, and exit with its exit code')
-    .action(
-      async (file: string, args: string[], options: SubmitOptions & { wait: boolean }, self: Command) => {
-        // The value is also true by default, as the opposite of --no-wait.
-        const follow = options.wait && self.getOptionValueSource('wait') === 'cli'
-        const { submitJob } = await import('../submit/submit-job.ts')
-        await submitJob(file, args, { ...options, follow }, settingsOf(self))
-      },
+    .examples(
+      'shoal submit nightly.ts 2027-01-04',
+      'shoal submit --wait --env DATABASE_URL nightly.ts -- --dry-run',
+      "shoal submit nightly.ts --name nightly --schedule '0 3 * * *' --time-zone Europe/Berlin",
     )
+    .action(async (file, args, options, settings, self) => {
+      // The value is also true by default, as the opposite of the shared --no-wait.
+      const follow = self.getOptionValue('wait') === true && self.getOptionValueSource('wait') === 'cli'
+      const { submitJob } = await import('../submit/submit-job.ts')
+      await submitJob(file, args, { ...options, follow }, settings)
+    })
+    .option('--wait', 'print its output until it ends, and exit with its exit code')
 }

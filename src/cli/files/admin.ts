@@ -1,12 +1,11 @@
 import { invalidOption } from '../../base/errors.ts'
-import { attached } from '../attached.ts'
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { print, printJson, printPath } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanTime } from '../terminal/units.ts'
 import { touchTime } from './touch-time.ts'
-import { consistency, expandPaths } from './paths.ts'
+import { oneOrAll, withFiles, type FileContext } from './file-context.ts'
 
 const UNITS: Record<string, number> = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40, p: 2 ** 50 }
 
@@ -34,9 +33,9 @@ export async function quota(
     ...(options.names !== undefined && { names: limitOf('--names', options.names) }),
     ...(options.bytes !== undefined && { bytes: limitOf('--bytes', options.bytes) }),
   }
-  await attached(settings, async (mesh, signal) => {
-    if (Object.keys(limits).length > 0) await mesh.fs.setQuota(path, limits, { signal })
-    const status = await mesh.fs.quota(path, { signal, ...consistency(settings) })
+  await withFiles(settings, async ({ fs, signal, reading }) => {
+    if (Object.keys(limits).length > 0) await fs.setQuota(path, limits, { signal })
+    const status = await fs.quota(path, reading)
     if (settings.json) {
       printJson(status)
       return
@@ -53,78 +52,89 @@ export async function quota(
 export async function createSnapshot(
   directory: string,
   name: string | undefined,
-  settings: Settings,
+  { fs, json, signal }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const made = await mesh.fs.createSnapshot(directory, name, { signal })
-    if (settings.json) printJson(made)
-    else printPath(made.path)
-  })
+  const made = await fs.createSnapshot(directory, name, { signal })
+  if (json) printJson(made)
+  else printPath(made.path)
 }
 
-export async function listSnapshots(directory: string, settings: Settings): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const all = await mesh.fs.snapshots(directory, { signal, ...consistency(settings) })
-    if (settings.json) printJson(all)
-    else if (all.length === 0) print(`${directory} has no snapshots`)
-    else
-      print(
-        table(
-          [{ title: 'MADE' }, { title: 'NAME' }, { title: 'PATH' }],
-          all.map(({ createdMs, name, path }) => [humanTime(createdMs), name, path]),
-        ),
-      )
-  })
+export async function listSnapshots(directory: string, { fs, json, reading }: FileContext): Promise<void> {
+  const all = await fs.snapshots(directory, reading)
+  if (json) printJson(all)
+  else if (all.length === 0) print(`${directory} has no snapshots`)
+  else
+    print(
+      table(
+        [{ title: 'MADE' }, { title: 'NAME' }, { title: 'PATH' }],
+        all.map(({ createdMs, name, path }) => [humanTime(createdMs), name, path]),
+      ),
+    )
 }
 
 export async function renameSnapshot(
-  [directory, name, to]: readonly [string, string, string],
-  settings: Settings,
+  directory: string,
+  name: string,
+  to: string,
+  { fs, json, signal }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    await mesh.fs.renameSnapshot(directory, name, to, { signal })
-    if (settings.json) printJson({ directory, name: to })
-  })
+  await fs.renameSnapshot(directory, name, to, { signal })
+  if (json) printJson({ directory, name: to })
 }
 
-export async function deleteSnapshot(directory: string, name: string, settings: Settings): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    await mesh.fs.deleteSnapshot(directory, name, { signal })
-    if (settings.json) printJson({ directory, name })
-  })
+export async function deleteSnapshot(
+  directory: string,
+  name: string,
+  { fs, json, signal }: FileContext,
+): Promise<void> {
+  await fs.deleteSnapshot(directory, name, { signal })
+  if (json) printJson({ directory, name })
 }
 
 /** `shoal fs setrep`. It does not wait for re-replication. */
 export async function setReplication(
   replicas: number,
   patterns: readonly string[],
-  options: { recursive?: boolean },
-  settings: Settings,
+  { recursive = false }: { recursive?: boolean },
+  { fs, json, signal, expandPaths }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    let files = 0
-    for (const path of await expandPaths(mesh, patterns, signal, settings)) {
-      const recursive = options.recursive === true
-      files += (await mesh.fs.setReplication(path, replicas, { recursive, signal })).files
-    }
-    if (settings.json) printJson({ files, replication: replicas })
-    else print(`replication factor set to ${replicas} for ${counted(files, 'file')}`)
-  })
+  let files = 0
+  for (const path of await expandPaths(patterns))
+    files += (await fs.setReplication(path, replicas, { recursive, signal })).files
+  if (json) printJson({ files, replication: replicas })
+  else print(`replication factor set to ${replicas} for ${counted(files, 'file')}`)
 }
 
-/** `shoal fs chmod` and `chown`. The attributes are recorded but not enforced. */
-export async function setAttributes(
-  attributes: { mode?: number; owner?: string; group?: string },
+/** `shoal fs chmod`. */
+export async function changeMode(
+  mode: string,
   patterns: readonly string[],
   options: { recursive?: boolean },
   settings: Settings,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
+  await setAttributes({ mode: modeOf(mode), ...options }, patterns, settings)
+}
+
+/** `shoal fs chown`. */
+export async function changeOwner(
+  owner: string,
+  patterns: readonly string[],
+  options: { recursive?: boolean },
+  settings: Settings,
+): Promise<void> {
+  await setAttributes({ ...ownerOf(owner), ...options }, patterns, settings)
+}
+
+/** The attributes are recorded but not enforced. */
+async function setAttributes(
+  attributes: { mode?: number; owner?: string; group?: string; recursive?: boolean },
+  patterns: readonly string[],
+  settings: Settings,
+): Promise<void> {
+  await withFiles(settings, async ({ fs, signal, expandPaths }) => {
     let entries = 0
-    for (const path of await expandPaths(mesh, patterns, signal, settings)) {
-      const all = { ...attributes, ...(options.recursive === true && { recursive: true }) }
-      entries += (await mesh.fs.setAttributes(path, all, { signal })).entries
-    }
+    for (const path of await expandPaths(patterns))
+      entries += (await fs.setAttributes(path, attributes, { signal })).entries
     if (settings.json) printJson({ entries })
   })
 }
@@ -147,66 +157,62 @@ export function ownerOf(text: string): { owner?: string; group?: string } {
 /** `shoal fs touch`. */
 export async function touch(
   paths: readonly string[],
-  options: { noCreate?: boolean; time?: string },
+  { create, time }: { create: boolean; time?: string },
   settings: Settings,
 ): Promise<void> {
-  const modifiedMs = options.time === undefined ? undefined : touchTime(options.time)
-  await attached(settings, async (mesh, signal) => {
+  const how = { create, ...(time !== undefined && { modifiedMs: touchTime(time) }) }
+  await withFiles(settings, async ({ fs, signal, expandPaths }) => {
     const all = []
-    for (const path of await expandPaths(mesh, paths, signal, settings)) {
-      const how = { create: options.noCreate !== true, ...(modifiedMs !== undefined && { modifiedMs }) }
-      all.push({ path, ...(await mesh.fs.touch(path, { ...how, signal })) })
-    }
-    if (settings.json) printJson(all.length === 1 ? all[0] : all)
+    for (const path of await expandPaths(paths))
+      all.push({ path, ...(await fs.touch(path, { ...how, signal })) })
+    if (settings.json) printJson(oneOrAll(all))
   })
 }
 
 /** `shoal fs df`. */
-export async function showDisks(options: { bytes?: boolean }, settings: Settings): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const [{ peers }, usage] = await Promise.all([
-      mesh.report({ signal }),
-      mesh.fs.usage('/', { signal, ...consistency(settings) }),
-    ])
-    const disks = peers.map(({ name, vitals }) =>
-      vitals === undefined
-        ? { name }
-        : {
-            name,
-            capacityBytes: vitals.store.usedBytes + vitals.store.freeBytes,
-            usedBytes: vitals.store.usedBytes,
-            freeBytes: vitals.store.freeBytes,
-            blocks: vitals.store.blocks,
-          },
-    )
-    const stores = peers.flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
-    const { usedBytes, freeBytes } = diskTotals(stores)
-    const whole = {
-      name: 'all',
-      capacityBytes: usedBytes + freeBytes,
-      usedBytes,
-      freeBytes,
-      blocks: stores.reduce((sum, { blocks }) => sum + blocks, 0),
-    }
-    if (settings.json) {
-      printJson({ peers: disks, all: whole, sizeBytes: usage.sizeBytes, storedBytes: usage.storedBytes })
-      return
-    }
-    const size = options.bytes === true ? String : humanBytes
-    const rows = [...disks, whole].map(({ name, ...disk }) =>
-      disk.capacityBytes === undefined
-        ? [name, '?', '?', '?', '', '']
-        : [
-            name,
-            size(disk.capacityBytes),
-            size(disk.usedBytes),
-            size(disk.freeBytes),
-            `${Math.round((100 * disk.usedBytes) / Math.max(1, disk.capacityBytes))} %`,
-            String(disk.blocks),
-          ],
-    )
-    const right = ['SIZE', 'USED', 'FREE', 'USE', 'REPLICAS']
-    print(table([{ title: 'PEER' }, ...right.map(title => ({ title, align: 'right' as const }))], rows))
-    print(`files: ${size(usage.sizeBytes)}, ${size(usage.storedBytes)} with all replicas`)
-  })
+export async function showDisks(
+  options: { bytes?: boolean },
+  { mesh, fs, json, signal, reading }: FileContext,
+): Promise<void> {
+  const [{ peers }, usage] = await Promise.all([mesh.report({ signal }), fs.usage('/', reading)])
+  const disks = peers.map(({ name, vitals }) =>
+    vitals === undefined
+      ? { name }
+      : {
+          name,
+          capacityBytes: vitals.store.usedBytes + vitals.store.freeBytes,
+          usedBytes: vitals.store.usedBytes,
+          freeBytes: vitals.store.freeBytes,
+          blocks: vitals.store.blocks,
+        },
+  )
+  const stores = peers.flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
+  const { usedBytes, freeBytes } = diskTotals(stores)
+  const whole = {
+    name: 'all',
+    capacityBytes: usedBytes + freeBytes,
+    usedBytes,
+    freeBytes,
+    blocks: stores.reduce((sum, { blocks }) => sum + blocks, 0),
+  }
+  if (json) {
+    printJson({ peers: disks, all: whole, sizeBytes: usage.sizeBytes, storedBytes: usage.storedBytes })
+    return
+  }
+  const size = options.bytes === true ? String : humanBytes
+  const rows = [...disks, whole].map(({ name, ...disk }) =>
+    disk.capacityBytes === undefined
+      ? [name, '?', '?', '?', '', '']
+      : [
+          name,
+          size(disk.capacityBytes),
+          size(disk.usedBytes),
+          size(disk.freeBytes),
+          `${Math.round((100 * disk.usedBytes) / Math.max(1, disk.capacityBytes))} %`,
+          String(disk.blocks),
+        ],
+  )
+  const right = ['SIZE', 'USED', 'FREE', 'USE', 'REPLICAS']
+  print(table([{ title: 'PEER' }, ...right.map(title => ({ title, align: 'right' as const }))], rows))
+  print(`files: ${size(usage.sizeBytes)}, ${size(usage.storedBytes)} with all replicas`)
 }

@@ -1,22 +1,22 @@
 import { RepeatableContent } from '../../dht/client.ts'
 import { readLocal } from '../../node/files/local-file.ts'
-import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../terminal/units.ts'
 import { withAdvice } from './advice.ts'
 import { noteDegraded } from './transfer-summary.ts'
+import { splitTarget, withFiles } from './file-context.ts'
 
 /** `shoal fs append`: appends all sources in one atomic operation. */
 export async function appendFiles(
-  locals: readonly string[],
-  path: string,
+  args: readonly string[],
   options: { quiet?: boolean },
   settings: Settings,
 ): Promise<void> {
+  const [locals, path] = splitTarget(args, '<path>')
   const sources = await Promise.all(locals.map(readLocal))
-  await attached(settings, async (mesh, signal) => {
+  await withFiles(settings, async ({ fs, signal }) => {
     const startedMs = performance.now()
     const known = sources.every(({ sizeBytes }) => sizeBytes !== undefined)
     using progress = new ByteProgress({
@@ -36,7 +36,7 @@ export async function appendFiles(
     const content = sources.every(({ openAt }) => openAt !== undefined)
       ? new RepeatableContent(all, bytes => progress.add(bytes))
       : progress.measure(all())
-    const adding = mesh.fs.append(path, content, { signal }).catch((error: unknown) => {
+    const adding = fs.append(path, content, { signal }).catch((error: unknown) => {
       // The mesh only sees the stream end; the local error has the cause.
       throw failure.error ?? error
     })

@@ -1,17 +1,16 @@
 import { hasCode, ignoring } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
-import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { EXIT_FAILED, reportError } from '../terminal/error-report.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
 import { printJson, printPath } from '../terminal/terminal.ts'
-import { consistency, expandAll } from './paths.ts'
+import { oneOrAll, withFiles, type FileContext } from './file-context.ts'
 
 /** Exit code of `shoal fs test` when the result is unknown: neither true (0) nor false (1). */
 export const EXIT_UNKNOWN = 3
 
-export type TestName = 'exists' | 'directory' | 'file' | 'notEmpty' | 'empty'
+type TestName = 'exists' | 'directory' | 'file' | 'notEmpty' | 'empty'
 
 const TESTS: Record<TestName, (entry: FileEntry) => boolean> = {
   exists: () => true,
@@ -22,12 +21,17 @@ const TESTS: Record<TestName, (entry: FileEntry) => boolean> = {
 }
 
 /** `shoal fs test`: exits with 0 if all tests hold, and otherwise with 1. */
-export async function testPath(path: string, tests: readonly TestName[], settings: Settings): Promise<void> {
+export async function testPath(
+  path: string,
+  chosen: Partial<Record<TestName, boolean>>,
+  settings: Settings,
+): Promise<void> {
   try {
-    const holds = await attached(settings, async (mesh, signal) => {
-      const options = { signal, ...consistency(settings) }
-      const entry = await mesh.fs.stat(path, options).catch(ignoring('NOT_FOUND', 'NOT_A_DIRECTORY'))
-      return entry !== undefined && tests.every(name => TESTS[name](entry))
+    const holds = await withFiles(settings, async ({ fs, reading }) => {
+      const entry = await fs.stat(path, reading).catch(ignoring('NOT_FOUND', 'NOT_A_DIRECTORY'))
+      return (
+        entry !== undefined && Object.entries(TESTS).every(([name, test]) => !(name in chosen) || test(entry))
+      )
     })
     if (settings.json) printJson({ path, holds })
     if (!holds) process.exitCode = EXIT_FAILED
@@ -41,26 +45,16 @@ export async function testPath(path: string, tests: readonly TestName[], setting
 /** `shoal fs checksum`, in the form of `sha256sum`, so that `sha256sum --check` can compare copies. */
 export async function showChecksums(
   patterns: readonly string[],
-  options: { quiet?: boolean },
-  settings: Settings,
+  { quiet = false }: { quiet?: boolean },
+  { fs, json, reading, expandAll }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const sums = []
-    for (const { path, name, sizeBytes } of await expandAll(mesh, patterns, signal, settings)) {
-      using progress = new ByteProgress({
-        label: name,
-        totalBytes: sizeBytes,
-        quiet: options.quiet === true,
-      })
-      const sum = await mesh.fs.checksum(path, {
-        signal,
-        ...consistency(settings),
-        onBytes: bytes => progress.add(bytes),
-      })
-      progress[Symbol.dispose]()
-      if (settings.json) sums.push(sum)
-      else printPath(`${sum.value}  ${path}`)
-    }
-    if (settings.json) printJson(sums.length === 1 ? sums[0] : sums)
-  })
+  const sums = []
+  for (const { path, name, sizeBytes } of await expandAll(patterns)) {
+    using progress = new ByteProgress({ label: name, totalBytes: sizeBytes, quiet })
+    const sum = await fs.checksum(path, { ...reading, onBytes: bytes => progress.add(bytes) })
+    progress[Symbol.dispose]()
+    if (json) sums.push(sum)
+    else printPath(`${sum.value}  ${path}`)
+  }
+  if (json) printJson(oneOrAll(sums))
 }

@@ -1,13 +1,11 @@
 import { hasCode } from '../../base/errors.ts'
 import type { CheckedBlock, CheckedFile } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
-import { attached } from '../attached.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
-import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes } from '../terminal/units.ts'
-import { consistency } from './paths.ts'
+import type { FileContext } from './file-context.ts'
 
 export interface FsckOptions {
   /** Lists healthy files, too. */
@@ -50,33 +48,34 @@ const EXPLAINED_MAX = 200
  * `shoal fs fsck`. It pages through the namespace, so it does not block other requests. Exits with 0 only if everything
  * is healthy.
  */
-export async function fsck(path: string, options: FsckOptions, settings: Settings): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    using line = new StatusLine()
-    const sums = noSums()
-    const reported: CheckedFile[] = []
-    const unheard = unresponsivePeers(mesh, signal)
-    // If the check fails too, only its error is reported.
-    unheard.catch(() => {})
-    const onChecked = (): void => {
-      if (sums.files % SHOW_EVERY_FILES === 0) line.show(`${path}: ${counted(sums.files, 'file')} checked …`)
-    }
-    const read = { signal, ...consistency(settings) }
-    for await (const file of checkFiles(mesh, path, { ...options, read, sums, onChecked })) {
-      if (settings.json) {
-        reported.push(file)
-        continue
-      }
-      line[Symbol.dispose]()
-      for (const text of describeChecked(file, options)) print(text)
+export async function fsck(
+  path = '/',
+  options: FsckOptions,
+  { mesh, json, signal, reading }: FileContext,
+): Promise<void> {
+  using line = new StatusLine()
+  const sums = noSums()
+  const reported: CheckedFile[] = []
+  const unheard = unresponsivePeers(mesh, signal)
+  // If the check fails too, only its error is reported.
+  unheard.catch(() => {})
+  const onChecked = (): void => {
+    if (sums.files % SHOW_EVERY_FILES === 0) line.show(`${path}: ${counted(sums.files, 'file')} checked …`)
+  }
+  for await (const file of checkFiles(mesh, path, { ...options, read: reading, sums, onChecked })) {
+    if (json) {
+      reported.push(file)
+      continue
     }
     line[Symbol.dispose]()
-    const verdict = verdictOf(sums)
-    const silent = await unheard
-    if (settings.json) printJson({ path, verdict, sums, unheard: silent, files: reported })
-    else print(describeSums(path, sums, silent))
-    if (verdict !== 'healthy') process.exitCode = EXIT_FAILED
-  })
+    for (const text of describeChecked(file, options)) print(text)
+  }
+  line[Symbol.dispose]()
+  const verdict = verdictOf(sums)
+  const silent = await unheard
+  if (json) printJson({ path, verdict, sums, unheard: silent, files: reported })
+  else print(describeSums(path, sums, silent))
+  if (verdict !== 'healthy') process.exitCode = EXIT_FAILED
 }
 
 /** The report as text, for the REPL. */
@@ -88,7 +87,7 @@ export async function fsckText(mesh: MeshOperations, path: string, signal: Abort
   return [...lines, describeSums(path, sums, await unresponsivePeers(mesh, signal))].join('\n')
 }
 
-type ReadOptions = { signal: AbortSignal; consistency?: 'stale' }
+type ReadOptions = FileContext['reading']
 
 interface CheckOptions extends FsckOptions {
   read: ReadOptions

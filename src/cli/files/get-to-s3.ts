@@ -5,12 +5,11 @@ import { TRASH_NAME, type FileClient, type Located } from '../../dht/client.ts'
 import { counted, isPerFileError, type TreeDownloadOptions } from '../../node/files/download.ts'
 import { walkTree } from '../../node/files/tree.ts'
 import { S3Target } from '../../rdd/io/remote/transfers.ts'
-import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { TransferSummary } from './transfer-summary.ts'
-import { consistency, expandAll } from './paths.ts'
 import { inParallel } from '../../base/index.ts'
+import { withFiles } from './file-context.ts'
 
 const FILES_AT_ONCE = 8
 
@@ -32,17 +31,16 @@ export async function getToS3(
   settings: Settings,
 ): Promise<void> {
   if (resume) throw invalidOption('--resume', 'a copy to S3 cannot be resumed')
-  await attached(settings, async (mesh, signal) => {
+  await withFiles(settings, async ({ fs, signal, reading, expandAll }) => {
     const startedMs = performance.now()
     const target = await S3Target.of(to, { signal })
-    const reading = { signal, ...consistency(settings) }
-    const entries = await expandAll(mesh, paths, signal, settings)
+    const entries = await expandAll(paths)
     const isInto = entries.length > 1 || (await target.isDirectory())
     const files: (S3Copy & { sizeBytes: number })[] = []
     for (const entry of entries) {
       const root = isInto ? under(target.key, entry.name || 'root') : target.key
       if (entry.type === 'file') files.push({ ...entry, key: root })
-      for await (const file of walkTree(mesh.fs, entry.path, reading)) {
+      for await (const file of walkTree(fs, entry.path, reading)) {
         const isTrash = entry.path === '/' && file.path.startsWith(`/${TRASH_NAME}/`)
         if (file.type === 'file' && !isTrash)
           files.push({ ...file, key: under(root, posix.relative(entry.path, file.path)) })
@@ -56,7 +54,7 @@ export async function getToS3(
       quiet,
     })
     const summary = new TransferSummary()
-    await copyToS3(mesh.fs, target, files, {
+    await copyToS3(fs, target, files, {
       ...reading,
       overwrite,
       parallel,

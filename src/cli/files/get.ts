@@ -11,31 +11,29 @@ import {
 } from '../../node/files/download.ts'
 import { targetIn } from '../../node/files/local-file.ts'
 import { withoutCollisions } from '../../node/files/local-names.ts'
-import type { MeshOperations } from '../../node/control.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
-import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../terminal/units.ts'
 import { TransferSummary } from './transfer-summary.ts'
-import { consistency, expandAll } from './paths.ts'
+import { splitTarget, withFiles, type FileContext } from './file-context.ts'
 
 export interface GetOptions {
   overwrite?: boolean
   resume?: boolean
-  recursive?: boolean
   parallel?: number
   quiet?: boolean
 }
 
 /** `shoal fs get`. Each local file appears atomically. */
 export async function getFiles(
-  paths: readonly string[],
-  local: string | undefined,
+  args: readonly string[],
   options: GetOptions,
   settings: Settings,
 ): Promise<void> {
+  // A single argument is downloaded to the working directory. Of several, the last is the target.
+  const [paths, local] = args.length === 1 ? [args, undefined] : splitTarget(args, '[local]')
   if (local !== undefined && isRemotePath(local)) {
     const { getToS3 } = await import('./get-to-s3.ts')
     await getToS3(paths, local, options, settings)
@@ -44,19 +42,17 @@ export async function getFiles(
   const remote = paths.find(isRemotePath)
   if (remote !== undefined)
     throw invalidPath(shownPath(remote), 'get copies out of the mesh, and put copies into it')
-  await attached(settings, async (mesh, signal) => {
-    const entries = await expandAll(mesh, paths, signal, settings)
-    const reading = { signal, ...consistency(settings) }
+  await withFiles(settings, async ({ fs, reading, expandAll }) => {
+    const entries = await expandAll(paths)
     if (local === '-') {
-      for (const { path } of entries)
-        for await (const chunk of mesh.fs.get(path, reading)) await printBytes(chunk)
+      for (const { path } of entries) for await (const chunk of fs.get(path, reading)) await printBytes(chunk)
       return
     }
     const startedMs = performance.now()
     const [only] = entries
     const isOne = entries.length === 1 && only?.type === 'file'
     const target = await localTarget(local ?? '.', entries, isOne)
-    const sizes = await Promise.all(entries.map(async entry => await sizeOf(mesh, entry, reading)))
+    const sizes = await Promise.all(entries.map(async entry => await sizeOf(fs, entry, reading)))
     using progress = new ByteProgress({
       label: only?.name ?? '',
       totalBytes: sizes.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -71,7 +67,7 @@ export async function getFiles(
       onBytes: (bytes: number, before?: boolean) => progress.add(bytes, before),
     }
     if (isOne) {
-      const got = await downloadFile(mesh.fs, only.path, target(0), how)
+      const got = await downloadFile(fs, only.path, target(0), how)
       progress[Symbol.dispose]()
       if (settings.json) printJson(got)
       else
@@ -87,8 +83,7 @@ export async function getFiles(
     }
     const files: DownloadItem[] = []
     // In order, because two of them may have the same name.
-    const getNamed = (): Promise<void> =>
-      downloadFiles(mesh.fs, files.splice(0), { ...how, parallel: 1, onFile })
+    const getNamed = (): Promise<void> => downloadFiles(fs, files.splice(0), { ...how, parallel: 1, onFile })
     const onFailed = (path: string, error: unknown): void => summary.fail(path, error)
     const named = entries.map((entry, index) => ({ ...entry, to: target(index) }))
     for (const { type, path, sizeBytes, to } of await withoutCollisions(local ?? '.', named, onFailed)) {
@@ -97,7 +92,7 @@ export async function getFiles(
         continue
       }
       await getNamed()
-      await downloadTree(mesh.fs, path, to, {
+      await downloadTree(fs, path, to, {
         ...how,
         ...(options.parallel !== undefined && { parallel: options.parallel }),
         onFile,
@@ -116,15 +111,15 @@ function resumeNote({ resumedAt = 0, unchanged }: Downloaded): string {
 }
 
 async function sizeOf(
-  mesh: MeshOperations,
+  fs: FileContext['fs'],
   entry: FileEntry,
   reading: { signal: AbortSignal },
 ): Promise<{ bytes: number; files: number }> {
   if (entry.type === 'file') return { bytes: entry.sizeBytes, files: 1 }
-  const { sizeBytes, files } = await mesh.fs.usage(entry.path, reading)
-  const top = entry.path === '/' ? await mesh.fs.ls('/', reading) : []
+  const { sizeBytes, files } = await fs.usage(entry.path, reading)
+  const top = entry.path === '/' ? await fs.ls('/', reading) : []
   const trash = top.find(({ name }) => name === TRASH_NAME)
-  const leftOut = trash === undefined ? { bytes: 0, files: 0 } : await sizeOf(mesh, trash, reading)
+  const leftOut = trash === undefined ? { bytes: 0, files: 0 } : await sizeOf(fs, trash, reading)
   return { bytes: sizeBytes - leftOut.bytes, files: files - leftOut.files }
 }
 

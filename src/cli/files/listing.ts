@@ -1,12 +1,12 @@
 import type { FileEntry } from '../../dht/index.ts'
-import { attached, peerNames } from '../attached.ts'
+import { peerNames } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table, type Column } from '../terminal/table.ts'
 import { colors, print, printData, printJson, printPath } from '../terminal/terminal.ts'
 import { humanBytes, humanTime } from '../terminal/units.ts'
 import { parseFind } from './find.ts'
-import { consistency, expandAll } from './paths.ts'
 import { printable } from '../../base/printable.ts'
+import { oneOrAll, withFiles, type FileContext } from './file-context.ts'
 
 export interface ListOptions {
   recursive?: boolean
@@ -25,29 +25,31 @@ export interface ListOptions {
 
 /** `shoal fs ls`. */
 export async function list(
-  patterns: readonly string[],
+  args: readonly string[],
   options: ListOptions,
-  settings: Settings,
+  { fs, json, reading, expandAll }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const reading = { signal, ...consistency(settings) }
-    const entries: FileEntry[] = []
-    for (const given of await expandAll(mesh, patterns, signal, settings)) {
-      if (given.type === 'file' || options.directory === true) entries.push(given)
-      else if (options.recursive === true)
-        for await (const entry of mesh.fs.walk(given.path, reading)) entries.push(entry)
-      else entries.push(...(await mesh.fs.ls(given.path, reading)))
-    }
-    const isMixed = patterns.length > 1 || options.recursive === true || options.directory === true
-    if (options.recursive === true) entries.sort((a, b) => (a.path < b.path ? -1 : 1))
-    sortEntries(entries, options)
-    if (settings.json) printJson(entries)
-    else if (options.pathsOnly === true) for (const { path } of entries) printPath(path)
-    else if (entries.length > 0) {
-      const withPath = isMixed || entries.some(({ path }) => path !== entryPath(path, patterns[0]!))
-      print(entryTable(entries, { withPath, bytes: options.bytes === true }))
-    }
-  })
+  const patterns = orRoot(args)
+  const entries: FileEntry[] = []
+  for (const given of await expandAll(patterns)) {
+    if (given.type === 'file' || options.directory === true) entries.push(given)
+    else if (options.recursive === true)
+      for await (const entry of fs.walk(given.path, reading)) entries.push(entry)
+    else entries.push(...(await fs.ls(given.path, reading)))
+  }
+  const isMixed = patterns.length > 1 || options.recursive === true || options.directory === true
+  if (options.recursive === true) entries.sort((a, b) => (a.path < b.path ? -1 : 1))
+  sortEntries(entries, options)
+  if (json) printJson(entries)
+  else if (options.pathsOnly === true) for (const { path } of entries) printPath(path)
+  else if (entries.length > 0) {
+    const withPath = isMixed || entries.some(({ path }) => path !== entryPath(path, patterns[0]!))
+    print(entryTable(entries, { withPath, bytes: options.bytes === true }))
+  }
+}
+
+function orRoot(paths: readonly string[]): readonly string[] {
+  return paths.length === 0 ? ['/'] : paths
 }
 
 /** The path that the entry would have as a direct child of `directory`. */
@@ -91,10 +93,9 @@ function right(title: string): Column {
 /** `shoal fs find`. */
 export async function find(words: readonly string[], settings: Settings): Promise<void> {
   const { paths, tests, newerThan } = parseFind(words)
-  await attached(settings, async (mesh, signal) => {
-    const reading = { signal, ...consistency(settings) }
+  await withFiles(settings, async ({ fs, reading, expandAll }) => {
     for (const path of newerThan) {
-      const { modifiedMs } = await mesh.fs.stat(path, reading)
+      const { modifiedMs } = await fs.stat(path, reading)
       tests.push(entry => entry.modifiedMs > modifiedMs)
     }
     const found: FileEntry[] = []
@@ -103,9 +104,9 @@ export async function find(words: readonly string[], settings: Settings): Promis
       if (settings.json) found.push(entry)
       else printPath(entry.path)
     }
-    for (const root of await expandAll(mesh, paths, signal, settings)) {
+    for (const root of await expandAll(paths)) {
       visit(root)
-      for await (const entry of mesh.fs.walk(root.path, reading)) visit(entry)
+      for await (const entry of fs.walk(root.path, reading)) visit(entry)
     }
     if (settings.json) printJson(found)
   })
@@ -115,15 +116,13 @@ export async function find(words: readonly string[], settings: Settings): Promis
 export async function showEntries(
   patterns: readonly string[],
   options: { format?: string },
-  settings: Settings,
+  { json, expandAll }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const entries = await expandAll(mesh, patterns, signal, settings)
-    if (settings.json) printJson(entries.length === 1 ? entries[0] : entries)
-    else if (options.format !== undefined)
-      for (const entry of entries) printData(formatted(entry, options.format))
-    else print(entries.map(described).join('\n\n'))
-  })
+  const entries = await expandAll(patterns)
+  if (json) printJson(oneOrAll(entries))
+  else if (options.format !== undefined)
+    for (const entry of entries) printData(formatted(entry, options.format))
+  else print(entries.map(described).join('\n\n'))
 }
 
 function described(entry: FileEntry): string {
@@ -177,106 +176,100 @@ export function formatted(entry: FileEntry, format: string): string {
 export async function showUsage(
   patterns: readonly string[],
   options: { summary?: boolean; bytes?: boolean },
-  settings: Settings,
+  { fs, json, reading, expandAll }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const reading = { signal, ...consistency(settings) }
-    const size = options.bytes === true ? String : humanBytes
-    const all = []
-    for (const { path, type } of await expandAll(mesh, patterns, signal, settings)) {
-      const total = await mesh.fs.usage(path, reading)
-      const below = options.summary === true || type === 'file' ? [] : await mesh.fs.ls(path, reading)
-      const entries = []
-      for (const entry of below)
-        entries.push({ path: entry.path, ...(await mesh.fs.usage(entry.path, reading)) })
-      all.push({ path, ...total, ...(options.summary !== true && { entries }) })
-    }
-    if (settings.json) {
-      printJson(all.length === 1 ? all[0] : all)
-      return
-    }
-    const rows = all.flatMap(({ entries = [], ...total }) =>
-      [...entries, total].map(({ path, sizeBytes, storedBytes, files, directories, blocks }) => [
-        size(sizeBytes),
-        size(storedBytes),
-        String(files),
-        String(directories),
-        String(blocks),
-        path,
-      ]),
-    )
-    const titles = ['SIZE', 'WITH REPLICAS', 'FILES', 'DIRECTORIES', 'PARTITIONS']
-    print(table([...titles.map(right), { title: 'PATH' }], rows))
-  })
+  const size = options.bytes === true ? String : humanBytes
+  const all = []
+  for (const { path, type } of await expandAll(orRoot(patterns))) {
+    const total = await fs.usage(path, reading)
+    const below = options.summary === true || type === 'file' ? [] : await fs.ls(path, reading)
+    const entries = []
+    for (const entry of below) entries.push({ path: entry.path, ...(await fs.usage(entry.path, reading)) })
+    all.push({ path, ...total, ...(options.summary !== true && { entries }) })
+  }
+  if (json) {
+    printJson(oneOrAll(all))
+    return
+  }
+  const rows = all.flatMap(({ entries = [], ...total }) =>
+    [...entries, total].map(({ path, sizeBytes, storedBytes, files, directories, blocks }) => [
+      size(sizeBytes),
+      size(storedBytes),
+      String(files),
+      String(directories),
+      String(blocks),
+      path,
+    ]),
+  )
+  const titles = ['SIZE', 'WITH REPLICAS', 'FILES', 'DIRECTORIES', 'PARTITIONS']
+  print(table([...titles.map(right), { title: 'PATH' }], rows))
 }
 
 /** `shoal fs count`: directories (itself among them), files and bytes, in columns that awk can cut. */
 export async function countEntries(
   patterns: readonly string[],
   options: { human?: boolean; header?: boolean; quota?: boolean },
-  settings: Settings,
+  { fs, json, reading, expandAll }: FileContext,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const reading = { signal, ...consistency(settings) }
-    const all = []
-    for (const { path, type } of await expandAll(mesh, patterns, signal, settings)) {
-      const { files, directories, sizeBytes } = await mesh.fs.usage(path, reading)
-      const counts = { path, directories: directories + (type === 'directory' ? 1 : 0), files, sizeBytes }
-      // Only directories have quotas.
-      const isLimited = options.quota === true && type === 'directory'
-      const quota = isLimited ? { quota: await mesh.fs.quota(path, reading) } : {}
-      all.push({ ...counts, ...quota })
-    }
-    if (settings.json) {
-      printJson(all.length === 1 ? all[0] : all)
-      return
-    }
-    const size = options.human === true ? humanBytes : String
-    const wide = (text: string | number): string => String(text).padStart(12)
-    // HDFS's column order.
-    const limits = ['NAME LIMIT', 'LEFT', 'BYTE LIMIT', 'LEFT']
-    const titles = [...(options.quota === true ? limits : []), 'DIRS', 'FILES', 'BYTES']
-    if (options.header === true) print([...titles.map(wide), ' PATH'].join(''))
-    for (const { path, directories, files, sizeBytes, quota } of all) {
-      const left = (
-        { limit, used }: { limit?: number | undefined; used: number },
-        show: (n: number) => string,
-      ) => (limit === undefined ? ['none', 'inf'] : [show(limit), show(limit - used)])
-      const named =
-        quota === undefined
-          ? ['none', 'inf', 'none', 'inf']
-          : [...left(quota.names, String), ...left(quota.bytes, size)]
-      const cells = [...(options.quota === true ? named : []), directories, files, size(sizeBytes)]
-      printPath(`${cells.map(wide).join('')} ${path}`)
-    }
-  })
+  const all = []
+  for (const { path, type } of await expandAll(patterns)) {
+    const { files, directories, sizeBytes } = await fs.usage(path, reading)
+    const counts = { path, directories: directories + (type === 'directory' ? 1 : 0), files, sizeBytes }
+    // Only directories have quotas.
+    const isLimited = options.quota === true && type === 'directory'
+    const quota = isLimited ? { quota: await fs.quota(path, reading) } : {}
+    all.push({ ...counts, ...quota })
+  }
+  if (json) {
+    printJson(oneOrAll(all))
+    return
+  }
+  const size = options.human === true ? humanBytes : String
+  const wide = (text: string | number): string => String(text).padStart(12)
+  // HDFS's column order.
+  const limits = ['NAME LIMIT', 'LEFT', 'BYTE LIMIT', 'LEFT']
+  const titles = [...(options.quota === true ? limits : []), 'DIRS', 'FILES', 'BYTES']
+  if (options.header === true) print([...titles.map(wide), ' PATH'].join(''))
+  for (const { path, directories, files, sizeBytes, quota } of all) {
+    const left = (
+      { limit, used }: { limit?: number | undefined; used: number },
+      show: (n: number) => string,
+    ) => (limit === undefined ? ['none', 'inf'] : [show(limit), show(limit - used)])
+    const named =
+      quota === undefined
+        ? ['none', 'inf', 'none', 'inf']
+        : [...left(quota.names, String), ...left(quota.bytes, size)]
+    const cells = [...(options.quota === true ? named : []), directories, files, size(sizeBytes)]
+    printPath(`${cells.map(wide).join('')} ${path}`)
+  }
 }
 
 /** `shoal fs locate`. */
-export async function showLocations(path: string, settings: Settings): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const located = await mesh.fs.locate(path, { signal, ...consistency(settings) })
-    const name = await peerNames(mesh, signal)
-    if (settings.json) {
-      const partitions = located.partitions.map(place => ({ ...place, holders: place.holders.map(name) }))
-      printJson({ path, fileId: located.fileId, sizeBytes: located.sizeBytes, partitions })
-      return
-    }
-    const rows = located.partitions.map(({ index, offset, bytes, holders, live, wanted, healthy }) => [
-      String(index),
-      String(offset),
-      humanBytes(bytes),
-      healthy ? `${live} of ${wanted}` : colors.yellow(`${live} of ${wanted}`),
-      holders.map(name).join(' '),
-    ])
-    if (rows.length === 0) print('an empty file: it has no partitions')
-    else {
-      print(
-        table(
-          [right('PARTITION'), right('OFFSET'), right('SIZE'), { title: 'REPLICAS' }, { title: 'HOLDERS' }],
-          rows,
-        ),
-      )
-    }
-  })
+export async function showLocations(
+  path: string,
+  { mesh, fs, json, signal, reading }: FileContext,
+): Promise<void> {
+  const located = await fs.locate(path, reading)
+  const name = await peerNames(mesh, signal)
+  if (json) {
+    const partitions = located.partitions.map(place => ({ ...place, holders: place.holders.map(name) }))
+    printJson({ path, fileId: located.fileId, sizeBytes: located.sizeBytes, partitions })
+    return
+  }
+  const rows = located.partitions.map(({ index, offset, bytes, holders, live, wanted, healthy }) => [
+    String(index),
+    String(offset),
+    humanBytes(bytes),
+    healthy ? `${live} of ${wanted}` : colors.yellow(`${live} of ${wanted}`),
+    holders.map(name).join(' '),
+  ])
+  if (rows.length === 0) print('an empty file: it has no partitions')
+  else {
+    print(
+      table(
+        [right('PARTITION'), right('OFFSET'), right('SIZE'), { title: 'REPLICAS' }, { title: 'HOLDERS' }],
+        rows,
+      ),
+    )
+  }
 }

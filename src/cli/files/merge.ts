@@ -1,28 +1,26 @@
 import { basename } from 'node:path'
 import type { FileEntry } from '../../dht/index.ts'
 import { writeLocal } from '../../node/files/local-file.ts'
-import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
-import { consistency, expandAll } from './paths.ts'
+import { splitTarget, withFiles } from './file-context.ts'
 
 /** `shoal fs getmerge`: concatenates files into one local file. */
 export async function mergeFiles(
-  paths: readonly string[],
-  local: string,
+  args: readonly string[],
   options: { overwrite?: boolean; newline?: boolean; quiet?: boolean },
   settings: Settings,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
+  const [paths, local] = splitTarget(args, '<local>')
+  await withFiles(settings, async ({ fs, reading, expandAll }) => {
     const startedMs = performance.now()
-    const reading = { signal, ...consistency(settings) }
     const parts: FileEntry[] = []
-    for (const entry of await expandAll(mesh, paths, signal, settings)) {
+    for (const entry of await expandAll(paths)) {
       if (entry.type === 'file') parts.push(entry)
       else {
-        const below = await mesh.fs.ls(entry.path, reading)
+        const below = await fs.ls(entry.path, reading)
         // Hidden files are skipped, as when an RDD reads the directory.
         parts.push(...below.filter(({ type, name }) => type === 'file' && !/^[._]/.test(name)))
       }
@@ -34,7 +32,7 @@ export async function mergeFiles(
     })
     const merged = async function* (): AsyncGenerator<Uint8Array, void> {
       for (const { path } of parts) {
-        yield* progress.measure(mesh.fs.get(path, reading))
+        yield* progress.measure(fs.get(path, reading))
         if (options.newline === true) yield Buffer.from('\n')
       }
     }

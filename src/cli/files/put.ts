@@ -1,11 +1,10 @@
-import { invalidPath, ShoalError } from '../../base/errors.ts'
+import { invalidOption, invalidPath } from '../../base/errors.ts'
 import type { ClientPutOptions } from '../../dht/index.ts'
 import { readLocal, type LocalSource } from '../../node/files/local-file.ts'
 import { scanLocal, type LocalTree } from '../../node/files/local-tree.ts'
 import { uploadTrees } from '../../node/files/upload-tree.ts'
 import { uploadFile, type Uploaded } from '../../node/files/upload.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
-import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
@@ -13,7 +12,7 @@ import { note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { withAdvice, writeAdvice } from './advice.ts'
 import { TransferSummary, noteDegraded } from './transfer-summary.ts'
-import { targetPath } from './paths.ts'
+import { splitTarget, targetPath, withFiles } from './file-context.ts'
 
 export interface PutOptions extends Pick<
   ClientPutOptions,
@@ -26,17 +25,13 @@ export interface PutOptions extends Pick<
 
 /** `shoal fs put`. @throws LOCAL_FILE when a local path cannot be read: nothing becomes visible then. */
 export async function putFiles(
-  locals: readonly string[],
-  path: string,
+  args: readonly string[],
   options: PutOptions,
   settings: Settings,
 ): Promise<void> {
+  const [locals, path] = splitTarget(args, '<path>')
   if (locals.includes('-') && locals.length > 1)
-    throw new ShoalError(
-      'CONFIG_INVALID',
-      { option: '<local>', reason: '- stands alone' },
-      '<local>: - (standard input) stands alone: it has no name to be stored under',
-    )
+    throw invalidOption('<local>', '- (standard input) stands alone: it has no name to be stored under')
   if (isRemotePath(path))
     throw invalidPath(shownPath(path), 'put copies into the mesh, and get copies out of it')
   if (locals[0] === '-') {
@@ -76,17 +71,17 @@ async function putOne(
   options: PutOptions,
   settings: Settings,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
+  const { quiet = false, parallel: _, ...uploadOptions } = options
+  await withFiles(settings, async ({ fs, signal }) => {
     const startedMs = performance.now()
-    const target = name === undefined ? path : await targetPath(mesh, path, name, signal)
+    const target = name === undefined ? path : await targetPath(fs, path, name, signal)
     using progress = new ByteProgress({
       label: name ?? source.label,
       ...(source.sizeBytes !== undefined && { totalBytes: source.sizeBytes }),
-      quiet: options.quiet === true,
+      quiet,
     })
-    const storing = uploadFile(mesh.fs, source, target, {
-      ...uploadOptions(options),
-      resume: options.resume === true,
+    const storing = uploadFile(fs, source, target, {
+      ...uploadOptions,
       signal,
       onBytes: (bytes, before) => progress.add(bytes, before),
       onRetry: (error, resumedAt) => {
@@ -107,19 +102,18 @@ async function putTrees(
   options: PutOptions,
   settings: Settings,
 ): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
+  const { quiet = false, ...uploadOptions } = options
+  await withFiles(settings, async ({ fs, signal }) => {
     const startedMs = performance.now()
     const summary = new TransferSummary(trees.flatMap(tree => tree.skipped))
     using progress = new ByteProgress({
       label: trees.length === 1 ? trees[0]!.name : path,
       totalBytes: trees.reduce((sum, tree) => sum + tree.sizeBytes, 0),
       totalFiles: trees.reduce((sum, tree) => sum + tree.files.length, 0),
-      quiet: options.quiet === true,
+      quiet,
     })
-    const storing = uploadTrees(mesh.fs, trees, path, {
-      ...uploadOptions(options),
-      ...(options.parallel !== undefined && { parallel: options.parallel }),
-      resume: options.resume === true,
+    const storing = uploadTrees(fs, trees, path, {
+      ...uploadOptions,
       signal,
       onBytes: (bytes, before) => progress.add(bytes, before),
       onFile: file => {
@@ -132,22 +126,6 @@ async function putTrees(
     progress[Symbol.dispose]()
     summary.report(path, performance.now() - startedMs, settings)
   })
-}
-
-function uploadOptions({
-  overwrite,
-  parents,
-  partitionBytes,
-  format,
-  replication,
-}: PutOptions): Partial<ClientPutOptions> {
-  return {
-    ...(overwrite !== undefined && { overwrite }),
-    ...(parents !== undefined && { parents }),
-    ...(partitionBytes !== undefined && { partitionBytes }),
-    ...(format !== undefined && { format }),
-    ...(replication !== undefined && { replication }),
-  }
 }
 
 /** Prints how to resume when a resumable upload is interrupted. */

@@ -1,13 +1,10 @@
 import { hasCode } from '../../base/index.ts'
 import type { VerifiedBlock } from '../../dht/index.ts'
-import type { MeshOperations } from '../../node/control.ts'
-import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
-import type { Settings } from '../settings.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
-import { consistency, expandAll } from './paths.ts'
+import type { FileContext } from './file-context.ts'
 
 type Replica = VerifiedBlock['replicas'][number]
 
@@ -34,24 +31,19 @@ export interface VerifySums {
  * `shoal fs verify`. The holders check their own replicas against the hashes in the log, so no data crosses the
  * network. Exits with 0 only if every replica was read and is good.
  */
-export async function verify(patterns: readonly string[], settings: Settings): Promise<void> {
-  await attached(settings, async (mesh, signal) => {
-    const files = await filesOf(mesh, patterns, signal, settings)
-    const { sums, bad } = await verifyFiles(mesh.fs, files, signal, settings)
-    if (settings.json) printJson({ sums, bad })
-    else {
-      for (const replica of bad) print(describeBad(replica))
-      print(describeVerified(sums))
-    }
-    if (bad.length > 0) process.exitCode = EXIT_FAILED
-  })
+export async function verify(patterns: readonly string[], context: FileContext): Promise<void> {
+  const { sums, bad } = await verifyFiles(await filesOf(patterns, context), context)
+  if (context.json) printJson({ sums, bad })
+  else {
+    for (const replica of bad) print(describeBad(replica))
+    print(describeVerified(sums))
+  }
+  if (bad.length > 0) process.exitCode = EXIT_FAILED
 }
 
 export async function verifyFiles(
-  fs: Pick<MeshOperations['fs'], 'verify'>,
   files: readonly { path: string; sizeBytes: number }[],
-  signal: AbortSignal,
-  settings: Settings,
+  { fs, json, reading }: FileContext,
 ): Promise<{ sums: VerifySums; bad: BadReplica[] }> {
   const sums: VerifySums = {
     files: 0,
@@ -68,11 +60,11 @@ export async function verifyFiles(
     label: 'verifying',
     totalBytes,
     totalFiles: files.length,
-    quiet: settings.json,
+    quiet: json,
   })
   for (const { path } of files) {
     try {
-      for await (const block of fs.verify(path, { signal, ...consistency(settings) })) {
+      for await (const block of fs.verify(path, reading)) {
         bad.push(...count(sums, path, block))
         progress.add(block.bytes)
       }
@@ -88,18 +80,16 @@ export async function verifyFiles(
 }
 
 async function filesOf(
-  mesh: MeshOperations,
   patterns: readonly string[],
-  signal: AbortSignal,
-  settings: Settings,
+  { fs, reading, expandAll }: FileContext,
 ): Promise<{ path: string; sizeBytes: number }[]> {
   const files: { path: string; sizeBytes: number }[] = []
-  for (const entry of await expandAll(mesh, patterns, signal, settings)) {
+  for (const entry of await expandAll(patterns)) {
     if (entry.type === 'file') {
       files.push(entry)
       continue
     }
-    for await (const below of mesh.fs.walk(entry.path, { signal, ...consistency(settings) })) {
+    for await (const below of fs.walk(entry.path, reading)) {
       if (below.type === 'file') files.push(below)
     }
   }

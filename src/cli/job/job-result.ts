@@ -6,7 +6,11 @@ import { followRun } from './follow-run.ts'
 import { printValue } from './job-value.ts'
 
 /** `shoal job result`. @throws what the job failed with, RESULT_GONE, JOB_UNKNOWN */
-export async function showResult(jobId: string, keep: boolean, settings: Settings): Promise<void> {
+export async function showResult(
+  jobId: string,
+  { keep = false }: { keep?: boolean },
+  settings: Settings,
+): Promise<void> {
   await attachedToCompute(settings, async (mesh, signal) => {
     if (isRunId(jobId)) {
       process.exitCode = await followRun(mesh, jobId, settings, signal)

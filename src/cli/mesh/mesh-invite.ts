@@ -5,7 +5,7 @@ import { note, print, printJson } from '../terminal/terminal.ts'
 
 /** `shoal invite`. Only the line to run goes to standard output, so that `ssh HOST "$(shoal invite)"` works. */
 export async function printInvitation(
-  addresses: readonly string[] | undefined,
+  { address: addresses }: { address?: string[] },
   { peer, key, json }: Settings,
 ): Promise<void> {
   const invited = await interruptible(signal =>

@@ -43,11 +43,11 @@ export async function jobsText(mesh: MeshOperations, signal: AbortSignal): Promi
 /** `shoal cancel`. @throws JOB_UNKNOWN when it does not run. */
 export async function cancelRunning(
   jobId: string,
-  reason: string | undefined,
+  { reason = 'cancelled with `shoal cancel`' }: { reason?: string },
   settings: Settings,
 ): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    await mesh.cancelJob(jobId, reason ?? 'cancelled with `shoal cancel`', { signal })
+    await mesh.cancelJob(jobId, reason, { signal })
     if (settings.json) printJson({ jobId, cancelled: true })
     else print(`${isQueryId(jobId) ? 'query' : isRunId(jobId) ? 'run' : 'job'} ${jobId} is cancelled`)
   })

@@ -42,11 +42,13 @@ const ADDRESSES_MAX = 16
  * a reboot.
  */
 export async function joinMesh(
-  code: string | undefined,
+  words: readonly string[],
   options: JoinOptions,
   settings: Settings,
 ): Promise<void> {
   checkPlatform()
+  // A code that was line-wrapped arrives as several words.
+  const code = words.length === 0 ? undefined : words.join('')
   const directory =
     options.dir === undefined ? MeshDirectory.home() : new MeshDirectory(join(options.dir, MESH_DIRECTORY))
   await checkPeerOptions(directory, options)

@@ -9,9 +9,12 @@ import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 const SHOWN_MAX = 10
 
 /** `shoal plan --if-peer-dies`. @throws CONFIG_INVALID when there is no such member. */
-export async function showFailurePlan(peer: string, settings: Settings): Promise<void> {
+export async function showFailurePlan(
+  { ifPeerDies }: { ifPeerDies: string },
+  settings: Settings,
+): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    const plan = await mesh.planIfPeerDies(peer, { signal })
+    const plan = await mesh.planIfPeerDies(ifPeerDies, { signal })
     if (settings.json) printJson(plan)
     else print(describePlan(plan))
   })

@@ -11,7 +11,7 @@ const STEPS_DONE = {
 
 /** `shoal key rotate` */
 export async function rotateMeshKey(
-  without: readonly string[],
+  { without = [] }: { without?: string[] },
   { peer, key, json }: Settings,
 ): Promise<void> {
   const report = json ? () => {} : note

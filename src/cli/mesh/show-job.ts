@@ -21,12 +21,12 @@ import { describeRun, listedRun, runDetails } from './run-report.ts'
 
 export interface ShowJobOptions {
   /** Streams events until the job ends. */
-  follow: boolean
-  timeline: boolean
+  follow?: boolean
+  timeline?: boolean
   /** The events themselves, as JSON lines. */
-  events: boolean
+  events?: boolean
   /** Only the output of a run. */
-  output: boolean
+  output?: boolean
 }
 
 /** Width of the output where there is no terminal. */
@@ -55,7 +55,7 @@ export async function showJob(
     else if (settings.json) {
       const { events, silent } = await mesh.jobHistory(id, { signal })
       printJson({ ...(await withFailedSave(mesh, viewJob(id, events), signal)), silent })
-    } else print(await jobText(mesh, id, options.timeline, signal))
+    } else print(await jobText(mesh, id, options.timeline === true, signal))
   })
 }
 
@@ -71,7 +71,7 @@ async function showRun(
   else if (options.output)
     for await (const piece of mesh.runOutput(runId, { signal })) await printOutput(piece, settings.json)
   else if (settings.json) printJson(await runDetails(mesh, runId, signal))
-  else print(await jobText(mesh, runId, options.timeline, signal))
+  else print(await jobText(mesh, runId, options.timeline === true, signal))
 }
 
 /** The report of a job, query or run, as far as it is known now. */
@@ -142,7 +142,9 @@ async function followJob(
     else if (isNotable(event)) print(noteLine(event, viewer.view(), nameOf))
   }
   if (options.events || settings.json) return
-  print(`\n${report(await withFailedSave(mesh, viewer.view(), signal), nameOf, [], options.timeline)}`)
+  print(
+    `\n${report(await withFailedSave(mesh, viewer.view(), signal), nameOf, [], options.timeline === true)}`,
+  )
 }
 
 /** False for events of single tasks that went well, which are too many to read. */

@@ -15,7 +15,7 @@ const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/.source
 const ENTRY = new RegExp(String.raw`//.*|(${STRING}|[\p{IDC}$]+)\s*:\s*(${STRING}|\{)`, 'gu')
 
 /** `shoal types`. It exits with 1 if a table cannot be read, or differs from the file of `--check`. */
-export async function runTypes(file: string | undefined, settings: Settings): Promise<void> {
+export async function runTypes({ check: file }: { check?: string }, settings: Settings): Promise<void> {
   const saved = file === undefined ? undefined : await readText(file, createReadStream(file))
   const { text, problems } = await attachedToCompute(settings, declareTables)
   if (saved !== undefined && problems.length === 0) problems.push(...changesBetween(saved, text))

@@ -445,7 +445,7 @@ describe('shoal fs verify', () => {
       },
     }
     const files = ['/gone', '/there'].map(path => ({ path, sizeBytes: 1 }))
-    expect(await verifyFiles(fs, files, new AbortController().signal, { json: true })).toEqual({
+    expect(await verifyFiles(files, { fs, json: true, reading: {} })).toEqual({
       sums: { ...none, partitions: 1, good: 1 },
       bad: [],
     })

@@ -1,0 +1,76 @@
+import { posix } from 'node:path'
+import { fallingBackTo, ShoalError } from '../../base/errors.ts'
+import { isPattern, unescapeGlob } from '../../base/glob.ts'
+import type { FileEntry } from '../../dht/index.ts'
+import type { MeshOperations } from '../../node/control.ts'
+import { attached } from '../attached.ts'
+import type { Settings } from '../settings.ts'
+
+/** What a `shoal fs` command works with while it is attached to the mesh. */
+export interface FileContext {
+  mesh: MeshOperations
+  fs: MeshOperations['fs']
+  json: boolean
+  /** Ctrl-C aborts it. */
+  signal: AbortSignal
+  /** The options of a read. They allow stale answers with `--stale` and `--no-wait`. */
+  reading: { signal: AbortSignal; consistency?: 'stale' }
+  /** Expands paths and globs to entries, in order. @throws NOT_FOUND for one without a match */
+  expandAll: (patterns: readonly string[]) => Promise<FileEntry[]>
+  /** Like `expandAll`, but returns only paths, and does not look up those without a glob. */
+  expandPaths: (patterns: readonly string[]) => Promise<string[]>
+}
+
+/** Attaches to the mesh, does the work, and detaches. */
+export async function withFiles<T>(
+  settings: Settings,
+  work: (context: FileContext) => Promise<T>,
+): Promise<T> {
+  return await attached(settings, async (mesh, signal) => {
+    const { fs } = mesh
+    const reading: FileContext['reading'] = settings.stale ? { signal, consistency: 'stale' } : { signal }
+    const expandAll: FileContext['expandAll'] = async patterns => {
+      const entries: FileEntry[] = []
+      for (const pattern of patterns) entries.push(...(await fs.glob(pattern, reading)))
+      return entries
+    }
+    const expandPaths: FileContext['expandPaths'] = async patterns => {
+      const paths: string[] = []
+      for (const pattern of patterns) {
+        if (!isPattern(pattern)) paths.push(unescapeGlob(pattern))
+        else paths.push(...(await fs.glob(pattern, reading)).map(({ path }) => path))
+      }
+      return paths
+    }
+    return await work({ mesh, fs, json: settings.json, signal, reading, expandAll, expandPaths })
+  })
+}
+
+/** Splits arguments into sources and the target that follows them. @throws CONFIG_INVALID if it is missing */
+export function splitTarget(args: readonly string[], name: string): [sources: string[], target: string] {
+  if (args.length >= 2) return [args.slice(0, -1), args.at(-1)!]
+  const reason = `it is missing: give ${name} last, after the sources`
+  throw new ShoalError(
+    'CONFIG_INVALID',
+    { option: name, reason },
+    `${name}: ${reason} (add --help for usage)`,
+  )
+}
+
+/** If `path` is a directory, the target is `name` inside it, as with `cp` and HDFS. */
+export async function targetPath(
+  fs: FileContext['fs'],
+  path: string,
+  name: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const isDirectory = await fs
+    .stat(path, { signal })
+    .then(({ type }) => type === 'directory', fallingBackTo(path.endsWith('/'), 'NOT_FOUND'))
+  return isDirectory ? posix.join(path, name) : path
+}
+
+/** JSON output is a single value for one path, and an array for several. */
+export function oneOrAll<T>(answers: readonly T[]): T | readonly T[] {
+  return answers.length === 1 ? answers[0]! : answers
+}
