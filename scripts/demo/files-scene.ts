@@ -46,8 +46,8 @@ export async function storeFiles(
   const titles = ['FILE', 'SIZE', 'PARTITIONS', 'REPLICAS', 'DURABLE AFTER']
   screen.say(
     table(
-      titles.map((title, i) => ({ title, align: i === 0 ? 'left' : 'right' })),
       rows,
+      titles.map((title, i) => [title, row => row[i], i === 0 ? 'left' : 'right']),
     ),
   )
   screen.say(colors.dim('The flights are a single line of JSON, and lines are never split: one partition.'))
@@ -75,8 +75,8 @@ async function showReplicas(screen: Screen, mesh: Mesh, path: string, signal: Ab
   screen.say(`Replica locations of ${path}:`)
   screen.say(
     table(
-      titles.map((title, i) => ({ title, align: i < 2 ? 'right' : 'left' })),
       [...rows, total],
+      titles.map((title, i) => [title, row => row[i], i < 2 ? 'right' : 'left']),
     ),
   )
 }

@@ -65,10 +65,11 @@ export async function listSnapshots(directory: string, { fs, json, reading }: Fi
   else if (all.length === 0) print(`${directory} has no snapshots`)
   else
     print(
-      table(
-        [{ title: 'MADE' }, { title: 'NAME' }, { title: 'PATH' }],
-        all.map(({ createdMs, name, path }) => [humanTime(createdMs), name, path]),
-      ),
+      table(all, [
+        ['MADE', snapshot => humanTime(snapshot.createdMs)],
+        ['NAME', snapshot => snapshot.name],
+        ['PATH', snapshot => snapshot.path],
+      ]),
     )
 }
 
@@ -200,19 +201,25 @@ export async function showDisks(
     return
   }
   const size = options.bytes === true ? String : humanBytes
-  const rows = [...disks, whole].map(({ name, ...disk }) =>
-    disk.capacityBytes === undefined
-      ? [name, '?', '?', '?', '', '']
-      : [
-          name,
-          size(disk.capacityBytes),
-          size(disk.usedBytes),
-          size(disk.freeBytes),
-          `${Math.round((100 * disk.usedBytes) / Math.max(1, disk.capacityBytes))} %`,
-          String(disk.blocks),
-        ],
+  const sizeIfKnown = (bytes?: number): string => (bytes === undefined ? '?' : size(bytes))
+  const rows = [...disks, whole]
+  print(
+    table(rows, [
+      ['PEER', disk => disk.name],
+      ['SIZE', disk => sizeIfKnown(disk.capacityBytes), 'right'],
+      ['USED', disk => sizeIfKnown(disk.usedBytes), 'right'],
+      ['FREE', disk => sizeIfKnown(disk.freeBytes), 'right'],
+      [
+        'USE',
+        disk => (disk.capacityBytes === undefined ? '' : percent(disk.usedBytes, disk.capacityBytes)),
+        'right',
+      ],
+      ['REPLICAS', disk => disk.blocks, 'right'],
+    ]),
   )
-  const right = ['SIZE', 'USED', 'FREE', 'USE', 'REPLICAS']
-  print(table([{ title: 'PEER' }, ...right.map(title => ({ title, align: 'right' as const }))], rows))
   print(`files: ${size(usage.sizeBytes)}, ${size(usage.storedBytes)} with all replicas`)
+}
+
+function percent(part: number, whole: number): string {
+  return `${Math.round((100 * part) / Math.max(1, whole))} %`
 }

@@ -1,7 +1,7 @@
 import type { FileEntry } from '../../dht/index.ts'
 import { peerNames } from '../attached.ts'
 import type { Settings } from '../settings.ts'
-import { table, type Column } from '../terminal/table.ts'
+import { table } from '../terminal/table.ts'
 import { colors, print, printData, printJson, printPath } from '../terminal/terminal.ts'
 import { humanBytes, humanTime } from '../terminal/units.ts'
 import { parseFind } from './find.ts'
@@ -64,30 +64,19 @@ function sortEntries(entries: FileEntry[], { time, size, reverse }: ListOptions)
   if (reverse === true) entries.reverse()
 }
 
-export function entryTable(
-  entries: readonly FileEntry[],
-  options: { withPath: boolean; bytes?: boolean },
-): string {
+function entryTable(entries: readonly FileEntry[], options: { withPath: boolean; bytes?: boolean }): string {
   const size = options.bytes === true ? String : humanBytes
-  const rows = entries.map(entry => {
+  const nameOf = (entry: FileEntry): string => {
     const name = options.withPath ? entry.path : entry.name
-    const isFile = entry.type === 'file'
-    return [
-      isFile ? size(entry.sizeBytes) : '-',
-      isFile ? String(entry.partitions ?? 0) : '-',
-      isFile ? `×${entry.replication ?? 0}` : '-',
-      humanTime(entry.modifiedMs),
-      isFile ? name : colors.blue(name.endsWith('/') ? name : `${name}/`),
-    ]
-  })
-  return table(
-    [right('SIZE'), right('PARTITIONS'), right('REPLICAS'), { title: 'MODIFIED' }, { title: 'NAME' }],
-    rows,
-  )
-}
-
-function right(title: string): Column {
-  return { title, align: 'right' }
+    return entry.type === 'file' ? name : colors.blue(name.endsWith('/') ? name : `${name}/`)
+  }
+  return table(entries, [
+    ['SIZE', ({ type, sizeBytes }) => (type === 'file' ? size(sizeBytes) : '-'), 'right'],
+    ['PARTITIONS', ({ type, partitions = 0 }) => (type === 'file' ? partitions : '-'), 'right'],
+    ['REPLICAS', ({ type, replication = 0 }) => (type === 'file' ? `×${replication}` : '-'), 'right'],
+    ['MODIFIED', ({ modifiedMs }) => humanTime(modifiedMs)],
+    ['NAME', nameOf],
+  ])
 }
 
 /** `shoal fs find`. */
@@ -191,18 +180,17 @@ export async function showUsage(
     printJson(oneOrAll(all))
     return
   }
-  const rows = all.flatMap(({ entries = [], ...total }) =>
-    [...entries, total].map(({ path, sizeBytes, storedBytes, files, directories, blocks }) => [
-      size(sizeBytes),
-      size(storedBytes),
-      String(files),
-      String(directories),
-      String(blocks),
-      path,
+  const rows = all.flatMap(({ entries = [], ...total }) => [...entries, total])
+  print(
+    table(rows, [
+      ['SIZE', usage => size(usage.sizeBytes), 'right'],
+      ['WITH REPLICAS', usage => size(usage.storedBytes), 'right'],
+      ['FILES', usage => usage.files, 'right'],
+      ['DIRECTORIES', usage => usage.directories, 'right'],
+      ['PARTITIONS', usage => usage.blocks, 'right'],
+      ['PATH', usage => usage.path],
     ]),
   )
-  const titles = ['SIZE', 'WITH REPLICAS', 'FILES', 'DIRECTORIES', 'PARTITIONS']
-  print(table([...titles.map(right), { title: 'PATH' }], rows))
 }
 
 /** `shoal fs count`: directories (itself among them), files and bytes, in columns that awk can cut. */
@@ -254,22 +242,18 @@ export async function showLocations(
   if (json) {
     const partitions = located.partitions.map(place => ({ ...place, holders: place.holders.map(name) }))
     printJson({ path, fileId: located.fileId, sizeBytes: located.sizeBytes, partitions })
-    return
-  }
-  const rows = located.partitions.map(({ index, offset, bytes, holders, live, wanted, healthy }) => [
-    String(index),
-    String(offset),
-    humanBytes(bytes),
-    healthy ? `${live} of ${wanted}` : colors.yellow(`${live} of ${wanted}`),
-    holders.map(name).join(' '),
-  ])
-  if (rows.length === 0) print('an empty file: it has no partitions')
-  else {
+  } else if (located.partitions.length === 0) print('an empty file: it has no partitions')
+  else
     print(
-      table(
-        [right('PARTITION'), right('OFFSET'), right('SIZE'), { title: 'REPLICAS' }, { title: 'HOLDERS' }],
-        rows,
-      ),
+      table(located.partitions, [
+        ['PARTITION', ({ index }) => index, 'right'],
+        ['OFFSET', ({ offset }) => offset, 'right'],
+        ['SIZE', ({ bytes }) => humanBytes(bytes), 'right'],
+        [
+          'REPLICAS',
+          ({ live, wanted, healthy }) => (healthy ? String : colors.yellow)(`${live} of ${wanted}`),
+        ],
+        ['HOLDERS', ({ holders }) => holders.map(name).join(' ')],
+      ]),
     )
-  }
 }

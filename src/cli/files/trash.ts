@@ -8,21 +8,15 @@ export async function showTrash({ fs, json, signal }: FileContext): Promise<void
   const entries = await fs.trash({ signal })
   if (json) printJson(entries)
   else if (entries.length === 0) print('the trash is empty')
-  else {
-    const rows = entries.map(({ deletedMs, files, sizeBytes, path }) => [
-      humanTime(deletedMs),
-      String(files),
-      humanBytes(sizeBytes),
-      path,
-    ])
-    const right = { align: 'right' } as const
+  else
     print(
-      table(
-        [{ title: 'REMOVED' }, { title: 'FILES', ...right }, { title: 'SIZE', ...right }, { title: 'PATH' }],
-        rows,
-      ),
+      table(entries, [
+        ['REMOVED', entry => humanTime(entry.deletedMs)],
+        ['FILES', entry => entry.files, 'right'],
+        ['SIZE', entry => humanBytes(entry.sizeBytes), 'right'],
+        ['PATH', entry => entry.path],
+      ]),
     )
-  }
 }
 
 /** `shoal fs undelete`. */

@@ -83,45 +83,28 @@ export function runLines(id: string): string[] {
 }
 
 function stageTable(view: JobView, { nowMs }: ReportOptions): string {
-  const rows = view.stages.map(stage => [
-    String(stage.id),
-    stateOf(stage),
-    `${stage.done}/${stage.tasks}`,
-    some(stage.retried, grouped),
-    some(stage.failed, grouped),
-    some(stage.sums.inBytes, humanBytes),
-    some(stage.sums.inRecords, grouped),
-    some(stage.sums.outBytes, humanBytes),
-    some(stage.sums.outRecords, grouped),
-    some(stage.sums.shuffleReadBytes, humanBytes),
-    some(stage.sums.shuffleWriteBytes, humanBytes),
-    some(stage.sums.spilledBytes, humanBytes),
-    some(stage.sums.peakBytes, humanBytes),
-    stage.taskMsMax === 0 ? '' : `${humanMs(stage.taskMsMedian)} / ${humanMs(stage.taskMsMax)}`,
-    some(durationOf(stage, nowMs), humanMs),
-    stage.label,
+  return compactTable(view.stages, [
+    ['STAGE', stage => stage.id, 'right'],
+    ['STATE', stateOf],
+    ['DONE', ({ done, tasks }) => `${done}/${tasks}`, 'right'],
+    ['RETRIED', stage => some(stage.retried, grouped), 'right'],
+    ['FAILED', stage => some(stage.failed, grouped), 'right'],
+    ['READ', ({ sums }) => some(sums.inBytes, humanBytes), 'right'],
+    ['ROWS IN', ({ sums }) => some(sums.inRecords, grouped), 'right'],
+    ['WROTE', ({ sums }) => some(sums.outBytes, humanBytes), 'right'],
+    ['ROWS OUT', ({ sums }) => some(sums.outRecords, grouped), 'right'],
+    ['FETCHED', ({ sums }) => some(sums.shuffleReadBytes, humanBytes), 'right'],
+    ['SHUFFLED', ({ sums }) => some(sums.shuffleWriteBytes, humanBytes), 'right'],
+    ['SPILLED', ({ sums }) => some(sums.spilledBytes, humanBytes), 'right'],
+    ['PEAK', ({ sums }) => some(sums.peakBytes, humanBytes), 'right'],
+    ['TASK MEDIAN / MAX', taskTimesOf, 'right'],
+    ['TOOK', stage => some(durationOf(stage, nowMs), humanMs), 'right'],
+    ['RUNS', stage => stage.label],
   ])
-  return compactTable(
-    [
-      { title: 'STAGE', align: 'right' },
-      { title: 'STATE' },
-      { title: 'DONE', align: 'right' },
-      { title: 'RETRIED', align: 'right' },
-      { title: 'FAILED', align: 'right' },
-      { title: 'READ', align: 'right' },
-      { title: 'ROWS IN', align: 'right' },
-      { title: 'WROTE', align: 'right' },
-      { title: 'ROWS OUT', align: 'right' },
-      { title: 'FETCHED', align: 'right' },
-      { title: 'SHUFFLED', align: 'right' },
-      { title: 'SPILLED', align: 'right' },
-      { title: 'PEAK', align: 'right' },
-      { title: 'TASK MEDIAN / MAX', align: 'right' },
-      { title: 'TOOK', align: 'right' },
-      { title: 'RUNS' },
-    ],
-    rows,
-  )
+}
+
+function taskTimesOf({ taskMsMedian, taskMsMax }: StageView): string {
+  return taskMsMax === 0 ? '' : `${humanMs(taskMsMedian)} / ${humanMs(taskMsMax)}`
 }
 
 function durationOf({ state, startedMs, durationMs }: StageView, nowMs: number): number {
@@ -137,65 +120,37 @@ function stateOf({ state, kept, tasks }: StageView): string {
 
 function peerTable(view: JobView, nameOf: (peer: string) => string): string {
   const peers = view.peers.toSorted((a, b) => (nameOf(a.peer) < nameOf(b.peer) ? -1 : 1))
-  return compactTable(
-    [
-      { title: 'PEER' },
-      { title: 'TASKS', align: 'right' },
-      { title: 'RUNNING', align: 'right' },
-      { title: 'FAILED', align: 'right' },
-      { title: 'LOST', align: 'right' },
-      { title: 'READ', align: 'right' },
-      { title: 'ROWS IN', align: 'right' },
-      { title: 'SPILLED', align: 'right' },
-      { title: 'TASK TIME', align: 'right' },
-      { title: '' },
-    ],
-    peers.map(peer => [
-      nameOf(peer.peer),
-      grouped(peer.done),
-      some(peer.running, grouped),
-      some(peer.failed, grouped),
-      some(peer.lost, grouped),
-      some(peer.inBytes, humanBytes),
-      some(peer.inRecords, grouped),
-      some(peer.spilledBytes, humanBytes),
-      humanMs(peer.taskMs),
-      peer.isGone ? colors.red('gone') : '',
-    ]),
-  )
+  return compactTable(peers, [
+    ['PEER', ({ peer }) => nameOf(peer)],
+    ['TASKS', peer => grouped(peer.done), 'right'],
+    ['RUNNING', peer => some(peer.running, grouped), 'right'],
+    ['FAILED', peer => some(peer.failed, grouped), 'right'],
+    ['LOST', peer => some(peer.lost, grouped), 'right'],
+    ['READ', peer => some(peer.inBytes, humanBytes), 'right'],
+    ['ROWS IN', peer => some(peer.inRecords, grouped), 'right'],
+    ['SPILLED', peer => some(peer.spilledBytes, humanBytes), 'right'],
+    ['TASK TIME', peer => humanMs(peer.taskMs), 'right'],
+    ['', peer => (peer.isGone ? colors.red('gone') : '')],
+  ])
 }
 
 function slowestTable(view: JobView, nameOf: (peer: string) => string): string {
-  return compactTable(
+  return compactTable(view.slowest.slice(0, SLOWEST_SHOWN), [
+    ['SLOWEST', ({ stage, partition }) => `${stage}.${partition}`],
+    ['PEER', ({ peer }) => nameOf(peer)],
+    ['TOOK', ({ figures }) => humanMs(figures.durationMs), 'right'],
+    ['PROCESSOR', ({ figures }) => some(figures.cpuMs, humanMs), 'right'],
+    ['WAITED', ({ leaderMs, figures }) => some(Math.max(0, leaderMs - figures.durationMs), humanMs), 'right'],
+    ['READ', ({ figures }) => some(figures.inBytes + figures.shuffleReadBytes, humanBytes), 'right'],
+    ['ROWS IN', ({ figures }) => some(figures.inRecords, grouped), 'right'],
+    ['SPILLED', ({ figures }) => some(figures.spilledBytes, humanBytes), 'right'],
+    ['PEAK', ({ figures }) => some(figures.peakBytes, humanBytes), 'right'],
     [
-      { title: 'SLOWEST' },
-      { title: 'PEER' },
-      { title: 'TOOK', align: 'right' },
-      { title: 'PROCESSOR', align: 'right' },
-      { title: 'WAITED', align: 'right' },
-      { title: 'READ', align: 'right' },
-      { title: 'ROWS IN', align: 'right' },
-      { title: 'SPILLED', align: 'right' },
-      { title: 'PEAK', align: 'right' },
-      { title: 'LARGEST GROUP' },
+      'LARGEST GROUP',
+      ({ figures }) =>
+        some(figures.largestGroup, rows => `${grouped(rows)} of ${figures.largestKey ?? 'one key'}`),
     ],
-    view.slowest
-      .slice(0, SLOWEST_SHOWN)
-      .map(({ stage, partition, peer, leaderMs, figures }) => [
-        `${stage}.${partition}`,
-        nameOf(peer),
-        humanMs(figures.durationMs),
-        some(figures.cpuMs, humanMs),
-        some(Math.max(0, leaderMs - figures.durationMs), humanMs),
-        some(figures.inBytes + figures.shuffleReadBytes, humanBytes),
-        some(figures.inRecords, grouped),
-        some(figures.spilledBytes, humanBytes),
-        some(figures.peakBytes, humanBytes),
-        figures.largestGroup === 0
-          ? ''
-          : `${grouped(figures.largestGroup)} of ${figures.largestKey ?? 'one key'}`,
-      ]),
-  )
+  ])
 }
 
 function failureList(view: JobView, nameOf: (peer: string) => string): string {

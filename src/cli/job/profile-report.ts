@@ -51,13 +51,14 @@ export class ProfileReport {
   toString(): string {
     if (this.#files === 0) return 'no profiles: they arrive when a mesh that has run jobs is closed'
     const totalMs = this.#selfMs.values().reduce((sum, ms) => sum + ms, 0)
-    const rows = [...this.#selfMs]
-      .sort(([, a], [, b]) => b - a)
-      .slice(0, FUNCTIONS_SHOWN)
-      .map(([label, ms]) => [`${ms.toFixed(0)} ms`, `${((100 * ms) / totalMs).toFixed(1)} %`, label])
+    const functions = [...this.#selfMs].sort(([, a], [, b]) => b - a).slice(0, FUNCTIONS_SHOWN)
     const costliest = table(
-      [{ title: 'SELF TIME', align: 'right' }, { title: 'SHARE', align: 'right' }, { title: 'FUNCTION' }],
-      rows,
+      functions,
+      [
+        ['SELF TIME', ([, ms]) => `${ms.toFixed(0)} ms`, 'right'],
+        ['SHARE', ([, ms]) => `${((100 * ms) / totalMs).toFixed(1)} %`, 'right'],
+        ['FUNCTION', ([label]) => label],
+      ],
       { width: Infinity },
     )
     return `${costliest}\nworkers were busy for ${totalMs.toFixed(0)} ms; their profiles are in ${this.#directory}`

@@ -73,20 +73,17 @@ function votes(view: ElectionView, nameOf: (peer: string) => string): string[] {
 }
 
 function followers({ followers: fed, lastIndex }: ElectionView, nameOf: (peer: string) => string): string {
-  const rows = fed
-    .toSorted((a, b) => Number(b.voter) - Number(a.voter) || (nameOf(a.peerId) < nameOf(b.peerId) ? -1 : 1))
-    .map(({ peerId, voter, match, state, silentMs, forgot }) => [
-      nameOf(peerId),
-      voter ? 'voter' : 'learner',
-      forgot ? colors.red('lost its log') : state,
-      String(match),
-      String(lastIndex - match),
-      `${humanMs(silentMs)} ago`,
-    ])
-  return table(
-    ['FOLLOWER', 'ROLE', 'STATE', 'MATCH', 'BEHIND', 'HEARD'].map(title => ({ title })),
-    rows,
+  const rows = fed.toSorted(
+    (a, b) => Number(b.voter) - Number(a.voter) || (nameOf(a.peerId) < nameOf(b.peerId) ? -1 : 1),
   )
+  return table(rows, [
+    ['FOLLOWER', ({ peerId }) => nameOf(peerId)],
+    ['ROLE', ({ voter }) => (voter ? 'voter' : 'learner')],
+    ['STATE', ({ forgot, state }) => (forgot ? colors.red('lost its log') : state)],
+    ['MATCH', ({ match }) => match],
+    ['BEHIND', ({ match }) => lastIndex - match],
+    ['HEARD', ({ silentMs }) => `${humanMs(silentMs)} ago`],
+  ])
 }
 
 /** Replaces ids of peers in a reason by their names. */

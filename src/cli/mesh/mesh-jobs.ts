@@ -12,7 +12,7 @@ import {
 import { attached } from '../attached.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
 import type { Settings } from '../settings.ts'
-import { compactTable, type Column } from '../terminal/table.ts'
+import { compactTable } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { humanMs, humanTime } from '../terminal/units.ts'
 
@@ -69,32 +69,24 @@ export function jobTable(
     }
     return { ...entry, reason: reason && reason.split('\n', 1)[0]! }
   })
-  const rows = entries.map(({ jobId, name, status, startedMs, endedMs, reason, ...rest }) => {
-    const { tasks, retried } = progress.get(jobId) ?? rest
-    const shown = statusOf({ status, ...rest })
-    return [
-      jobId,
-      STATUS_COLORS[shown](shown),
-      humanTime(startedMs),
-      humanMs(Math.max(0, (endedMs ?? nowMs) - startedMs)),
-      tasks === undefined ? '' : String(tasks),
-      retried === undefined || retried === 0 ? '' : String(retried),
-      (reason === undefined ? name : `${name}: ${reason.replace(`job ${jobId} was cancelled: `, '')}`) +
-        detachedNote(rest, nowMs) +
-        runNote(rest),
-    ]
-  })
-  const columns: Column[] = [
-    { title: 'JOB' },
-    { title: 'STATUS' },
-    { title: 'STARTED' },
-    { title: 'TOOK', align: 'right' },
-    { title: 'TASKS', align: 'right' },
-    { title: 'RETRIED', align: 'right' },
+  return compactTable(entries, [
+    ['JOB', job => job.jobId],
+    ['STATUS', job => STATUS_COLORS[statusOf(job)](statusOf(job))],
+    ['STARTED', job => humanTime(job.startedMs)],
+    ['TOOK', job => humanMs(Math.max(0, (job.endedMs ?? nowMs) - job.startedMs)), 'right'],
+    ['TASKS', job => (progress.get(job.jobId) ?? job).tasks, 'right'],
+    ['RETRIED', job => (progress.get(job.jobId) ?? job).retried || '', 'right'],
     // `shoal job ID` shows the full reason.
-    { title: 'NAME', mayBeCut: true },
-  ]
-  return compactTable(columns, rows)
+    ['NAME', job => nameWithReason(job) + detachedNote(job, nowMs) + runNote(job), 'cut'],
+  ])
+}
+
+function nameWithReason({
+  jobId,
+  name,
+  reason,
+}: Pick<JobListing, 'jobId' | 'name'> & { reason?: string | undefined }): string {
+  return reason === undefined ? name : `${name}: ${reason.replace(`job ${jobId} was cancelled: `, '')}`
 }
 
 function progressOf({ stages }: Pick<JobView, 'stages'>): {

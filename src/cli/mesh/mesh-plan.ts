@@ -29,17 +29,12 @@ export function describePlan(plan: FailureImpact): string {
       `after a grace period of ${humanMs(graceMs)}, ${counted(copyBlocks, 'block')} (${humanBytes(copyBytes)}) would be re-replicated, ` +
         `in about ${humanMs(copyMs)} at ${humanBytes(bytesPerSecond)}/s into each peer`,
       '',
-      table(
-        [
-          { title: 'FROM' },
-          { title: 'TO' },
-          { title: 'BLOCKS', align: 'right' },
-          { title: 'BYTES', align: 'right' },
-        ],
-        copies
-          .slice(0, SHOWN_MAX)
-          .map(copy => [copy.from, copy.to, String(copy.blocks), humanBytes(copy.bytes)]),
-      ),
+      table(copies.slice(0, SHOWN_MAX), [
+        ['FROM', copy => copy.from],
+        ['TO', copy => copy.to],
+        ['BLOCKS', copy => copy.blocks, 'right'],
+        ['BYTES', copy => humanBytes(copy.bytes), 'right'],
+      ]),
     )
     if (copies.length > SHOWN_MAX) lines.push(colors.dim(`… and ${copies.length - SHOWN_MAX} more pairs`))
   }

@@ -18,7 +18,7 @@ import {
 import { attached } from '../attached.ts'
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
-import { table } from '../terminal/table.ts'
+import { table, type Column } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { loadSummary, notableMembers, overloadLines, shortened } from './status-summary.ts'
@@ -255,36 +255,33 @@ function colored({ level, text }: HealthWarning): string {
   return level === 'bad' ? colors.red(text) : colors.yellow(text)
 }
 
+type MemberRow = { member: MemberStatus; load: PeerVitals | undefined }
+
+const LOAD_COLUMNS: Column<MemberRow>[] = [
+  ['TASKS', ({ load }) => load && `${load.runningTasks}/${load.workers}`, 'right'],
+  ['CPU', ({ load }) => load && `${Math.round(load.cpuCores * 100)} %`, 'right'],
+  ['MEMORY', ({ load }) => load && humanBytes(load.rssBytes), 'right'],
+  ['USED', ({ load }) => load && humanBytes(load.store.usedBytes), 'right'],
+  ['FREE', ({ load }) => load && humanBytes(load.store.freeBytes), 'right'],
+]
+
 export function memberTable(
   { members, peerId }: Pick<PeerStatus, 'members' | 'peerId'>,
   vitals?: ReadonlyMap<string, PeerVitals>,
 ): string {
-  const hasResources = members.some(member => resourcesOf(member, vitals?.get(member.peerId)) !== '')
   const rows = members
     .toSorted((a, b) => byName(a.name, b.name))
-    .map(member => [
-      member.peerId === peerId ? `${member.name} *` : member.name,
-      roleOf(member),
-      health(member),
-      ...(vitals === undefined ? [] : loads(vitals.get(member.peerId))),
-      ...(hasResources ? [resourcesOf(member, vitals?.get(member.peerId))] : []),
-      // Short enough for a terminal, and enough to attach to or to join.
-      shortAddress(member.addresses[0]),
-    ])
-  const right = { align: 'right' } as const
-  return table(
-    [
-      { title: 'PEER' },
-      { title: 'ROLE' },
-      { title: 'STATE' },
-      ...(vitals === undefined
-        ? []
-        : ['TASKS', 'CPU', 'MEMORY', 'USED', 'FREE'].map(title => ({ title, ...right }))),
-      ...(hasResources ? [{ title: 'RESOURCES' }] : []),
-      { title: 'ADDRESS' },
-    ],
-    rows,
-  )
+    .map(member => ({ member, load: vitals?.get(member.peerId) }))
+  const resources: Column<MemberRow> = ['RESOURCES', ({ member, load }) => resourcesOf(member, load)]
+  return table(rows, [
+    ['PEER', ({ member }) => (member.peerId === peerId ? `${member.name} *` : member.name)],
+    ['ROLE', ({ member }) => roleOf(member)],
+    ['STATE', ({ member }) => health(member)],
+    ...(vitals === undefined ? [] : LOAD_COLUMNS),
+    ...(rows.some(({ member, load }) => resourcesOf(member, load) !== '') ? [resources] : []),
+    // Short enough for a terminal, and enough to attach to or to join.
+    ['ADDRESS', ({ member }) => shortAddress(member.addresses[0])],
+  ])
 }
 
 /** `gpu=1/2` for one of two in use, as for tasks; `gpu=2` where the use is unknown. Empty without labels. */
@@ -307,18 +304,6 @@ export function shortAddress(address = ''): string {
 function roleOf({ role, state }: MemberStatus): string {
   if (state === 'left') return ''
   return role === 'leader' ? colors.green(role) : role
-}
-
-function loads(vitals: PeerVitals | undefined): string[] {
-  if (vitals === undefined) return ['', '', '', '', '']
-  const { runningTasks, workers, cpuCores, rssBytes, store } = vitals
-  return [
-    `${runningTasks}/${workers}`,
-    `${Math.round(cpuCores * 100)} %`,
-    humanBytes(rssBytes),
-    humanBytes(store.usedBytes),
-    humanBytes(store.freeBytes),
-  ]
 }
 
 export function vitalsOf({ peers }: MeshReport): Map<string, PeerVitals> {

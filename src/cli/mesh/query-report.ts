@@ -62,39 +62,25 @@ export function describeQuery(query: QueryDetails, nowMs: number): string {
 }
 
 function stepTable({ steps, jobs }: QueryDetails, nowMs: number): string {
-  const ran = (job: JobListing | undefined): string[] =>
-    job === undefined
-      ? ['', 'ran earlier', '']
-      : [
-          job.jobId,
-          STATUS_COLORS[job.status](job.status),
-          humanMs(Math.max(0, (job.endedMs ?? nowMs) - job.startedMs)),
-        ]
   const planned = steps.flatMap((step, at) => {
     const own = jobs.filter(({ query }) => query?.step === at)
-    return (own.length === 0 ? [undefined] : own).map(job => [
-      String(at + 1),
-      ...ran(job),
-      String(step.tasks),
-      amountOf(step),
-      `${step.how}, ${step.what}${readsOf(step)}`,
-    ])
+    const what = `${step.how}, ${step.what}${readsOf(step)}`
+    const row = { step: at + 1, tasks: step.tasks, output: amountOf(step), what }
+    return (own.length === 0 ? [undefined] : own).map(job => ({ ...row, job }))
   })
   const others = jobs
     .filter(({ query }) => query?.step === undefined || query.step >= steps.length)
-    .map(job => ['', ...ran(job), String(job.query?.tasks ?? ''), '', job.name])
-  return table(
-    [
-      { title: 'STEP', align: 'right' },
-      { title: 'JOB' },
-      { title: 'STATUS' },
-      { title: 'TOOK', align: 'right' },
-      { title: 'TASKS', align: 'right' },
-      { title: 'OUTPUT' },
-      { title: 'WHAT' },
-    ],
-    [...planned, ...others],
-  )
+    .map(job => ({ step: undefined, tasks: job.query?.tasks, output: '', what: job.name, job }))
+  const rows = [...planned, ...others]
+  return table(rows, [
+    ['STEP', ({ step }) => step, 'right'],
+    ['JOB', ({ job }) => job?.jobId],
+    ['STATUS', ({ job }) => (job ? STATUS_COLORS[job.status](job.status) : 'ran earlier')],
+    ['TOOK', ({ job }) => job && humanMs(Math.max(0, (job.endedMs ?? nowMs) - job.startedMs)), 'right'],
+    ['TASKS', ({ tasks }) => tasks, 'right'],
+    ['OUTPUT', ({ output }) => output],
+    ['WHAT', ({ what }) => what],
+  ])
 }
 
 function readsOf({ inputs }: QueryStep): string {

@@ -68,27 +68,15 @@ export function describeRun(run: RunDetails, nameOf: (peer: string) => string, n
 }
 
 function attemptTable({ submitted }: ListedRun, nameOf: (peer: string) => string, nowMs: number): string {
-  const rows = submitted.attempts.map(({ peer, startedMs, end }, at) => [
-    String((submitted.earlierAttempts ?? 0) + at + 1),
-    nameOf(peer),
-    STATUS_COLORS[end?.outcome ?? 'running'](end?.outcome ?? 'running'),
-    humanTime(startedMs),
-    humanMs(Math.max(0, (end?.atMs ?? nowMs) - startedMs)),
-    String(end?.exitCode ?? ''),
-    end?.reason ?? '',
+  return compactTable(submitted.attempts, [
+    ['ATTEMPT', (_, index) => (submitted.earlierAttempts ?? 0) + index + 1, 'right'],
+    ['PEER', ({ peer }) => nameOf(peer)],
+    ['STATUS', ({ end }) => STATUS_COLORS[end?.outcome ?? 'running'](end?.outcome ?? 'running')],
+    ['STARTED', ({ startedMs }) => humanTime(startedMs)],
+    ['TOOK', ({ startedMs, end }) => humanMs(Math.max(0, (end?.atMs ?? nowMs) - startedMs)), 'right'],
+    ['EXIT', ({ end }) => end?.exitCode, 'right'],
+    ['REASON', ({ end }) => end?.reason, 'cut'],
   ])
-  return compactTable(
-    [
-      { title: 'ATTEMPT', align: 'right' },
-      { title: 'PEER' },
-      { title: 'STATUS' },
-      { title: 'STARTED' },
-      { title: 'TOOK', align: 'right' },
-      { title: 'EXIT', align: 'right' },
-      { title: 'REASON', mayBeCut: true },
-    ],
-    rows,
-  )
 }
 
 function outputText({ jobId, output, outputError }: RunDetails): string {

@@ -19,23 +19,20 @@ export async function showSchedules(settings: Settings): Promise<void> {
 }
 
 export function scheduleTable(schedules: readonly Schedule[], nowMs: number): string {
-  const rows = schedules.map(({ name, program, cron, timeZone, nextMs, running, last, missed }) => [
-    name,
-    cron,
-    timeZone,
+  const next = ({ nextMs }: Schedule): string =>
     nextMs === undefined
       ? colors.yellow('paused')
-      : `${humanTime(nextMs)}${nextMs < nowMs ? ' (overdue)' : ''}`,
-    running ?? '',
-    last === undefined ? '' : `${last.jobId} ${STATUS_COLORS[last.status](last.status)}`,
-    missed === 0 ? '' : String(missed),
-    program.file,
+      : `${humanTime(nextMs)}${nextMs < nowMs ? ' (overdue)' : ''}`
+  return compactTable(schedules, [
+    ['NAME', ({ name }) => name],
+    ['SCHEDULE', ({ cron }) => cron],
+    ['TIME ZONE', ({ timeZone }) => timeZone],
+    ['NEXT', next],
+    ['CURRENT RUN', ({ running }) => running],
+    ['LAST RUN', ({ last }) => last && `${last.jobId} ${STATUS_COLORS[last.status](last.status)}`],
+    ['MISSED', ({ missed }) => missed || ''],
+    ['FILE', ({ program }) => program.file],
   ])
-  const titles = ['NAME', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'CURRENT RUN', 'LAST RUN', 'MISSED', 'FILE']
-  return compactTable(
-    titles.map(title => ({ title })),
-    rows,
-  )
 }
 
 /** `shoal schedule pause`, `resume` and `remove`. @throws NOT_FOUND */

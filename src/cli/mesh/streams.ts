@@ -9,13 +9,24 @@ export async function showStreams(settings: Settings): Promise<void> {
   const streams = await attachedToCompute(settings, (mesh, signal) => mesh.streams({ signal }))
   if (settings.json) return printJson(streams)
   if (streams.length === 0) return print('no checkpoints yet; `newFiles` and `tableChanges` add them')
-  const rows = streams.map(({ name, source = '?', holder = '-', lastBatch, backlog }) => {
-    const last = lastBatch ? `${lastBatch.number} at ${humanTime(lastBatch.doneMs)}` : '-'
-    const age = backlog?.isCurrent === false ? ' as of the last batch' : ''
-    return [name, holder, last, backlog ? counted(backlog.count, backlog.unit) + age : '?', source]
-  })
-  const columns = ['NAME', 'HOLDER', 'LAST BATCH', 'BACKLOG', 'SOURCE'].map(title => ({ title }))
-  print(table(columns, rows))
+  print(
+    table(streams, [
+      ['NAME', ({ name }) => name],
+      ['HOLDER', ({ holder = '-' }) => holder],
+      ['LAST BATCH', ({ lastBatch: last }) => (last ? `${last.number} at ${humanTime(last.doneMs)}` : '-')],
+      [
+        'BACKLOG',
+        ({ backlog }) => {
+          if (backlog === undefined) return '?'
+          return (
+            counted(backlog.count, backlog.unit) +
+            (backlog.isCurrent === false ? ' as of the last batch' : '')
+          )
+        },
+      ],
+      ['SOURCE', ({ source = '?' }) => source],
+    ]),
+  )
   for (const { name, error } of streams) if (error !== undefined) note(`${name}: ${error}`)
 }
 

@@ -101,26 +101,25 @@ function bestOf(reports: readonly DirectoryReport[]): DirectoryReport | undefine
 
 function describe(reports: readonly DirectoryReport[]): string {
   const best = bestOf(reports)
-  const rows = reports.map(report => [
-    report === best ? colors.green(`${report.directory} *`) : report.directory,
-    report.name,
-    report.meshId,
-    String(report.term),
-    `${report.lastIndex} (term ${report.lastTerm})`,
-    `≥ ${report.committedAtLeast}`,
-    String(report.voters.length),
-    [
-      ...(report.pid === undefined ? [] : [`runs (${report.pid})`]),
-      ...(report.isDamaged ? [colors.red('damaged')] : []),
-      ...(report.forgot ? [colors.yellow('lost its log before')] : []),
-    ].join(', '),
+  const overview = table(reports, [
+    ['DIRECTORY', report => (report === best ? colors.green(`${report.directory} *`) : report.directory)],
+    ['PEER', report => report.name],
+    ['MESH', report => report.meshId],
+    ['TERM', report => report.term],
+    ['LAST ENTRY', report => `${report.lastIndex} (term ${report.lastTerm})`],
+    ['COMMITTED', report => `≥ ${report.committedAtLeast}`],
+    ['VOTERS', report => report.voters.length],
+    ['', remarksOn],
   ])
-  const titles = ['DIRECTORY', 'PEER', 'MESH', 'TERM', 'LAST ENTRY', 'COMMITTED', 'VOTERS', '']
-  const overview = table(
-    titles.map(title => ({ title })),
-    rows,
-  )
   return `${overview}\n\n* has the longest log: what a majority acknowledged is most likely there`
+}
+
+function remarksOn({ pid, isDamaged, forgot }: DirectoryReport): string {
+  return [
+    ...(pid === undefined ? [] : [`runs (${pid})`]),
+    ...(isDamaged ? [colors.red('damaged')] : []),
+    ...(forgot ? [colors.yellow('lost its log before')] : []),
+  ].join(', ')
 }
 
 async function confirm({ directory, name, voters, lastIndex, isDamaged }: DirectoryReport): Promise<void> {

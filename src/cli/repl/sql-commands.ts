@@ -12,8 +12,15 @@ export async function showQuery(mesh: Mesh, text: string, signal: AbortSignal): 
 
 /** `.tables` */
 export async function showTables(mesh: Mesh, signal: AbortSignal): Promise<void> {
-  const rows = (await listTables(mesh, signal)).map(({ name, source, columns }) => [name, source, columns])
-  if (rows.length > 0) print(table([{ title: 'table' }, { title: 'of' }, { title: 'columns' }], rows))
+  const tables = await listTables(mesh, signal)
+  if (tables.length > 0)
+    print(
+      table(tables, [
+        ['table', ({ name }) => name],
+        ['of', ({ source }) => source],
+        ['columns', ({ columns }) => columns],
+      ]),
+    )
   else
     note(
       `no table has a name yet: CREATE TABLE or mesh.registerTable('sales', '/sales') gives one, and .sql from '/sales' needs none`,

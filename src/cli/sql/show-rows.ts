@@ -1,6 +1,6 @@
 import { printable } from '../../base/printable.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
-import { table as drawn } from '../terminal/table.ts'
+import { table as drawn, type Column } from '../terminal/table.ts'
 import { colors, errorColors, note, print, printBytes } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
 import { plainPages, titleOf, type StatementResult, type Table } from '../../sql/client.ts'
@@ -43,9 +43,10 @@ async function showRows(table: Table, options: ShowOptions): Promise<void> {
   const columns = await table.columns({ signal })
   const rows =
     maxRows <= PAGE_ROWS ? await table.take(maxRows + 1, { signal }) : table.toLocalIterator({ signal })
-  const draw = process.stdout.isTTY
-    ? (some: string[][]) => drawn(columns.map(titleOf), some)
-    : plainPages(columns)
+  const shown = columns
+    .map(titleOf)
+    .map(({ title, align }, at): Column<string[]> => [title, row => row[at], align])
+  const draw = process.stdout.isTTY ? (some: string[][]) => drawn(some, shown) : plainPages(columns)
   const page: string[][] = []
   let count = 0
   for await (const row of rows) {

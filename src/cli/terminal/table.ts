@@ -21,13 +21,17 @@ const NO_LINES = {
   middle: '  ',
 }
 
-export interface Column {
-  title: string
-  /** @default 'left' */
-  align?: 'left' | 'right'
-  /** For the last column: truncate text that exceeds the terminal's width. @default false */
-  mayBeCut?: boolean
-}
+type Cell = string | number | undefined
+
+/**
+ * A column's title, its cell for a row, and how the cells are laid out: `right` aligns them to the right, and `cut`
+ * truncates those of the last column at the terminal's width. An undefined cell is empty.
+ */
+export type Column<Row> = [
+  title: string,
+  cell: (row: Row, index: number) => Cell,
+  layout?: 'left' | 'right' | 'cut',
+]
 
 /** Between two columns. */
 const GAP = NO_LINES.middle.length
@@ -37,35 +41,34 @@ const GAP = NO_LINES.middle.length
  * repeats the first column.
  * @param options.width in characters. @default the terminal's width, or unlimited without a terminal
  */
-export function table(
-  columns: readonly Column[],
-  cells: readonly (readonly string[])[],
+export function table<Row>(
+  rows: readonly Row[],
+  columns: readonly Column<Row>[],
   { width = process.stdout.columns ?? Infinity }: { width?: number } = {},
 ): string {
-  const rows = cells.map(row => row.map(asOneLine))
-  const widths = columns.map(({ title }, at) =>
-    Math.max(...[title, ...rows.map(row => row[at] ?? '')].map(textWidth)),
+  const lines = rows.map((row, index) => columns.map(([, cell]) => asOneLine(String(cell(row, index) ?? ''))))
+  const widths = columns.map(([title], at) =>
+    Math.max(...[title, ...lines.map(line => line[at]!)].map(textWidth)),
   )
   return foldedInto(widths, width)
     .map(shown => {
       const before = shown.slice(0, -1).reduce((sum, at) => sum + widths[at]! + GAP, 0)
-      const cell = (row: readonly string[], at: number): string =>
-        columns[at]!.mayBeCut === true ? cut(row[at] ?? '', width - before) : (row[at] ?? '')
+      const fitted = (line: readonly string[], at: number): string => {
+        const [, , layout] = columns[at]!
+        return layout === 'cut' ? cut(line[at]!, width - before) : line[at]!
+      }
       return draw(
         shown.map(at => columns[at]!),
-        rows.map(row => shown.map(at => cell(row, at))),
+        lines.map(line => shown.map(at => fitted(line, at))),
       )
     })
     .join('\n\n')
 }
 
 /** A table without its empty columns. */
-export function compactTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const shown = columns.map((_, index) => rows.some(row => row[index] !== ''))
-  return table(
-    columns.filter((_, index) => shown[index]),
-    rows.map(row => row.filter((_, index) => shown[index])),
-  )
+export function compactTable<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string {
+  const filled = columns.filter(([, cell]) => rows.some((row, index) => (cell(row, index) ?? '') !== ''))
+  return table(rows, filled)
 }
 
 function cut(text: string, width: number): string {
@@ -93,14 +96,14 @@ function textWidth(text: string): number {
   return stripVTControlCharacters(text).length
 }
 
-function draw(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
+function draw<Row>(columns: readonly Column<Row>[], lines: readonly string[][]): string {
   const drawn = new Table({
-    head: columns.map(({ title }) => (title === '' ? '' : colors.dim(title))),
-    colAligns: columns.map(({ align }) => align ?? 'left'),
+    head: columns.map(([title]) => (title === '' ? '' : colors.dim(title))),
+    colAligns: columns.map(([, , layout]) => (layout === 'right' ? 'right' : 'left')),
     chars: NO_LINES,
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0 },
   })
-  for (const row of rows) drawn.push([...row])
+  for (const line of lines) drawn.push(line)
   return drawn
     .toString()
     .split('\n')

@@ -24,7 +24,12 @@ test('a table aligns its cells as they are shown', () => {
     ['a\n\x07', 'x'],
     [withOwnColors(`${RED}b`), 'y'],
   ]
-  const lines = forTerminal(table([{ title: 'A' }, { title: 'B' }], rows)).split('\n')
+  const lines = forTerminal(
+    table(rows, [
+      ['A', ([a]) => a],
+      ['B', ([, b]) => b],
+    ]),
+  ).split('\n')
   expect(lines.slice(1)).toEqual(['a\\n\\x07  x', `${RED}b        y`])
 })
 

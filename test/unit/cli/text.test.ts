@@ -5,7 +5,7 @@ import { byteLine } from '../../../src/cli/terminal/byte-progress.ts'
 import { describeError } from '../../../src/cli/terminal/error-report.ts'
 import { jobLine } from '../../../src/cli/job/job-bar.ts'
 import { jobTable } from '../../../src/cli/mesh/mesh-jobs.ts'
-import { table } from '../../../src/cli/terminal/table.ts'
+import { table, type Column } from '../../../src/cli/terminal/table.ts'
 import { viewJob, type JobEvent } from '../../../src/node/index.ts'
 import { humanBytes, humanMs } from '../../../src/cli/terminal/units.ts'
 
@@ -35,13 +35,15 @@ test.each([
 })
 
 test('a table has aligned columns, right-aligned numbers and no trailing spaces', () => {
-  const text = table(
-    [{ title: 'N', align: 'right' }, { title: 'NAME' }, { title: '' }],
-    [
-      ['1', 'one', ''],
-      ['100', 'hundred', 'x'],
-    ],
-  )
+  const rows = [
+    { count: 1, name: 'one' },
+    { count: 100, name: 'hundred', mark: 'x' },
+  ]
+  const text = table(rows, [
+    ['N', row => row.count, 'right'],
+    ['NAME', row => row.name],
+    ['', row => row.mark],
+  ])
   expect(plain(text)).toBe('  N  NAME\n  1  one\n100  hundred  x')
 })
 
@@ -132,9 +134,12 @@ test('stack traces are shown only for internal errors or in debug mode', () => {
 })
 
 test('columns that do not fit the terminal wrap into a second table that repeats the first column', () => {
-  const columns = ['PEER', 'READ', 'WROTE', 'PATH'].map(title => ({ title }))
+  const columns = ['PEER', 'READ', 'WROTE', 'PATH'].map((title, at): Column<string[]> => [
+    title,
+    row => row[at],
+  ])
   const rows = [['p1', '1.0 MiB', '2.0 MiB', '/a/long/path/that/is/left/to/the/terminal']]
-  const lines = (width: number): string[] => plain(table(columns, rows, { width })).split('\n')
+  const lines = (width: number): string[] => plain(table(rows, columns, { width })).split('\n')
   expect(lines(80)).toHaveLength(2)
   expect(lines(24)).toEqual([
     'PEER  READ     WROTE    PATH',
@@ -147,8 +152,11 @@ test('columns that do not fit the terminal wrap into a second table that repeats
     'PEER  WROTE    PATH',
     'p1    2.0 MiB  /a/long/path/that/is/left/to/the/terminal',
   ])
-  const reasons = [{ title: 'JOB' }, { title: 'NAME', mayBeCut: true }]
-  expect(plain(table(reasons, [['a/1', 'count: it failed']], { width: 14 }))).toBe(
+  const reasons: Column<string[]>[] = [
+    ['JOB', ([job]) => job],
+    ['NAME', ([, name]) => name, 'cut'],
+  ]
+  expect(plain(table([['a/1', 'count: it failed']], reasons, { width: 14 }))).toBe(
     'JOB  NAME\na/1  count: i…',
   )
 })
