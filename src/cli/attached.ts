@@ -1,7 +1,7 @@
 import type { AsOf } from '../dht/index.ts'
 import type { ControlConnectOptions, MeshOperations } from '../node/control.ts'
 import type { Mesh } from '../node/index.ts'
-import type { Settings } from './settings.ts'
+import { connectOptions, type Settings } from './settings.ts'
 import { interruptible } from './terminal/interrupt.ts'
 import { note } from './terminal/terminal.ts'
 import { humanMs } from './terminal/units.ts'
@@ -32,11 +32,9 @@ export async function withConnection<M extends AsyncDisposable, T>(
   work: (mesh: M, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   return await interruptible(async signal => {
-    const { peer, key } = settings
     let oldest: AsOf | undefined
     const mesh = await open({
-      ...(peer === undefined ? {} : { peer }),
-      ...(key === undefined ? {} : { keyFile: key }),
+      ...connectOptions(settings),
       name,
       ...(settings.wait ? { onWaiting: once(() => note('waiting for a leader …')) } : { waitMs: 0 }),
       onStale: asOf => {

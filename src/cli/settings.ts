@@ -51,6 +51,11 @@ export function settingsOf(command: Command): Settings {
   }
 }
 
+/** The settings that say which mesh to connect to, as the library names them. */
+export function connectOptions({ peer, key }: Settings): { peer?: string; keyFile?: string } {
+  return { ...(peer === undefined ? {} : { peer }), ...(key === undefined ? {} : { keyFile: key }) }
+}
+
 /** A parser for integer options. */
 export function wholeNumber(option: string, min: number, max: number): (text: string) => number {
   return text => {

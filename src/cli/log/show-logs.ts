@@ -1,9 +1,8 @@
 import { open, type FileHandle } from 'node:fs/promises'
-import { join } from 'node:path'
 import { colors as screenColors, print } from '../terminal/terminal.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { sleep } from '../../base/time/deadline.ts'
-import { MESH_DIRECTORY, MeshDirectory } from '../../node/control.ts'
+import { MeshDirectory } from '../../node/control.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
 import { fieldsOf, readableLine } from './log-line.ts'
@@ -25,7 +24,7 @@ export async function showLogs(
   { dir, follow, lines: count = LINES_DEFAULT }: LogsOptions,
   settings: Settings,
 ): Promise<void> {
-  const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))
+  const directory = MeshDirectory.inOrNearest(dir)
   const present = (await directory?.names()) ?? []
   const names = peer === undefined ? present : present.filter(name => name === peer)
   if (directory === undefined || names.length === 0) {

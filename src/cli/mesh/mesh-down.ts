@@ -1,5 +1,4 @@
-import { join } from 'node:path'
-import { MESH_DIRECTORY, MeshDirectory } from '../../node/control.ts'
+import { MeshDirectory } from '../../node/control.ts'
 import { runningPeers, stopPeers } from '../peer/local-peers.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
@@ -7,9 +6,8 @@ import { print, printJson } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 
 /** `shoal down`. It also succeeds if no peer is running. */
-export async function down(options: { dir?: string }, settings: Settings): Promise<void> {
-  const { dir } = options
-  const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))
+export async function down({ dir }: { dir?: string }, settings: Settings): Promise<void> {
+  const directory = MeshDirectory.inOrNearest(dir)
   const peers = directory === undefined ? [] : await runningPeers(directory)
   if (directory === undefined || peers.length === 0) {
     if (settings.json) printJson({ stopped: [], killed: [] })

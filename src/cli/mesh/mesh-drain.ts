@@ -18,28 +18,18 @@ const POLL_MS = 500
 const JOIN_WAIT_MS = 15_000
 
 /** `shoal drain`: waits until the peer has left, except with `--no-wait`. @throws DRAIN_REFUSED, CONFIG_INVALID */
-export async function drain(
-  peer: string,
-  { cancel, degraded, forGood }: DrainOptions,
-  settings: Settings,
-): Promise<void> {
+export async function drain(peer: string, options: DrainOptions, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    const request = (): Promise<DrainProgress> =>
-      mesh.drain(peer, {
-        signal,
-        ...(cancel === undefined ? {} : { cancel }),
-        ...(degraded === undefined ? {} : { degraded }),
-        ...(forGood === undefined ? {} : { forGood }),
-      })
+    const request = (): Promise<DrainProgress> => mesh.drain(peer, { ...options, signal })
     const begun = await withAdvice(
       settings.wait ? awaitingReplacement(request, signal) : request(),
-      retryAdvice(`shoal drain ${peer}${cancel === true ? ' --cancel' : ''}`),
+      retryAdvice(`shoal drain ${peer}${options.cancel === true ? ' --cancel' : ''}`),
     )
     const say = (text: string, progress: DrainProgress): void => {
       if (settings.json) printJson(progress)
       else print(text)
     }
-    if (cancel === true) {
+    if (options.cancel === true) {
       say(`${begun.name} stays and takes its share again`, begun)
       return
     }

@@ -19,40 +19,20 @@ import {
 } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
 import { interruptible } from '../terminal/interrupt.ts'
-import {
-  oversubscription,
-  runningPeers,
-  startPeer,
-  stopPeers,
-  type StartOptions,
-} from '../peer/local-peers.ts'
+import { oversubscription, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
 import { listenAddress } from '../peer/listen-address.ts'
+import type { StartRecord } from '../peer/start-record.ts'
 import { report, type FailedPeer } from './up-report.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { note } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 
-/** What `up` passes on to each peer that it starts. */
-type PeerFlags = Pick<
-  StartOptions,
-  | 'resources'
-  | 'tasks'
-  | 'memory'
-  | 'cacheMemory'
-  | 'cacheDisk'
-  | 'packages'
-  | 'packagesDisk'
-  | 'http'
-  | 'listen'
->
-
-export interface UpOptions extends PeerFlags {
+/** The options of a start record are passed on to each peer that `up` starts. */
+export interface UpOptions extends Partial<StartRecord> {
   peers?: number
-  workers?: number
   dir?: string
   foreground?: boolean
-  allowChaos?: boolean
 }
 
 const PEERS_DEFAULT = 3
@@ -75,7 +55,7 @@ const WATCH_MS = 300
 export async function up(options: UpOptions, settings: Settings): Promise<void> {
   checkPlatform()
   const startedMs = performance.now()
-  const directory = meshDirectoryOf(options)
+  const directory = MeshDirectory.inOrNearest(options.dir) ?? new MeshDirectory(MESH_DIRECTORY)
   const present = await directory.names()
   const running = await runningPeers(directory)
   const names = namesOf(present, options)
@@ -101,24 +81,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
   await interruptible(async signal => {
     using line = new StatusLine()
     try {
-      const failures = await start(directory, {
-        names,
-        missing,
-        isMember,
-        workersOf,
-        ...(options.resources === undefined ? {} : { resources: options.resources }),
-        ...(options.tasks === undefined ? {} : { tasks: options.tasks }),
-        ...(options.memory === undefined ? {} : { memory: options.memory }),
-        ...(options.cacheMemory === undefined ? {} : { cacheMemory: options.cacheMemory }),
-        ...(options.cacheDisk === undefined ? {} : { cacheDisk: options.cacheDisk }),
-        ...(options.packagesDisk === undefined ? {} : { packagesDisk: options.packagesDisk }),
-        ...(options.packages === undefined ? {} : { packages: resolve(options.packages) }),
-        ...(options.http === undefined ? {} : { http: options.http }),
-        ...(options.listen === undefined ? {} : { listen: options.listen }),
-        allowChaos: options.allowChaos === true,
-        line,
-        signal,
-      })
+      const failures = await start(directory, options, { names, missing, isMember, workersOf, line, signal })
       const hasStarted = (name: string): boolean => !failures.some(peer => peer.name === name)
       const healthy = names.filter(hasStarted)
       const status = settings.wait ? await waitUntilReady(directory, healthy, line, signal) : undefined
@@ -158,11 +121,6 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
   })
 }
 
-function meshDirectoryOf({ dir }: UpOptions): MeshDirectory {
-  if (dir !== undefined) return new MeshDirectory(join(dir, MESH_DIRECTORY))
-  return MeshDirectory.find() ?? new MeshDirectory(MESH_DIRECTORY)
-}
-
 /** New local peers would be part of the joined mesh, or found a second one with its key. */
 async function refuseJoined(directory: MeshDirectory): Promise<void> {
   if ((await directory.joined()) === undefined) return
@@ -189,13 +147,12 @@ async function makeKey(directory: MeshDirectory, present: readonly string[]): Pr
   await writeMeshKey(directory.path, newMeshKey())
 }
 
-interface StartParts extends PeerFlags {
+interface StartParts {
   names: readonly string[]
   missing: readonly string[]
   /** True when the peer has data of the mesh. */
   isMember: (name: string) => boolean
   workersOf: (name: string) => number
-  allowChaos: boolean
   line: StatusLine
   signal: AbortSignal
 }
@@ -204,22 +161,23 @@ interface StartParts extends PeerFlags {
  * Starts peers one after the other until one serves, as it may have to found the mesh, and then a few at a time.
  * @returns those that could not be started. @throws the first one's error when no peer serves
  */
-async function start(directory: MeshDirectory, parts: StartParts): Promise<FailedPeer[]> {
-  const { names, missing, isMember, workersOf, http, listen, line, signal, ...how } = parts
+async function start(directory: MeshDirectory, options: UpOptions, parts: StartParts): Promise<FailedPeer[]> {
+  const { names, missing, isMember, workersOf, line, signal } = parts
+  const { http, listen, packages, allowChaos = false } = options
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
   const failures: FailedPeer[] = []
-  const seeds = async (): Promise<string[]> => (await directory.peers()).flatMap(({ addresses }) => addresses)
   const one = async (name: string, join: readonly string[]): Promise<void> => {
     try {
-      const httpOption = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
       await startPeer(directory, {
+        ...options,
+        ...(http !== undefined && { http: httpOf(http, names.indexOf(name)) }),
+        ...(listen !== undefined && { listen: listenAddress(listen, names.indexOf(name)) }),
+        ...(packages !== undefined && { packages: resolve(packages) }),
+        allowChaos,
         name,
         workers: workersOf(name),
-        ...how,
-        ...httpOption,
-        ...(listen === undefined ? {} : { listen: listenAddress(listen, names.indexOf(name)) }),
         join,
         peers: names.length,
         signal,
@@ -236,10 +194,10 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
     // A peer without data would found a second mesh beside the one that cannot be started.
     if (serving > 0 || (failures.length > 0 && !isMember(name))) break
     others.delete(name)
-    await one(name, await seeds())
+    await one(name, await directory.addresses())
   }
   if (serving === 0 && failures[0] !== undefined) throw failures[0].error
-  const join = await seeds()
+  const join = await directory.addresses()
   const waiting = others.values()
   const started = await Promise.allSettled(
     Array.from({ length: others.size <= UNPACED_MAX ? others.size : STARTS_MAX }, async () => {
@@ -279,11 +237,10 @@ async function waitUntilReady(
   line: StatusLine,
   signal: AbortSignal,
 ): Promise<PeerStatus> {
-  const peers = (await directory.peers()).flatMap(({ addresses }) => addresses)
   const slowdown = oversubscription(names.length)
   const timeoutMs = Math.min(slowdown, 2) * READY_TIMEOUT_MS
   await using mesh = await attachControl({
-    peers,
+    peers: await directory.addresses(),
     meshKey: await directory.meshKey(),
     name: 'shoal up',
     // A peer that has just started is still loading its HTTP server, which is slow on a busy machine.

@@ -1,6 +1,6 @@
 import { rotateKey } from '../../node/control.ts'
 import { interruptible } from '../terminal/interrupt.ts'
-import type { Settings } from '../settings.ts'
+import { connectOptions, type Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 
 const STEPS_DONE = {
@@ -12,22 +12,21 @@ const STEPS_DONE = {
 /** `shoal key rotate` */
 export async function rotateMeshKey(
   { without = [] }: { without?: string[] },
-  { peer, key, json }: Settings,
+  settings: Settings,
 ): Promise<void> {
-  const report = json ? () => {} : note
+  const report = settings.json ? () => {} : note
   const rotation = await interruptible(async signal => {
     signal.addEventListener('abort', () =>
       report('peers may still accept the old key: run `shoal key rotate` again'),
     )
     return await rotateKey({
-      ...(peer === undefined ? {} : { peer }),
-      ...(key === undefined ? {} : { keyFile: key }),
+      ...connectOptions(settings),
       without,
       signal,
       onStep: step => report(STEPS_DONE[step]),
     })
   })
-  if (json) return printJson(rotation)
+  if (settings.json) return printJson(rotation)
   print(`the new key is in ${rotation.keyFile}, and on ${rotation.peers.join(', ')}`)
   print('clients elsewhere need a copy of that file, and HTTP clients the new `shoal token`')
   for (const name of rotation.without) {

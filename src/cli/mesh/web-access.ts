@@ -4,7 +4,7 @@ import { findMesh } from '../../node/control.ts'
 import { loginTicket, accessToken, type Grant } from '../../web/access-token.ts'
 import { attached } from '../attached.ts'
 import { writeHadoopToken } from './hadoop-token-file.ts'
-import type { Settings } from '../settings.ts'
+import { connectOptions, type Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 
 /** `shoal open`. @throws UNREACHABLE when there is no such peer, or it serves no HTTP */
@@ -73,10 +73,6 @@ export async function showToken(
   if (settings.json) printJson({ file: resolve(file), addresses })
   else
     print(`${resolve(file)} has the token for ${addresses.join(', ')}: name it in HADOOP_TOKEN_FILE_LOCATION`)
-}
-
-function connectOptions({ peer, key }: Settings): { peer?: string; keyFile?: string } {
-  return { ...(peer === undefined ? {} : { peer }), ...(key === undefined ? {} : { keyFile: key }) }
 }
 
 /** False over SSH, and on Linux without a display. */

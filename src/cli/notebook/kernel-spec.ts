@@ -5,7 +5,7 @@ import { join, resolve, sep } from 'node:path'
 import { invalidOption, ShoalError, toWire } from '../../base/errors.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
-import { PROGRAM } from './own-program.ts'
+import { PROGRAM } from '../own-program.ts'
 
 export interface InstallOptions {
   /** The folder of a Python environment. */

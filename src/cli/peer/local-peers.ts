@@ -2,13 +2,12 @@ import { spawn } from 'node:child_process'
 import { mkdir, open, readFile, stat } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { sleep } from '../../base/time/deadline.ts'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
-import { resourcesText, type Resources } from '../../base/resources.ts'
 import { rotate } from '../log/log-file.ts'
 import { fieldsOf, readableLine } from '../log/log-line.ts'
-import { writeStartRecord, readStartRecord } from './start-record.ts'
+import { PROGRAM } from '../own-program.ts'
+import { flagsOf, renewStartRecord, type StartRecord } from './start-record.ts'
 import {
   isRunning,
   lockHolder,
@@ -16,10 +15,8 @@ import {
   type LocalPeer,
   type MeshDirectory,
   type ProcessRun,
-  type TaskIsolation,
 } from '../../node/control.ts'
 
-const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
 const POLL_MS = 25
 /** The next peer's start waits for this one's to be noticed. */
 const POLL_MAX_MS = 100
@@ -38,31 +35,8 @@ export interface RunningPeer extends ProcessRun {
   name: string
 }
 
-export interface StartOptions {
+export interface StartOptions extends StartRecord {
   name: string
-  workers: number
-  /** Host and port. This and the next three persist across restarts. @default loopback */
-  listen?: string
-  announce?: string[]
-  /** @default the host name with `listen`, else the peer's name */
-  host?: string
-  zone?: string
-  /** @default none */
-  resources?: Resources
-  /** Where its tasks run. @default as PeerOptions */
-  tasks?: TaskIsolation
-  /** Memory budget in bytes. @default based on system memory */
-  memory?: number
-  /** Bytes of cached partitions. @default as PeerOptions */
-  cacheMemory?: number
-  cacheDisk?: number
-  /** Folder to find packages from. @default the one that holds `.shoal` */
-  packages?: string
-  packagesDisk?: number
-  /** Address to serve HTTP at; false: none. @default loopback, at the first free port from 4040 on */
-  http?: string | false
-  /** Accepts fault injection by `shoal chaos`. @default false */
-  allowChaos?: boolean
   /** How many peers will share the machine. @default those that have data here */
   peers?: number
   join: readonly string[]
@@ -80,15 +54,8 @@ export function oversubscription(peers: number): number {
  * @throws the peer's own error, with the tail of its log, if it exits instead
  */
 export async function startPeer(directory: MeshDirectory, options: StartOptions): Promise<LocalPeer> {
-  const { name, workers, join, signal } = options
-  const { listen, announce, host, zone } = { ...(await readStartRecord(directory, name)), ...options }
-  await writeStartRecord(directory, name, {
-    ...options,
-    ...(listen === undefined ? {} : { listen }),
-    ...(announce === undefined ? {} : { announce }),
-    ...(host === undefined ? {} : { host }),
-    ...(zone === undefined ? {} : { zone }),
-  })
+  const { name, join, signal } = options
+  const record = await renewStartRecord(directory, name, options)
   const slowdown = oversubscription(options.peers ?? (await directory.names()).length)
   const logFile = directory.logFile(name)
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 })
@@ -98,29 +65,9 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
   const log = await open(logFile, 'a', 0o600)
   const { size: logStart } = await log.stat()
   const args = ['peer', '--data', directory.dataDirectory(name), '--name', name, '--json']
-  args.push(
-    '--workers',
-    String(workers),
-    '--log',
-    logFile,
-    '--log-size',
-    String(LOG_BYTES_MAX),
-    ...join.flatMap(address => ['--join', address]),
-  )
-  if (listen !== undefined) args.push('--listen', listen)
-  for (const address of announce ?? []) args.push('--announce', address)
-  if (host !== undefined || listen === undefined) args.push('--host', host ?? name)
-  if (zone !== undefined) args.push('--zone', zone)
-  if (options.resources !== undefined) args.push('--resources', resourcesText(options.resources))
-  if (options.tasks !== undefined) args.push('--tasks', options.tasks)
-  if (options.memory !== undefined) args.push('--memory', String(options.memory))
-  if (options.cacheMemory !== undefined) args.push('--cache-memory', String(options.cacheMemory))
-  if (options.cacheDisk !== undefined) args.push('--cache-disk', String(options.cacheDisk))
-  if (options.packages !== undefined) args.push('--packages', options.packages)
-  if (options.packagesDisk !== undefined) args.push('--packages-disk', String(options.packagesDisk))
-  if (options.http === false) args.push('--no-http')
-  else if (options.http !== undefined) args.push('--http', options.http)
-  if (options.allowChaos === true) args.push('--allow-chaos')
+  args.push('--log', logFile, '--log-size', String(LOG_BYTES_MAX))
+  args.push(...join.flatMap(address => ['--join', address]))
+  args.push(...flagsOf(record.listen === undefined ? { host: name, ...record } : record))
   const child = spawn(process.execPath, [PROGRAM, ...args], {
     cwd: dirname(directory.path),
     detached: true,

@@ -1,13 +1,7 @@
 import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import {
-  attachControl,
-  defaultWorkers,
-  MESH_DIRECTORY,
-  MeshDirectory,
-  thisMachine,
-} from '../../node/control.ts'
+import { attachControl, defaultWorkers, MeshDirectory, thisMachine } from '../../node/control.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import { runningPeers, startPeer, stopPeers } from './local-peers.ts'
 import type { Settings } from '../settings.ts'
@@ -16,7 +10,7 @@ import { print, printJson } from '../terminal/terminal.ts'
 
 /** Finds the local mesh, and checks that it has this peer. @throws NOT_A_MESH, CONFIG_INVALID */
 async function meshDirectoryOf(name: string, dir: string | undefined): Promise<MeshDirectory> {
-  const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))
+  const directory = MeshDirectory.inOrNearest(dir)
   if (directory === undefined || !existsSync(directory.path)) {
     const path = dir ?? process.cwd()
     throw new ShoalError('NOT_A_MESH', { directory: path }, `no mesh was started in ${path} or above`)
@@ -63,7 +57,7 @@ export async function startOne(
   }
   const workers = defaultWorkers(thisMachine(), { peers: names.length, index: names.indexOf(name) })
   await interruptible(async signal => {
-    const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
+    const join = await directory.addresses()
     await readmit(directory, name, join, signal)
     const { pid, addresses } = await startPeer(directory, {
       workers,

@@ -6,7 +6,6 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { ShoalError } from '../../base/errors.ts'
 import { collectGarbage } from '../../base/process/garbage.ts'
-import type { Resources } from '../../base/resources.ts'
 import { tuneForStreams } from '../../node/garbage-collection.ts'
 import { checkPlatform } from '../../node/control.ts'
 import {
@@ -19,7 +18,6 @@ import {
   readMeshKeyFile,
   writeMeshKey,
   type Peer,
-  type TaskIsolation,
 } from '../../node/index.ts'
 import { openPeerLog } from '../log/peer-log.ts'
 import type { Settings } from '../settings.ts'
@@ -27,33 +25,21 @@ import { EXIT_INTERRUPTED, Interrupted } from '../terminal/interrupt.ts'
 import { print } from '../terminal/terminal.ts'
 import { prepareHttpServer, type HttpSettings } from './http-server.ts'
 import { checkPeerName } from './peer-name.ts'
+import type { StartRecord } from './start-record.ts'
 
-export interface PeerProcessOptions extends HttpSettings {
+export interface PeerProcessOptions extends HttpSettings, Partial<Omit<StartRecord, 'listen'>> {
   data?: string
   join?: string[]
   meshKey?: string
   name?: string
   listen?: string[]
-  announce?: string[]
   mdns?: boolean
-  host?: string
-  zone?: string
   weight?: number
   /** MiB per second. */
   copyRate?: number
-  workers?: number
-  resources?: Resources
-  tasks?: TaskIsolation
-  /** Bytes. */
-  memory?: number
-  cacheMemory?: number
-  cacheDisk?: number
-  packages?: string
-  packagesDisk?: number
   log?: string
   /** Bytes. */
   logSize?: number
-  allowChaos?: boolean
 }
 
 /** A peer's data directory, and the local mesh (`.shoal`) that it belongs to, if any. */

@@ -1,27 +1,60 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
+import { resourcesText } from '../../base/resources.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import type { MeshDirectory } from '../../node/control.ts'
 
-/** The options of a local peer's last start, which `shoal start` reuses. */
+/** The options of a local peer's last start, which `shoal start` reuses. Each is named after its flag of `shoal peer`. */
 const record = z.object({
   workers: z.number(),
+  /** Host and port. @default loopback */
   listen: z.string().exactOptional(),
   announce: z.array(z.string()).exactOptional(),
+  /** @default the host name with `listen`, else the peer's name */
   host: z.string().exactOptional(),
   zone: z.string().exactOptional(),
   resources: resourcesSchema.exactOptional(),
   tasks: z.enum(['processes', 'threads']).exactOptional(),
+  /** Bytes, as are the other sizes. @default based on system memory */
   memory: z.number().exactOptional(),
   cacheMemory: z.number().exactOptional(),
   cacheDisk: z.number().exactOptional(),
+  /** Folder to find packages from. @default the one that holds `.shoal` */
   packages: z.string().exactOptional(),
   packagesDisk: z.number().exactOptional(),
+  /** Address to serve HTTP at; false: none. @default loopback, at the first free port from 4040 on */
   http: z.union([z.string(), z.literal(false)]).exactOptional(),
+  /** Accepts fault injection by `shoal chaos`. */
   allowChaos: z.boolean().exactOptional(),
 })
 export type StartRecord = z.infer<typeof record>
+
+const placement = record.pick({ listen: true, announce: true, host: true, zone: true })
+
+/** Stores and returns the options of a new start. Addresses and failure domains that it omits stay as they were. */
+export async function renewStartRecord(
+  directory: MeshDirectory,
+  name: string,
+  given: StartRecord,
+): Promise<StartRecord> {
+  const before = placement.parse((await readStartRecord(directory, name)) ?? {})
+  const renewed = record.parse({ ...before, ...given })
+  await writeStartRecord(directory, name, renewed)
+  return renewed
+}
+
+/** The flags that make `shoal peer` run with these options. */
+export function flagsOf({ announce = [], resources, http, allowChaos, ...values }: StartRecord): string[] {
+  const flags = announce.flatMap(address => ['--announce', address])
+  for (const [name, value] of Object.entries(values))
+    flags.push(`--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`, String(value))
+  if (resources !== undefined) flags.push('--resources', resourcesText(resources))
+  if (http === false) flags.push('--no-http')
+  else if (http !== undefined) flags.push('--http', http)
+  if (allowChaos === true) flags.push('--allow-chaos')
+  return flags
+}
 
 export async function writeStartRecord(
   directory: MeshDirectory,

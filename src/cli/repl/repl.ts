@@ -12,7 +12,7 @@ import { Interrupted } from '../terminal/interrupt.ts'
 import { JobBar } from '../job/job-bar.ts'
 import { RunningJobs } from '../job/running-jobs.ts'
 import { SkewWarnings } from '../job/skew-warnings.ts'
-import type { Settings } from '../settings.ts'
+import { connectOptions, type Settings } from '../settings.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
 import { colors, note, print, shown } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
@@ -42,12 +42,7 @@ const UNFINISHED = 'the input ends in the middle of a statement'
 
 /** `shoal repl`. Ends with Ctrl-D, `.exit`, or the end of a piped input. */
 export async function runRepl(settings: Settings): Promise<void> {
-  const { peer, key } = settings
-  const mesh = await connect({
-    ...(peer === undefined ? {} : { peer }),
-    ...(key === undefined ? {} : { keyFile: key }),
-    name: 'shoal repl',
-  })
+  const mesh = await connect({ ...connectOptions(settings), name: 'shoal repl' })
   try {
     await new Session(mesh, settings).run()
   } finally {

@@ -64,6 +64,11 @@ export class MeshDirectory {
     return existsSync(join(home.path, JOINED_FILE)) ? home : undefined
   }
 
+  /** The `.shoal` in the folder of a command's `--dir`, whether or not it exists; without a folder, the nearest. */
+  static inOrNearest(folder: string | undefined): MeshDirectory | undefined {
+    return folder === undefined ? MeshDirectory.find() : new MeshDirectory(join(folder, MESH_DIRECTORY))
+  }
+
   /** Where `shoal join` stores its mesh by default. */
   static home(): MeshDirectory {
     return new MeshDirectory(join(process.env['SHOAL_HOME'] || homeDirectory(), MESH_DIRECTORY))
@@ -141,6 +146,11 @@ export class MeshDirectory {
       if (peer !== undefined) found.push(peer)
     }
     return found
+  }
+
+  /** The addresses of all running peers. */
+  async addresses(): Promise<string[]> {
+    return (await this.peers()).flatMap(({ addresses }) => addresses)
   }
 
   /** The peer of this name, if it serves. */
