@@ -2,6 +2,7 @@
  * The HTTP server of a peer: web UI, JSON API, SQL, metrics and WebHDFS. `page/` runs in the browser. Read `route.ts`,
  * `request-handler.ts` and `access-control.ts` first.
  */
+import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
@@ -150,21 +151,17 @@ function* ports(requested: number | undefined, preferred: number | undefined): G
 
 /** @returns false when the port is taken */
 async function listen(server: Server, host: string, port: number): Promise<boolean> {
-  const { promise, resolve, reject } = Promise.withResolvers<boolean>()
-  const onError = (error: NodeJS.ErrnoException): void => {
-    if (error.code === 'EADDRINUSE') resolve(false)
-    else {
-      const address = hostAndPort(host, port)
-      reject(new ShoalError('PORT_TAKEN', { address }, `cannot serve HTTP at ${address}: ${error.message}`))
-    }
-  }
-  server.once('error', onError)
-  const onListening = (): void => resolve(true)
-  server.once('listening', onListening).listen({ host, port })
   try {
-    return await promise
-  } finally {
-    server.off('error', onError).off('listening', onListening)
+    await once(server.listen({ host, port }), 'listening')
+    return true
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'EADDRINUSE') return false
+    const address = hostAndPort(host, port)
+    throw new ShoalError(
+      'PORT_TAKEN',
+      { address },
+      `cannot serve HTTP at ${address}: ${toWire(error).message}`,
+    )
   }
 }
 

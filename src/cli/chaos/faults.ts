@@ -1,4 +1,6 @@
 import { open } from 'node:fs/promises'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { below, hasCode, pick, shuffled, ShoalError, sleep, type Random } from '../../base/index.ts'
 import { asBlockId } from '../../base/ids.ts'
 import type { HistoryRecorder } from '../../chaos/index.ts'
@@ -58,13 +60,8 @@ async function kill(peers: readonly RunningPeer[], context: FaultContext): Promi
 
 /** A worker crash may only slow its job down; no peer may exit. */
 async function killOneWorker(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
-  const mesh = await context.attach(undefined, context.signal)
-  let done: string
-  try {
-    done = await killWorker(mesh, peers, context)
-  } finally {
-    await mesh.close()
-  }
+  await using mesh = await context.attach(undefined, context.signal)
+  const done = await killWorker(mesh, peers, context)
   const pids = new Set((await runningPeers(context.directory)).map(({ pid }) => pid))
   const ended = peers.filter(({ pid }) => !pids.has(pid)).map(({ name }) => name)
   if (ended.length === 0) return done
@@ -76,7 +73,7 @@ export async function restartPeer(
   { directory, workers, allowChaos }: Pick<FaultContext, 'directory' | 'workers' | 'allowChaos'>,
   name: string,
 ): Promise<void> {
-  const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
+  const join = await directory.addresses()
   const { signal } = new AbortController()
   await startPeer(directory, { name, workers, allowChaos, join, signal })
 }
@@ -99,12 +96,8 @@ async function cut(peers: readonly RunningPeer[], context: FaultContext): Promis
   const ids = await idsOf(context)
   const others = [...ids].filter(([name]) => !minority.some(peer => peer.name === name)).map(([, id]) => id)
   for (const peer of minority) {
-    const mesh = await context.attach(peer, context.signal)
-    try {
-      await requireChaosAllowed(mesh.cutOff(others, ms, context))
-    } finally {
-      await mesh.close()
-    }
+    await using mesh = await context.attach(peer, context.signal)
+    await requireChaosAllowed(mesh.cutOff(others, ms, context))
   }
   await sleep(ms, context)
   return `cut ${minority.map(({ name }) => name).join(', ')} off from the others for ${ms} ms`
@@ -113,13 +106,9 @@ async function cut(peers: readonly RunningPeer[], context: FaultContext): Promis
 async function fill(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
   const ms = faultMs(context.random)
   const peer = first(peers)
-  const mesh = await context.attach(peer, context.signal)
-  try {
-    await requireChaosAllowed(mesh.fillDisk(ms, context))
-    await sleep(ms, context)
-  } finally {
-    await mesh.close()
-  }
+  await using mesh = await context.attach(peer, context.signal)
+  await requireChaosAllowed(mesh.fillDisk(ms, context))
+  await sleep(ms, context)
   return `filled the disk of ${peer.name} for ${ms} ms`
 }
 
@@ -128,30 +117,21 @@ async function corrupt(peers: readonly RunningPeer[], context: FaultContext): Pr
   const { random, recorder, directory, signal } = context
   const path = `${context.path}/${context.round}`
   const content = `${context.round} `.repeat(CORRUPT_FILE_BYTES / 10)
-  const mesh = await context.attach(undefined, signal)
-  let victim: RunningPeer
-  try {
-    const created = recorder.begin('chaos', 'create', path, content)
-    await mesh.fs.put(path, once(Buffer.from(content)), { parents: true, format: 'binary', signal })
-    created.end({ ok: null })
-    const { partitions } = await mesh.fs.locate(path, { signal })
-    const [place] = partitions
-    const ids = await idsOf(context)
-    const holders = peers.filter(({ name }) => place?.holders.some(holder => holder === ids.get(name)))
-    if (place === undefined || holders.length < 2)
-      return 'nothing: a replica is corrupted only if there is another one'
-    victim = holders[0]!
-    await flip(blockDataPath(directory.dataDirectory(victim.name), asBlockId(place.blockId)), random)
-  } finally {
-    await mesh.close()
-  }
-  const reader = await context.attach(victim, signal)
-  try {
-    const read = recorder.begin('chaos', 'read', path)
-    read.end({ ok: await textOf(reader.fs.get(path, { signal })) })
-  } finally {
-    await reader.close()
-  }
+  await using mesh = await context.attach(undefined, signal)
+  const created = recorder.begin('chaos', 'create', path, content)
+  await mesh.fs.put(path, Readable.from([Buffer.from(content)]), { parents: true, format: 'binary', signal })
+  created.end({ ok: null })
+  const { partitions } = await mesh.fs.locate(path, { signal })
+  const [place] = partitions
+  const ids = await idsOf(context)
+  const holders = peers.filter(({ name }) => place?.holders.some(holder => holder === ids.get(name)))
+  if (place === undefined || holders.length < 2)
+    return 'nothing: a replica is corrupted only if there is another one'
+  const victim = holders[0]!
+  await flip(blockDataPath(directory.dataDirectory(victim.name), asBlockId(place.blockId)), random)
+  await using reader = await context.attach(victim, signal)
+  const read = recorder.begin('chaos', 'read', path)
+  read.end({ ok: await text(reader.fs.get(path, { signal })) })
   return `flipped a byte of ${path} on ${victim.name} and read it there`
 }
 
@@ -167,13 +147,9 @@ async function flip(path: string, random: Random): Promise<void> {
 }
 
 async function idsOf({ attach, signal }: FaultContext): Promise<Map<string, string>> {
-  const mesh = await attach(undefined, signal)
-  try {
-    const { members } = await mesh.status({ signal })
-    return new Map(members.map(({ name, peerId }) => [name, peerId]))
-  } finally {
-    await mesh.close()
-  }
+  await using mesh = await attach(undefined, signal)
+  const { members } = await mesh.status({ signal })
+  return new Map(members.map(({ name, peerId }) => [name, peerId]))
 }
 
 async function requireChaosAllowed(request: Promise<void>): Promise<void> {
@@ -198,16 +174,6 @@ function first(peers: readonly RunningPeer[]): RunningPeer {
 
 function faultMs(random: Random): number {
   return FAULT_MS_MIN + below(random, FAULT_MS_MAX - FAULT_MS_MIN)
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes
-}
-
-async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of source) chunks.push(chunk)
-  return Buffer.concat(chunks).toString()
 }
 
 export function pickFault(random: Random, names: readonly FaultName[]): FaultName {

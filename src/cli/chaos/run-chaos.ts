@@ -1,4 +1,3 @@
-import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { availableParallelism } from 'node:os'
 import { seededRandom, ShoalError, sleep } from '../../base/index.ts'
@@ -12,7 +11,7 @@ import {
   namespaceModel,
   wrongReads,
 } from '../../chaos/index.ts'
-import { attach, MESH_DIRECTORY, MeshDirectory, type Mesh, type PeerStatus } from '../../node/index.ts'
+import { attach, MeshDirectory, type Mesh, type PeerStatus } from '../../node/index.ts'
 import type { FaultName } from './names.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { interruptible, Interrupted } from '../terminal/interrupt.ts'
@@ -44,7 +43,7 @@ const SHOWN_MAX = 5
 
 /** Injects faults into the local peers, and no others. Exits with 1 if a guarantee was violated. */
 export async function runChaos(options: ChaosOptions, settings: Settings): Promise<void> {
-  const directory = options.dir === undefined ? MeshDirectory.find() : inside(options.dir)
+  const directory = MeshDirectory.inOrNearest(options.dir)
   const peers = directory === undefined ? [] : await runningPeers(directory)
   if (settings.peer !== undefined) throw notLocal()
   if (directory === undefined || peers.length === 0) {
@@ -182,10 +181,6 @@ function report(verdict: Verdict): void {
   )
 }
 
-function inside(dir: string): MeshDirectory {
-  return new MeshDirectory(join(dir, MESH_DIRECTORY))
-}
-
 function notLocal(): ShoalError {
   const reason = 'it injects faults into the processes of the local mesh only'
   return new ShoalError(
@@ -223,7 +218,7 @@ async function confirm(directory: MeshDirectory, peers: readonly RunningPeer[]):
 
 async function attachTo(
   directory: MeshDirectory,
-  peer: RunningPeer | undefined,
+  peer: { name: string } | undefined,
   signal: AbortSignal,
 ): Promise<Mesh> {
   const serving = await directory.peers()
@@ -242,13 +237,7 @@ function roundRobinAttach(directory: MeshDirectory, client: number): (signal: Ab
   let turn = client
   return async signal => {
     const serving = await directory.peers()
-    return await attach({
-      peers: serving[turn++ % Math.max(1, serving.length)]?.addresses ?? [],
-      meshKey: await directory.meshKey(),
-      name: 'shoal chaos',
-      timeoutMs: ATTACH_TIMEOUT_MS,
-      signal,
-    })
+    return await attachTo(directory, serving[turn++ % Math.max(1, serving.length)], signal)
   }
 }
 

@@ -1,3 +1,4 @@
+import { parseJson } from '../../base/fallbacks.ts'
 import { errorColors } from '../terminal/terminal.ts'
 
 /** Fields that are not listed as `name=value`. */
@@ -8,12 +9,8 @@ const VALUE_CHARS_MAX = 200
 
 /** The fields of a line of pino's log; none for other text, such as a stack. */
 export function fieldsOf(line: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(line)
-    return typeof value === 'object' && value !== null ? { ...value } : {}
-  } catch {
-    return {}
-  }
+  const value = parseJson(line)
+  return typeof value === 'object' && value !== null ? { ...value } : {}
 }
 
 /**

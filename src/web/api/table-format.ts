@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { hasCode } from '../../base/index.ts'
+import { fallingBackTo } from '../../base/index.ts'
 import type { FileEntry } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { TableFormat } from './api-types.ts'
@@ -22,16 +22,9 @@ export async function formatOf(
 ): Promise<TableFormat | undefined> {
   if (type === 'file') return formatByName(name)
   const read = { consistency: 'stale', signal } as const
-  const has = async (inner: string): Promise<boolean> => {
-    try {
-      await fs.stat(posix.join(path, inner), read)
-      return true
-    } catch (error) {
-      // The longer path may exceed the limit.
-      if (hasCode(error, 'NOT_FOUND') || hasCode(error, 'INVALID_PATH')) return false
-      throw error
-    }
-  }
+  // The longer path may exceed the limit.
+  const has = (inner: string): Promise<boolean> =>
+    fs.stat(posix.join(path, inner), read).then(() => true, fallingBackTo(false, 'NOT_FOUND', 'INVALID_PATH'))
   if (await has('_delta_log')) return 'delta'
   if (!(await has('_SUCCESS'))) return undefined
   for (let folder = path; ;) {

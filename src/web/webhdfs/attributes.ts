@@ -1,6 +1,7 @@
 import { posix } from 'node:path'
+import { ignoring } from '../../base/index.ts'
 import type { FileEntry } from '../../dht/index.ts'
-import { unless, type Call } from './call.ts'
+import type { Call } from './call.ts'
 import { DEFAULT_MODE } from './file-status.ts'
 
 interface Attributes {
@@ -25,7 +26,8 @@ export function wantedAttributes({ query }: Call, type: FileEntry['type']): Attr
  */
 export async function planAttributes(call: Call, type: FileEntry['type']): Promise<() => Promise<void>> {
   const { fs, path, signal } = call
-  const stat = (each: string): Promise<FileEntry | undefined> => unless(ABSENT, fs.stat(each, { signal }))
+  const stat = (each: string): Promise<FileEntry | undefined> =>
+    fs.stat(each, { signal }).catch(ignoring(...ABSENT))
   const { mode, owner } = wantedAttributes(call, type)
   const missing: string[] = []
   let lowest = await stat(posix.dirname(path))
@@ -38,7 +40,7 @@ export async function planAttributes(call: Call, type: FileEntry['type']): Promi
   const set = async (each: string, attributes: Attributes): Promise<void> => {
     // It may have been moved meanwhile.
     if (Object.keys(attributes).length > 0)
-      await unless(ABSENT, fs.setAttributes(each, attributes, { signal }))
+      await fs.setAttributes(each, attributes, { signal }).catch(ignoring(...ABSENT))
   }
   const setParent = async (parent: string): Promise<void> => {
     // Another client may have created it during a long upload.

@@ -1,4 +1,3 @@
-import { ignoring, type ErrorCode } from '../../base/index.ts'
 import { invalidPath, normalisePath } from '../../dht/client.ts'
 import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
@@ -35,12 +34,4 @@ export function callOf(mesh: Mesh, context: RequestContext): Call {
     signal: context.signal,
     context,
   }
-}
-
-/** Resolves to undefined where the work fails with one of these codes. */
-export async function unless<Result>(
-  codes: readonly ErrorCode[],
-  work: Promise<Result>,
-): Promise<Result | undefined> {
-  return await work.catch(ignoring(...codes))
 }

@@ -1,8 +1,8 @@
-import { hasCode, ShoalError, type ErrorCode } from '../../base/index.ts'
+import { ignoring, hasCode, ShoalError, type ErrorCode } from '../../base/index.ts'
 import { normalisePath, REPLICATION } from '../../dht/index.ts'
 import { json, type Reply } from '../route.ts'
 import { planAttributes } from './attributes.ts'
-import { unless, type Call } from './call.ts'
+import type { Call } from './call.ts'
 import { DEFAULT_MODE } from './file-status.ts'
 import { invalidParameter } from './parameters.ts'
 import { remoteException } from './remote-exception.ts'
@@ -26,7 +26,7 @@ export async function rename(call: Call): Promise<Reply> {
   if (options !== undefined) return await renameExactly(call, to, /\boverwrite\b/i.test(options))
   if (path === '/' || to.startsWith(`${path}/`)) return json({ boolean: false })
   const moving = to === path ? fs.stat(path, { signal }) : fs.mv(path, to, { signal })
-  return json({ boolean: (await unless([...ABSENT, 'ALREADY_EXISTS'], moving)) !== undefined })
+  return json({ boolean: (await moving.catch(ignoring(...ABSENT, 'ALREADY_EXISTS'))) !== undefined })
 }
 
 /** The rename of Hadoop's FileContext never moves into a directory, and fails with errors. */
@@ -42,12 +42,14 @@ async function renameExactly(call: Call, to: string, overwrite: boolean): Promis
 
 export async function remove({ fs, path, query, signal }: Call): Promise<Reply> {
   const options = { recursive: query.flag('recursive'), skipTrash: query.flag('skiptrash'), signal }
-  return json({ boolean: path !== '/' && (await unless(ABSENT, fs.rm(path, options))) !== undefined })
+  return json({
+    boolean: path !== '/' && (await fs.rm(path, options).catch(ignoring(...ABSENT))) !== undefined,
+  })
 }
 
 export async function setReplication({ fs, path, query, signal }: Call): Promise<Reply> {
   const setting = fs.setReplication(path, query.replication ?? REPLICATION, { signal })
-  return json({ boolean: (await unless([...ABSENT, 'IS_A_DIRECTORY'], setting)) !== undefined })
+  return json({ boolean: (await setting.catch(ignoring(...ABSENT, 'IS_A_DIRECTORY'))) !== undefined })
 }
 
 export async function setPermission({ fs, path, query, signal }: Call): Promise<Reply> {

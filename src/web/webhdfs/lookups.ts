@@ -1,7 +1,8 @@
+import { ignoring } from '../../base/index.ts'
 import { FILE_DEFAULTS, REPLICATION, type FileEntry } from '../../dht/index.ts'
 import { WEBHDFS } from '../config.ts'
 import { json, type Reply } from '../route.ts'
-import { unless, type Call } from './call.ts'
+import type { Call } from './call.ts'
 import { fileStatus, DEFAULT_OWNER } from './file-status.ts'
 import { remoteException } from './remote-exception.ts'
 
@@ -61,7 +62,8 @@ async function summaryOf({
 }: Call): Promise<Record<Summed, number> & { typeQuota: object }> {
   const [{ type }, usage] = await Promise.all([fs.stat(path, { signal }), fs.usage(path, { signal })])
   // Paths inside a snapshot have no quota.
-  const quota = type === 'directory' ? await unless(['NOT_FOUND'], fs.quota(path, { signal })) : undefined
+  const quota =
+    type === 'directory' ? await fs.quota(path, { signal }).catch(ignoring('NOT_FOUND')) : undefined
   return {
     // HDFS counts the directory itself.
     directoryCount: usage.directories + (type === 'directory' ? 1 : 0),

@@ -1,8 +1,8 @@
-import { ShoalError } from '../../base/index.ts'
+import { ignoring, ShoalError } from '../../base/index.ts'
 import { WEBHDFS } from '../config.ts'
 import type { Reply } from '../route.ts'
 import { planAttributes, wantedAttributes } from './attributes.ts'
-import { unless, type Call } from './call.ts'
+import type { Call } from './call.ts'
 import { fileOf } from './file-status.ts'
 import { fileUri, isDataRequest, redirectToData } from './data-redirect.ts'
 
@@ -16,7 +16,7 @@ export async function create(call: Call): Promise<Reply> {
   if (!isDataRequest(call)) {
     // Validate before the redirect, because most clients read no response until they have sent the whole body.
     wantedAttributes(call, 'file')
-    if ((await unless(['NOT_FOUND'], fileOf(call))) !== undefined && !overwrite)
+    if ((await fileOf(call).catch(ignoring('NOT_FOUND'))) !== undefined && !overwrite)
       throw new ShoalError('ALREADY_EXISTS', { path }, `${path} already exists; overwrite=true replaces it`)
     return redirectToData(call, 'CREATE')
   }

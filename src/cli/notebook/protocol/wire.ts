@@ -1,5 +1,6 @@
 import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
 import type { Frames } from './zmtp-frames.ts'
+import { parseJson } from '../../../base/fallbacks.ts'
 
 export const PROTOCOL_VERSION = '5.4'
 
@@ -71,10 +72,6 @@ function wellFormed(_key: string, value: unknown): unknown {
 }
 
 function objectIn(frame: Uint8Array): Content | undefined {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(frame).toString())
-    return typeof value === 'object' && value !== null ? { ...value } : undefined
-  } catch {
-    return undefined
-  }
+  const value = parseJson(Buffer.from(frame).toString())
+  return typeof value === 'object' && value !== null ? { ...value } : undefined
 }
