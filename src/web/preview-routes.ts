@@ -1,4 +1,4 @@
-import { collect, ShoalError, withDeadline } from '../base/index.ts'
+import { ShoalError, withDeadline } from '../base/index.ts'
 import type { FileEntry } from '../dht/client.ts'
 import { refuseInternalPath } from '../node/files/internal-paths.ts'
 import type { Mesh } from '../node/index.ts'
@@ -6,7 +6,7 @@ import { fileHead } from './api/file-browser.ts'
 import { formatOf } from './api/table-format.ts'
 import { PREVIEW } from './config.ts'
 import type { Reply, Route, RouteParts, RequestContext } from './route.ts'
-import type { SqlParts } from './sql/sql-routes.ts'
+import { jsonAnswer, type SqlParts } from './sql/sql-routes.ts'
 
 /** The first rows of a file or directory. As a POST it needs a token, so anonymous readers start no query process. */
 export function previewRoutes(parts: RouteParts & SqlParts): Route[] {
@@ -24,30 +24,17 @@ export function previewRoutes(parts: RouteParts & SqlParts): Route[] {
 }
 
 async function handlePreview(
-  { mesh, queries, addresses, meshKey }: RouteParts & SqlParts,
+  parts: RouteParts & SqlParts,
   { url, isRestricted, signal }: RequestContext,
 ): Promise<Reply> {
   using deadline = withDeadline('the preview', PREVIEW.timeoutMs, signal)
   const path = url.searchParams.get('path') ?? '/'
   if (isRestricted) refuseInternalPath(path)
   // Only paths of the mesh pass: the query process would also read those of this machine, and URLs.
-  const entry = await mesh.fs.stat(path, { signal: deadline })
-  await refuseCostly(mesh, entry, deadline)
-  const { pieces } = await queries.run(
-    async () => ({
-      preview: entry.path,
-      body: new Uint8Array(),
-      format: 'json',
-      isRestricted,
-      peers: addresses(),
-      meshKey: meshKey(),
-    }),
-    deadline,
-  )
-  return {
-    headers: { 'content-type': 'application/json; charset=utf-8' },
-    body: await collect(pieces, PREVIEW.responseBytes),
-  }
+  const entry = await parts.mesh.fs.stat(path, { signal: deadline })
+  await refuseCostly(parts.mesh, entry, deadline)
+  const question = { kind: 'preview', path: entry.path } as const
+  return await jsonAnswer(parts, { isRestricted, signal: deadline }, question, PREVIEW.responseBytes)
 }
 
 /** Refuses inputs whose schema inference would read much more than their first part. */

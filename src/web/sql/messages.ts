@@ -3,20 +3,22 @@ import type { ResultFormat } from './formats.ts'
 
 /** What a peer and its query process send each other. The process runs one query at a time. */
 
+export type Question =
+  /** `body` is that of the HTTP request, not yet parsed. */
+  | { kind: 'sql'; body: Uint8Array; format: ResultFormat }
+  /** The stored tables, as JSON. */
+  | { kind: 'tables' }
+  /** The first rows of a path of the mesh, as JSON. */
+  | { kind: 'preview'; path: string }
+
 export interface Query {
-  /** The body of the request, not yet parsed. */
-  body: Uint8Array
-  format: ResultFormat
+  question: Question
   /** Refuses statements that change something, and internal paths. */
   isRestricted: boolean
-  /** Asks for the stored tables as JSON. The body is then ignored. */
-  listsTables?: true
   /** Multiaddrs of the peer. */
   peers: string[]
   /** In a message, because other users can read arguments, and children inherit the environment. */
   meshKey: Uint8Array
-  /** Asks for the first rows of this path of the mesh, as JSON. The body is then ignored. */
-  preview?: string
 }
 
 export type ToQueryProcess =

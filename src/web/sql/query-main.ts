@@ -49,10 +49,12 @@ class QueryRun {
   /** The body of the response. */
   async #chunks(query: Query): Promise<Chunks> {
     const { signal } = this.#cancelled
-    if (query.listsTables) return [JSON.stringify(await listStoredTables(await this.#attach(query), signal))]
-    if (query.preview !== undefined)
-      return [JSON.stringify(await previewOf(await this.#attach(query), query.preview, signal))]
-    const { sql, values, timeZone, escapeFormulas, jobGroup } = parseRequest(query.body)
+    const { question } = query
+    if (question.kind === 'tables')
+      return [JSON.stringify(await listStoredTables(await this.#attach(query), signal))]
+    if (question.kind === 'preview')
+      return [JSON.stringify(await previewOf(await this.#attach(query), question.path, signal))]
+    const { sql, values, timeZone, escapeFormulas, jobGroup } = parseRequest(question.body)
     const mesh = await this.#attach(query)
     mesh.setJobGroup(jobGroup ?? undefined)
     const result = await mesh.execute(sql, {
@@ -62,9 +64,8 @@ class QueryRun {
       ...(query.isRestricted && { onStart: refuseChanges }),
       signal,
     })
-    const { format } = query
     return await resultBytes(result, {
-      format,
+      format: question.format,
       escapeFormulas: escapeFormulas ?? false,
       warnings: this.#warnings,
       signal,

@@ -12,6 +12,7 @@ import { SQL_API } from '../config.ts'
 import type { Reply, Route, RequestContext } from '../route.ts'
 import { errorReply } from '../send-reply.ts'
 import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from './formats.ts'
+import type { Question } from './messages.ts'
 import type { QueryPool } from './query-pool.ts'
 import type { RunningQuery } from './query-process.ts'
 
@@ -22,6 +23,8 @@ export interface SqlParts {
   meshKey: () => Uint8Array
   log: Logger
 }
+
+type Requester = Pick<RequestContext, 'isRestricted' | 'signal'>
 
 const PATH = '/api/v1/sql'
 const RETRY_AFTER_S = '5'
@@ -46,52 +49,46 @@ export function sqlRoutes(parts: SqlParts): Route[] {
       description:
         'Lists the stored tables and views, each with `name`, `type` and `columns`, or with `error` if its columns cannot be read. Takes no body.',
       scope: 'read',
-      handle: context => handleTables(parts, context),
+      handle: context => jsonAnswer(parts, context, { kind: 'tables' }, SQL_API.tableListBytes),
       onError,
     },
   ]
 }
 
-async function handleTables(
+/** Waits for a query process, and starts the query that `read` gives then. */
+function startQuery(
   { queries, addresses, meshKey }: SqlParts,
-  { isRestricted, signal }: RequestContext,
-): Promise<Reply> {
-  const { pieces } = await queries.run(
-    async () => ({
-      body: new Uint8Array(),
-      format: 'json',
-      listsTables: true,
-      isRestricted,
-      peers: addresses(),
-      meshKey: meshKey(),
-    }),
+  { isRestricted, signal }: Requester,
+  read: () => Promise<Question>,
+): Promise<RunningQuery> {
+  return queries.run(
+    async () => ({ question: await read(), isRestricted, peers: addresses(), meshKey: meshKey() }),
     signal,
   )
-  return {
-    headers: { 'content-type': contentTypeOf('json') },
-    body: await collect(pieces, SQL_API.tableListBytes),
-  }
 }
 
-async function handleQuery(
-  { queries, addresses, meshKey, log }: SqlParts,
-  context: RequestContext,
+/** Replies with the whole answer of a query process, which is JSON. */
+export async function jsonAnswer(
+  parts: SqlParts,
+  requester: Requester,
+  question: Question,
+  limitBytes: number,
 ): Promise<Reply> {
-  const { request, isRestricted, signal } = context
+  const { pieces } = await startQuery(parts, requester, async () => question)
+  return { headers: { 'content-type': contentTypeOf('json') }, body: await collect(pieces, limitBytes) }
+}
+
+async function handleQuery(parts: SqlParts, context: RequestContext): Promise<Reply> {
+  const { request, signal } = context
   const format = acceptedFormat(request.headers.accept)
   if (format === undefined) return refusal(`Accept must allow one of ${OFFERED_TYPES.join(', ')}`, 406)
   const announcedBytes = Number(request.headers['content-length'])
   if (announcedBytes > SQL_API.bodyBytes) throw tooLarge(announcedBytes)
-  const query = await queries.run(
-    async () => ({
-      body: await bodyOf(context),
-      format,
-      isRestricted,
-      peers: addresses(),
-      meshKey: meshKey(),
-    }),
-    signal,
-  )
+  const query = await startQuery(parts, context, async () => ({
+    kind: 'sql',
+    body: await bodyOf(context),
+    format,
+  }))
   const { bytes, isWhole } = await bufferHead(query)
   const headers = { 'content-type': contentTypeOf(format), ...warningsHeader(query.warnings) }
   if (isWhole) return { headers, body: bytes }
@@ -100,7 +97,7 @@ async function handleQuery(
       'a large result needs HTTP/1.1, where a client can tell that it was cut off (in nginx: proxy_http_version 1.1)'
     return refusal(reason, 505)
   }
-  return { headers, body: streamed(bytes, query, log, signal) }
+  return { headers, body: streamed(bytes, query, parts.log, signal) }
 }
 
 async function bodyOf({ body, signal }: RequestContext): Promise<Uint8Array> {
