@@ -9,6 +9,7 @@ import type { Mesh, MeshDirectory } from '../../node/index.ts'
 import { killWorker } from './kill-worker.ts'
 import type { FaultName } from './names.ts'
 import { runningPeers, startPeer, type RunningPeer } from '../peer/local-peers.ts'
+import { readStartRecord } from '../peer/start-record.ts'
 import { signalProcess } from '../../node/control.ts'
 
 export interface FaultContext {
@@ -18,8 +19,8 @@ export interface FaultContext {
   /** Mesh directory reserved for the files that faults write. */
   path: string
   round: number
+  /** This and the next are for restarting a peer whose start record lacks them. */
   workers: number
-  /** Whether restarted peers get `--allow-chaos`. */
   allowChaos: boolean
   attach: (peer: RunningPeer | undefined, signal: AbortSignal) => Promise<Mesh>
   signal: AbortSignal
@@ -75,7 +76,9 @@ export async function restartPeer(
 ): Promise<void> {
   const join = await directory.addresses()
   const { signal } = new AbortController()
-  await startPeer(directory, { name, workers, allowChaos, join, signal })
+  // A peer that was started with `shoal peer` has no start record.
+  const record = await readStartRecord(directory, name)
+  await startPeer(directory, { workers, allowChaos, ...record, name, join, signal })
 }
 
 async function pause(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {

@@ -241,7 +241,7 @@ function roundRobinAttach(directory: MeshDirectory, client: number): (signal: Ab
   }
 }
 
-/** Detects the peers' options, so that restarts can repeat them. */
+/** Detects the peers' options, for restarting those that have no start record. */
 async function detectPeerOptions(
   directory: MeshDirectory,
   names: readonly string[],

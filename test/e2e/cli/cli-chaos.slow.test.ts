@@ -1,18 +1,22 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { restartPeer } from '../../../src/cli/chaos/faults.ts'
+import { readStartRecord } from '../../../src/cli/peer/start-record.ts'
+import { MeshDirectory } from '../../../src/node/control.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { shoal } from '../../support/cli/cli-process.ts'
 import { runs } from '../../support/seeds.ts'
 
 const ROUNDS = runs(2, 10)
+const BUDGET = ['--resources', 'gpu=2', '--cache-disk', '1g']
 
 const mesh = new CliMesh('chaos')
 // On a busy machine, a round that starts a peer again takes 15 s.
 const at = { cwd: mesh.cwd, timeoutMs: 60_000 + ROUNDS * 30_000 }
 vi.setConfig({ testTimeout: 2 * at.timeoutMs })
 
-beforeAll(async () => void (await mesh.up('--peers', '3', '--workers', '1', '--allow-chaos')))
+beforeAll(async () => void (await mesh.up('--peers', '3', '--workers', '1', '--allow-chaos', ...BUDGET)))
 afterAll(() => mesh[Symbol.asyncDispose]())
 
 test('shoal chaos injects faults, finds no violation, and writes a history that can be checked', async () => {
@@ -66,4 +70,13 @@ test('shoal chaos refuses a mesh that is not local', async () => {
   const ran = await shoal(['chaos', '--yes', '--peer', '/ip4/127.0.0.1/tcp/1'], at)
   expect(ran.code).toBe(2)
   expect(ran.stderr).toContain('local mesh only')
+})
+
+test('a peer that shoal chaos restarts keeps the options of its last start', async () => {
+  const directory = MeshDirectory.find(mesh.cwd)!
+  const before = await readStartRecord(directory, 'p3')
+  expect(before).toMatchObject({ resources: { gpu: 2 }, cacheDisk: 2 ** 30 })
+  await mesh.run('stop', 'p3', '--kill')
+  await restartPeer({ directory, workers: 2, allowChaos: false }, 'p3')
+  expect(await readStartRecord(directory, 'p3')).toEqual(before)
 })
