@@ -55,6 +55,8 @@ async function printEnds(
 ): Promise<void> {
   if (options.lines !== undefined && options.bytes !== undefined)
     throw invalidOption('--bytes', 'it excludes --lines; give one of them')
+  if (options.follow === true && settings.stale)
+    note('warning: --follow makes no stale reads, so it needs a leader')
   await withFiles(settings, async ({ fs, signal, reading, expandAll }) => {
     const entries = await expandAll(paths)
     if (options.follow === true && entries.length > 1)

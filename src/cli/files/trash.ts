@@ -4,8 +4,8 @@ import { counted, humanBytes, humanTime } from '../terminal/units.ts'
 import type { FileContext } from './file-context.ts'
 
 /** `shoal fs trash`. */
-export async function showTrash({ fs, json, signal }: FileContext): Promise<void> {
-  const entries = await fs.trash({ signal })
+export async function showTrash({ fs, json, reading }: FileContext): Promise<void> {
+  const entries = await fs.trash(reading)
   if (json) printJson(entries)
   else if (entries.length === 0) print('the trash is empty')
   else

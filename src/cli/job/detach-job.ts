@@ -28,6 +28,8 @@ export async function detachJob(
         ? await submitDetached(made, save, signal)
         : undefined
     if (job === undefined) throw nothingToDetach(file)
+    if (save !== undefined && job === made)
+      note(`warning: --save has no effect, because ${file} has submitted the job itself`)
     if (settings.json) printJson({ jobId: job.jobId })
     else {
       print(job.jobId)

@@ -18,6 +18,8 @@ export interface RunOptions {
   print?: boolean
   /** The directory for the workers' CPU profiles. @default no profiling */
   profile?: string
+  /** Only `--detach` saves a result. */
+  save?: string
 }
 
 /**
@@ -30,6 +32,7 @@ export async function runJob(
   options: RunOptions,
   settings: Settings,
 ): Promise<void> {
+  if (options.save !== undefined) note('warning: --save has no effect without --detach')
   // For modules that call connect() by themselves.
   if (settings.peer !== undefined) process.env['SHOAL_PEER'] = settings.peer
   if (settings.key !== undefined) process.env['SHOAL_KEY'] = resolve(settings.key)

@@ -146,6 +146,32 @@ test('run executes jobs from any folder, whether they export a function or call 
 })
 
 /** A job whose tasks spend their time in the function `name`, which is in the second line. */
+test('run warns of a --save that has no effect, and still runs the job', async () => {
+  await writeFile(
+    join(cwd, 'submits.ts'),
+    'export default mesh => mesh.parallelize([1]).detached().collect()',
+  )
+  const attached = await shoal(['run', '--save', '/unsaved', 'submits.ts'], { cwd })
+  expect(attached).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('--save has no effect without --detach'),
+  })
+  const detached = await shoal(['run', '--detach', '--save', '/unsaved', 'submits.ts'], { cwd })
+  expect(detached).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('submits.ts has submitted the job itself'),
+  })
+})
+
+test('with --stale, fs trash reads from the connected peer, and fs tail --follow warns that it cannot', async () => {
+  const { members, leader } = await ranJson<PeerStatus>('status')
+  const follower = members.find(({ peerId }) => peerId !== leader)!.name
+  const trash = await run('fs', 'trash', '--stale', '--peer', follower)
+  expect(trash).toMatchObject({ code: 0, stderr: expect.stringContaining('the result may be stale') })
+  const tail = await run('fs', 'tail', '--follow', '--stale', '/missing')
+  expect(tail.stderr).toContain('--follow makes no stale reads')
+})
+
 function busyJob(name: string, after = ''): string {
   return `import { connect } from 'shoal'
     function ${name}(n: number): number {
