@@ -41,7 +41,6 @@ export function planCommand(): Command {
     .requiredOption(
       '--if-peer-dies <peer>',
       'peer name or id: show what would be re-replicated, between which peers, how long it would take, and which files would be at risk',
-      String,
     )
     .examples('shoal plan --if-peer-dies p2')
     .runs(async () => (await import('../mesh/mesh-plan.ts')).showFailurePlan)

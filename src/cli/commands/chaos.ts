@@ -6,7 +6,12 @@ import { command } from './command-builder.ts'
 export function chaosCommand(): Command {
   const check = command('check', 'Check a recorded history for linearizability.')
     .argument('<file>', 'JSON lines written by --history')
-    .requiredOption('--model <name>', `model to check against: ${MODELS.join(', ')}`, parseModel, 'namespace')
+    .optionWithDefault(
+      '--model <name>',
+      `model to check against: ${MODELS.join(', ')}`,
+      parseModel,
+      'namespace',
+    )
     .examples('shoal chaos check chaos.jsonl')
     .runs(async () => (await import('../chaos/check-history.ts')).checkHistory)
   return command(
@@ -14,14 +19,14 @@ export function chaosCommand(): Command {
     'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
       'write is lost, no read returns wrong bytes, and the history is linearizable. Exits with 1 if a check fails.',
   )
-    .requiredOption(
+    .optionWithDefault(
       '--actions <list>',
       `comma-separated faults: ${FAULTS.join(', ')}; cut (a network partition) and fill (a full disk) need peers with --allow-chaos`,
       parseFaults,
       ['kill', 'pause', 'corrupt'],
     )
-    .requiredOption('--rounds <n>', 'number of faults to inject', wholeNumber('--rounds', 1, 100_000), 5)
-    .requiredOption('--clients <n>', 'number of concurrent clients', wholeNumber('--clients', 1, 64), 6)
+    .optionWithDefault('--rounds <n>', 'number of faults to inject', wholeNumber('--rounds', 1, 100_000), 5)
+    .optionWithDefault('--clients <n>', 'number of concurrent clients', wholeNumber('--clients', 1, 64), 6)
     .option(
       '--seed <n>',
       'seed for choosing faults and peers (default: random)',

@@ -74,15 +74,20 @@ export class CommandBuilder<Args extends unknown[], Options> {
     return new CommandBuilder(this.#command.addOption(parse ? option.argParser(parse) : option))
   }
 
-  /** An option that always has a value. Without a default, the user must give it. */
-  requiredOption<Flags extends string, Value>(
+  optionWithDefault<Flags extends string, Value>(
     flags: Flags,
     description: string,
     parse: Parser<Value>,
-    byDefault?: NoInfer<Value>,
+    byDefault: NoInfer<Value>,
   ): CommandBuilder<Args, Options & Record<NameOf<Flags>, Value>> {
-    const option = new Option(flags, description).argParser(parse).default(byDefault)
-    return new CommandBuilder(this.#command.addOption(option.makeOptionMandatory(byDefault === undefined)))
+    return new CommandBuilder(this.#command.option(flags, description, parse, byDefault))
+  }
+
+  requiredOption<Flags extends string>(
+    flags: Flags,
+    description: string,
+  ): CommandBuilder<Args, Options & Record<NameOf<Flags>, string>> {
+    return new CommandBuilder(this.#command.requiredOption(flags, description))
   }
 
   choice<Flags extends string, const Value extends string>(

@@ -9,14 +9,14 @@ const LOG_BYTES_MIN = 64 * 1024
 
 export function peerCommand(): Command {
   const peer = command('peer', 'Run one peer in the foreground. Ctrl-C stops it.')
-    .requiredOption('--data <dir>', 'data directory; peers cannot share one', String, '.shoal/peers/NAME')
+    .optionWithDefault('--data <dir>', 'data directory; peers cannot share one', String, '.shoal/peers/NAME')
     .option(
       '--join <address>',
       'address of a peer to join (repeatable); needed only at the first start, where omitting it creates a new mesh',
       several,
     )
-    .requiredOption('--mesh-key <file>', 'mesh key file, required to join', String, '.shoal/mesh.key')
-    .requiredOption('--name <name>', 'peer name', String, 'p1')
+    .optionWithDefault('--mesh-key <file>', 'mesh key file, required to join', String, '.shoal/mesh.key')
+    .optionWithDefault('--name <name>', 'peer name', String, 'p1')
     .option(
       '--listen <address>',
       'listen address, such as 10.0.0.1:4001 (repeatable; default: 127.0.0.1 and the last port used)',
@@ -37,7 +37,7 @@ export function peerCommand(): Command {
     )
     .option(
       '--copy-rate <mib>',
-      'inbound limit for re-replication and rebalancing, in MiB/s (default: 32)',
+      'inbound limit for re-replication and rebalancing, in MiB/s (default: 32, and none while idle)',
       numberFrom('--copy-rate', 1, 100_000),
     )
     .option(

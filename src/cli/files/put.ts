@@ -1,4 +1,4 @@
-import { invalidOption, invalidPath } from '../../base/errors.ts'
+import { invalidPath, ShoalError } from '../../base/errors.ts'
 import type { ClientPutOptions } from '../../dht/index.ts'
 import { readLocal, type LocalSource } from '../../node/files/local-file.ts'
 import { scanLocal, type LocalTree } from '../../node/files/local-tree.ts'
@@ -31,7 +31,11 @@ export async function putFiles(
 ): Promise<void> {
   const [locals, path] = splitTarget(args, '<path>')
   if (locals.includes('-') && locals.length > 1)
-    throw invalidOption('<local>', '- (standard input) stands alone: it has no name to be stored under')
+    throw new ShoalError(
+      'CONFIG_INVALID',
+      { option: '<local>', reason: '- stands alone' },
+      '<local>: - (standard input) stands alone: it has no name to be stored under',
+    )
   if (isRemotePath(path))
     throw invalidPath(shownPath(path), 'put copies into the mesh, and get copies out of it')
   if (locals[0] === '-') {

@@ -1,5 +1,5 @@
 import type { FileEntry } from '../../dht/index.ts'
-import { invalidOption } from '../../base/errors.ts'
+import { ShoalError } from '../../base/errors.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printBytes } from '../terminal/terminal.ts'
 import { printable } from '../../base/printable.ts'
@@ -54,13 +54,21 @@ async function printEnds(
   settings: Settings,
 ): Promise<void> {
   if (options.lines !== undefined && options.bytes !== undefined)
-    throw invalidOption('--bytes', 'it excludes --lines; give one of them')
+    throw new ShoalError(
+      'CONFIG_INVALID',
+      { option: '--bytes', reason: 'it excludes --lines' },
+      '--bytes: it excludes --lines; give one of them',
+    )
   if (options.follow === true && settings.stale)
     note('warning: --follow makes no stale reads, so it needs a leader')
   await withFiles(settings, async ({ fs, signal, reading, expandAll }) => {
     const entries = await expandAll(paths)
     if (options.follow === true && entries.length > 1)
-      throw invalidOption('--follow', `it takes one file, not ${entries.length}`)
+      throw new ShoalError(
+        'CONFIG_INVALID',
+        { option: '--follow', reason: 'it takes one file' },
+        `--follow: it takes one file, not ${entries.length}`,
+      )
     for (const [index, entry] of entries.entries()) {
       if (entries.length > 1) print(`${index > 0 ? '\n' : ''}==> ${printable(entry.path)} <==`)
       if (options.follow === true) await followEnd(fs, entry, options, signal)

@@ -145,7 +145,6 @@ test('run executes jobs from any folder, whether they export a function or call 
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
 })
 
-/** A job whose tasks spend their time in the function `name`, which is in the second line. */
 test('run warns of a --save that has no effect, and still runs the job', async () => {
   await writeFile(
     join(cwd, 'submits.ts'),
@@ -172,6 +171,7 @@ test('with --stale, fs trash reads from the connected peer, and fs tail --follow
   expect(tail.stderr).toContain('--follow makes no stale reads')
 })
 
+/** A job whose tasks spend their time in the function `name`, which is in the second line. */
 function busyJob(name: string, after = ''): string {
   return `import { connect } from 'shoal'
     function ${name}(n: number): number {
