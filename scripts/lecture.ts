@@ -3,7 +3,7 @@
  * `node scripts/lecture.ts 1 3` runs two of them.
  */
 import { Argument, Command } from 'commander'
-import { humanMs } from '../src/cli/terminal/units.ts'
+import { humanMs } from '../src/base/units.ts'
 import { BenchMesh, stopAll } from './bench/bench-mesh.ts'
 import { brokenClaims, CLAIMS } from './lecture/claims.ts'
 import { KernelClient } from './lecture/kernel-client.ts'

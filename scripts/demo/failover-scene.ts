@@ -1,5 +1,5 @@
 import { colors } from '../../src/cli/terminal/terminal.ts'
-import { humanBytes, humanMs } from '../../src/cli/terminal/units.ts'
+import { humanBytes, humanMs } from '../../src/base/units.ts'
 import { sleep } from '../../src/base/index.ts'
 import type { JobEvent, Mesh } from '../../src/index.ts'
 import type { DemoMesh } from './demo-mesh.ts'

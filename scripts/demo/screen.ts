@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { StatusLine } from '../../src/cli/terminal/status-line.ts'
 import { colors, print } from '../../src/cli/terminal/terminal.ts'
-import { humanMs } from '../../src/cli/terminal/units.ts'
+import { humanMs } from '../../src/base/units.ts'
 
 const INDENT = '   '
 

@@ -42,7 +42,7 @@ function two(value: number): string {
   return String(value).padStart(2, '0')
 }
 
-/** A count with its noun, whose plural takes an s. */
+/** A count with its noun: '1 file', '2 files', '2 directories'. */
 export function counted(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`
+  return `${count} ${count === 1 ? thing : `${thing.replace(/(?<=[^aeiou])y$/, 'ie')}s`}`
 }

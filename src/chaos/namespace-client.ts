@@ -1,3 +1,4 @@
+import { text as textOf } from 'node:stream/consumers'
 import {
   below,
   bodyOf,
@@ -246,10 +247,4 @@ async function perform(
 
 async function* bytesOf(text: string): AsyncGenerator<Uint8Array> {
   yield new TextEncoder().encode(text)
-}
-
-export async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of source) chunks.push(chunk)
-  return Buffer.concat(chunks).toString()
 }

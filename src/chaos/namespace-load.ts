@@ -1,14 +1,14 @@
+import { text as textOf } from 'node:stream/consumers'
 import { seededRandom, type Random } from '../base/index.ts'
 import {
   isReadOnly,
   runNamespaceClient,
-  textOf,
   type Attachment,
   type NamespaceClientOptions,
   type NamespaceOperation,
   type WorkloadFiles,
 } from './namespace-client.ts'
-import { isWrite, otherPaths } from './namespace-model.ts'
+import { isWrite, namesIn, otherPaths } from './namespace-model.ts'
 import type { Operation } from './operation.ts'
 
 export interface NamespaceLoadOptions extends Pick<
@@ -122,7 +122,7 @@ export function lostFiles(history: readonly Operation[]): string[] {
     const slash = key.lastIndexOf('/')
     const list = lastLists.get(key.slice(0, slash))
     if (list === undefined || list.call < (returned ?? Infinity)) continue
-    if (!namesOf(list).includes(key.slice(slash + 1))) lost.add(key)
+    if (!namesIn(list.output).includes(key.slice(slash + 1))) lost.add(key)
   }
   return [...lost]
 }
@@ -147,10 +147,6 @@ function isMadeOf(text: unknown, pieces: ReadonlySet<string>): boolean {
   for (let end = 1; end <= text.length; end++)
     if (ends.some(start => pieces.has(text.slice(start, end)))) ends.push(end)
   return ends.at(-1) === text.length
-}
-
-function namesOf({ output }: Operation): unknown[] {
-  return output !== null && 'ok' in output && Array.isArray(output.ok) ? output.ok : []
 }
 
 function isDone(output: Operation['output']): boolean {

@@ -213,7 +213,8 @@ function textOf(value: Operation['input']): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
 
-function namesIn(output: Operation['output']): string[] {
+/** The names that a successful `list` has returned. */
+export function namesIn(output: Operation['output']): string[] {
   return output !== null && 'ok' in output && Array.isArray(output.ok) ? output.ok.map(textOf) : []
 }
 

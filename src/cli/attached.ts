@@ -4,7 +4,7 @@ import type { Mesh } from '../node/index.ts'
 import { connectOptions, type Settings } from './settings.ts'
 import { interruptible } from './terminal/interrupt.ts'
 import { note } from './terminal/terminal.ts'
-import { humanMs } from './terminal/units.ts'
+import { humanMs } from '../base/units.ts'
 
 /** Attaches to the mesh, does the work, and detaches. Ctrl-C aborts the signal. */
 export async function attached<T>(
@@ -33,10 +33,15 @@ export async function withConnection<M extends AsyncDisposable, T>(
 ): Promise<T> {
   return await interruptible(async signal => {
     let oldest: AsOf | undefined
+    let hasWaited = false
+    const onWaiting = (): void => {
+      if (!hasWaited) note('waiting for a leader …')
+      hasWaited = true
+    }
     const mesh = await open({
       ...connectOptions(settings),
       name,
-      ...(settings.wait ? { onWaiting: once(() => note('waiting for a leader …')) } : { waitMs: 0 }),
+      ...(settings.wait ? { onWaiting } : { waitMs: 0 }),
       onStale: asOf => {
         if (oldest === undefined || ageOf(asOf) > ageOf(oldest)) oldest = asOf
       },
@@ -63,14 +68,6 @@ export function staleNote({ index, ageMs }: AsOf): string {
 /** The age of an answer. It is unknown when the peer has heard no leader since it started. */
 function ageOf({ ageMs = Infinity }: AsOf): number {
   return ageMs
-}
-
-function once(work: () => void): () => void {
-  let isDone = false
-  return () => {
-    if (!isDone) work()
-    isDone = true
-  }
 }
 
 /** Maps peer ids to names. A former member is shown by the end of its id. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { humanBytes } from '../../../src/cli/terminal/units.ts'
+import { humanBytes } from '../../../src/base/units.ts'
 import type { Table } from '../../../src/index.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import { median, ms, type Figures } from '../figures.ts'

@@ -18,7 +18,7 @@ import { interruptible, Interrupted } from '../terminal/interrupt.ts'
 import { runningPeers, type RunningPeer } from '../peer/local-peers.ts'
 import type { Settings } from '../settings.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanMs } from '../terminal/units.ts'
+import { counted, humanMs } from '../../base/units.ts'
 import { pickFault, injectFault, restartPeer, type FaultContext } from './faults.ts'
 import { signalProcess } from '../../node/control.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
@@ -200,19 +200,15 @@ async function confirm(directory: MeshDirectory, peers: readonly RunningPeer[]):
       `shoal chaos injects faults into the mesh in ${directory.path} and asks first: ${reason}, so pass --yes`,
     )
   }
-  const prompt = createInterface({ input: process.stdin, output: process.stderr })
-  try {
-    const names = peers.map(({ name }) => name).join(', ')
-    const answer = await prompt.question(
-      forTerminal(
-        `This injects faults into ${names} in ${directory.path}, and leaves files in /chaos. Go on? [y/N] `,
-      ),
-    )
-    if (!/^y(es)?$/i.test(answer.trim())) {
-      throw new ShoalError('CANCELLED', { what: 'shoal chaos' }, 'nothing was done')
-    }
-  } finally {
-    prompt.close()
+  using prompt = createInterface({ input: process.stdin, output: process.stderr })
+  const names = peers.map(({ name }) => name).join(', ')
+  const answer = await prompt.question(
+    forTerminal(
+      `This injects faults into ${names} in ${directory.path}, and leaves files in /chaos. Go on? [y/N] `,
+    ),
+  )
+  if (!/^y(es)?$/i.test(answer.trim())) {
+    throw new ShoalError('CANCELLED', { what: 'shoal chaos' }, 'nothing was done')
   }
 }
 

@@ -3,7 +3,7 @@ import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { print, printJson, printPath } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanTime } from '../terminal/units.ts'
+import { counted, humanBytes, humanTime } from '../../base/units.ts'
 import { touchTime } from './touch-time.ts'
 import { oneOrAll, withFiles, type FileContext } from './file-context.ts'
 

@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { hasCode, ignoring, ShoalError } from '../../base/errors.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes } from '../terminal/units.ts'
+import { counted, humanBytes } from '../../base/units.ts'
 import { withAdvice } from './advice.ts'
 import { oneOrAll, splitTarget, withFiles, type FileContext } from './file-context.ts'
 
@@ -82,10 +82,9 @@ export async function remove(
         all.push({ path, files, directories, sizeBytes, ...(trash !== undefined && { trash }) })
         if (json) continue
         const trashNote = trash === undefined ? ' permanently' : '; `shoal fs undelete` brings it back'
-        if (directories > 0) {
-          const folders = directories === 1 ? '1 directory' : `${directories} directories`
-          print(`removed ${folders} with ${counted(files, 'file')}, ${humanBytes(sizeBytes)}${trashNote}`)
-        } else print(`removed ${path}, ${humanBytes(sizeBytes)}${trashNote}`)
+        const what =
+          directories > 0 ? `${counted(directories, 'directory')} with ${counted(files, 'file')}` : path
+        print(`removed ${what}, ${humanBytes(sizeBytes)}${trashNote}`)
       }
     } catch (error) {
       if (force !== true || !hasCode(error, 'NOT_FOUND')) throw error

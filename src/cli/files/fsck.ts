@@ -4,7 +4,7 @@ import type { MeshOperations } from '../../node/control.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes } from '../terminal/units.ts'
+import { counted, humanBytes } from '../../base/units.ts'
 import type { FileContext } from './file-context.ts'
 
 export interface FsckOptions {

@@ -15,7 +15,7 @@ import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
-import { humanBytes, humanMs } from '../terminal/units.ts'
+import { humanBytes, humanMs } from '../../base/units.ts'
 import { TransferSummary } from './transfer-summary.ts'
 import { splitTarget, withFiles, type FileContext } from './file-context.ts'
 

@@ -4,7 +4,7 @@ import { writeLocal } from '../../node/files/local-file.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs } from '../terminal/units.ts'
+import { counted, humanBytes, humanMs } from '../../base/units.ts'
 import { splitTarget, withFiles } from './file-context.ts'
 
 /** `shoal fs getmerge`: concatenates files into one local file. */

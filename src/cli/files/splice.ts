@@ -1,6 +1,6 @@
 import { byteCount, type Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes } from '../terminal/units.ts'
+import { counted, humanBytes } from '../../base/units.ts'
 import { oneOrAll, withFiles, type FileContext } from './file-context.ts'
 
 /** `shoal fs concat`. */

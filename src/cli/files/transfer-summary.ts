@@ -4,7 +4,7 @@ import type { PutReply } from '../../dht/client.ts'
 import { describeError, EXIT_FAILED } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs } from '../terminal/units.ts'
+import { counted, humanBytes, humanMs } from '../../base/units.ts'
 
 /** The part of a reply that reports under-replicated partitions. */
 type Degraded = Pick<Partial<PutReply>, 'degraded' | 'fullDisks'>

@@ -1,6 +1,6 @@
 import { table } from '../terminal/table.ts'
 import { print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanTime } from '../terminal/units.ts'
+import { counted, humanBytes, humanTime } from '../../base/units.ts'
 import type { FileContext } from './file-context.ts'
 
 /** `shoal fs trash`. */

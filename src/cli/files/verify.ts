@@ -3,7 +3,7 @@ import type { VerifiedBlock } from '../../dht/index.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
-import { counted } from '../terminal/units.ts'
+import { counted } from '../../base/units.ts'
 import type { FileContext } from './file-context.ts'
 
 type Replica = VerifiedBlock['replicas'][number]

@@ -1,5 +1,5 @@
 import type { JobEvent } from '../../node/control.ts'
-import { counted, humanMs } from '../terminal/units.ts'
+import { counted, humanMs } from '../../base/units.ts'
 
 export type Progress = Extract<JobEvent, { type: 'progress' }>['progress']
 

@@ -1,5 +1,5 @@
 import { isOrdinary, type JobView, type Span } from '../../node/control.ts'
-import { humanMs } from '../terminal/units.ts'
+import { humanMs } from '../../base/units.ts'
 
 /** Bounds on the number of columns, outside which the timeline is unreadable. */
 const WIDTH_MIN = 20

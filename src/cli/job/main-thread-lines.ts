@@ -1,5 +1,5 @@
 import { someNames, type JobView } from '../../node/control.ts'
-import { humanMs } from '../terminal/units.ts'
+import { humanMs } from '../../base/units.ts'
 
 /** A peer is named if its tasks waited for this share of their run time, and for this long in all. */
 const WAIT_SHARE_MIN = 0.25

@@ -1,5 +1,5 @@
 import type { Skew } from '../../node/control.ts'
-import { humanBytes, humanMs } from '../terminal/units.ts'
+import { humanBytes, humanMs } from '../../base/units.ts'
 
 /** 'stage 2: partition 7 has 41 times the median records (41,000; its largest group has 40,000, key de)'. */
 export function skewLine(

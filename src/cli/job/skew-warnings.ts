@@ -1,6 +1,6 @@
 import type { JobEvent, Skew } from '../../node/control.ts'
 import { errorColors, isTerminal, note } from '../terminal/terminal.ts'
-import { counted } from '../terminal/units.ts'
+import { counted } from '../../base/units.ts'
 import { skewLine } from './skew-line.ts'
 
 /** Minimum interval between warnings, so that a loop of skewed jobs does not fill the screen. */

@@ -3,7 +3,7 @@ import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanMs, humanTime } from '../terminal/units.ts'
+import { counted, humanMs, humanTime } from '../../base/units.ts'
 
 /** `shoal leader --why`. It also works without a leader. */
 export async function showElection(settings: Settings): Promise<void> {

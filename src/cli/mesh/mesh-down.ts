@@ -3,7 +3,7 @@ import { runningPeers, stopPeers } from '../peer/local-peers.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { print, printJson } from '../terminal/terminal.ts'
-import { counted } from '../terminal/units.ts'
+import { counted } from '../../base/units.ts'
 
 /** `shoal down`. It also succeeds if no peer is running. */
 export async function down({ dir }: { dir?: string }, settings: Settings): Promise<void> {

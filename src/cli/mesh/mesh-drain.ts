@@ -5,7 +5,7 @@ import { attached } from '../attached.ts'
 import { withAdvice } from '../files/advice.ts'
 import { numberFrom, type Settings } from '../settings.ts'
 import { isTerminal, note, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes } from '../terminal/units.ts'
+import { counted, humanBytes } from '../../base/units.ts'
 
 export interface DrainOptions {
   cancel?: boolean

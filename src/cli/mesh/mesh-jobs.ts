@@ -14,7 +14,7 @@ import { STATUS_COLORS } from '../job/status-colors.ts'
 import type { Settings } from '../settings.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
-import { humanMs, humanTime } from '../terminal/units.ts'
+import { humanMs, humanTime } from '../../base/units.ts'
 
 /** `shoal jobs`. */
 export async function showJobs(settings: Settings): Promise<void> {

@@ -3,7 +3,7 @@ import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs } from '../terminal/units.ts'
+import { counted, humanBytes, humanMs } from '../../base/units.ts'
 
 /** Maximum rows of transfers and paths; `--json` has more. */
 const SHOWN_MAX = 10

@@ -1,4 +1,4 @@
-import { byName } from '../../base/units.ts'
+import { byName, counted, humanBytes, humanMs } from '../../base/units.ts'
 import type { MeshReport, PeerStatus, PeerVitals } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import {
@@ -13,7 +13,6 @@ import {
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 
 type MemberStatus = PeerStatus['members'][number]
 

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { amountOf, resourcesText } from '../../base/resources.ts'
-import { byName } from '../../base/units.ts'
+import { byName, counted, humanBytes, humanMs } from '../../base/units.ts'
 import {
   connectivityOf,
   LISTED_PEERS_MAX,
@@ -20,7 +20,6 @@ import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table, type Column } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { loadSummary, notableMembers, overloadLines, shortened } from './status-summary.ts'
 import { watch } from './watch.ts'
 

@@ -26,7 +26,7 @@ import { report, type FailedPeer } from './up-report.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { note } from '../terminal/terminal.ts'
-import { counted } from '../terminal/units.ts'
+import { counted } from '../../base/units.ts'
 
 /** The options of a start record are passed on to each peer that `up` starts. */
 export interface UpOptions extends Partial<StartRecord> {

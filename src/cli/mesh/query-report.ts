@@ -12,7 +12,7 @@ import { runLines } from '../job/job-report.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
 import { table } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs, humanTime } from '../terminal/units.ts'
+import { counted, humanBytes, humanMs, humanTime } from '../../base/units.ts'
 
 type ListedQuery = JobEntry<JobListing> & { jobs: JobListing[] }
 

@@ -4,7 +4,7 @@ import { findRun, type ListedRun } from '../job/follow-run.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
-import { humanBytes, humanMs, humanTime } from '../terminal/units.ts'
+import { humanBytes, humanMs, humanTime } from '../../base/units.ts'
 import { jobTable } from './mesh-jobs.ts'
 import { indented } from './query-report.ts'
 

@@ -8,7 +8,7 @@ import type { Settings } from '../settings.ts'
 import { quoted } from '../terminal/shell-quote.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
-import { humanTime } from '../terminal/units.ts'
+import { humanTime } from '../../base/units.ts'
 
 /** `shoal schedule list`. */
 export async function showSchedules(settings: Settings): Promise<void> {

@@ -1,7 +1,7 @@
 /** The parts of `shoal status` that stand in for a list of all peers in a large mesh. */
 import { isOverloaded, someNames, type MeshReport, type PeerStatus } from '../../node/control.ts'
 import { colors } from '../terminal/terminal.ts'
-import { counted, humanBytes } from '../terminal/units.ts'
+import { counted, humanBytes } from '../../base/units.ts'
 
 const ROWS_MAX = 10
 const WARNINGS_MAX = 6

@@ -2,7 +2,7 @@ import { attachedToCompute } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanTime } from '../terminal/units.ts'
+import { counted, humanTime } from '../../base/units.ts'
 
 /** `shoal streams`. */
 export async function showStreams(settings: Settings): Promise<void> {

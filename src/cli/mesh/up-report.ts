@@ -5,7 +5,7 @@ import type { Settings } from '../settings.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { quoted } from '../terminal/shell-quote.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanMs } from '../terminal/units.ts'
+import { counted, humanMs } from '../../base/units.ts'
 import { memberTable } from './mesh-status.ts'
 
 /** A peer that could not be started, and why. */

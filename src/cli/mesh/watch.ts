@@ -2,7 +2,7 @@ import { sleep } from '../../base/index.ts'
 import { describeError } from '../terminal/error-report.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { print } from '../terminal/terminal.ts'
-import { humanTime } from '../terminal/units.ts'
+import { humanTime } from '../../base/units.ts'
 
 export const WATCH_SECONDS_DEFAULT = 2
 

@@ -15,7 +15,7 @@ import {
 } from '../../node/control.ts'
 import { isLoopback, readMeshKeyFile, replaceSecretFile } from '../../node/invitations.ts'
 import { note } from '../terminal/terminal.ts'
-import { counted } from '../terminal/units.ts'
+import { counted } from '../../base/units.ts'
 import { PEER_PORT } from './listen-address.ts'
 import { runningPeers, startPeer, stopPeers, type StartOptions } from './local-peers.ts'
 import { machineShares } from './machine-shares.ts'

@@ -2,7 +2,7 @@ import { invalidOption, type ShoalError } from '../../base/errors.ts'
 import { PEER } from '../../node/config.ts'
 import { defaultWorkers, type Machine } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
-import { humanBytes } from '../terminal/units.ts'
+import { humanBytes } from '../../base/units.ts'
 import { listenAddress } from './listen-address.ts'
 import type { StartRecord } from './start-record.ts'
 

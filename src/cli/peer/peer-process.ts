@@ -1,9 +1,9 @@
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { aborted } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import { collectGarbage } from '../../base/process/garbage.ts'
 import { tuneForStreams } from '../../node/garbage-collection.ts'
@@ -114,7 +114,11 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     })
     // Otherwise Node writes the compile cache at exit, which takes many seconds when peers stop together.
     flushCompileCache()
-    await Promise.race([aborted(stop.signal), peer.drained, peer.failed.then(error => Promise.reject(error))])
+    await Promise.race([
+      aborted(stop.signal, peer),
+      peer.drained,
+      peer.failed.then(error => Promise.reject(error)),
+    ])
   } finally {
     await home.local?.unregister(home.name)
     await Promise.race([peer.stop(), setTimeout(STOP_TIMEOUT_MS, undefined, { ref: false })])
@@ -199,9 +203,4 @@ function printAddresses(peer: Peer, { data, local }: Home, { json }: Settings): 
   print(`join it with: shoal peer --join ${addresses[0] ?? ''} --mesh-key ${key} --name NAME`)
   const place = local === undefined ? ` --peer ${addresses[0] ?? ''} --key ${key}` : ''
   if (!addresses.every(isLoopback)) print(`or, without copying the key: shoal invite${place}`)
-}
-
-async function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return
-  await once(signal, 'abort')
 }

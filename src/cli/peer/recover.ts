@@ -133,14 +133,10 @@ async function confirm({ directory, name, voters, lastIndex, isDamaged }: Direct
   )
   note('go on if a majority can never come back: if they can, start them instead. Copy the directory first.')
   if (!process.stdin.isTTY) throw usageError('there is no terminal to ask at: confirm with --yes')
-  const terminal = createInterface({ input: process.stdin, output: process.stderr })
-  try {
-    const answer = await terminal.question(forTerminal(`Type the peer's name, ${bold(name)}, to go on: `))
-    if (answer.trim() !== name)
-      throw new ShoalError('CANCELLED', { what: 'the recovery' }, 'nothing was changed')
-  } finally {
-    terminal.close()
-  }
+  using terminal = createInterface({ input: process.stdin, output: process.stderr })
+  const answer = await terminal.question(forTerminal(`Type the peer's name, ${bold(name)}, to go on: `))
+  if (answer.trim() !== name)
+    throw new ShoalError('CANCELLED', { what: 'the recovery' }, 'nothing was changed')
 }
 
 function usageError(reason: string): ShoalError<'CONFIG_INVALID'> {

@@ -15,7 +15,7 @@ import { SkewWarnings } from '../job/skew-warnings.ts'
 import { connectOptions, type Settings } from '../settings.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
 import { colors, note, print, shown } from '../terminal/terminal.ts'
-import { counted } from '../terminal/units.ts'
+import { counted } from '../../base/units.ts'
 import { complete, type Completions } from './completion.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
 import { OPERATOR_COMMANDS, type OperatorCommand } from './operator-commands.ts'
@@ -42,12 +42,8 @@ const UNFINISHED = 'the input ends in the middle of a statement'
 
 /** `shoal repl`. Ends with Ctrl-D, `.exit`, or the end of a piped input. */
 export async function runRepl(settings: Settings): Promise<void> {
-  const mesh = await connect({ ...connectOptions(settings), name: 'shoal repl' })
-  try {
-    await new Session(mesh, settings).run()
-  } finally {
-    await mesh.close()
-  }
+  await using mesh = await connect({ ...connectOptions(settings), name: 'shoal repl' })
+  await new Session(mesh, settings).run()
 }
 
 class Session {

@@ -2,7 +2,7 @@ import { printable } from '../../base/printable.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
 import { table as drawn, type Column } from '../terminal/table.ts'
 import { colors, errorColors, note, print, printBytes } from '../terminal/terminal.ts'
-import { counted, humanMs } from '../terminal/units.ts'
+import { counted, humanMs } from '../../base/units.ts'
 import { plainPages, titleOf, type StatementResult, type Table } from '../../sql/client.ts'
 
 const TERMINAL_ROWS = 100

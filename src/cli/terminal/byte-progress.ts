@@ -1,5 +1,5 @@
 import { ProgressLine } from './progress-line.ts'
-import { humanBytes, humanMs } from './units.ts'
+import { humanBytes, humanMs } from '../../base/units.ts'
 
 const BAR_CHARS = 24
 

@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http'
+import { peekStream } from '../../base/content/peek-stream.ts'
 import { hasCode, type FileId } from '../../base/index.ts'
 import { json, type Reply } from '../route.ts'
 import type { Call } from './call.ts'
@@ -43,9 +44,10 @@ export async function open(call: Call): Promise<Reply> {
       ...version,
       ...(range !== undefined && { 'content-range': `bytes ${start}-${end - 1}/${length}` }),
     },
+    // Awaiting the first chunk gives an unreadable file an error response, instead of a broken connection.
     body: isEmpty
       ? ''
-      : await awaitFirstChunk(bytesOf(call, fileId, { start: offset + start, end: offset + end })),
+      : (await peekStream(bytesOf(call, fileId, { start: offset + start, end: offset + end }), 1)).whole,
   }
 }
 
@@ -82,15 +84,6 @@ async function* bytesOf(
       if (!hasCode(error, 'TIMEOUT') || at === start) throw error
     }
   }
-}
-
-/** Waits for the first chunk, so that an unreadable file gets an error response instead of a broken connection. */
-async function awaitFirstChunk(bytes: AsyncGenerator<Uint8Array, void>): Promise<AsyncIterable<Uint8Array>> {
-  const first = await bytes.next()
-  return (async function* () {
-    if (first.done !== true) yield first.value
-    yield* bytes
-  })()
 }
 
 /** RFC 8187 allows fewer characters than a URL does. */

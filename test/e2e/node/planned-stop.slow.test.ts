@@ -1,6 +1,6 @@
+import { text as textOf } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/index.ts'
-import { textOf } from '../../../src/chaos/namespace-client.ts'
 import { LocalCluster } from '../../support/cluster/local-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 

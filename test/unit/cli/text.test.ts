@@ -7,7 +7,7 @@ import { jobLine } from '../../../src/cli/job/job-bar.ts'
 import { jobTable } from '../../../src/cli/mesh/mesh-jobs.ts'
 import { table, type Column } from '../../../src/cli/terminal/table.ts'
 import { viewJob, type JobEvent } from '../../../src/node/index.ts'
-import { humanBytes, humanMs } from '../../../src/cli/terminal/units.ts'
+import { humanBytes, humanMs } from '../../../src/base/units.ts'
 
 test.each([
   [0, '0 B'],

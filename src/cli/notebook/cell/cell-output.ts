@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
-import { counted, humanBytes } from '../../terminal/units.ts'
+import { counted, humanBytes } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import type { Bundle } from '../display/showable.ts'
 import type { Content } from '../protocol/wire.ts'

@@ -1,5 +1,5 @@
 import { graphlib, layout } from '@dagrejs/dagre'
-import { counted } from '../../terminal/units.ts'
+import { counted } from '../../../base/units.ts'
 import { CHAR_PIXELS } from './chart.ts'
 import type { Box, Dag } from './dag.ts'
 import { element, type Markup } from './markup.ts'

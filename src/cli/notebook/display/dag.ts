@@ -1,6 +1,6 @@
 import { parentIds, planStages, stageNodes, type Plan, type PlanNode } from '../../../rdd/client.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
-import { counted } from '../../terminal/units.ts'
+import { counted } from '../../../base/units.ts'
 
 /** A plan as it is drawn: operators in stages, and the dependencies between them. */
 export interface Dag {

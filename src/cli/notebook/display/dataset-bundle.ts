@@ -1,5 +1,5 @@
 import { insideOf, sketch, type RDD } from '../../../rdd/client.ts'
-import { counted } from '../../terminal/units.ts'
+import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { dagOf } from './dag.ts'
 import { element, html, NO_FORMULAS, preBox, remark, type Markup } from './markup.ts'

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { z } from 'zod'
 import { ShoalError } from '../../../base/errors.ts'
-import { counted } from '../../terminal/units.ts'
+import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { chartSvg } from './chart-svg.ts'
 import { chartVegaLite } from './chart-vega-lite.ts'

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { counted } from '../../terminal/units.ts'
+import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { element, NO_FORMULAS, remark, type Markup } from './markup.ts'
 import { shortened, type Bundle } from './showable.ts'

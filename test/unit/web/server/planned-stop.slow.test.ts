@@ -1,6 +1,6 @@
+import { text as textOf } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { textOf } from '../../../../src/chaos/namespace-client.ts'
 import type { Peer } from '../../../../src/node/index.ts'
 import { accessToken } from '../../../../src/web/access-token.ts'
 import { HTTP_SERVER } from '../../../../src/web/config.ts'
