@@ -5,20 +5,13 @@
  */
 import { createRequire } from 'node:module'
 import { Command, CommanderError } from 'commander'
-import {
-  drainCommand,
-  forgetCommand,
-  keyCommand,
-  planCommand,
-  recoverCommand,
-  weighCommand,
-} from './commands/admin.ts'
+import { adminCommands } from './commands/admin.ts'
 import { chaosCommand } from './commands/chaos.ts'
 import { fsCommand } from './commands/fs.ts'
 import { completionCommand, helpCommand, versionCommand } from './commands/help.ts'
 import { inviteCommand, joinCommand } from './commands/invite.ts'
 import { cancelCommand, jobCommand, jobsCommand } from './commands/job.ts'
-import { downCommand, startCommand, stopCommand, upCommand } from './commands/lifecycle.ts'
+import { lifecycleCommands } from './commands/lifecycle.ts'
 import { leaderCommand, logsCommand, reportCommand, statusCommand } from './commands/monitor.ts'
 import { jupyterCommand, notebookCommand } from './commands/notebook.ts'
 import { openCommand, tokenCommand } from './commands/open.ts'
@@ -97,15 +90,7 @@ export function program(): Command {
     .option('--stale', 'allow stale reads')
     .option('--debug', 'show stack traces')
   const groups = {
-    'Start and stop:': [
-      upCommand(),
-      downCommand(),
-      startCommand(),
-      stopCommand(),
-      inviteCommand(),
-      joinCommand(),
-      peerCommand(),
-    ],
+    'Start and stop:': [...lifecycleCommands(), inviteCommand(), joinCommand(), peerCommand()],
     'Files and queries:': [fsCommand(), sqlCommand(), typesCommand(), replCommand(), notebookCommand()],
     'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand(), scheduleCommand()],
     'Monitor:': [
@@ -116,16 +101,7 @@ export function program(): Command {
       logsCommand(),
       openCommand(),
     ],
-    'Administer:': [
-      drainCommand(),
-      forgetCommand(),
-      weighCommand(),
-      planCommand(),
-      recoverCommand(),
-      keyCommand(),
-      tokenCommand(),
-      chaosCommand(),
-    ],
+    'Administer:': [...adminCommands(), tokenCommand(), chaosCommand()],
     'Setup and help:': [jupyterCommand(version), completionCommand(), helpCommand(), versionCommand(version)],
   }
   for (const [heading, commands] of Object.entries(groups))

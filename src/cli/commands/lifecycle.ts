@@ -5,7 +5,30 @@ import { withBudgetOptions } from './budget-options.ts'
 
 const DIR = 'directory that contains .shoal (default: search upwards from here)'
 
-export function upCommand(): Command {
+/** up, down, start, stop. */
+export function lifecycleCommands(): Command[] {
+  return [
+    upCommand(),
+    command('down', 'Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
+      .option('--dir <dir>', DIR)
+      .examples('shoal down')
+      .runs(async () => (await import('../mesh/mesh-down.ts')).down),
+    command('start', 'Restart one local peer. It uses the options of its last start.')
+      .argument('<peer>', 'peer name')
+      .option('--dir <dir>', DIR)
+      .option('--foreground', 'run it in this process and log to standard error, as for a service manager')
+      .examples('shoal start p2')
+      .runs(async () => (await import('../peer/one-peer.ts')).startOne),
+    command('stop', 'Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
+      .argument('<peer>', 'peer name')
+      .option('--kill', 'kill the process at once, to simulate a crash')
+      .option('--dir <dir>', DIR)
+      .examples('shoal stop p2', 'shoal stop p2 --kill')
+      .runs(async () => (await import('../peer/one-peer.ts')).stopOne),
+  ]
+}
+
+function upCommand(): Command {
   const up = command(
     'up',
     'Start a mesh on this machine. If one exists, start its stopped peers. Without --listen, each peer counts as a separate host for replica placement.',
@@ -39,29 +62,4 @@ export function upCommand(): Command {
     .option('--foreground', 'stay in the foreground, and stop all peers on Ctrl-C')
     .examples('shoal up --peers 5', 'shoal up --peers 2 --memory 512mb', 'shoal up --listen 0.0.0.0')
     .runs(async () => (await import('../mesh/mesh-up.ts')).up)
-}
-
-export function downCommand(): Command {
-  return command('down', 'Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
-    .option('--dir <dir>', DIR)
-    .examples('shoal down')
-    .runs(async () => (await import('../mesh/mesh-down.ts')).down)
-}
-
-export function stopCommand(): Command {
-  return command('stop', 'Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
-    .argument('<peer>', 'peer name')
-    .option('--kill', 'kill the process at once, to simulate a crash')
-    .option('--dir <dir>', DIR)
-    .examples('shoal stop p2', 'shoal stop p2 --kill')
-    .runs(async () => (await import('../peer/one-peer.ts')).stopOne)
-}
-
-export function startCommand(): Command {
-  return command('start', 'Restart one local peer. It uses the options of its last start.')
-    .argument('<peer>', 'peer name')
-    .option('--dir <dir>', DIR)
-    .option('--foreground', 'run it in this process and log to standard error, as for a service manager')
-    .examples('shoal start p2')
-    .runs(async () => (await import('../peer/one-peer.ts')).startOne)
 }
