@@ -36,7 +36,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { repl: 'completion evaluator operator-commands repl snippet-parser snippet-runtime' },
     { chaos: 'check-history names run-chaos', mesh: '*' },
     {
-      peer: 'joined-peer listen-address local-peers machine-shares one-peer peer-process recover',
+      peer: 'joined-peer listen-address local-peers machine-shares one-peer peer-process recover start-record',
       sql: 'list-tables run-sql run-types show-rows',
     },
     { files: '*', job: '*', log: '*' },
