@@ -1,26 +1,23 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Backoff, withDeadline, type AbortOptions } from '../../base/index.ts'
+import { parseBlockId } from '../block-id.ts'
 import type { FileOptions } from '../config.ts'
 import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
 import type { ReplicaRepairer } from './replica-repairer.ts'
-import { digestOf, sameDigest, StoreDigest } from './store-digest.ts'
+import { slotOf } from '../slots/ring.ts'
 import type { AuditResult } from '../messages/block-messages.ts'
 
-/** Slots compared per turn of the event loop: typically a fraction of a millisecond. */
-const SLICE_SLOTS = 64
+/** Slots and blocks compared per turn of the event loop: a few milliseconds for 100,000 blocks. */
+const SLICE = { slots: 64, blocks: 4_096 }
 /** Retry delays for the first audit. */
 const FIRST_RETRY = { minMs: 500, maxMs: 2_000 }
 
-/**
- * Compares, slot by slot, the blocks that the log says this peer holds with those on its disk. It compares two digests
- * of the slot, and lists the blocks only where they differ.
- */
+/** Compares the blocks that the log says this peer holds with the store's index. It reads no block's content. */
 export class SlotAudit implements AsyncDisposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #repairer: ReplicaRepairer
-  readonly #held: StoreDigest
   readonly #stop = new AbortController()
   #timer: NodeJS.Timeout | undefined
   #running: Promise<AuditResult> | undefined
@@ -30,8 +27,6 @@ export class SlotAudit implements AsyncDisposable {
     this.#ports = ports
     this.#options = options
     this.#repairer = repairer
-    this.#held = new StoreDigest(ports.slots().slotCount)
-    ports.store.onChange((blockId, sizeBytes) => this.#held.set(blockId, sizeBytes))
   }
 
   /**
@@ -90,22 +85,7 @@ export class SlotAudit implements AsyncDisposable {
 
   async #run(signal: AbortSignal): Promise<AuditResult> {
     const result: AuditResult = { listed: 0, missing: 0, misfits: 0, surplus: 0 }
-    const { slotCount } = this.#ports.slots()
-    const suspects: number[] = []
-    for (let slot = 0; slot < slotCount; slot++) {
-      if (slot % SLICE_SLOTS === 0) {
-        await nextTurn()
-        signal.throwIfAborted()
-      }
-      if (this.differs(slot)) suspects.push(slot)
-    }
-    result.listed = suspects.length
-    let missing: SlotBlock[] = []
-    for (const slot of suspects) {
-      await nextTurn()
-      signal.throwIfAborted()
-      missing.push(...this.#list(slot, result))
-    }
+    let missing = await this.#compare(result, signal)
     if (missing.length > 0) {
       // The local state may be stale: this peer may have stopped being a holder long ago.
       using deadline = withDeadline('a fresh view of the files', BARRIER_TIMEOUT_MS, signal)
@@ -122,12 +102,43 @@ export class SlotAudit implements AsyncDisposable {
     return result
   }
 
-  /** True when the slot's blocks in the log and on the disk are not the same set. */
-  protected differs(slot: number): boolean {
-    return !sameDigest(this.#held.of(slot), digestOf(this.#expected(slot)))
+  /** Returns the missing blocks, counts the other differences, and checks blocks of the wrong size. */
+  async #compare(result: AuditResult, signal: AbortSignal): Promise<SlotBlock[]> {
+    const missing: SlotBlock[] = []
+    for (const [slot, stored] of (await this.#countStored(signal)).entries()) {
+      if (slot % SLICE.slots === 0) await pause(signal)
+      let surplus = stored
+      let differs = false
+      for (const block of this.expectedIn(slot)) {
+        const sizeBytes = this.#ports.store.sizeOf(block.blockId)
+        if (sizeBytes !== undefined) surplus--
+        if (sizeBytes === block.sizeBytes) continue
+        differs = true
+        if (sizeBytes !== undefined) {
+          result.misfits++
+          if (!this.#repairer.busy) this.#repairer.check(block.blockId).catch(() => undefined)
+        } else if (this.#isMissing(block)) missing.push(block)
+      }
+      // It is negative if blocks have arrived since they were counted.
+      if (surplus > 0) result.surplus += surplus
+      if (differs || surplus > 0) result.listed++
+    }
+    return missing
   }
 
-  #expected(slot: number): SlotBlock[] {
+  /** The number of stored blocks in each slot. */
+  async #countStored(signal: AbortSignal): Promise<Uint32Array> {
+    const counts = new Uint32Array(this.#ports.slots().slotCount)
+    for (const [at, blockId] of this.#ports.store.list().entries()) {
+      if (at % SLICE.blocks === 0) await pause(signal)
+      const name = parseBlockId(blockId)
+      if (name !== undefined) counts[slotOf(name.fileId, name.index, counts.length)]!++
+    }
+    return counts
+  }
+
+  /** The slot's blocks that the log lists for this peer. */
+  protected expectedIn(slot: number): SlotBlock[] {
     const { self } = this.#ports.transport
     return this.#ports
       .namespace()
@@ -135,28 +146,13 @@ export class SlotAudit implements AsyncDisposable {
       .filter(block => block.holders.includes(self))
   }
 
-  /** Returns the slot's missing blocks, counts other differences, and checks blocks of the wrong size. */
-  #list(slot: number, result: AuditResult): SlotBlock[] {
-    const held = this.#held.blocksIn(slot)
-    const expected = this.#expected(slot)
-    result.surplus += held.size
-    const missing: SlotBlock[] = []
-    for (const block of expected) {
-      const sizeBytes = held.get(block.blockId)
-      if (sizeBytes === undefined) {
-        if (this.#isMissing(block)) missing.push(block)
-        continue
-      }
-      result.surplus--
-      if (sizeBytes === block.sizeBytes) continue
-      result.misfits++
-      if (!this.#repairer.busy) this.#repairer.check(block.blockId).catch(() => undefined)
-    }
-    return missing
-  }
-
-  #isMissing(block: SlotBlock | undefined): block is SlotBlock {
+  #isMissing(block: SlotBlock | undefined): boolean {
     if (block === undefined || !block.holders.includes(this.#ports.transport.self)) return false
     return !this.#ports.store.has(block.blockId) && !this.#repairer.isRepairing(block.blockId)
   }
+}
+
+async function pause(signal: AbortSignal): Promise<void> {
+  await nextTurn()
+  signal.throwIfAborted()
 }

@@ -123,12 +123,14 @@ export const blockCopy = message({
     blockId,
     bytes: count,
     sha256,
-    from: z.array(peerId).max(SOURCES_MAX),
+    /** Peers that should have the block, the best first. */
+    from: z.array(peerId).max(SOURCES_MAX).readonly(),
     /** The slot's epoch according to the planner; refused with STALE_EPOCH if the receiver's is newer. */
     fence: z.object({ slot: count, epoch: count }).optional(),
     /** The block is at risk of loss, so the copy is not throttled. */
     urgent: z.boolean().optional(),
   }),
+  /** `copied` is false if the existing replica passed verification. */
   reply: storedBlock.extend({ copied: z.boolean() }),
 })
 
@@ -152,7 +154,7 @@ export const blockCheck = message({
 })
 
 const auditResult = documented({
-  /** Slots whose digests differed, so that they were listed. */
+  /** Slots in which the log and the disk differed. */
   listed: count,
   /** Blocks that the log lists for this peer but that are not on its disk; they are reported. */
   missing: count,

@@ -14,7 +14,6 @@ export type CommitAppend = CommandOf<'commit-append'>
 export type Concat = CommandOf<'concat'>
 export type Truncate = CommandOf<'truncate'>
 export type PutFile = CommandOf<'put-file'>
-export type ReportHolders = CommandOf<'report-holders'>
 
 /** Outside the parts directory, which holds only finished parts. */
 export function attemptDirectory(directory: string, attempt: string): string {

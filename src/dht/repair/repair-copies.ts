@@ -1,4 +1,5 @@
 import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
+import { addCount } from '../../base/maps.ts'
 import { copyDeadlineMs, type RepairOptions } from '../config.ts'
 
 export interface Copy {
@@ -158,13 +159,7 @@ class StreamCounts {
 
   count({ to, source }: Copy, change: 1 | -1): void {
     this.total += change
-    add(this.into, to, change)
-    add(this.from, source, change)
+    addCount(this.into, to, change)
+    addCount(this.from, source, change)
   }
-}
-
-function add(counts: Map<PeerId, number>, peer: PeerId, change: number): void {
-  const count = (counts.get(peer) ?? 0) + change
-  if (count === 0) counts.delete(peer)
-  else counts.set(peer, count)
 }

@@ -1,6 +1,6 @@
 import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
 import { NAMESPACE_DEFAULTS } from '../config.ts'
-import type { ReportHolders } from '../namespace/namespace-commands.ts'
+import type { CommandOf } from '../namespace/namespace-commands.ts'
 import { copyKey } from './repair-copies.ts'
 import type { HolderChange } from './repair-types.ts'
 
@@ -38,9 +38,9 @@ export class RepairReports {
   }
 
   /** The next command, with as many changes as fit one entry; undefined if there are none. */
-  next(term: number | undefined): ReportHolders | undefined {
+  next(term: number | undefined): CommandOf<'report-holders'> | undefined {
     if (this.#changes.length === 0) return undefined
-    const byBlock = new Map<BlockId, ReportHolders['blocks'][number]>()
+    const byBlock = new Map<BlockId, CommandOf<'report-holders'>['blocks'][number]>()
     let taken = 0
     for (const { blockId, peer, what } of this.#changes) {
       let block = byBlock.get(blockId)

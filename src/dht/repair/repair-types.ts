@@ -1,5 +1,5 @@
 import type { BlockId, PeerId } from '../../base/index.ts'
-import type { ReportHolders } from '../namespace/namespace-commands.ts'
+import type { CommandOf } from '../namespace/namespace-commands.ts'
 import type { NamespaceView } from '../namespace/namespace-view.ts'
 import type { RingPeer } from '../slots/ring.ts'
 import type { SlotCommand, SlotView } from '../slots/slot-table.machine.ts'
@@ -28,7 +28,7 @@ export type RepairEvent =
   | { type: 'tick' }
 
 export type RepairEffect =
-  | { type: 'propose'; id: number; command: SlotCommand | ReportHolders }
+  | { type: 'propose'; id: number; command: SlotCommand | CommandOf<'report-holders'> }
   /** Ask `to` to pull the block from one of `from`, best first, and to verify it. */
   | {
       type: 'copy'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { dirname, join } from 'node:path'
-import { hasCode, invariant, type BlockId } from '../../base/index.ts'
+import { hasCode, inParallel, invariant, type BlockId } from '../../base/index.ts'
 import { CHUNK_BYTES, corruptReplica, encodeChecksums } from './block-file.ts'
 import type { SmallBlock, SmallReadProgress, StoredBlock } from './block-store.ts'
 import {
@@ -68,28 +68,25 @@ export class BlockPacks {
     await fs.mkdir(this.#directory, { recursive: true })
     await this.#disk.syncDirectory(dirname(this.#directory))
     const names = new Set(await fs.readdir(this.#directory))
-    const waiting = [...names].filter(name => PACK_NAME.test(name)).values()
-    const scan = async (): Promise<void> => {
-      for (const name of waiting) {
-        const path = this.#pathOf(name)
-        const head = await this.#readHead(name)
-        if (head === 'unreadable') continue
-        if (head === 'damaged') {
-          await fs.rename(path, join(directory, 'bad', `pack-${name}`))
-          names.delete(name)
-          continue
-        }
-        const pack = newPack(name, (await fs.stat(path)).mtimeMs)
-        const surplus: RecordLocation[] = []
-        for (const place of placesIn(pack, head.entries, head.bytes)) {
-          if (names.has(tombstoneOf(place))) markDead(place)
-          else if (admit(place, pack.verifiedMs)) this.#places.set(place.blockId, place)
-          else surplus.push(place)
-        }
-        if (surplus.length > 0 || pack.live.size === 0) await this.#tombstone(pack, surplus)
+    const packNames = [...names].filter(name => PACK_NAME.test(name))
+    await inParallel(packNames, SCAN_PARALLEL, undefined, async name => {
+      const path = this.#pathOf(name)
+      const head = await this.#readHead(name)
+      if (head === 'unreadable') return
+      if (head === 'damaged') {
+        await fs.rename(path, join(directory, 'bad', `pack-${name}`))
+        names.delete(name)
+        return
       }
-    }
-    await Promise.all(Array.from({ length: SCAN_PARALLEL }, scan))
+      const pack = newPack(name, (await fs.stat(path)).mtimeMs)
+      const surplus: RecordLocation[] = []
+      for (const place of placesIn(pack, head.entries, head.bytes)) {
+        if (names.has(tombstoneOf(place))) markDead(place)
+        else if (admit(place, pack.verifiedMs)) this.#places.set(place.blockId, place)
+        else surplus.push(place)
+      }
+      if (surplus.length > 0 || pack.live.size === 0) await this.#tombstone(pack, surplus)
+    })
     for (const name of names) {
       const pack = TOMBSTONE_NAME.exec(name)?.[1]
       if (pack !== undefined && !names.has(pack)) await fs.rm(this.#pathOf(name), { force: true })

@@ -52,9 +52,6 @@ export interface StoreUsage {
   freeBytes: number
 }
 
-/** Called when a block is added, with its size, or removed, with undefined. */
-export type StoreListener = (blockId: BlockId, sizeBytes: number | undefined) => void
-
 /**
  * The blocks of one peer. A block is either complete and durable, or absent.
  * Errors: DISK_FULL (no space above the reserve), DISK_FAILED (I/O error), CORRUPT_REPLICA (checksum mismatch),
@@ -114,8 +111,6 @@ export interface BlockStore extends AsyncDisposable {
   usage(): Promise<StoreUsage>
   /** The number of reads and writes in progress, excluding `verify`. Copies count by default. */
   busy(options?: { withCopies: boolean }): number
-  /** Calls the listener immediately for every existing block, and then on each change. */
-  onChange(listener: StoreListener): void
   /** Tests the disk in that block's directory. If it fails, returns false and sets `failure` permanently. */
   probe(blockId: BlockId): Promise<boolean>
   readonly failure: ShoalError | undefined

@@ -15,7 +15,6 @@ import type {
   SmallReadProgress,
   SmallBlock,
   StoredBlock,
-  StoreListener,
   StoreUsage,
 } from './block-store.ts'
 import { BLOCK_STORE_DEFAULTS, type BlockStoreOptions } from '../config.ts'
@@ -60,7 +59,6 @@ export class DiskBlockStore implements BlockStore {
   readonly #blockBytesMax: number
   readonly #entries = new Map<BlockId, Entry>()
   readonly #bad = new Set<BlockId>()
-  readonly #listeners: StoreListener[] = []
   readonly #writing = new Set<Promise<unknown>>()
   readonly #locks = new Map<BlockId, Promise<void>>()
   readonly #closing = new AbortController()
@@ -348,11 +346,6 @@ export class DiskBlockStore implements BlockStore {
     return this.#busy.others + (withCopies ? this.#busy.copies : 0)
   }
 
-  onChange(listener: StoreListener): void {
-    for (const [blockId, { sizeBytes }] of this.#entries) listener(blockId, sizeBytes)
-    this.#listeners.push(listener)
-  }
-
   async probe(blockId: BlockId): Promise<boolean> {
     return this.#disk.probe(blockId)
   }
@@ -413,7 +406,6 @@ export class DiskBlockStore implements BlockStore {
   #addEntry(blockId: BlockId, sizeBytes: number, verifiedMs: number): void {
     this.#usedBytes += sizeBytes - (this.#entries.get(blockId)?.sizeBytes ?? 0)
     this.#entries.set(blockId, { sizeBytes, verifiedMs })
-    for (const listener of this.#listeners) listener(blockId, sizeBytes)
   }
 
   /** False when it was not there. */
@@ -422,7 +414,6 @@ export class DiskBlockStore implements BlockStore {
     if (entry === undefined) return false
     this.#usedBytes -= entry.sizeBytes
     this.#entries.delete(blockId)
-    for (const listener of this.#listeners) listener(blockId, undefined)
     return true
   }
 }

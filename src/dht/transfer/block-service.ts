@@ -19,17 +19,8 @@ import { CopyThrottle } from './copy-throttle.ts'
 import { ignoreRejection, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { blockCopy, blockDelete, blockRead } from '../messages/block-messages.ts'
 
-export interface CopyRequest {
-  blockId: BlockId
-  bytes: number
-  sha256: string
-  /** Peers that should have the block, the best first. */
-  from: readonly PeerId[]
-  /** The slot's epoch according to the planner; refused with STALE_EPOCH if the local one is newer. */
-  fence?: { slot: number; epoch: number } | undefined
-  /** The block is at risk of loss, so the copy is not throttled. @default false */
-  urgent?: boolean | undefined
-}
+export type CopyRequest = z.infer<typeof blockCopy.request>
+export type CopyResult = z.infer<typeof blockCopy.reply>
 
 export interface CopyOptions extends AbortOptions {
   /** Called while the copy makes progress. */
@@ -39,14 +30,6 @@ export interface CopyOptions extends AbortOptions {
 interface RunningCopy {
   result: Promise<CopyResult>
   listeners: Set<() => void>
-}
-
-export interface CopyResult {
-  blockId: BlockId
-  bytes: number
-  sha256: string
-  /** False if the existing replica passed verification. */
-  copied: boolean
 }
 
 /** Serves requests to read, copy and delete replicas on this peer's disk. */
@@ -295,10 +278,6 @@ export class BlockService implements Disposable {
   }
 }
 
-function replyOf({ blockId, sizeBytes, sha256 }: StoredBlock): {
-  blockId: BlockId
-  bytes: number
-  sha256: string
-} {
+function replyOf({ blockId, sizeBytes, sha256 }: StoredBlock): Omit<CopyResult, 'copied'> {
   return { blockId, bytes: sizeBytes, sha256 }
 }

@@ -1,9 +1,6 @@
-export interface HedgeOptions {
-  /** The minimum delay before hedging. */
-  hedgeFloorMs: number
-  /** The largest fraction of reads that are hedged. */
-  hedgeShareMax: number
-}
+import type { FileOptions } from '../config.ts'
+
+type HedgeOptions = Pick<FileOptions, 'hedgeFloorMs' | 'hedgeShareMax'>
 
 export interface ReadCounts {
   reads: number

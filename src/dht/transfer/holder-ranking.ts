@@ -1,4 +1,5 @@
 import { shuffled, type PeerId } from '../../base/index.ts'
+import { addCount } from '../../base/maps.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import type { RingPeer } from '../slots/ring.ts'
@@ -14,10 +15,7 @@ const DIAL_READS = 1.5
  * dead holders.
  */
 export class HolderRanking {
-  readonly #ports: Pick<
-    FileServicePorts,
-    'transport' | 'random' | 'namespace' | 'slots' | 'peers' | 'isAlive' | 'clock'
-  >
+  readonly #ports: FileServicePorts
   readonly #inFlight = new Map<PeerId, number>()
   readonly #slowUntilMs = new Map<PeerId, number>()
 
@@ -53,14 +51,8 @@ export class HolderRanking {
 
   /** Counts a read from this holder as in flight until the result is disposed. */
   begin(peer: PeerId): Disposable {
-    this.#inFlight.set(peer, (this.#inFlight.get(peer) ?? 0) + 1)
-    return {
-      [Symbol.dispose]: () => {
-        const left = (this.#inFlight.get(peer) ?? 1) - 1
-        if (left === 0) this.#inFlight.delete(peer)
-        else this.#inFlight.set(peer, left)
-      },
-    }
+    addCount(this.#inFlight, peer, 1)
+    return { [Symbol.dispose]: () => addCount(this.#inFlight, peer, -1) }
   }
 
   onSlow(peer: PeerId): void {

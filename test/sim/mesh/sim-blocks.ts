@@ -85,7 +85,7 @@ export class SimBlocks {
     if (log.appliedIndex >= leaseIndex && unleasedIndexOf(blockId) === undefined) {
       // A peer that lags behind cannot know the lease yet; what it takes in vain its collector removes.
       const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
-      if (log.state.namespace.leaseOf(fileId) === undefined) return { ok: false, code: 'LEASE_LOST' }
+      if (!log.state.namespace.hasLease(fileId)) return { ok: false, code: 'LEASE_LOST' }
     }
     const sha256 = sha256Of(bytes)
     const code = yield* this.#store(blockId, { bytes, sha256 })
@@ -193,7 +193,7 @@ export class SimBlocks {
     const block = namespace.blockOf(blockId)
     if (!namespace.isReferenced(blockId)) return true
     const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
-    const isListed = namespace.pathOf(fileId) !== undefined || namespace.leaseOf(fileId) !== undefined
+    const isListed = namespace.pathOf(fileId) !== undefined || namespace.hasLease(fileId)
     if (mutant.collectsSnapshots === true && !isListed) return true
     if (block === undefined) return mutant.collectsOpenWrites === true
     if (block.holders.includes(around.self)) return false

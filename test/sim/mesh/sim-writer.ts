@@ -4,7 +4,7 @@ import type { Outcome } from '../../../src/chaos/operation.ts'
 import { blockIdOf, REPLICATION, unleasedBlockId } from '../../../src/dht/index.ts'
 import type { BlockReport, DhtCommand } from '../../../src/dht/index.ts'
 import { appendWriteId } from '../../../src/dht/block-id.ts'
-import type { Truncate } from '../../../src/dht/namespace/namespace-commands.ts'
+import type { CommandOf } from '../../../src/dht/namespace/namespace-commands.ts'
 import { replicaTargets } from '../../../src/dht/file-ports.ts'
 import { Rendezvous, slotOf } from '../../../src/dht/slots/ring.ts'
 import { repairMember } from '../../../src/node/status/members-view.ts'
@@ -154,7 +154,7 @@ export class SimWriter {
     const { around, blocks, log } = this.#peer
     const { namespace } = log.state
     const fileId = asFileId(hexOf(around.random, 4))
-    const command: Truncate = { type: 'truncate', path, sizeBytes, fileId, skipTrash }
+    const command: CommandOf<'truncate'> = { type: 'truncate', path, sizeBytes, fileId, skipTrash }
     const of = namespace.exists(path) ? namespace.stat(path).fileId : undefined
     const old = (of === undefined ? [] : namespace.blocksOf(path)).find(
       each => each.offset < sizeBytes && sizeBytes < each.offset + each.sizeBytes,

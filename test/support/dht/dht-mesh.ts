@@ -31,7 +31,6 @@ import {
   type FileServicePorts,
   type ResultOf,
   type StoredBlock,
-  type StoreListener,
 } from '../../../src/dht/index.ts'
 import type { FileClientPort } from '../../../src/dht/file-client/file-requests.ts'
 import { slotBatch } from '../../../src/dht/slots/slot-table.machine.ts'
@@ -128,9 +127,6 @@ export class WatchedStore implements BlockStore {
   }
   busy(...args: Parameters<BlockStore['busy']>) {
     return this.disk.busy(...args)
-  }
-  onChange(listener: StoreListener) {
-    this.disk.onChange(listener)
   }
   probe(blockId: BlockId) {
     return this.disk.probe(blockId)

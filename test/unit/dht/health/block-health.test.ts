@@ -42,11 +42,11 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     },
     foundBy: 'the scrub finds a flipped byte and repairs it',
   },
-  'the audit ignores a digest mismatch': {
+  'the audit expects no block': {
     parts: {
       Audit: class extends SlotAudit {
-        protected override differs(): boolean {
-          return false
+        protected override expectedIn(): [] {
+          return []
         }
       },
     },

@@ -188,7 +188,7 @@ describe('namespace: files', () => {
     expect(log.code({ type: 'extend-lease', fileId: lost, leaseMs: 1 })).toBe('LEASE_LOST')
     expect(log.add(kept, blockOf(kept, 0))).toBe('ok')
     expect(log.apply({ type: 'expire-leases' })).toEqual({ ok: true, expired: 1 })
-    expect(log.namespace.leaseOf(lost)).toBeUndefined()
+    expect(log.namespace.hasLease(lost)).toBe(false)
     expect(log.commit(kept, 1)).toBe('ok')
   })
 
@@ -229,7 +229,7 @@ describe('namespace: files', () => {
     const id = fileIdOf(1)
     log.begin('/f', id)
     expect(log.add(id, blockOf(id, 1), blockOf(id, 0, fault))).toBe('BAD_MESSAGE')
-    expect(log.namespace.leaseOf(id)?.blocks).toBe(0)
+    expect(log.namespace.openWrite(id)?.blocks).toEqual([])
   })
 
   it('limits open writes, blocks per command, namespace entries and lease duration', () => {
@@ -637,7 +637,7 @@ describe('namespace: against a naive model', () => {
     const restored = new Log()
     restored.namespace.restore(unpack(pack(log.namespace.snapshot())))
     restored.namespace.assertInvariants()
-    expect(restored.namespace.leaseOf(fileIdOf(1))).toEqual(log.namespace.leaseOf(fileIdOf(1)))
+    expect(restored.namespace.openWrite(fileIdOf(1))).toEqual(log.namespace.openWrite(fileIdOf(1)))
     expect(restored.apply({ type: 'mkdir', path: '/d', session: { clientId: 'c', seq: 7 } })).toEqual({
       ok: true,
       created: true,

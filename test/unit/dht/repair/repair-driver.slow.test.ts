@@ -146,9 +146,9 @@ describe('repair driver', () => {
     const { fileId } = await service.writeOpen('/open', chunked(new Uint8Array(10)), { leaseMs: 1_000 })
     lead('bob')
     await eventually('leases are looked at', () => mesh.applied.some(c => c.type === 'expire-leases'))
-    expect(mesh.namespace.leaseOf(fileId)).toBeDefined()
+    expect(mesh.namespace.hasLease(fileId)).toBe(true)
     mesh.aheadMs += 120_000
-    await eventually('the lease is gone', () => mesh.namespace.leaseOf(fileId) === undefined)
+    await eventually('the lease is gone', () => !mesh.namespace.hasLease(fileId))
     expect(await service.collectOrphans()).toMatchObject({ unneeded: store.list().length })
     expect(store.list()).toHaveLength(1)
   })

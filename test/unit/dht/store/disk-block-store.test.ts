@@ -317,10 +317,7 @@ describe('disk block store', () => {
     const disk = new FaultyFs()
     await using store = await open({ fs: disk })
     await store.write(blockId, chunked(sample(100), 10))
-    const gone: string[] = []
-    store.onChange((id, sizeBytes) => {
-      if (sizeBytes === undefined) gone.push(id)
-    })
+    expect(store.sizeOf(blockId)).toBe(100)
     const readable = disk.fail('EIO', (operation, path) => operation === 'open' && path.endsWith(blockId))
     expect(await codeOf(() => collect(store.read(blockId)))).toBe('DISK_FAILED')
     expect(store.failure).toBeUndefined()
@@ -329,7 +326,7 @@ describe('disk block store', () => {
     disk.fail('EIO', (operation, path) => operation === 'sync' && path.includes(`${sep}blocks${sep}`))
     expect(await codeOf(() => store.write(other, chunked(sample(200), 10)))).toBe('DISK_FAILED')
     expect(store.failure).toMatchObject({ code: 'DISK_FAILED', details: { operation: 'work at all' } })
-    expect(gone).toEqual([blockId])
+    expect(store.sizeOf(blockId)).toBeUndefined()
     expect(await codeOf(() => collect(store.read(blockId)))).toBe('DISK_FAILED')
   })
 
