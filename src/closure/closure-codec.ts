@@ -102,10 +102,10 @@ function withMapExtracted(node: Node): Node {
 }
 
 /** @param name For a package node, the file relative to `root`; for a function, the package that it imports. */
-type Place = [node: number, root: string, name: string]
+type PackagePlace = [node: number, root: string, name: string]
 
-function placesOf(nodes: readonly Node[]): Place[] {
-  const places: Place[] = []
+function placesOf(nodes: readonly Node[]): PackagePlace[] {
+  const places: PackagePlace[] = []
   for (const [id, node] of nodes.entries()) {
     if (node.kind === 'package' && node.place) places.push([id, node.place.root, node.place.file])
     if (node.kind === 'function') for (const [name, root] of node.roots ?? []) places.push([id, root, name])

@@ -107,6 +107,7 @@ class FunctionInspector {
     )
   }
 
+  /** Runs a synchronous capture whose steps share one refresh of the script list. */
   during<T>(capture: () => T): T {
     if (this.#isCapturing) return capture()
     this.#isCapturing = true
@@ -138,12 +139,14 @@ class FunctionInspector {
     }
   }
 
-  /** Whether a script with this URL was loaded at the last refresh. */
-  isLoaded(url: string): boolean {
+  /** Whether the file was loaded at the last refresh. A file with only re-exports may be missed. */
+  isLoaded(file: string): boolean {
+    const url = pathToFileURL(file).href
     for (const known of this.#scripts.values()) if (known.url === url) return true
     return false
   }
 
+  /** Reads a script that a location names. That takes some milliseconds. */
   script(scriptId: string): InspectedScript | undefined {
     return this.#withDebugger(() => {
       const known = this.#scripts.get(scriptId)
@@ -152,6 +155,7 @@ class FunctionInspector {
     })
   }
 
+  /** The sources of loaded scripts as V8 sees them, after type stripping and loader transforms. */
   sources(isWanted: (script: LoadedScript) => boolean): (LoadedScript & { source: string })[] {
     return this.#withDebugger(() =>
       Array.from(this.#scripts.values(), ({ loaded }) => loaded)
@@ -172,7 +176,7 @@ class FunctionInspector {
     return source
   }
 
-  /** Pauses this thread for as long as it takes to read its stack. */
+  /** The stack frames of the selected scripts. Pauses this thread for the few milliseconds that it takes to read them. */
   callers(isWanted: (scriptId: string) => boolean): Caller[] {
     const callers: Caller[] = []
     const onPause = ({ params }: InspectorNotification<Debugger.PausedEventDataType>): void => {
@@ -304,48 +308,16 @@ function objectId(remote: Runtime.RemoteObject): string {
   return remote.objectId
 }
 
-let inspector: FunctionInspector | undefined
+let instance: FunctionInspector | undefined
 
-/** Runs a synchronous capture whose steps share one refresh of the script list. */
-export function sharingScripts<T>(capture: () => T): T {
-  inspector ??= new FunctionInspector()
-  return inspector.during(capture)
+/** The inspector of this thread, which connects on first use. */
+export function inspector(): FunctionInspector {
+  return (instance ??= new FunctionInspector())
 }
 
-export function inspectFunction(fn: Function): InspectedFunction {
-  inspector ??= new FunctionInspector()
-  return inspector.inspect(fn)
-}
-
-export function locateFunction(fn: Function): InspectedLocation | undefined {
-  inspector ??= new FunctionInspector()
-  return inspector.locate(fn)
-}
-
-/** Reads a script that a location names. That takes some milliseconds. */
-export function inspectScript(scriptId: string): InspectedScript | undefined {
-  inspector ??= new FunctionInspector()
-  return inspector.script(scriptId)
-}
-
-/** Returns the sources of loaded scripts as V8 sees them, after type stripping and loader transforms. */
-export function scriptSources(
-  isWanted: (script: LoadedScript) => boolean,
-): (LoadedScript & { source: string })[] {
-  inspector ??= new FunctionInspector()
-  return inspector.sources(isWanted)
-}
-
-/** Returns the stack frames of the selected scripts. Takes a few milliseconds. */
-export function inspectCallers(isWanted: (scriptId: string) => boolean): Caller[] {
-  inspector ??= new FunctionInspector()
-  return inspector.callers(isWanted)
-}
-
-/** Whether the program has loaded this file. A file with only re-exports may be missed. */
-export function isLoaded(file: string): boolean {
-  inspector ??= new FunctionInspector()
-  return inspector.isLoaded(pathToFileURL(file).href)
+/** Whether a script with this URL is part of Node. */
+export function isNodeScript(url: string): boolean {
+  return /^(node:|internal\/)/.test(url)
 }
 
 /** Converts a `file:` URL to a path. Other names (REPL1, evalmachine.<anonymous>) are unchanged. */

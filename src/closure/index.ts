@@ -7,7 +7,7 @@
 
 import type * as ModuleRunner from './worker/module-runner.ts'
 
-export { capture, captureValue, type CaptureOptions, type TracedClosure } from './capture/capture.ts'
+export { capture, type CaptureOptions, type TracedClosure } from './capture/capture.ts'
 export { checkSerializableClass } from './capture/capture-origins.ts'
 export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
 export { decodeClosure, encodeClosure } from './closure-codec.ts'

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { locateFunction } from './function-inspector.ts'
+import { inspector, isNodeScript } from './function-inspector.ts'
 import { isNativeText, isObject, ownConstructor, textOf } from './value-shape.ts'
 
 /** Tasks print through the console of their peer. The others cannot be replaced, or are the global object. */
@@ -42,8 +42,8 @@ export function replacedMembers(globals: object, name: string, members: Readonly
 function originOf(fn: Function): Origin {
   let origin = origins.get(fn)
   if (origin === undefined) {
-    const url = isNativeText(textOf(fn)) ? undefined : locateFunction(fn)?.url
-    if (url === undefined || /^(node:|internal\/)/.test(url)) origin = 'node'
+    const url = isNativeText(textOf(fn)) ? undefined : inspector().locate(fn)?.url
+    if (url === undefined || isNodeScript(url)) origin = 'node'
     else origin = url.includes('/node_modules/') ? 'package' : 'user'
     origins.set(fn, origin)
   }

@@ -3,6 +3,7 @@ import { findSourceMap, SourceMap } from 'node:module'
 import { basename } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { crc32 } from 'node:zlib'
+import { orUndefined } from '../base/fallbacks.ts'
 import type { SourceLocation } from './closure-graph.ts'
 import { registerPositions, type PositionMap } from './stack-frames.ts'
 
@@ -47,11 +48,8 @@ export function sourceMapIn(file: string, text: string): PositionMap | undefined
 export function withInlineMap(file: string, text: string): string {
   const reference = referenceIn(text)
   if (reference === undefined || reference.startsWith('data:')) return text
-  try {
-    return withSourceMap(text, readFileSync(new URL(reference, pathToFileURL(file)), 'utf8'))
-  } catch {
-    return text
-  }
+  const json = orUndefined(() => readFileSync(new URL(reference, pathToFileURL(file)), 'utf8'))
+  return json === undefined ? text : withSourceMap(text, json)
 }
 
 export function withSourceMap(text: string, json: string): string {

@@ -1,3 +1,4 @@
+import { setBounded } from '../base/maps.ts'
 import type { SourceLocation } from './closure-graph.ts'
 
 /**
@@ -19,9 +20,7 @@ const scripts = new Map<string, PositionMap>()
 /** @param script The name that its frames have. */
 export function registerPositions(script: string, map: PositionMap): void {
   if (scripts.size === 0) correctStacks()
-  scripts.delete(script)
-  scripts.set(script, map)
-  if (scripts.size > SCRIPTS_MAX) scripts.delete(scripts.keys().next().value ?? '')
+  setBounded(scripts, script, map, SCRIPTS_MAX)
 }
 
 export function registerColumnMap(file: string, columnOf: ColumnOf): void {

@@ -5,7 +5,7 @@ import type { CaptureOrigins } from './capture-origins.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
-import { inspectFunction, type InspectedFunction } from '../function-inspector.ts'
+import { inspector, type InspectedFunction } from '../function-inspector.ts'
 import { framePositions, locationOf } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
@@ -73,7 +73,7 @@ export class FunctionCapturer {
     const known = this.#cursor.atStart ? undefined : this.#origins.knownName(fn)
     if (known !== undefined) return this.#graph.packaged(known, fn)
     const text = textOf(fn)
-    const inspected = inspectFunction(fn)
+    const inspected = inspector().inspect(fn)
     const { bound, location } = inspected
     if (this.#cursor.atStart) this.#cursor.begin(locationOf(fn, location))
     if (bound !== undefined) {

@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { builtinReference, type Reference } from '../builtin-references.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
-import { locateFunction, scriptFile } from '../function-inspector.ts'
+import { inspector, isNodeScript, scriptFile } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { instanceName } from '../native-objects.ts'
 import { packageExport, type PackageReference } from '../packages/package-exports.ts'
@@ -66,7 +66,7 @@ export class CaptureOrigins {
       }
       const constructor = ownConstructor(p)
       if (constructor === undefined) continue
-      const url = locateFunction(constructor)?.url ?? ''
+      const url = inspector().locate(constructor)?.url ?? ''
       if (isNodeScript(url)) this.refuseInstance(value)
       const text = textOf(constructor)
       // A constructor function has no #private state. It is serialized by name, so it need not parse in strict mode.
@@ -168,10 +168,6 @@ export class CaptureOrigins {
 export function isDefaultPrototype(name: string, usual: string): boolean {
   if (usual === 'Boxed') return /^(Number|String|Boolean|BigInt)$/.test(name)
   return name === usual.slice(usual.lastIndexOf('.') + 1)
-}
-
-function isNodeScript(url: string): boolean {
-  return /^(node:|internal\/)/.test(url)
 }
 
 /**

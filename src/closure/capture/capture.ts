@@ -56,15 +56,11 @@ export interface CaptureOptions {
 }
 
 /**
+ * Captures a function or any other value, such as a broadcast.
  * Getters that depend on more than data are read once; no other user code runs.
  * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
  */
-export function capture(fn: Function, options: CaptureOptions = {}): CapturedClosure {
-  return captureValue(fn, options)
-}
-
-/** Like `capture`, for any value, such as a broadcast. */
-export function captureValue(value: unknown, options: CaptureOptions): CapturedClosure {
+export function capture(value: unknown, options: CaptureOptions = {}): CapturedClosure {
   const { trace, ...closure } = new Capturer(options).capture(value)
   const [links] = linkClosures([trace])
   return { ...closure, links }
@@ -149,7 +145,7 @@ class Capturer {
       exports: this.#exports.bind(this),
       read: this.#read.bind(this),
       packaged: this.#packaged.bind(this),
-      probe: value => captureValue(value, {}),
+      probe: value => capture(value),
     }
     this.#functions = new FunctionCapturer(graph, this.#cursor, this.#origins, this.#trace)
     this.#classes = options.classes

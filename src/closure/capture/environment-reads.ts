@@ -1,7 +1,7 @@
-import { parse } from 'acorn'
+import { getOrInsert } from '../../base/maps.ts'
 import type { EnvironmentRead, Node } from '../closure-graph.ts'
 import { mentionsIn, type Mention } from '../syntax/mentions.ts'
-import type { FunctionSource } from '../syntax/function-source.ts'
+import { functionProgram, type FunctionSource } from '../syntax/function-source.ts'
 import { isObject } from '../value-shape.ts'
 
 /** Placeholder for a computed name, as in `process.env[key]`. */
@@ -12,17 +12,8 @@ const mentions = new WeakMap<FunctionSource, Mention[]>()
 /** The environment variables that a function reads through one of its free variables. */
 export function variablesRead(source: FunctionSource, name: string, value: unknown): string[] {
   if (value !== process.env && !/\benv\b/.test(source.text)) return []
-  if (!mentions.has(source)) {
-    const text = source.form === 'method' ? `({${source.text}})` : `(${source.text})`
-    const options = {
-      ecmaVersion: 'latest',
-      sourceType: 'module',
-      checkPrivateFields: false,
-      ranges: true,
-    } as const
-    mentions.set(source, mentionsIn(parse(text, options)))
-  }
-  return mentions.get(source)!.flatMap(mention => (mention.name === name ? variableAt(value, mention) : []))
+  const all = getOrInsert(mentions, source, () => mentionsIn(functionProgram(source)))
+  return all.flatMap(mention => (mention.name === name ? variableAt(value, mention) : []))
 }
 
 /** The environment variable that a reference reads, given the value of its identifier. Runs no user getters. */

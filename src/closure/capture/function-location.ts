@@ -1,5 +1,5 @@
 import type { FunctionNode, SourceLocation } from '../closure-graph.ts'
-import { locateFunction, scriptFile, type InspectedLocation } from '../function-inspector.ts'
+import { inspector, scriptFile, type InspectedLocation } from '../function-inspector.ts'
 import { functionMap, readSourceMap } from '../source-maps.ts'
 import { originalColumn, type PositionMap } from '../stack-frames.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
@@ -13,7 +13,7 @@ const sourceMaps = new Map<string, PositionMap | undefined>()
  * stripping preserves positions, so lines in .ts files are exact. Compiled code follows its source map.
  */
 export function functionLocation(fn: Function): SourceLocation | undefined {
-  return locationOf(fn, locateFunction(fn))
+  return locationOf(fn, inspector().locate(fn))
 }
 
 /** Like `functionLocation`, for a function that has already been inspected. */

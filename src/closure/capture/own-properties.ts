@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { inspectFunction } from '../function-inspector.ts'
+import { inspector } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { isPlainData } from './plain-data.ts'
 import { isNativeText, isViewWithProperties, symbolValue, textOf } from '../value-shape.ts'
@@ -90,7 +90,7 @@ function usesOnlyData(accessor: Function | undefined): boolean {
   if (accessor === undefined) return true
   const text = textOf(accessor)
   if (isNativeText(text)) return false
-  const { scopes, location } = inspectFunction(accessor)
+  const { scopes, location } = inspector().inspect(accessor)
   if (/^node:|\/node_modules\//.test(location?.url ?? '')) return false
   try {
     const { uses, obstacle, dynamicImports } = functionSource(text).free

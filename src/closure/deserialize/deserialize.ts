@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/index.ts'
+import { getOrInsert, hasCode } from '../../base/index.ts'
 import { declaredPrototype } from '../../rows/index.ts'
 import { buildFunction, withCells, type Assign, type Cell } from './build-function.ts'
 import { resolveReference } from '../builtin-references.ts'
@@ -44,7 +44,7 @@ export interface DeserializeContext {
   step?: string
 }
 
-/** Rebuilds a value that `captureValue` captured. @throws BAD_MESSAGE */
+/** Rebuilds a value that `capture` captured. @throws BAD_MESSAGE */
 export function deserializeValue(bytes: Uint8Array, context: DeserializeContext = {}): unknown {
   const { root, nodes, links } = decodeClosure(bytes)
   try {
@@ -330,9 +330,7 @@ class Deserializer {
       assign(this.#built.get(value.id))
       return
     }
-    const waiting = this.#waiting.get(value.id) ?? []
-    waiting.push(assign)
-    this.#waiting.set(value.id, waiting)
+    getOrInsert(this.#waiting, value.id, () => []).push(assign)
   }
 
   #fillFunction(made: Function, node: FunctionNode): void {

@@ -1,4 +1,5 @@
 import { basename } from 'node:path'
+import { orUndefined } from '../../base/fallbacks.ts'
 import {
   tryCapture,
   type CaptureOptions,
@@ -7,7 +8,7 @@ import {
 } from '../capture/capture.ts'
 import { withAdvice } from '../capture/refusal.ts'
 import { closureLimits } from '../config.ts'
-import { inspectFunction, locateFunction, sharingScripts } from '../function-inspector.ts'
+import { inspector } from '../function-inspector.ts'
 import { assignedExports, recordImportedValue } from '../imported-values.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import {
@@ -81,7 +82,7 @@ export class CaptureGroup {
   #capture(value: unknown, options: CaptureOptions, copied?: TopLevelVariable): TracedClosure {
     const attempt = (limits: CaptureOptions = {}): TracedClosure | CaptureFailure => {
       let isRoot = copied?.isConstant === true && !this.reach.imported.has(copied)
-      return sharingScripts(() =>
+      return inspector().during(() =>
         tryCapture(value, { ...options, ...limits }, each => {
           const isCopied = isRoot && each === value
           isRoot = false
@@ -174,15 +175,11 @@ export function recordJobSources(closures: readonly TracedClosure[]): void {
 
 /** A wrapper from a package, such as `memoize(f)`, often closes over a user function. */
 function functionsIn(value: unknown): Function[] {
-  const [scope] = typeof value === 'function' ? inspectFunction(value).scopes : []
-  try {
-    return scope?.type.startsWith('Closure')
-      ? Object.values(scope.variables).filter(each => typeof each === 'function')
-      : []
-  } catch {
-    // A variable is uninitialized.
-    return []
-  }
+  const [scope] = typeof value === 'function' ? inspector().inspect(value).scopes : []
+  if (scope?.type.startsWith('Closure') !== true) return []
+  // Reading an uninitialized variable throws.
+  const values = orUndefined(() => Object.values(scope.variables)) ?? []
+  return values.filter(each => typeof each === 'function')
 }
 
 /** Whether a function lazily imports a user file that the program has not loaded, and that workers therefore lack. */
@@ -211,7 +208,7 @@ function advised(
   // Bundlers write JavaScript, and leave no reliable mark in it.
   if (entry !== undefined && /\.[cm]?js$/.test(entry.file))
     return withAdvice(error, `${ENTRY_ADVICE}. ${BUNDLE_ADVICE}`)
-  const url = root && locateFunction(root)?.url
+  const url = root && inspector().locate(root)?.url
   const isOfCell = chain.length > 1 && cellsSoFar().some(({ file }) => file === url)
   return entry !== undefined || isOfCell ? withAdvice(error, ENTRY_ADVICE) : error
 }

@@ -5,7 +5,7 @@ import type { TracedClosure } from '../capture/capture.ts'
 import { functionLocation } from '../capture/function-location.ts'
 import { isPlainData } from '../capture/plain-data.ts'
 import { refusal } from '../capture/refusal.ts'
-import { inspectFunction } from '../function-inspector.ts'
+import { inspector } from '../function-inspector.ts'
 import { moduleOfScript } from '../program/own-modules.ts'
 import { isObject, textOf } from '../value-shape.ts'
 import { everywhereKey } from '../worker-modules.ts'
@@ -78,7 +78,7 @@ export function everywhere<T>(make: () => T): T {
 }
 
 function originOfCall(make: Function): Pick<EverywhereCall, 'key' | 'place' | 'isOfCell'> {
-  const { scopes, location } = inspectFunction(make)
+  const { scopes, location } = inspector().inspect(make)
   const module = location && moduleOfScript(location)
   const at = functionLocation(make)
   // A call inside a function gets no key, because it is unknown whether workers repeat it.

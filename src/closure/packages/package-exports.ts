@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { relative } from 'node:path'
 import { types } from 'node:util'
-import { isLoaded } from '../function-inspector.ts'
+import { inspector } from '../function-inspector.ts'
 import {
   entryFile,
   entrySubpaths,
@@ -99,7 +99,7 @@ function search(value: object, file: string, name: string, root: string): Packag
   if (manifest === undefined) return undefined
   const entries = new Map(entriesOf(root, manifest, file))
   // Loaded modules first, because loading another runs its code.
-  const loaded = [...entries.keys()].filter(isLoaded)
+  const loaded = [...entries.keys()].filter(file => inspector().isLoaded(file))
   const others = [...entries.keys()].filter(entry => !loaded.includes(entry)).slice(0, LOADS_MAX)
   for (const entry of [...loaded, ...others]) {
     const path = indexOf(entry).get(value)

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
+import { orUndefined } from '../../base/fallbacks.ts'
 import type { OwnModule } from './own-modules.ts'
 
 /** Larger files may be data sets that only the program reads, so they are sent only if `runtimeEnv.files` says so. */
@@ -26,10 +27,6 @@ export function namedFiles(module: OwnModule): { files: string[]; warnings: stri
 
 /** Undefined unless the path is a file. */
 export function sizeOf(file: string): number | undefined {
-  try {
-    const stats = statSync(file)
-    return stats.isFile() ? stats.size : undefined
-  } catch {
-    return undefined
-  }
+  const stats = orUndefined(() => statSync(file))
+  return stats?.isFile() === true ? stats.size : undefined
 }

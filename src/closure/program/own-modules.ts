@@ -3,7 +3,8 @@ import { createRequire, isBuiltin, registerHooks } from 'node:module'
 import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { scriptFile, scriptSources, type InspectedLocation } from '../function-inspector.ts'
+import { getOrInsert } from '../../base/maps.ts'
+import { inspector, scriptFile, type InspectedLocation } from '../function-inspector.ts'
 import { libraryModule } from '../own-library.ts'
 import { packageModule, requiredModule, type PackageReference } from '../packages/package-exports.ts'
 import { realPath } from '../packages/package-files.ts'
@@ -164,12 +165,12 @@ export function ownModules(): OwnModule[] {
 }
 
 function add(url: string, format: ModuleFormat, read: () => string): OwnModule {
-  return modules.get(url) ?? modules.set(url, new OwnModule(url, format, read)).get(url)!
+  return getOrInsert(modules, url, () => new OwnModule(url, format, read))
 }
 
 function readScripts(): void {
   if (byScript.size === 0) markMain()
-  const scripts = scriptSources(({ scriptId, url, isModule }) => {
+  const scripts = inspector().sources(({ scriptId, url, isModule }) => {
     if (byScript.has(scriptId)) return false
     byScript.set(scriptId, modules.get(url))
     // Functions deserialized by local tasks also carry the URL of their module.

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { inspectCallers, inspectFunction, type ClosureScope } from '../function-inspector.ts'
+import { inspector, type ClosureScope } from '../function-inspector.ts'
 import {
   memberIndex,
   requiredModule,
@@ -50,7 +50,7 @@ export function indexScopesOf(functions: Iterable<Function>): void {
     if (target !== undefined) record({ ...target, members: [] }, () => namespace)
   }
   for (const fn of functions) {
-    const { scopes, location } = inspectFunction(fn)
+    const { scopes, location } = inspector().inspect(fn)
     const module = location && moduleOfScript(location)
     if (module === undefined || indexed.has(module)) continue
     indexed.add(module)
@@ -67,7 +67,7 @@ export function indexCallerScopes(): void {
     const target = targetOf(url)
     if (target !== undefined) record({ ...target, members: [] }, () => exports)
   }
-  for (const caller of inspectCallers(isOwnScript))
+  for (const caller of inspector().callers(isOwnScript))
     indexScopes(moduleOfScript(caller)!, caller.scopes, undefined)
 }
 
@@ -90,7 +90,7 @@ function indexScopes(
     const origin = originOf(module, { name, members: [] })
     if (origin === undefined) continue
     if (origin.kind !== 'variable' || origin.variable.isConstant) record(origin, () => value.is)
-    else if (witness) record(origin, () => valueIn(module, inspectFunction(witness).scopes, name)?.is)
+    else if (witness) record(origin, () => valueIn(module, inspector().inspect(witness).scopes, name)?.is)
   }
 }
 
@@ -128,7 +128,7 @@ function recordVariable(variable: TopLevelVariable, read: () => unknown): void {
 }
 
 function indexNewModule(fn: Function): void {
-  const { scopes, location } = inspectFunction(fn)
+  const { scopes, location } = inspector().inspect(fn)
   const module = location && moduleOfScript(location)
   if (module === undefined || witnesses.has(module)) return
   witnesses.set(module, fn)

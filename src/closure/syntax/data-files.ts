@@ -1,4 +1,5 @@
 import type { AnyNode } from 'acorn'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { memberName } from './simple-syntax.ts'
 
 /**
@@ -9,7 +10,9 @@ export function dataFileIn(node: AnyNode): string | undefined {
   if (node.type === 'NewExpression') {
     const [name, base] = node.arguments
     const path = name && base && isMeta(base, 'url') ? stringOf(name) : undefined
-    return path === undefined ? undefined : decodeURI(path.replaceAll(/%(?![\da-f]{2})/gi, '%25'))
+    if (path === undefined) return undefined
+    // Escapes that are not UTF-8, as in `100%de.txt`, name no file.
+    return orUndefined(() => decodeURI(path.replaceAll(/%(?![\da-f]{2})/gi, '%25')))
   }
   if (node.type === 'CallExpression') {
     const [folder, ...rest] = node.arguments

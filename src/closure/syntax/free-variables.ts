@@ -1,4 +1,5 @@
 import type { AnyNode, Class, Expression, Identifier, Program } from 'acorn'
+import { getOrInsert } from '../../base/maps.ts'
 import { mutationsBy, type Mutation } from './mutations.ts'
 import { scopesOf, type Reference } from './scopes.ts'
 import { childrenOf, memberName } from './simple-syntax.ts'
@@ -208,7 +209,7 @@ class Walker {
       if (!context.ownThis) this.#obstacle('arguments')
       return undefined
     }
-    const use = this.result.uses.get(name) ?? {
+    return getOrInsert(this.result.uses, name, () => ({
       members: new Set(),
       paths: [],
       whole: false,
@@ -218,9 +219,7 @@ class Walker {
       onlyCalled: true,
       mentions: [],
       mutations: [],
-    }
-    this.result.uses.set(name, use)
-    return use
+    }))
   }
 
   #obstacle(obstacle: Obstacle): void {

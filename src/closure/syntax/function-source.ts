@@ -1,4 +1,5 @@
 import {
+  parse,
   parseExpressionAt,
   tokenizer,
   tokTypes,
@@ -9,9 +10,11 @@ import {
   type Expression,
   type FunctionExpression,
   type Options,
+  type Program,
   type Property,
 } from 'acorn'
 import { succeeds } from '../../base/fallbacks.ts'
+import { setBounded } from '../../base/maps.ts'
 import { closureLimits } from '../config.ts'
 import { freeVariables, type FreeVariables } from './free-variables.ts'
 
@@ -59,8 +62,7 @@ export function functionSource(text: string): FunctionSource {
   const known = parsed.get(text)
   if (known !== undefined) return known
   const source = analyse(text)
-  if (parsed.size >= closureLimits.parsedTextsMax) parsed.delete(parsed.keys().next().value ?? '')
-  parsed.set(text, source)
+  setBounded(parsed, text, source, closureLimits.parsedTextsMax)
   return source
 }
 
@@ -72,6 +74,11 @@ export function functionNode(text: string): ArrowFunctionExpression | FunctionEx
     return expression
   const method = parseMethod(text)
   return method.value.type === 'FunctionExpression' ? method.value : undefined
+}
+
+/** A program that consists of the function alone, for analyses of whole programs. */
+export function functionProgram({ text, form }: FunctionSource): Program {
+  return parse(form === 'method' ? `({${text}})` : `(${text})`, options)
 }
 
 function analyse(text: string): FunctionSource {

@@ -1,7 +1,7 @@
-import { parse, type AnyNode, type Program, type VariableDeclaration } from 'acorn'
+import type { AnyNode, Program, VariableDeclaration } from 'acorn'
 import { dataFileIn } from './data-files.ts'
 import { keyOf, mentionsIn, type Mention, type Range } from './mentions.ts'
-import { childrenOf, memberName } from './simple-syntax.ts'
+import { childrenOf, memberName, parseProgram } from './simple-syntax.ts'
 import { declareExports, EXPORT_PREFIX, isTscOutput } from './tsc-exports.ts'
 
 /**
@@ -263,25 +263,15 @@ export class ModuleSyntax {
 }
 
 function topLevelOf(text: string): Program {
-  for (const sourceType of ['module', 'script'] as const) {
-    try {
-      const program = parse(text, {
-        ecmaVersion: 'latest',
-        sourceType,
-        allowReturnOutsideFunction: true,
-        ranges: true,
-      })
-      // tsx wraps CommonJS in a function that it calls.
-      const last = text.startsWith('__filename=') ? program.body.at(-1) : undefined
-      const call = last?.type === 'ExpressionStatement' ? last.expression : undefined
-      const fn = call?.type === 'CallExpression' ? call.callee : undefined
-      if (fn?.type !== 'ArrowFunctionExpression' || fn.body.type !== 'BlockStatement') return program
-      return { ...program, body: fn.body.body, end: fn.body.end - 1 }
-    } catch {
-      // It may be valid only in sloppy mode.
-    }
-  }
-  return { type: 'Program', sourceType: 'module', body: [], start: 0, end: text.length }
+  const program = parseProgram(text)
+  if (program === undefined)
+    return { type: 'Program', sourceType: 'module', body: [], start: 0, end: text.length }
+  // tsx wraps CommonJS in a function that it calls.
+  const last = text.startsWith('__filename=') ? program.body.at(-1) : undefined
+  const call = last?.type === 'ExpressionStatement' ? last.expression : undefined
+  const fn = call?.type === 'CallExpression' ? call.callee : undefined
+  if (fn?.type !== 'ArrowFunctionExpression' || fn.body.type !== 'BlockStatement') return program
+  return { ...program, body: fn.body.body, end: fn.body.end - 1 }
 }
 
 function nameOf(node: AnyNode): string {

@@ -1,7 +1,8 @@
-import { parse, type AnyNode, type CallExpression, type Identifier, type Literal, type Program } from 'acorn'
+import type { AnyNode, CallExpression, Identifier, Literal, Program } from 'acorn'
+import { setBounded } from '../../base/maps.ts'
 import { scopesOf, type Scopes, type Variable } from './scopes.ts'
-import { childrenOf } from './simple-syntax.ts'
-import { inspectScript, type InspectedLocation } from '../function-inspector.ts'
+import { childrenOf, parseProgram } from './simple-syntax.ts'
+import { inspector, type InspectedLocation } from '../function-inspector.ts'
 
 /** Where a free variable of a function is declared. */
 export interface Declaration {
@@ -46,15 +47,14 @@ export class ScriptSyntax {
   /** Undefined if the script was collected or cannot be parsed. */
   static of(scriptId: string): ScriptSyntax | undefined {
     if (parsed.has(scriptId)) return parsed.get(scriptId)
-    const script = inspectScript(scriptId)
-    const program = script && (programOf(script.source, 'module') ?? programOf(script.source, 'script'))
+    const script = inspector().script(scriptId)
+    const program = script && parseProgram(script.source)
     let syntax: ScriptSyntax | undefined
     if (script !== undefined && program !== undefined) {
       const starts = Array.from(script.source.matchAll(LINE_END), end => end.index + end[0].length)
       syntax = new ScriptSyntax(program, [-script.startColumn, ...starts], script.startLine)
     }
-    if (parsed.size >= SCRIPTS_MAX) parsed.delete(parsed.keys().next().value ?? '')
-    parsed.set(scriptId, syntax)
+    setBounded(parsed, scriptId, syntax, SCRIPTS_MAX)
     return syntax
   }
 
@@ -117,19 +117,6 @@ export class ScriptSyntax {
       .acquireAll(node)
       ?.findLast(({ set }) => set.has(name))
       ?.set.get(name)
-  }
-}
-
-function programOf(source: string, sourceType: 'module' | 'script'): Program | undefined {
-  try {
-    return parse(source, {
-      ecmaVersion: 'latest',
-      sourceType,
-      allowReturnOutsideFunction: true,
-      ranges: true,
-    })
-  } catch {
-    return undefined
   }
 }
 

@@ -1,4 +1,5 @@
-import type { AnyNode, Function as FunctionLike } from 'acorn'
+import { parse, type AnyNode, type Function as FunctionLike, type Program } from 'acorn'
+import { orUndefined } from '../../base/fallbacks.ts'
 
 /** The returned expression, if it is the function's whole body. */
 export function resultOf({ body }: FunctionLike): AnyNode | undefined {
@@ -46,4 +47,12 @@ export function childrenOf(node: AnyNode): AnyNode[] {
 
 function isNode(value: unknown): value is AnyNode {
   return typeof value === 'object' && value !== null && 'type' in value && typeof value.type === 'string'
+}
+
+/** Parses a file as a module, or else as a script, since it may be valid only in sloppy mode. Undefined if both fail. */
+export function parseProgram(text: string): Program | undefined {
+  const options = { ecmaVersion: 'latest', allowReturnOutsideFunction: true, ranges: true } as const
+  const parseAs = (sourceType: 'module' | 'script'): Program | undefined =>
+    orUndefined(() => parse(text, { ...options, sourceType }))
+  return parseAs('module') ?? parseAs('script')
 }

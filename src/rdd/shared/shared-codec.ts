@@ -2,7 +2,7 @@ import v8 from 'node:v8'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
-  captureValue,
+  capture,
   encodeClosure,
   isPlainData,
   packagesInBytes,
@@ -60,7 +60,7 @@ function plainBytes(value: unknown): Uint8Array | undefined {
 }
 
 function graphOf(value: unknown, options: ValueOptions): CapturedClosure {
-  const captured = captureValue(value, { ...options, maxNodes: Infinity })
+  const captured = capture(value, { ...options, maxNodes: Infinity })
   if (captured.shared.length > 0) {
     throw refused(options, 'it refers to another broadcast or accumulator; capture both in the function')
   }

@@ -1,7 +1,7 @@
 import { Session } from 'node:inspector'
 import vm from 'node:vm'
 import { afterEach, expect, test, vi } from 'vitest'
-import { locateFunction, scriptSources, sharingScripts } from '../../../src/closure/function-inspector.ts'
+import { inspector } from '../../../src/closure/function-inspector.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -18,11 +18,11 @@ function watchDebugger(): () => string[] {
 
 test('a capture enables the debugger once, sees newly loaded scripts, and ignores debugger statements', () => {
   const calls = watchDebugger()
-  sharingScripts(() => {
-    expect(locateFunction(loaded('first.js'))?.url).toBe('first.js')
+  inspector().during(() => {
+    expect(inspector().locate(loaded('first.js'))?.url).toBe('first.js')
     const late = loaded('late.js', 'debugger')
     late()
-    expect(scriptSources(({ url }) => url === 'late.js')).toMatchObject([{ source: String(late) }])
+    expect(inspector().sources(({ url }) => url === 'late.js')).toMatchObject([{ source: String(late) }])
   })
   expect(calls()).toEqual(['Debugger.enable', 'Debugger.disable'])
 })
@@ -31,10 +31,10 @@ test('the debugger is disabled early in a large capture, and also when a capture
   const calls = watchDebugger()
   const fn = loaded('large.js')
   expect(() =>
-    sharingScripts(() => {
-      for (let i = 0; i < 20; i++) locateFunction(fn)
+    inspector().during(() => {
+      for (let i = 0; i < 20; i++) inspector().locate(fn)
       expect(calls()).toEqual(['Debugger.enable', 'Debugger.disable'])
-      locateFunction(loaded('other.js'))
+      inspector().locate(loaded('other.js'))
       throw new Error('refused')
     }),
   ).toThrow('refused')
