@@ -10,3 +10,8 @@ export function printable(text: string): string {
     return ESCAPES[control] ?? (control < ' ' ? `\\x${hex}` : `\\u00${hex}`)
   })
 }
+
+/** The first `charsMax` characters of a longer text, and an ellipsis. A surrogate pair is kept or dropped whole. */
+export function truncate(text: string, charsMax: number): string {
+  return text.length <= charsMax ? text : `${text.slice(0, charsMax).replace(/[\ud800-\udbff]$/, '')}…`
+}

@@ -46,7 +46,7 @@ export function directCaller(called: Function): string | undefined {
   return place.file.startsWith(OWN_SOURCES) ? undefined : shortly(place)
 }
 
-function shortly({ file, line }: Place): string {
+function shortly({ file, line }: SourceLine): string {
   return `${basename(file.replaceAll('/', sep))}:${line}`
 }
 
@@ -121,20 +121,20 @@ function frames({ stack = '' }: { stack?: string }): string[] {
   return stack.split('\n').filter(line => /^\s+at /.test(line))
 }
 
-interface Place {
+interface SourceLine {
   file: string
   line: string
 }
 
 /** Where a frame is, unless that is in Shoal or Node. */
-function usersPlace(frame: string): Place | undefined {
+function usersPlace(frame: string): SourceLine | undefined {
   const place = placeOf(frame)
   return place === undefined || place.file.startsWith(OWN_SOURCES) || place.file.startsWith('node:')
     ? undefined
     : place
 }
 
-function placeOf(frame: string): Place | undefined {
+function placeOf(frame: string): SourceLine | undefined {
   const match = /(?:\(|at (?:async )?)([^()]+?):(\d+):\d+\)?$/.exec(frame)
   if (match === null) return undefined
   const [, place = '', line = ''] = match

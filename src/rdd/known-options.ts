@@ -1,4 +1,5 @@
 import { nameDistance } from '../base/name-distance.ts'
+import { getOrInsert } from '../base/maps.ts'
 import { directCaller } from './call-site.ts'
 
 /** Warns of options that a public function does not have. It never throws: released programs may pass such options. */
@@ -84,12 +85,17 @@ export function checkOptions(
   if (at !== undefined) warnOnce(name, at, mistakesIn(options, [0, names]), warn)
 }
 
+/** Whether a value has nothing but valid options, like `batch.txn` without its spread. */
+function holdsOptions(value: unknown, names: object): boolean {
+  const keys = isOptions(value) ? Object.keys(value) : []
+  return keys.length > 0 && keys.every(key => Object.hasOwn(names, key))
+}
+
 /** The warnings that each listener has had, so that a call in a loop warns once. */
 const warned = new WeakMap<Warn, Set<string>>()
 
 function warnOnce(name: string, at: string, mistakes: readonly string[], warn: Warn): void {
-  const before = warned.get(warn) ?? new Set()
-  warned.set(warn, before)
+  const before = getOrInsert(warned, warn, () => new Set())
   for (const mistake of mistakes) {
     const text = `${name}()${at === '' ? '' : ` at ${at}`}: ${mistake}`
     if (!before.has(text)) warn(text)
@@ -118,7 +124,9 @@ function mistakesIn(options: unknown, [, names, withStartValue]: OptionsRule): s
 function unknownIn(options: object, names: object, prefix: string): string[] {
   return Object.entries(options).flatMap(([name, value]: [string, unknown]) => {
     if (!Object.hasOwn(names, name)) {
-      const advice = suggestion(name, Object.keys(names), prefix)
+      const advice = holdsOptions(value, names)
+        ? `Spread its fields into the options, as in { ...${name} }.`
+        : suggestion(name, Object.keys(names), prefix)
       return [`the unknown option "${prefix}${name}" is ignored. ${advice}`]
     }
     const inner: unknown = Reflect.get(names, name)

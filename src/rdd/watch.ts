@@ -14,6 +14,7 @@ export { groupJobs, isQueryId, planOf, statusOf, tasksDone, type JobEntry } from
 export * from './messages/cache-messages.ts'
 export * from './events/job-event.ts'
 export * from './messages/job-event-messages.ts'
-export * from './events/job-view.ts'
+export type * from './events/job-view.ts'
+export * from './events/job-viewer.ts'
 export * from './messages/operator-messages.ts'
 export { isOrdinary } from './events/task-outcome.ts'

@@ -22,7 +22,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       dht: 'client index worker',
       gossip: 'index',
       net: 'client config index invitations security/identity security/invitation security/secret-file',
-      rdd: 'client events/job-entries events/job-view index io/remote/transfers plan/remote-access watch worker',
+      rdd: 'client events/job-entries events/job-viewer index io/remote/transfers plan/remote-access watch worker',
     },
     { closure: 'analysis/* index' },
     { rows: '*' },
@@ -139,7 +139,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       lineage: '*',
       messages: '*',
-      events: 'job-entries job-event job-tracer.machine job-view stage-label task-outcome',
+      events: 'job-entries job-event job-tracer.machine job-view job-viewer stage-label task-outcome',
     },
     {
       engine:

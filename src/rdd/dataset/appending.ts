@@ -2,6 +2,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { peekStream } from '../../base/content/peek-stream.ts'
 import { cannotAppend } from '../../base/output-layout.ts'
 import { decompressStream } from '../../base/content/decompress-stream.ts'
+import { escapeGlob } from '../../base/glob.ts'
 import { HEADER_BYTES, MAGIC } from '../../rows/codec/batch-format.ts'
 import { sizeOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
@@ -18,10 +19,7 @@ export async function checkPlainAppend(
 ): Promise<void> {
   const names = (await files.namesIn?.(path, PARTS_CHECKED_MAX, options)) ?? []
   for (const name of names.filter(each => each.startsWith('part-'))) {
-    const [file] = await files.resolveFiles(
-      [`${path.replace(/\/$/, '')}/${name}`.replaceAll(/[\\*?[\]{}]/g, '\\$&')],
-      options,
-    )
+    const [file] = await files.resolveFiles([escapeGlob(`${path.replace(/\/$/, '')}/${name}`)], options)
     if (file === undefined) continue
     const bytes = decompressStream(file.path, files.readStored(file, 0, sizeOf(file.blocks), options))
     const { head, close } = await peekStream(bytes, HEADER_BYTES)

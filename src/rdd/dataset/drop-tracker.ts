@@ -1,11 +1,13 @@
 import { hasCode } from '../../base/errors.ts'
+import { truncate } from '../../base/printable.ts'
+import { getOrInsert, setBounded } from '../../base/maps.ts'
 import type { JobLabels, JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
   isTolerant,
   reusablePartitions,
   scanPlan,
-  sourcePieces,
+  sourceRanges,
   type FileSourceNode,
 } from '../plan/inputs/tolerant-sources.ts'
 import { decodeUpdates } from '../shared/accumulator.ts'
@@ -60,8 +62,7 @@ export class DropTracker {
 
   /** For an action whose later jobs may read more: it gets its warning when this is disposed. */
   warnAtEnd(labels: JobLabels): Disposable {
-    const action: Action = this.#actions.get(labels) ?? { sources: new Map() }
-    this.#actions.set(labels, action)
+    const action = getOrInsert(this.#actions, labels, () => ({ sources: new Map() }))
     action.isOpen = true
     return {
       [Symbol.dispose]: () => {
@@ -85,8 +86,7 @@ export class DropTracker {
 
   async *#watched(plan: Plan, options: RunOptions, labels: JobLabels): AsyncGenerator<PartialResult, void> {
     const sources = this.#sourcesOf(plan)
-    const action: Action = this.#actions.get(labels) ?? { sources: new Map() }
-    this.#actions.set(labels, action)
+    const action = getOrInsert(this.#actions, labels, () => ({ sources: new Map() }))
     for (const source of sources) action.sources.set(source.node.fingerprint, source)
     try {
       if (sources.length === 0) yield* this.#runner.run(plan, options)
@@ -134,13 +134,13 @@ export class DropTracker {
       const reusable = reusablePartitions(plan).get(plan.nodes.indexOf(source.node))
       const unreported = unread.filter(partition => reusable?.has(partition))
       await this.#scan(plan, source, unreported, options)
-      await this.#soleNumbers(plan, source, options)
+      await this.#countLinesAbove(plan, source, options)
     }
   }
 
   async #excess(plan: Plan, source: Source, options: RunOptions): Promise<Error> {
     // The action fails for the excess, even if some examples then lack their lines and are not shown.
-    await this.#soleNumbers(plan, source, options).catch(() => {})
+    await this.#countLinesAbove(plan, source, options).catch(() => {})
     const { node, ledger } = source
     return tooManyErrors(
       { name: nameOf(node), path: node.path, maxErrors: node.tolerance?.maxErrors ?? 0 },
@@ -149,7 +149,7 @@ export class DropTracker {
   }
 
   /** Counts the lines above the examples. That may find earlier examples, which have other lines above them. */
-  async #soleNumbers(plan: Plan, source: Source, options: RunOptions): Promise<void> {
+  async #countLinesAbove(plan: Plan, source: Source, options: RunOptions): Promise<void> {
     const scanned = new Set<number>()
     for (;;) {
       const unread = source.ledger.unreadAboveExamples().filter(partition => !scanned.has(partition))
@@ -179,11 +179,8 @@ export class DropTracker {
 
   #sourcesOf({ nodes }: Plan): Source[] {
     return nodes.filter(isTolerant).map(node => {
-      const ledger = this.#ledgers.get(node.fingerprint) ?? new DropLedger(sourcePieces(node))
-      this.#ledgers.delete(node.fingerprint)
-      this.#ledgers.set(node.fingerprint, ledger)
-      const [oldest] = this.#ledgers.keys()
-      if (this.#ledgers.size > LEDGERS_MAX && oldest !== undefined) this.#ledgers.delete(oldest)
+      const ledger = this.#ledgers.get(node.fingerprint) ?? new DropLedger(sourceRanges(node))
+      setBounded(this.#ledgers, node.fingerprint, ledger, LEDGERS_MAX)
       return { node, ledger }
     })
   }
@@ -194,7 +191,7 @@ function isExceeded({ node, ledger }: Source): boolean {
 }
 
 function nameOf({ label, path }: FileSourceNode): string {
-  return `${label}(${path.length > 200 ? `${path.slice(0, 200)}…` : path})`
+  return `${label}(${truncate(path, 200)})`
 }
 
 function reportsIn(updates: Uint8Array | undefined): unknown {

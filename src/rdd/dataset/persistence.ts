@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { escapeGlob } from '../../base/glob.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { origin } from '../lineage/builders.ts'
 import { redirectToCheckpoint } from '../lineage/freeze.ts'
@@ -57,7 +58,7 @@ export async function checkpoint(
   const lineage: Lineage = {
     op: 'files',
     ...origin('checkpoint'),
-    paths: [directory.replaceAll(/[\\*?[\]{}]/g, '\\$&')],
+    paths: [escapeGlob(directory)],
     layout: { by: 'file' },
     read: builtin('readObjects'),
     ...(partitioner !== undefined && { partitioner }),

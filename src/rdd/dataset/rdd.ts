@@ -1148,7 +1148,7 @@ export class RDD<T> implements AsyncIterable<T> {
    */
   takeOrdered(num: number, key?: (element: T) => unknown, options?: ActionOptions): Promise<T[]>
   async takeOrdered(num: number, key?: (element: T) => unknown, options?: ActionOptions): Promise<T[]> {
-    return actions.takeOrdered(this.#dataset, num, key, options)
+    return actions.best(this.#dataset, 'takeOrdered', num, key, options)
   }
 
   /**
@@ -1167,7 +1167,7 @@ export class RDD<T> implements AsyncIterable<T> {
    */
   top(num: number, key?: (element: T) => unknown, options?: ActionOptions): Promise<T[]>
   async top(num: number, key?: (element: T) => unknown, options?: ActionOptions): Promise<T[]> {
-    return actions.top(this.#dataset, num, key, options)
+    return actions.best(this.#dataset, 'top', num, key, options)
   }
 
   /**
@@ -1424,7 +1424,7 @@ export class RDD<T> implements AsyncIterable<T> {
     confidence = 0.95,
     options?: ActionOptions,
   ): Promise<Map<T, BoundedNumber>> {
-    return approximately.countByValueApprox(this.#dataset, timeoutMs, confidence, options)
+    return approximately.occurrences(this.#dataset, 'countByValueApprox', timeoutMs, confidence, options)
   }
 
   /**
@@ -1440,7 +1440,7 @@ export class RDD<T> implements AsyncIterable<T> {
     confidence = 0.95,
     options?: ActionOptions,
   ): Promise<Map<K, BoundedNumber>> {
-    return approximately.countByKeyApprox(this.#dataset, timeoutMs, confidence, options)
+    return approximately.occurrences(this.#dataset, 'countByKeyApprox', timeoutMs, confidence, options)
   }
 
   /**

@@ -30,7 +30,6 @@ type Grouped = readonly [unknown, readonly (readonly unknown[])[]]
 const RECORD_BUILTINS: Record<string, BuiltinFactory> = {
   identity: () => (value: unknown) => value,
   first: () => (left: unknown) => left,
-  second: () => (_left: unknown, right: unknown) => right,
   compose: (inner: Unary, outer: Unary) => (value: unknown) => outer(inner(value)),
   /** A promise passes through unchanged, so that the filter can reject it. */
   not: (fn: Unary) => (value: unknown) => {

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
+import { truncate } from '../../base/printable.ts'
 import type { Block } from '../task/blocks/block.ts'
 import { failedLine, type LineLocation } from '../task/blocks/line-location.ts'
 import type { Plan } from '../plan/plan.ts'
@@ -93,11 +94,11 @@ export class TaskContext implements PipelineContext {
   dropsOf(
     { fingerprint, tolerance }: FileSourceNode,
     partition: number,
-  ): ((piece: number, path: string) => RangeDrops) | undefined {
+  ): ((rangeIndex: number, path: string) => RangeDrops) | undefined {
     if (tolerance === undefined) return undefined
     const report = emptyReport(fingerprint, partition)
     this.#environment.drops.push(report)
-    return (piece, path) => new RangeDrops(report, tolerance, piece, path)
+    return (rangeIndex, path) => new RangeDrops(report, tolerance, rangeIndex, path)
   }
 
   countGroup(values: number, key: unknown): void {
@@ -139,5 +140,5 @@ const KEY_CHARS_MAX = 80
 
 function shownKey(key: unknown): string {
   const text = typeof key === 'string' ? key : inspect(key, { depth: 1, breakLength: Infinity })
-  return text.length <= KEY_CHARS_MAX ? text : `${text.slice(0, KEY_CHARS_MAX)}…`
+  return truncate(text, KEY_CHARS_MAX)
 }

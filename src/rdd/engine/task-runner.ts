@@ -11,7 +11,7 @@ import { StageFunctions, type JobCode, CodeCache } from './stage-functions.ts'
 import { failedOutcome } from './task-error.ts'
 import { TaskContext } from './task-context.ts'
 import { TaskRun } from './task-run.ts'
-import { SharedVariables } from './shared-variables.ts'
+import { WorkerVariables } from './worker-variables.ts'
 import type { FragmentSource } from './branch-runner.ts'
 
 export interface TaskRunnerOptions {
@@ -21,7 +21,7 @@ export interface TaskRunnerOptions {
   fragmentSource?: FragmentSource | undefined
 }
 
-type Job = Omit<JobCode, 'plan'> & { shared: SharedVariables; setups: JobSetups | undefined }
+type Job = Omit<JobCode, 'plan'> & { shared: WorkerVariables; setups: JobSetups | undefined }
 
 /** Numbers the runners of a thread, so that no two generate identical source for a loop. */
 let runners = 0
@@ -72,6 +72,7 @@ export class TaskRunner {
     shared.begin(ports)
     for (const warning of modules?.warnings ?? []) shared.warnings.add(warning, warning)
     using _running = job.setups?.beginTask()
+    // Clients of 0.2.0 and their stored jobs have plans of version 1.
     writeForOlderReaders(plan.version === 1)
     const context = new TaskContext(plan, input, {
       ports: remote ?? ports,
@@ -115,7 +116,7 @@ export class TaskRunner {
     useClasses(plan.classes ?? [])
     let job = this.#jobs.get(jobKey)
     if (job === undefined) {
-      const shared = new SharedVariables(plan)
+      const shared = new WorkerVariables(plan)
       const setups = this.#setups.ofJob(plan, shared, this.#deserialize)
       job = {
         code: new CodeCache(ENGINE.pipelinesMax),

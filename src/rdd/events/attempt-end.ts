@@ -1,4 +1,5 @@
 import type { WireError } from '../../base/errors.ts'
+import { truncate } from '../../base/printable.ts'
 import { JOB_EVENTS } from '../config.ts'
 import type { TaskMetrics } from '../plan/task.ts'
 import type { EndedOutcome } from '../scheduler/scheduler-types.ts'
@@ -64,14 +65,10 @@ function errorFields({
 }: WireError): Omit<EndFields, 'outcome'> {
   return {
     code,
-    message: truncate(message),
+    message: truncate(message, JOB_EVENTS.messageMax),
     ...(typeof stack === 'string' && { stack: truncate(stack, JOB_EVENTS.stackMax) }),
     ...(typeof path === 'string' && { at: { path, ...(typeof line === 'string' && { line }) } }),
   }
-}
-
-export function truncate(text: string, charsMax: number = JOB_EVENTS.messageMax): string {
-  return text.length <= charsMax ? text : `${text.slice(0, charsMax)}…`
 }
 
 function toTenth(ms: number): number {

@@ -1,5 +1,6 @@
 import type { QueryPlan } from '../plan/query-trace.ts'
 import { invariant, type WireError } from '../../base/errors.ts'
+import { truncate } from '../../base/printable.ts'
 import { JOB_EVENTS } from '../config.ts'
 import {
   JOB_EVENT_VERSION,
@@ -9,7 +10,7 @@ import {
   type FormerLeader,
 } from './job-event.ts'
 import { isOrdinary } from './task-outcome.ts'
-import { attemptEnd, truncate } from './attempt-end.ts'
+import { attemptEnd } from './attempt-end.ts'
 import { EarlyReports } from './early-reports.ts'
 import { OutputBudget } from './output-budget.ts'
 import type { PrintedBatch } from '../output/task-output.ts'
@@ -486,7 +487,8 @@ export class JobTracer {
     const job = this.#jobs.get(jobId)
     if (job === undefined || job.ended) return
     for (const stage of job.stages) if (stage.state === 'running') this.#endStage(job, stage, 'stopped')
-    this.#end(job, code === 'JOB_CANCELLED' ? 'cancelled' : 'failed', { code, message: truncate(message) })
+    const error = { code, message: truncate(message, JOB_EVENTS.messageMax) }
+    this.#end(job, code === 'JOB_CANCELLED' ? 'cancelled' : 'failed', error)
   }
 
   #onForgotten(jobId: string): void {

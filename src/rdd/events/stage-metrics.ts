@@ -1,6 +1,6 @@
 import { JOB_EVENTS } from '../config.ts'
 import type { Skew, StageTotals, TaskFigures } from './job-event.ts'
-import { addToSums, noSums } from './job-view.ts'
+import { addToSums, noSums } from './job-viewer.ts'
 
 interface Finished {
   partition: number

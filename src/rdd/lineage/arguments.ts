@@ -4,10 +4,14 @@ import { notAwaited } from '../../rows/values/awaited.ts'
 
 /** Argument checks for operators and actions. */
 
+/** @param name What the number means, for the error message. */
+export function checkWholeNumber(operator: string, name: string, count: number, least: number): void {
+  if (!Number.isSafeInteger(count) || count < least)
+    throw invalid(`${operator}(): ${name} must be a whole number from ${least} on, not ${count}`)
+}
+
 export function partitionCount(operator: string, count: number): number {
-  if (!Number.isSafeInteger(count) || count < 1) {
-    throw invalid(`${operator}(): the number of partitions must be a whole number from 1 on, not ${count}`)
-  }
+  checkWholeNumber(operator, 'the number of partitions', count, 1)
   return count
 }
 

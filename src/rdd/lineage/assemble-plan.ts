@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/maps.ts'
 import {
   distinctDependencies,
   mergeModules,
@@ -142,10 +143,8 @@ class PlanClosures {
   }
 
   #key(group: symbol, key: number): number {
-    const keys = this.#keys.get(group) ?? new Map<number, number>()
-    const number = keys.get(key) ?? this.#keyCount++
-    this.#keys.set(group, keys.set(key, number))
-    return number
+    const keys = getOrInsert(this.#keys, group, () => new Map())
+    return getOrInsert(keys, key, () => this.#keyCount++)
   }
 }
 

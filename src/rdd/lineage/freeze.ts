@@ -1,23 +1,11 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { hasCode, toWire } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
-import { folderColumns } from '../io/formats/folder-columns.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
-import { partsOf, undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
+import { partsOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
-import { groupSmallParts } from '../plan/inputs/group-small-parts.ts'
-import { joinedSplits } from '../plan/inputs/text-splits.ts'
-import type {
-  Action,
-  CombineSpec,
-  FunctionRef,
-  PartitionerSpec,
-  Plan,
-  Step,
-  TextSplit,
-} from '../plan/plan.ts'
+import type { Action, CombineSpec, FunctionRef, PartitionerSpec, Plan, Step } from '../plan/plan.ts'
 import { beginQuery } from '../plan/query-trace.ts'
-import { shownPath } from '../plan/remote-access.ts'
 import { invalid } from './arguments.ts'
 import { assemblePlan } from './assemble-plan.ts'
 import { frozenNode, type Draft, type FrozenNode, type Snapshot } from './frozen-node.ts'
@@ -39,6 +27,7 @@ import { PlanFunctions } from './plan-functions.ts'
 import { sampleBounds } from './range-bounds.ts'
 import { partials } from './requester.ts'
 import { dropUntried } from './snapshots.ts'
+import { pathFields, resolvedFiles, resolvedSplits } from './source-files.ts'
 
 /** What freezing needs of the context that a lineage belongs to. */
 export interface FreezeEnvironment extends CaptureEnvironment {
@@ -160,18 +149,6 @@ class Freezer {
     return this.#nodes.get(lineage)!
   }
 
-  /** A column that the source's own paths name is no surprise. */
-  #warnOfFolderColumns(source: Lineage & { paths: readonly string[] }, files: { path?: string }[]): void {
-    if (source.omitsFolderColumns !== true) return
-    const all = new Set(files.flatMap(({ path = '' }) => Object.keys(folderColumns(path))))
-    const omitted = [...all].filter(name => !source.paths.some(path => path.includes(`${name}=`)))
-    if (omitted.length === 0) return
-    this.#environment.onWarning(
-      `${source.label}() omits the partition columns in folder names: "${omitted.join('", "')}". ` +
-        'Pass { folderColumns: true } to read them, or false to omit them without this warning',
-    )
-  }
-
   async #freeze(lineage: Lineage): Promise<FrozenNode> {
     const saved = lineage.marks.checkpoint?.lineage
     // A checkpoint made during this freeze has no node, so the RDD is computed once more.
@@ -188,19 +165,12 @@ class Freezer {
         return frozenNode({ op: 'range', start, step, count, partitions }, [], lineage)
       }
       case 'textFile': {
-        const { paths, minPartitions, isWhole = false, encoding, strict, tolerance, json, marks } = lineage
-        const { signal } = this.#options
-        // If two actions resolve concurrently, the first result wins.
-        if (marks.splits === undefined) {
-          const found = await this.#environment.files.resolveText(paths, minPartitions, { signal, isWhole })
-          this.#warnOfFolderColumns(lineage, found)
-          marks.splits ??= groupSmallParts(found, splitBytes, minPartitions).map(joinedSplits)
-        }
-        const splits = marks.splits
+        const { paths, encoding, strict, tolerance, json } = lineage
+        const splits = await resolvedSplits(lineage, this.#environment, this.#options)
         return frozenNode(
           {
             op: 'textFile',
-            ...joinedPaths(paths.map(shownPath)),
+            ...pathFields(paths),
             splits,
             partitions: splits.length,
             ...(encoding !== undefined && { encoding }),
@@ -214,24 +184,15 @@ class Freezer {
       }
       case 'files': {
         const { paths, layout, tolerance, marks } = lineage
-        const { signal } = this.#options
-        if (marks.files === undefined) {
-          const cut = layout.by === 'block' ? layout.cuts[0] : undefined
-          const how = { signal, undividedBlocks: undividedBlocks(layout), ...(cut && { cut }) }
-          const resolve = (): Promise<FoundFile[]> => this.#environment.files.resolveFiles(paths, how)
-          const found = (await lineage.find?.(resolve, { signal })) ?? { files: await resolve() }
-          if (found.table === undefined) this.#warnOfFolderColumns(lineage, found.files)
-          if (marks.files === undefined) Object.assign(marks, found)
-          marks.files ??= found.files
-        }
-        const parts = partsOf(marks.files, layout)
-        const files = marks.files.map(({ path, fileId, blocks }) => ({ path, fileId, blocks }))
+        const found = await resolvedFiles(lineage, this.#environment, this.#options)
+        const parts = partsOf(found, layout)
+        const files = found.map(({ path, fileId, blocks }) => ({ path, fileId, blocks }))
         const read = this.#functions.take(marks.read ?? lineage.read, lineage.label)
         const partitioner = this.#given(lineage.partitioner, parts.length, lineage.label)
         return frozenNode(
           {
             op: 'files',
-            ...joinedPaths(paths.map(shownPath)),
+            ...pathFields(paths),
             files,
             parts,
             read,
@@ -461,12 +422,4 @@ function onGroupedValues(combine: Exclude<CombineSpec, { kind: 'none' }>): Funct
     case 'aggregate':
       return { kind: 'builtin', name: 'aggregateGrouped', fns: [combine.create, combine.mergeValue] }
   }
-}
-
-function joinedPaths(paths: readonly string[]): { path: string; paths?: string[] } {
-  return { path: paths.join(','), ...(paths.some(path => path.includes(',')) && { paths: [...paths] }) }
-}
-
-function splitBytes({ start, end }: TextSplit): number {
-  return end - start
 }

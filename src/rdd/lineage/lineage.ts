@@ -171,27 +171,8 @@ export type Lineage = LineageBase &
 
 export function parentsOf(lineage: Lineage): readonly Lineage[] {
   if (lineage.marks.checkpoint !== undefined) return [lineage.marks.checkpoint.lineage]
-  switch (lineage.op) {
-    case 'parallelize':
-    case 'range':
-    case 'textFile':
-    case 'files':
-    case 'kept':
-      return []
-    case 'steps':
-    case 'resources':
-    case 'combine':
-    case 'coalesce':
-    case 'prune':
-      return [lineage.parent]
-    case 'union':
-    case 'cogroup':
-    case 'zip':
-    case 'cartesian':
-    case 'fragment':
-    case 'deferred':
-      return lineage.parents
-  }
+  if ('parents' in lineage) return lineage.parents
+  return 'parent' in lineage ? [lineage.parent] : []
 }
 
 /** Every lineage that `target` is computed from, each once, parents first, `target` last. Not recursive: loops make chains of thousands. */

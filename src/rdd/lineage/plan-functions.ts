@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/maps.ts'
 import {
   captureJob,
   encodeClosure,
@@ -132,8 +133,7 @@ function usersOf(fn: LineageFn): UserFn[] {
 }
 
 function warnOnce({ capture, onWarning }: CaptureEnvironment): (text: string) => void {
-  const texts = warned.get(capture) ?? new Set()
-  warned.set(capture, texts)
+  const texts = getOrInsert(warned, capture, () => new Set())
   return text => {
     if (!texts.has(text)) onWarning(text)
     texts.add(text)

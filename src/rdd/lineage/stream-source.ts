@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { raceAbort, type AbortOptions } from '../../base/time/deadline.ts'
 import { encodeRows, estimateBytes } from '../../rows/index.ts'
 import type { FoundFile } from '../plan/inputs/file-layout.ts'
@@ -67,7 +68,8 @@ class StreamReader<T> {
       if (count < BATCH_ROWS && this.#openBytes < BATCH_BYTES) continue
       this.#encode()
       if (this.#chunkBytes >= FILE_BYTES) await this.#store()
-      else await yieldToEventLoop()
+      // A synchronous source must not starve the event loop, which may serve a peer's heartbeats.
+      else await setImmediate()
     }
     this.#signal?.throwIfAborted()
     if (this.#batches.length === 0) return { rows: this.#open }
@@ -99,13 +101,6 @@ class StreamReader<T> {
     this.#stored.push(storing)
     await before
   }
-}
-
-/** A synchronous source must not starve the event loop, which may serve a peer's heartbeats. */
-function yieldToEventLoop(): Promise<void> {
-  return new Promise(resolve => {
-    setImmediate(resolve)
-  })
 }
 
 /** Assigns each batch to the partition of its first element, and merges adjacent ranges. */

@@ -44,12 +44,12 @@ export function jsonRule(node: PlanNode, { nodes }: Plan): RecordSource | undefi
   const isParser = (step: Step): boolean => step.op === 'flatMap' && isBuiltin(step.fn, 'jsonOfLine')
   const source = node.op === 'steps' && node.steps.some(isParser) ? nodes[node.parent] : node
   if (source?.op !== 'textFile' || (source === node && source.json === undefined)) return undefined
-  const pieces = source.splits.flatMap(piecesOf)
+  const splits = source.splits.flatMap(piecesOf)
   return {
-    isRepeatable: !pieces.some(({ blockId }) => isRemoteBlock(blockId)),
+    isRepeatable: !splits.some(({ blockId }) => isRemoteBlock(blockId)),
     prune({ fields, condition }) {
       if (!condition || !source.json?.folderColumns || source.tolerance) return withPruning(node, fields)
-      const paths = pieces.flatMap(({ path }) => path ?? [])
+      const paths = splits.flatMap(({ path }) => path ?? [])
       const skipped = new Set(paths.filter(path => !foldersMayMatch(path, condition)))
       const emptied = (split: TextSplit): TextSplit => ({
         ...split,

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { setBounded } from '../../base/maps.ts'
 import { covers, union, WHOLE, type Need } from '../../closure/analysis/need.ts'
 
 /** What the last version of a shuffle holds. */
@@ -55,9 +56,7 @@ export class WrittenShuffles {
             content,
             count: isWhole ? 0 : (last?.count ?? 0) + 1,
           }
-    this.#versions.delete(shuffle)
-    this.#versions.set(shuffle, version)
-    if (this.#versions.size > SHUFFLES_MAX) this.#versions.delete(this.#versions.keys().next().value ?? '')
+    setBounded(this.#versions, shuffle, version, SHUFFLES_MAX)
     return version.fingerprint
   }
 }

@@ -2,25 +2,8 @@ import { ofPart } from './fragment.ts'
 import type { ClosureRef, NodeId, Plan, PlanNode } from './plan.ts'
 
 export function parentIds(node: PlanNode): readonly NodeId[] {
-  switch (node.op) {
-    case 'parallelize':
-    case 'range':
-    case 'textFile':
-    case 'files':
-    case 'kept':
-      return []
-    case 'steps':
-    case 'shuffle':
-    case 'coalesce':
-    case 'prune':
-      return [node.parent]
-    case 'union':
-    case 'cogroup':
-    case 'zip':
-    case 'cartesian':
-    case 'fragment':
-      return node.parents
-  }
+  if ('parents' in node) return node.parents
+  return 'parent' in node ? [node.parent] : []
 }
 
 /** One partition of a node. */

@@ -1,4 +1,5 @@
 import type { WireError } from '../../base/errors.ts'
+import { setBounded } from '../../base/maps.ts'
 import { SCHEDULER } from '../config.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
@@ -106,9 +107,7 @@ export class JobTerminator {
   #addTombstone(jobId: string, error: WireError | undefined): void {
     if (this.#ended.has(jobId)) return
     const session = this.#state.jobs.get(jobId)?.spec.session ?? sessionOf(jobId)
-    this.#ended.set(jobId, { session, error })
-    const [oldest] = this.#ended.keys()
-    if (this.#ended.size > SCHEDULER.endedMax && oldest !== undefined) this.#ended.delete(oldest)
+    setBounded(this.#ended, jobId, { session, error }, SCHEDULER.endedMax)
   }
 
   #stop(job: JobState, error: WireError): void {

@@ -26,7 +26,7 @@ export interface BadRecords {
   corruptFiles: { path: string; reason: string }[]
 }
 
-/** The range of one file in a partition. Unless it begins the file, it continues the piece before it. */
+/** The range of one file in a partition. Unless it begins the file, it continues the range before it. */
 export interface SourceRange {
   path: string
   beginsFile: boolean
@@ -59,15 +59,15 @@ type Example = DropReport['examples'][number] & { partition: number }
  * longest, so it does not matter how often, or by which job, a partition is read.
  */
 export class DropLedger {
-  readonly #pieces: readonly (readonly SourceRange[])[]
+  readonly #ranges: readonly (readonly SourceRange[])[]
   readonly #partitions = new Map<number, Pick<DropReport, 'records' | 'corrupt' | 'lines'>>()
   /** The first ones of the source, in order. */
   #examples: Example[] = []
   #count = 0
 
-  /** @param pieces By partition. None for a partition that cannot drop anything. */
-  constructor(pieces: readonly (readonly SourceRange[])[]) {
-    this.#pieces = pieces
+  /** @param ranges By partition. None for a partition that cannot drop anything. */
+  constructor(ranges: readonly (readonly SourceRange[])[]) {
+    this.#ranges = ranges
   }
 
   get count(): number {
@@ -92,8 +92,8 @@ export class DropLedger {
 
   /** The partitions that no task has read to their end, ascending. */
   unread(): number[] {
-    return [...this.#pieces.keys()].filter(
-      partition => (this.#partitions.get(partition)?.lines.length ?? 0) < this.#pieces[partition]!.length,
+    return [...this.#ranges.keys()].filter(
+      partition => (this.#partitions.get(partition)?.lines.length ?? 0) < this.#ranges[partition]!.length,
     )
   }
 
@@ -113,7 +113,7 @@ export class DropLedger {
         : [{ path: this.#pathOf(partition, piece), line: lines + line, reason, text }]
     })
     const corruptFiles = new Map<string, BadRecords['corruptFiles'][number]>()
-    for (const partition of this.#pieces.keys()) {
+    for (const partition of this.#ranges.keys()) {
       for (const { piece, reason } of this.#partitions.get(partition)?.corrupt ?? []) {
         const path = this.#pathOf(partition, piece)
         if (!corruptFiles.has(path)) corruptFiles.set(path, { path, reason })
@@ -128,15 +128,15 @@ export class DropLedger {
     invariant(this.#examples.length === Math.min(records, EXAMPLES_MAX), 'the first records are examples')
   }
 
-  #pathOf(partition: number, piece: number): string {
-    return this.#pieces[partition]?.[piece]?.path ?? ''
+  #pathOf(partition: number, rangeIndex: number): string {
+    return this.#ranges[partition]?.[rangeIndex]?.path ?? ''
   }
 
-  /** Adds up the lines of the earlier pieces of the same file. */
+  /** Adds up the lines of the earlier ranges of the same file. */
   #linesAbove({ partition, piece }: Example): { lines: number; unread: number[] } {
     const above = { lines: 0, unread: new Array<number>() }
-    while (this.#pieces[partition]?.[piece]?.beginsFile === false) {
-      piece = piece > 0 ? piece - 1 : (this.#pieces[--partition]?.length ?? 0) - 1
+    while (this.#ranges[partition]?.[piece]?.beginsFile === false) {
+      piece = piece > 0 ? piece - 1 : (this.#ranges[--partition]?.length ?? 0) - 1
       const lines = this.#partitions.get(partition)?.lines[piece]
       if (lines !== undefined) above.lines += lines
       else if (piece >= 0) above.unread.push(partition)

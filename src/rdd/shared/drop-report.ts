@@ -1,4 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
+import { truncate } from '../../base/printable.ts'
 import { retainedString } from '../../rows/values/retained-string.ts'
 
 /** What a task reports about the malformed records and corrupt files in one partition of a source. */
@@ -18,16 +19,16 @@ export interface Tolerance {
   ignoresCorruptFiles?: true
 }
 
-/** A *piece* is the range of one file in a partition. Pieces are numbered from 0 in each partition. */
+/** A partition reads one or more ranges of files (`SourceRange`). The field `piece` is the index of such a range. */
 export interface DropReport {
   /** The fingerprint of the source's node. */
   source: string
   partition: number
   records: number
-  /** `line` counts from 1 in its piece: a task does not know how many lines precede its range. */
+  /** `line` counts from 1 in its range: a task does not know how many lines precede it. */
   examples: { piece: number; line: number; reason: string; text: string }[]
   corrupt: { piece: number; reason: string }[]
-  /** The number of lines of each piece that was read to its end. */
+  /** The number of lines of each range that was read to its end. */
   lines: number[]
 }
 
@@ -35,20 +36,20 @@ export function emptyReport(source: string, partition: number): DropReport {
   return { source, partition, records: 0, examples: [], corrupt: [], lines: [] }
 }
 
-/** Adds the findings in one piece to the report of its partition. */
+/** Adds the findings in one range to the report of its partition. */
 export class RangeDrops {
   readonly #report: DropReport
   readonly #tolerance: Tolerance
-  readonly #piece: number
+  readonly #rangeIndex: number
   readonly #path: string
   #isCorrupt = false
-  /** The lines of the piece that its reader has passed. */
+  /** The lines of the range that its reader has passed. */
   lines = 0
 
-  constructor(report: DropReport, tolerance: Tolerance, piece: number, path: string) {
+  constructor(report: DropReport, tolerance: Tolerance, rangeIndex: number, path: string) {
     this.#report = report
     this.#tolerance = tolerance
-    this.#piece = piece
+    this.#rangeIndex = rangeIndex
     this.#path = path
   }
 
@@ -65,10 +66,10 @@ export class RangeDrops {
     const report = this.#report
     if (this.wantsExample)
       report.examples.push({
-        piece: this.#piece,
+        piece: this.#rangeIndex,
         line,
-        reason: cut(reason, CHARS_MAX.reason),
-        text: cut(text, CHARS_MAX.text),
+        reason: retainedString(truncate(reason, CHARS_MAX.reason)),
+        text: retainedString(truncate(text, CHARS_MAX.text)),
       })
     const { maxErrors = Infinity } = this.#tolerance
     if (++report.records <= maxErrors) return
@@ -77,19 +78,18 @@ export class RangeDrops {
     throw new ShoalError('BAD_CONTENT', details, `${this.#path}: ${excess}`)
   }
 
-  /** Only the first damage of a piece is reported. */
+  /** Only the first damage of a range is reported. */
   skipCorrupt(reason: string): void {
     if (!this.#isCorrupt)
-      this.#report.corrupt.push({ piece: this.#piece, reason: cut(reason, CHARS_MAX.reason) })
+      this.#report.corrupt.push({
+        piece: this.#rangeIndex,
+        reason: retainedString(truncate(reason, CHARS_MAX.reason)),
+      })
     this.#isCorrupt = true
   }
 
-  /** The piece was read to its end. The pieces of a partition end in order. */
+  /** The range was read to its end. The ranges of a partition end in order. */
   end(): void {
     this.#report.lines.push(this.lines)
   }
-}
-
-function cut(text: string, charsMax: number): string {
-  return retainedString(text.length > charsMax ? `${text.slice(0, charsMax).toWellFormed()}…` : text)
 }

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
+import { setBounded } from '../../base/maps.ts'
 import {
   Accumulator,
   decodeUpdates,
@@ -35,7 +36,7 @@ export type DropBroadcast = (ref: BroadcastRef, generation: number, destroyed: b
 /**
  * The broadcasts and accumulators of one context, in the requester (the program that calls actions). The context
  * creates them here, and the job runner reads broadcasts and hands in the updates of tasks. Each partition's updates
- * count once, and warnings from tasks arrive the same way. `engine/shared-variables.ts` is the worker's side.
+ * count once, and warnings from tasks arrive the same way. `engine/worker-variables.ts` is the worker's side.
  */
 export class SharedVariables implements SharedAtRequester {
   readonly #prefix = randomBytes(6).toString('hex')
@@ -129,9 +130,7 @@ export class SharedVariables implements SharedAtRequester {
     let merge = this.#maps.get(shuffle)
     if (merge === undefined) {
       merge = new AccumulatorMerge(each => this.#merge(each))
-      this.#maps.set(shuffle, merge)
-      const [oldest] = this.#maps.keys()
-      if (this.#maps.size > ACCUMULATOR.shufflesMax && oldest !== undefined) this.#maps.delete(oldest)
+      setBounded(this.#maps, shuffle, merge, ACCUMULATOR.shufflesMax)
     }
     try {
       for (const watch of this.#mapWatchers) watch(updates)

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { truncate } from '../../base/printable.ts'
 
 /** Elements in error messages are truncated to this length. */
 const SHOWN_CHARS_MAX = 80
@@ -29,5 +30,5 @@ export function abbreviate(element: unknown): string {
     // A custom inspect method may throw.
     text = typeof element
   }
-  return text.length <= SHOWN_CHARS_MAX ? text : `${text.slice(0, SHOWN_CHARS_MAX)}…`
+  return truncate(text, SHOWN_CHARS_MAX)
 }

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
+import { humanBytes } from '../../base/units.ts'
 import type { TaskSpill } from './task-spill.ts'
 
 /** A task asks its peer for memory in steps of this size: a few hundred times, not once for each record. */
@@ -142,16 +143,12 @@ export class MemoryReservation {
     const { limitBytes } = this.#memory
     const reason =
       needed > limitBytes
-        ? `whose limit is ${mebibytes(limitBytes)}`
+        ? `whose limit is ${humanBytes(limitBytes)}`
         : `more than its peer can spare besides its other tasks`
     return new ShoalError(
       'TASK_MEMORY',
       { operator, bytes: needed, limitBytes },
-      `${operator} needs about ${mebibytes(needed)} in one task, ${reason}: use more partitions, or give workers more memory`,
+      `${operator} needs about ${humanBytes(needed)} in one task, ${reason}: use more partitions, or give workers more memory`,
     )
   }
-}
-
-function mebibytes(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(1)} MiB`
 }

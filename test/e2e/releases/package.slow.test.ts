@@ -115,7 +115,7 @@ describe('the installed package', () => {
       ])
       expect(await inside('npx', 'shoal', 'run', 'job.ts')).toBe('10\n')
       const { url, token } = JSON.parse(await inside('npx', 'shoal', 'open', '--json'))
-      expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/events/job-view.js')
+      expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/events/job-viewer.js')
       const query = { method: 'POST', headers: { accept: 'text/csv' }, body: '{"sql": "select 42 as n"}' }
       expect(await (await fetch(`${url}api/v1/sql?token=${token}`, query)).text()).toBe('n\n42\n')
       if (!hasBrowser) return

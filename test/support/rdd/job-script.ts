@@ -1,5 +1,5 @@
 import { jobEventSchema, type JobEvent } from '../../../src/rdd/events/job-event.ts'
-import { noSums } from '../../../src/rdd/events/job-view.ts'
+import { noSums } from '../../../src/rdd/events/job-viewer.ts'
 
 /** Builds the events of a fake job. Each is validated against the schema, and times are relative to `startMs`. */
 export class JobScript {

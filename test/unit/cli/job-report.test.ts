@@ -5,7 +5,7 @@ import { timeline } from '../../../src/cli/job/job-timeline.ts'
 import { skewLine } from '../../../src/cli/job/skew-line.ts'
 import { SkewWarnings } from '../../../src/cli/job/skew-warnings.ts'
 import type { JobEvent } from '../../../src/rdd/events/job-event.ts'
-import { viewJob } from '../../../src/rdd/events/job-view.ts'
+import { viewJob } from '../../../src/rdd/events/job-viewer.ts'
 
 type UnnumberedEvent = JobEvent extends infer Event
   ? Event extends JobEvent

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { JobEvent } from '../../../src/index.ts'
-import { noSums } from '../../../src/rdd/events/job-view.ts'
+import { noSums } from '../../../src/rdd/events/job-viewer.ts'
 import { chaptersOf } from '../../../src/web/page/model/chapters.ts'
 import { JobRecorder } from '../../../src/web/page/model/job-recorder.ts'
 import { leaderAt, runningAt, tasksAt } from '../../../src/web/page/model/replay.ts'

@@ -59,23 +59,20 @@ export async function meanApprox(
   return boundedMean(stats, seen)
 }
 
-export async function countByValueApprox<T>(
+/** How often each element, or the key of each pair, occurs. */
+export async function occurrences<K>(
   dataset: Dataset,
-  timeoutMs: number,
-  confidence: number,
-  options: ActionOptions = {},
-): Promise<Map<T, BoundedNumber>> {
-  const request = { name: 'countByValueApprox', timeoutMs, confidence, options }
-  return countsWithin(dataset, 'countValues', request)
-}
-
-export async function countByKeyApprox<K>(
-  dataset: Dataset,
+  name: 'countByValueApprox' | 'countByKeyApprox',
   timeoutMs: number,
   confidence: number,
   options: ActionOptions = {},
 ): Promise<Map<K, BoundedNumber>> {
-  return countsWithin(dataset, 'countKeys', { name: 'countByKeyApprox', timeoutMs, confidence, options })
+  const fn = builtin(name === 'countByKeyApprox' ? 'countKeys' : 'countValues')
+  const request = { name, timeoutMs, confidence, options }
+  const { rows, seen } = await within<[K, number][]>(dataset, { kind: 'partition', fn }, request)
+  const counts = new KeyedMap<K, number>()
+  for (const [key, count] of rows.flat()) counts.update(key, 0, sum => sum + count)
+  return new Map(counts.entries().map(([key, count]) => [key, boundedCount(count, seen)]))
 }
 
 export async function countApproxDistinct(
@@ -107,18 +104,6 @@ async function statsWithin(dataset: Dataset, request: Request): Promise<{ stats:
   const counter = new StatCounter()
   for (const summary of rows) counter.merge(summary)
   return { stats: counter.stats(), seen }
-}
-
-async function countsWithin<K>(
-  dataset: Dataset,
-  counting: 'countValues' | 'countKeys',
-  request: Request,
-): Promise<Map<K, BoundedNumber>> {
-  const action: LineageAction = { kind: 'partition', fn: builtin(counting) }
-  const { rows, seen } = await within<[K, number][]>(dataset, action, request)
-  const counts = new KeyedMap<K, number>()
-  for (const [key, count] of rows.flat()) counts.update(key, 0, sum => sum + count)
-  return new Map(counts.entries().map(([key, count]) => [key, boundedCount(count, seen)]))
 }
 
 /** The limit of Node's timers. */

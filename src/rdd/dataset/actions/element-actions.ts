@@ -1,14 +1,14 @@
 import { hasCode, type ErrorCode } from '../../../base/errors.ts'
 import { seededRandom, shuffled } from '../../../base/random.ts'
 import { encodeRows } from '../../../rows/index.ts'
-import { invalid } from '../../lineage/arguments.ts'
+import { checkWholeNumber, invalid } from '../../lineage/arguments.ts'
 import { AS_KEYS, steps, VALUES } from '../../lineage/builders.ts'
 import { mapPartitions } from '../../lineage/operators/elements.ts'
 import { builtin, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
 import { foldInOrder, resultPartitions } from '../../lineage/requester.ts'
 import { chosenSeed } from '../../lineage/operators/sampling.ts'
-import { checkDepth, mergedAsTree } from '../../lineage/operators/trees.ts'
+import { mergedAsTree } from '../../lineage/operators/trees.ts'
 import { KeyedMap } from '../../../rows/values/keyed-map.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { drawPositions, mixedSeed } from '../../../rows/values/random-draws.ts'
@@ -198,34 +198,17 @@ function extreme<T>(dataset: Dataset, name: string, sign: 1 | -1, key: Key<T>): 
   }
 }
 
-export async function takeOrdered<T>(
+/** The `num` smallest elements for `takeOrdered`, or the largest for `top`. */
+export async function best<T>(
   dataset: Dataset,
+  name: 'takeOrdered' | 'top',
   num: number,
   key: Key<T>,
   options: ActionOptions = {},
-): Promise<T[]> {
-  return best(dataset, 'takeOrdered', 1, num, key, options)
-}
-
-export async function top<T>(
-  dataset: Dataset,
-  num: number,
-  key: Key<T>,
-  options: ActionOptions = {},
-): Promise<T[]> {
-  return best(dataset, 'top', -1, num, key, options)
-}
-
-async function best<T>(
-  dataset: Dataset,
-  name: string,
-  sign: 1 | -1,
-  num: number,
-  key: Key<T>,
-  options: ActionOptions,
 ): Promise<T[]> {
   checkCount(name, num)
   if (num === 0) return []
+  const sign = name === 'top' ? -1 : 1
   const fn = builtin('best', [keyFn(dataset, key, name)], [num, sign])
   const action: ResultAction<Pair<unknown, T>[]> = {
     name,
@@ -263,7 +246,7 @@ export async function runAsTree<R>(
   options: ActionOptions = {},
 ): Promise<R> {
   const { name, merge, start } = action
-  checkDepth(name, depth)
+  checkWholeNumber(name, 'the depth', depth, 1)
   const fn = actionFn(dataset, merge, name)
   const { partitions } = (await sketch(dataset, options)).nodes.at(-1)!
   const tree = mergedAsTree(partialsOf(dataset.lineage, action), name, fn, partitions, depth)

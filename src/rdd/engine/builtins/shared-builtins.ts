@@ -52,10 +52,6 @@ export const SHARED_BUILTINS: Record<string, BuiltinFactory> = {
         yield [a.value, b.value]
       }
     },
-  /** Action `partition`: what the function returns is the one row of the partition. */
-  asOneRow: (fn: (elements: Elements, index: number) => unknown) => (elements: Elements, index: number) => [
-    fn(elements, index),
-  ],
   /** forEachPartition: the return value is ignored, but a promise is awaited. */
   forPartition: (fn: (elements: Elements) => unknown) => (elements: Elements) => after(fn(elements), null),
   /**

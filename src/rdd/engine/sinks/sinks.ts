@@ -127,9 +127,9 @@ export const bytesSink: SinkCode = {
   parts: { takeBytes },
 }
 
-function takeBytes(state: TextState, piece: SinkChunk): void {
-  if (piece instanceof Uint8Array) state.bytes += piece.length
-  state.chunks.push(piece)
+function takeBytes(state: TextState, chunk: SinkChunk): void {
+  if (chunk instanceof Uint8Array) state.bytes += chunk.length
+  state.chunks.push(chunk)
 }
 
 export function cutText(state: TextState, text: string): void {

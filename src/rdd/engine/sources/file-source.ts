@@ -13,10 +13,10 @@ export async function* fileRows(
   signal: AbortSignal,
 ): AsyncGenerator<readonly unknown[], void, undefined> {
   const dropsOf = task.dropsOf(node, partition)
-  for (const [piece, { file, ...range }] of (node.parts[partition] ?? []).entries()) {
+  for (const [index, { file, ...range }] of (node.parts[partition] ?? []).entries()) {
     if (signal.aborted) return
     const input = fileInput(task, node.files[file]!, range, operatorName(node))
-    const drops = dropsOf?.(piece, input.path)
+    const drops = dropsOf?.(index, input.path)
     yield* untilCorrupt(
       { ...input, drops, pruning: node.pruning },
       checked => read(checked, signal),

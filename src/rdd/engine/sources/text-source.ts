@@ -27,10 +27,10 @@ export function textSource(task: TaskContext, node: TextNode, partition: number)
   const split = node.splits[partition]
   if (split === undefined) throw invalid(`textFile ${node.path} has no split ${partition}`)
   const dropsOf = task.dropsOf(node, partition)
-  const open = (each: TextSplit, piece: number): BlockSource =>
-    linesOf(task, node, each, dropsOf?.(piece, each.path ?? node.path))
+  const open = (each: TextSplit, index: number): BlockSource =>
+    linesOf(task, node, each, dropsOf?.(index, each.path ?? node.path))
   if (split.more === undefined) return open(split, 0)
-  const parts = piecesOf(split).map((each, piece) => async () => open(each, piece))
+  const parts = piecesOf(split).map((each, index) => async () => open(each, index))
   return { kind: 'parts', parts }
 }
 
@@ -68,7 +68,7 @@ function withJsonWarnings(task: TaskContext, path: string, decoder: ChunkDecoder
   return { push: chunk => checked(decoder.push(chunk)), end: () => checked(decoder.end()) }
 }
 
-/** Parses the lines if the source is JSON, and reports the end of the piece to `drops`. */
+/** Parses the lines if the source is JSON, and reports the end of the range to `drops`. */
 function tolerant(
   task: TaskContext,
   path: string,
@@ -119,17 +119,11 @@ function linesIn(
       before: block === 0 ? before : undefined,
     }
   }
-  const decoder = tolerant(
-    task,
-    path,
-    node,
-    drops,
-    lineDecoder(lines, reader, originAt, chunk => memory.free(chunk)),
-  )
+  const decoder = lineDecoder(lines, reader, originAt, chunk => memory.free(chunk))
   return {
     kind: 'chunks',
     chunks,
-    decoder: withJsonWarnings(task, path, decoder),
+    decoder: withJsonWarnings(task, path, tolerant(task, path, node, drops, decoder)),
     memory: task.reservation(operator),
   }
 }
@@ -151,17 +145,11 @@ function unsplittableLines(
     return from.isTruncated === true ? wholeLines(bytes, from) : bytes
   }
   const originAt = (byte: number): TextOrigin => ({ path, byte, before: text })
-  const decoder = tolerant(
-    task,
-    path,
-    node,
-    drops,
-    lineDecoder(lines, lineText(task, path, { strict }), originAt),
-  )
+  const decoder = lineDecoder(lines, lineText(task, path, { strict }), originAt)
   return {
     kind: 'chunks',
     chunks: untilCorrupt({ ...input, drops }, text, () => task.checkCancelled()),
-    decoder: withJsonWarnings(task, path, decoder),
+    decoder: withJsonWarnings(task, path, tolerant(task, path, node, drops, decoder)),
     memory: task.reservation(operator),
   }
 }

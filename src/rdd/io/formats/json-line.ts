@@ -1,3 +1,4 @@
+import { truncate } from '../../../base/printable.ts'
 import { narrower } from '../../../rows/index.ts'
 import type { RangeDrops } from '../../shared/drop-report.ts'
 import { isRounded } from './exact-number.ts'
@@ -107,9 +108,8 @@ export class JsonLineError extends SyntaxError {
   readonly reason: string
 
   constructor(line: string, cause: SyntaxError) {
-    const shown = line.length > 80 ? `${line.slice(0, 80)}…` : line
     const advice = formatAdvice(line)
-    super(`${cause.message} in the line ${shown}${advice}`, { cause })
+    super(`${cause.message} in the line ${truncate(line, 80)}${advice}`, { cause })
     this.reason = cause.message + advice
     this.line = line
   }

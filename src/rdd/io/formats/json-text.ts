@@ -38,7 +38,7 @@ export function hasToJson(value: unknown): value is { toJSON(key: string): unkno
 }
 
 /** The location of a value, for errors. */
-interface Place {
+interface ValuePath {
   operator: string
   path: (string | number)[]
 }
@@ -69,7 +69,7 @@ function isPlainObject(value: object, depth: number): boolean {
 }
 
 /** Undefined for what JSON leaves out of objects: undefined, functions, symbols. */
-function written(value: unknown, place: Place): string | undefined {
+function written(value: unknown, place: ValuePath): string | undefined {
   switch (typeof value) {
     case 'bigint':
       return String(value)
@@ -82,7 +82,7 @@ function written(value: unknown, place: Place): string | undefined {
   }
 }
 
-function writtenObject(value: object, place: Place): string | undefined {
+function writtenObject(value: object, place: ValuePath): string | undefined {
   if (place.path.length > DEPTH_MAX) throw noJson(`cyclic, or nested deeper than ${DEPTH_MAX},`, place)
   if (Array.isArray(value)) return arrayText(value, place)
   if (Object.getPrototypeOf(value) === Object.prototype && !('toJSON' in value))
@@ -102,12 +102,12 @@ function writtenObject(value: object, place: Place): string | undefined {
   return objectText(own, place)
 }
 
-function arrayText(values: readonly unknown[], place: Place): string {
+function arrayText(values: readonly unknown[], place: ValuePath): string {
   const items = values.map((value, index) => inside(value, index, place) ?? 'null')
   return `[${items.join(',')}]`
 }
 
-function objectText(row: Readonly<Record<string, unknown>>, place: Place): string {
+function objectText(row: Readonly<Record<string, unknown>>, place: ValuePath): string {
   let members = ''
   for (const name in row) {
     const text = inside(row[name], name, place)
@@ -116,14 +116,14 @@ function objectText(row: Readonly<Record<string, unknown>>, place: Place): strin
   return `{${members}}`
 }
 
-function inside(value: unknown, name: string | number, place: Place): string | undefined {
+function inside(value: unknown, name: string | number, place: ValuePath): string | undefined {
   place.path.push(name)
   const text = written(value, place)
   place.path.pop()
   return text
 }
 
-function mapEntries(map: ReadonlyMap<unknown, unknown>, place: Place): [string, unknown][] {
+function mapEntries(map: ReadonlyMap<unknown, unknown>, place: ValuePath): [string, unknown][] {
   const entries = [...map].map(([key, value]): [string, unknown] => {
     const name = nameOf(key)
     if (name === undefined) throw noJson('a Map that has an object as a key,', place)
@@ -146,7 +146,7 @@ function nameOf(key: unknown): string | undefined {
   }
 }
 
-function noJson(what: string, { operator, path }: Place): TypeError {
+function noJson(what: string, { operator, path }: ValuePath): TypeError {
   const where = path.length === 0 ? 'an element' : `the value at ${path.slice(0, 10).join('.')}`
   return new TypeError(
     `${operator}(): ${where} is ${what} and cannot be written as JSON: map it to plain data first, or use saveAsObjectFile()`,

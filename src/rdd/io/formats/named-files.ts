@@ -35,13 +35,13 @@ export function binaryFiles(): StreamFunction {
       for (const pair of chunk) {
         const [file, bytes] = fileOf(pair)
         names.add(file)
-        yield* filePieces(file, bytes)
+        yield* fileChunks(file, bytes)
       }
     }
   }
 }
 
-function* filePieces(file: string, bytes: Uint8Array): Generator<SinkChunk[], void> {
+function* fileChunks(file: string, bytes: Uint8Array): Generator<SinkChunk[], void> {
   yield [{ file }, bytes.subarray(0, PIECE_BYTES)]
   for (let at = PIECE_BYTES; at < bytes.length; at += PIECE_BYTES)
     yield [bytes.subarray(at, at + PIECE_BYTES)]
@@ -79,8 +79,8 @@ export function namedPart(writer: StreamFunction, ending: string, isPacked: bool
       for await (const chunk of chunks) yield hasRows ? chunk : tracked(chunk)
     }
     const held: unknown[] = [{ file: partName(partition, ending) }]
-    for await (const pieces of writer(watched(), partition, ...rest)) {
-      held.push(...pieces)
+    for await (const written of writer(watched(), partition, ...rest)) {
+      held.push(...written)
       if (hasRows) yield held.splice(0)
     }
   }
@@ -246,12 +246,12 @@ export function namedTableFiles(partitionBy: readonly string[], ending: string):
     const names = new FileNames()
     const name = partName(partition, ending)
     if (partitionBy.length === 0) yield [{ file: name }]
-    for await (const piece of flattened(chunks as AsyncIterable<Iterable<Uint8Array | FolderStart>>)) {
-      if (piece instanceof Uint8Array) {
-        yield [piece]
+    for await (const chunk of flattened(chunks as AsyncIterable<Iterable<Uint8Array | FolderStart>>)) {
+      if (chunk instanceof Uint8Array) {
+        yield [chunk]
         continue
       }
-      const file = pathOf(partitionBy, piece, name)
+      const file = pathOf(partitionBy, chunk, name)
       names.add(file)
       yield [{ file }]
     }
@@ -266,22 +266,22 @@ export function deltaFiles(partitionBy: readonly string[], prefix: string): Stre
   return async function* (chunks, partition) {
     const names = new FileNames()
     const written: WrittenFile[] = []
-    for await (const piece of flattened(
+    for await (const chunk of flattened(
       chunks as AsyncIterable<Iterable<Uint8Array | Required<FolderStart>>>,
     )) {
-      if (piece instanceof Uint8Array) {
-        written.at(-1)!.bytes += piece.length
-        yield [piece]
+      if (chunk instanceof Uint8Array) {
+        written.at(-1)!.bytes += chunk.length
+        yield [chunk]
         continue
       }
-      const path = pathOf(partitionBy, piece, partName(partition, '.parquet'))
+      const path = pathOf(partitionBy, chunk, partName(partition, '.parquet'))
       const file = `${prefix}/${path}`
       names.add(file)
-      written.push({ ...piece, path, bytes: 0 })
+      written.push({ ...chunk, path, bytes: 0 })
       yield [{ file }]
     }
     if (written.length > 0)
-      yield* filePieces(`${MANIFESTS}/${partName(partition, '.json')}`, Buffer.from(JSON.stringify(written)))
+      yield* fileChunks(`${MANIFESTS}/${partName(partition, '.json')}`, Buffer.from(JSON.stringify(written)))
   }
 }
 

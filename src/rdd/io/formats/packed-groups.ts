@@ -14,7 +14,7 @@ import type { EncodedGroup, RowGroupWriter } from './parquet/writer/row-group.ts
 /** About what a column chunk adds to the footer of its file. */
 const CHUNK_METADATA_BYTES = 80
 
-/** A piece of an encoded row group. */
+/** A slice of an encoded row group. The name of its field `piece` is stored in shuffled rows. */
 interface RowGroupChunk {
   piece: Uint8Array
   isLast: boolean
@@ -42,21 +42,21 @@ export function packGroups(
         if (++count === 1 || (isDirect && hasChanged)) {
           const types = inferredTypes(inferrer.schema(), inference.types)
           isDirect = inferrer.isSimple && Object.keys(types).length > 0
-          if (!isDirect || !writer.canRetype(types)) yield* pieces(writer, columnBytes)
+          if (!isDirect || !writer.canRetype(types)) yield* rowGroupChunks(writer, columnBytes)
           if (isDirect) writer.retype(types)
           else columnBytes = undefined
         }
         if (isDirect) {
-          if (writer.add(row)) yield* pieces(writer, columnBytes)
+          if (writer.add(row)) yield* rowGroupChunks(writer, columnBytes)
         } else if (packer.add(row)) yield [packer.take()]
       }
     }
-    yield* pieces(writer, columnBytes)
+    yield* rowGroupChunks(writer, columnBytes)
     yield [packer.take(), { ...inferrer.schema(), rows: count, columnBytes }]
   }
 }
 
-function* pieces(
+function* rowGroupChunks(
   writer: RowGroupWriter,
   sizes: Map<string, number> | undefined,
 ): Generator<RowGroupChunk[], void> {

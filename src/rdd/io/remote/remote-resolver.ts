@@ -18,7 +18,7 @@ import {
 import { textSplits, type TextBlock } from '../../plan/inputs/text-splits.ts'
 import { REMOTE } from './config.ts'
 import { blockIdOf, readRemote } from './remote-blocks.ts'
-import { Backoff, mapRequests, remoteFailure, TransientError } from './requests.ts'
+import { RequestAttempts, mapRequests, remoteFailure, TransientError } from './requests.ts'
 import type { RemoteObject } from './response-body.ts'
 import { bucketOf } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
@@ -166,7 +166,7 @@ export class RemoteResolver {
 
   async #fromWeb(url: string, options: AbortOptions): Promise<FoundFile> {
     const path = shownPath(url)
-    for (const backoff = new Backoff(path, options); ;) {
+    for (const attempts = new RequestAttempts(path, options); ;) {
       const opened = await openWebFile(url, options)
       if ('object' in opened) {
         const blockId = blockIdOf(opened.object, url)
@@ -176,7 +176,7 @@ export class RemoteResolver {
       try {
         return await this.#copy(path, opened.chunks, options)
       } catch (error) {
-        await backoff.after(error)
+        await attempts.after(error)
       }
     }
   }

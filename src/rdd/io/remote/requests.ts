@@ -47,8 +47,8 @@ export function networkFailure(path: string, error: unknown): ShoalError | Trans
   return new TransientError(`the connection failed (${reason})`, { isUnreachable })
 }
 
-/** Exponential backoff with jitter for one operation. */
-export class Backoff {
+/** Counts the attempts of one request, and waits between them: with exponential backoff, or as the server asks. */
+export class RequestAttempts {
   readonly #path: string
   readonly #signal: AbortSignal | undefined
   #tries = 0
@@ -86,13 +86,13 @@ export async function withRetries<T>(
   { signal, timeoutMs = REMOTE.idleTimeoutMs }: AbortOptions & { timeoutMs?: number },
   attempt: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  for (const backoff = new Backoff(path, { signal }); ;) {
+  for (const attempts = new RequestAttempts(path, { signal }); ;) {
     try {
       // Disposed of on return, so that it does not end a body that is read later.
       using deadline = withDeadline(path, timeoutMs, signal)
       return await attempt(deadline).catch((error: unknown) => Promise.reject(deadline.reason ?? error))
     } catch (error) {
-      await backoff.after(error)
+      await attempts.after(error)
     }
   }
 }

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { raceAbort, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { REMOTE } from './config.ts'
-import { Backoff, changed, networkFailure, remoteFailure, TransientError } from './requests.ts'
+import { RequestAttempts, changed, networkFailure, remoteFailure, TransientError } from './requests.ts'
 
 /** One version of an object that can be read by ranges. */
 export interface RemoteObject {
@@ -81,19 +81,19 @@ async function* resumed(
   options: AbortOptions,
 ): AsyncGenerator<Uint8Array, void> {
   const { path } = object
-  const backoff = new Backoff(path, options)
+  const attempts = new RequestAttempts(path, options)
   for (let at = start; at < end;) {
     try {
       const body = await opened(object, request, at, end, options)
       for await (const piece of bodyChunks(path, body, options)) {
         if (at + piece.length > end) throw remoteFailure(path, 'the server sent more bytes than it announced')
         at += piece.length
-        backoff.reset()
+        attempts.reset()
         yield piece
       }
       if (at < end) throw new TransientError('the response ended early')
     } catch (error) {
-      if (at < end) await backoff.after(error)
+      if (at < end) await attempts.after(error)
     }
   }
 }

@@ -37,13 +37,13 @@ export interface S3Output {
 }
 
 /** A directory in a bucket. */
-interface Place {
+interface BucketFolder {
   bucket: Bucket
   /** Empty, or with a slash at its end. */
   prefix: string
 }
 
-function placeOf(client: S3Client, path: string, options: AbortOptions): Place {
+function placeOf(client: S3Client, path: string, options: AbortOptions): BucketFolder {
   const { bucket, key } = bucketOf(client, path, options)
   return { bucket, prefix: key.replace(/(?<=[^/])$/, '/') }
 }
@@ -96,11 +96,11 @@ export async function stagePartition(
   options: AbortOptions,
 ): Promise<StagedObject[]> {
   const { bucket, prefix } = placeOf(S3Client.of(access), path, options)
-  async function* pieces(): AsyncGenerator<SinkChunk, void> {
+  async function* sinkChunks(): AsyncGenerator<SinkChunk, void> {
     if (!isNamed) yield { file: partName(partition, ending) }
     for await (const chunk of chunks) yield* chunk
   }
-  return await stageObjects(bucket, prefix, pieces(), `${id}/${randomUUID()}`)
+  return await stageObjects(bucket, prefix, sinkChunks(), `${id}/${randomUUID()}`)
 }
 
 /**
@@ -220,7 +220,7 @@ async function sweep(
 }
 
 /** The objects under the prefix, and the one named like the directory, which would shadow it for readers. */
-async function objectsAt({ bucket, prefix }: Place, limit = Infinity): Promise<S3Object[]> {
+async function objectsAt({ bucket, prefix }: BucketFolder, limit = Infinity): Promise<S3Object[]> {
   const { objects } = await bucket.list(prefix, { limit })
   // A policy may allow only what is below the prefix.
   const own = prefix === '' ? undefined : await bucket.head(prefix.slice(0, -1)).catch(() => undefined)

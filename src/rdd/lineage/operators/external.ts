@@ -1,5 +1,5 @@
 import { ASYNC_CALLS } from '../../config.ts'
-import { checkFunction, invalid } from '../arguments.ts'
+import { checkFunction, checkWholeNumber, invalid } from '../arguments.ts'
 import { steps } from '../builders.ts'
 import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
 import { operatorFn, type Operand } from '../operand.ts'
@@ -46,8 +46,8 @@ export function callAsync(
   { concurrency = ASYNC_CALLS.concurrency, retries = 0 }: AsyncOptions,
 ): Lineage {
   const each = operatorFn(parent, fn, operator)
-  checkCount(operator, 'the concurrency', concurrency, 1)
-  checkCount(operator, 'retries', retries, 0)
+  checkWholeNumber(operator, 'the concurrency', concurrency, 1)
+  checkWholeNumber(operator, 'retries', retries, 0)
   return steps(parent.lineage, operator, [
     { op: 'stream', fn: builtin(operator, [each], [concurrency, retries]) },
   ])
@@ -64,16 +64,11 @@ export function mapBatches(
     checkFunction(setup, operator, ' as its setup')
     fns.push(operatorFn(parent, setup, operator))
   }
-  checkCount(operator, 'batchSize', batchSize, 1)
-  checkCount(operator, 'retries', retries, 0)
+  checkWholeNumber(operator, 'batchSize', batchSize, 1)
+  checkWholeNumber(operator, 'retries', retries, 0)
   return steps(parent.lineage, operator, [
     { op: 'stream', fn: builtin(operator, fns, [{ batchSize, retries }]) },
   ])
-}
-
-function checkCount(operator: string, name: string, count: number, least: number): void {
-  if (!Number.isSafeInteger(count) || count < least)
-    throw invalid(`${operator}(): ${name} must be a whole number from ${least} on, not ${count}`)
 }
 
 export function pipe(

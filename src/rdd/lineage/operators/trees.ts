@@ -1,4 +1,3 @@
-import { invalid } from '../arguments.ts'
 import { builtin, type Lineage, type LineageFn } from '../lineage.ts'
 import { combined, steps, VALUES } from '../builders.ts'
 
@@ -42,10 +41,4 @@ export function mergedToOne(
   const keyed = steps(merged, label, [{ op: 'mapPartitions', fn: one }])
   const by = { kind: 'custom', partitions: 1, fn: builtin('identity') } as const
   return steps(combined(keyed, label, by, { kind: 'reduce', fn: merge }), label, [VALUES])
-}
-
-export function checkDepth(operator: string, depth: number): void {
-  if (!Number.isSafeInteger(depth) || depth < 1) {
-    throw invalid(`${operator}(): the depth must be a whole number from 1 on, not ${depth}`)
-  }
 }

@@ -25,17 +25,17 @@ export interface WrittenFile {
   statistics: FileStatistics
 }
 
-/** A byte for the kind of a piece, and four for its length. */
+/** A byte for the kind of a chunk, and four for its length. */
 const HEAD_BYTES = 5
 const START = 1
 
-/** Encodes pieces for a task to send to its peer. Results of several calls can be concatenated. */
-export function encodeSinkChunks(pieces: readonly SinkChunk[]): Uint8Array {
+/** Encodes chunks for a task to send to its peer. Results of several calls can be concatenated. */
+export function encodeSinkChunks(chunks: readonly SinkChunk[]): Uint8Array {
   return Buffer.concat(
-    pieces.flatMap(piece => {
-      const content = piece instanceof Uint8Array ? piece : Buffer.from(piece.file)
+    chunks.flatMap(chunk => {
+      const content = chunk instanceof Uint8Array ? chunk : Buffer.from(chunk.file)
       const head = Buffer.alloc(HEAD_BYTES)
-      if (content !== piece) head[0] = START
+      if (content !== chunk) head[0] = START
       head.writeUInt32LE(content.length, 1)
       return [head, content]
     }),
@@ -47,7 +47,7 @@ export function* decodeSinkChunks(encoded: Uint8Array): Generator<SinkChunk, voi
   const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length)
   for (let at = 0; at < bytes.length;) {
     const end = at + HEAD_BYTES + bytes.readUInt32LE(at + 1)
-    if (end > bytes.length) throw new RangeError('a piece of a saved file is cut off')
+    if (end > bytes.length) throw new RangeError('a chunk of a saved file is cut off')
     const content = bytes.subarray(at + HEAD_BYTES, end)
     yield bytes[at] === START ? { file: content.toString() } : content
     at = end

@@ -12,16 +12,16 @@ export function isTolerant(node: PlanNode): node is FileSourceNode {
 }
 
 /** For each partition of the source, the file ranges that it reads. */
-export function sourcePieces(node: FileSourceNode): SourceRange[][] {
+export function sourceRanges(node: FileSourceNode): SourceRange[][] {
   if (node.op === 'files')
     return node.parts.map(ranges =>
       ranges.map(({ file, start }) => ({ path: node.files[file]!.path, beginsFile: start === 0 })),
     )
-  return node.splits.map(piecesOf).map(pieces =>
+  return node.splits.map(piecesOf).map(splits =>
     // Plain lines cannot be corrupt.
-    node.json === undefined && pieces.every(({ packed }) => packed === undefined)
+    node.json === undefined && splits.every(({ packed }) => packed === undefined)
       ? []
-      : pieces.map(({ path = node.path, block, start }) => ({
+      : splits.map(({ path = node.path, block, start }) => ({
           path,
           beginsFile: block === 0 && start === 0,
         })),

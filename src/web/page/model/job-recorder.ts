@@ -1,5 +1,5 @@
 import { byName } from '../../../base/units.ts'
-import { JobViewer } from '../../../rdd/events/job-view.ts'
+import { JobViewer } from '../../../rdd/events/job-viewer.ts'
 import type { JobEvent, JobView, ListedJob, Span } from '../../api/api-types.ts'
 import { lanesOf } from './lanes.ts'
 import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, Failover } from './replay.ts'

@@ -9,7 +9,7 @@ import {
   type JobEventOf,
 } from '../../../../src/rdd/events/job-event.ts'
 import { JobTracer } from '../../../../src/rdd/events/job-tracer.machine.ts'
-import { viewJob } from '../../../../src/rdd/events/job-view.ts'
+import { viewJob } from '../../../../src/rdd/events/job-viewer.ts'
 import type {
   EndedOutcome,
   JobSpec,

@@ -94,7 +94,7 @@ export class CsvInput {
     try {
       const head = headOf(text, isAll, this.#options, common)
       this.#above = { lines: head.lines, bytes: bytesOfLines(bytes, head.lines) }
-      // `pieces` skips these lines, so their encoding errors are reported here.
+      // `recordTexts` skips these lines, so their encoding errors are reported here.
       if (this.#input.start === 0)
         this.#reader(true, lines => this.#input.noticeMalformed(lines))(bytes.subarray(0, this.#above.bytes))
       return head
@@ -110,10 +110,10 @@ export class CsvInput {
   }
 
   /**
-   * Yields the records after the header in pieces of at least PARSE_BYTES, except the last. For `dropMalformed`, pieces
+   * Yields the records after the header in texts of at least PARSE_BYTES, except the last. For `dropMalformed`, texts
    * end at any newline.
    */
-  async *pieces({ syntax }: CsvHead): AsyncGenerator<RecordText, void, undefined> {
+  async *recordTexts({ syntax }: CsvHead): AsyncGenerator<RecordText, void, undefined> {
     const { start, end } = this.#input
     const quotes = this.#quotes(syntax.delimiter, isDropping(this.#options) ? '' : syntax.quote)
     const cutter = new RecordCutter(quotes)

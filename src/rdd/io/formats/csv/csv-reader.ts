@@ -66,8 +66,8 @@ async function* allRows({
   footerRows,
 }: Reading): AsyncGenerator<unknown[], boolean, undefined> {
   const footer = footerRows > 0 ? new Footer<HeldRecord>(footerRows) : undefined
-  for await (const piece of text.pieces(head)) {
-    const parser = new CsvParser(piece.text, head.syntax)
+  for await (const source of text.recordTexts(head)) {
+    const parser = new CsvParser(source.text, head.syntax)
     const rows: unknown[] = []
     /** The record that is being converted, if it was held back. */
     let held: HeldRecord | undefined
@@ -78,14 +78,14 @@ async function* allRows({
     try {
       for (let values; (values = parser.next(maker.unreadAfter)) !== undefined;) {
         if (footer === undefined) add(values)
-        else for (held of footer.push({ values, piece, position: parser.recordStart })) add(held.values)
+        else for (held of footer.push({ values, source, position: parser.recordStart })) add(held.values)
       }
     } catch (error) {
       if (!(error instanceof CsvError)) throw error
       if (error.position < 0)
-        throw await text.malformed(held?.piece ?? piece, held?.position ?? parser.recordStart, error)
+        throw await text.malformed(held?.source ?? source, held?.position ?? parser.recordStart, error)
       const isBrokenOff = error instanceof UnclosedQuote && input.isTruncated === true
-      if (!isBrokenOff) throw await text.malformed(piece, error.position, error)
+      if (!isBrokenOff) throw await text.malformed(source, error.position, error)
     }
     yield rows
   }
@@ -109,7 +109,7 @@ async function* wellFormedRows(
       if (rows.length >= BATCH_ROWS) yield rows.splice(0)
     }
   }
-  for await (const piece of text.pieces(head)) yield* batches(records.push(piece.text))
+  for await (const source of text.recordTexts(head)) yield* batches(records.push(source.text))
   try {
     yield* batches(records.end(records.heldChars > 0 ? await text.following(MULTI_LINE_CHARS_MAX) : ''))
   } catch (error) {
@@ -139,7 +139,7 @@ function addOrDrop(record: CsvRecord, rows: unknown[], { input, maker }: Reading
 
 interface HeldRecord {
   values: string[]
-  piece: RecordText
+  source: RecordText
   position: number
 }
 

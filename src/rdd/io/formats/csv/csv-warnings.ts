@@ -1,3 +1,4 @@
+import { truncate } from '../../../../base/printable.ts'
 import { classifyText, isNullMarker, SERIAL_DATES, type TextSummary } from '../../untidy/classifier.ts'
 import { dateFormatsOf } from '../../untidy/date-formats.ts'
 import { dateReader } from './csv-dates.ts'
@@ -35,7 +36,7 @@ export function columnLabel(key: ColumnKey): string {
 }
 
 export function shown(value: string): string {
-  return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value)
+  return JSON.stringify(truncate(value, 60))
 }
 
 /** The options that name the type of one column, and infer the others. */

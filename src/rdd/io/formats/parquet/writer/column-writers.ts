@@ -16,7 +16,7 @@ export interface ColumnWriter {
 }
 
 /** Where a value is in the schema. */
-export interface Place {
+export interface SchemaPlace {
   path: string[]
   /** The definition level of a null here. */
   definition: number
@@ -84,7 +84,7 @@ function checkUnknown(record: Record<string, unknown>, field: string): void {
     throw Object.assign(new Mismatch(record, `the struct has no field "${field}"`), { field })
 }
 
-export function writerOf(type: ColumnType, place: Place): ColumnWriter {
+export function writerOf(type: ColumnType, place: SchemaPlace): ColumnWriter {
   if (type.kind === 'scalar' || type.kind === 'decimal') return leafWriter(type, place, 'OPTIONAL')
   const inner = { ...place, definition: place.definition + 1 }
   const { elements, leaves, add } =
@@ -108,7 +108,7 @@ export function writerOf(type: ColumnType, place: Place): ColumnWriter {
   }
 }
 
-function leafWriter(type: LeafType, place: Place, presence: 'OPTIONAL' | 'REQUIRED'): ColumnWriter {
+function leafWriter(type: LeafType, place: SchemaPlace, presence: 'OPTIONAL' | 'REQUIRED'): ColumnWriter {
   const { path, definition, toJson } = place
   const { element: stored, put } = encoderOf(type)
   const element = { name: path.at(-1)!, repetition_type: presence, ...stored }
@@ -126,12 +126,12 @@ function leafWriter(type: LeafType, place: Place, presence: 'OPTIONAL' | 'REQUIR
   }
 }
 
-function structWriter(fields: ReadonlyMap<string, ColumnType>, place: Place): ColumnWriter {
-  const placeOf = (name: string): Place => ({ ...place, path: [...place.path, name] })
+function structWriter(fields: ReadonlyMap<string, ColumnType>, place: SchemaPlace): ColumnWriter {
+  const placeOf = (name: string): SchemaPlace => ({ ...place, path: [...place.path, name] })
   return recordWriter(new Map(fields.entries().map(([name, type]) => [name, writerOf(type, placeOf(name))])))
 }
 
-function listWriter(type: ColumnType, place: Place): ColumnWriter {
+function listWriter(type: ColumnType, place: SchemaPlace): ColumnWriter {
   const inner = repeated(place, 'list', 'element')
   const { elements, leaves, add } = writerOf(type, inner)
   return {
@@ -152,7 +152,7 @@ function listWriter(type: ColumnType, place: Place): ColumnWriter {
   }
 }
 
-function mapWriter(keyType: LeafType, valueType: ColumnType, place: Place): ColumnWriter {
+function mapWriter(keyType: LeafType, valueType: ColumnType, place: SchemaPlace): ColumnWriter {
   const keys = leafWriter(keyType, repeated(place, 'key_value', 'key'), 'REQUIRED')
   const values = writerOf(valueType, repeated(place, 'key_value', 'value'))
   const leaves = [...keys.leaves, ...values.leaves]
@@ -189,13 +189,13 @@ function keyParser(type: string): (key: string) => unknown {
 }
 
 /** The place of the items of a list or map. */
-function repeated(place: Place, ...names: string[]): Place {
+function repeated(place: SchemaPlace, ...names: string[]): SchemaPlace {
   const { path, definition, repetition } = place
   return { ...place, path: [...path, ...names], definition: definition + 1, repetition: repetition + 1 }
 }
 
 /** Records that nothing is below this place. */
-function addEmpty(leaves: readonly LeafColumn[], { definition }: Place, repetition: number): void {
+function addEmpty(leaves: readonly LeafColumn[], { definition }: SchemaPlace, repetition: number): void {
   for (const leaf of leaves) leaf.addLevels(definition, repetition)
 }
 

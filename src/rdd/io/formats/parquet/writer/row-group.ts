@@ -5,7 +5,7 @@ import { jsonText } from '../../json-text.ts'
 import { OPERATOR, warnOfTypedArray, writtenText, type Warner } from '../../json-values.ts'
 import { parseColumnType, type ColumnTypes } from '../../schema/column-types.ts'
 import { encodeChunk, type Compression, type EncodedChunk } from './column-chunk.ts'
-import { Mismatch, recordWriter, writerOf, type ColumnWriter, type Place } from './column-writers.ts'
+import { Mismatch, recordWriter, writerOf, type ColumnWriter, type SchemaPlace } from './column-writers.ts'
 import type { LeafColumn } from './leaf-column.ts'
 import { rowError, type RowTarget } from './row-errors.ts'
 
@@ -46,7 +46,7 @@ export class RowGroupWriter {
   /** In the current group. */
   rows = 0
   #options: GroupOptions
-  readonly #place: Place
+  readonly #place: SchemaPlace
   #columns = new Map<string, ColumnWriter>()
   #row: ColumnWriter = recordWriter(this.#columns)
   #nested: LeafColumn[] = []

@@ -24,7 +24,7 @@ import type { TaskPorts } from '../plan/task.ts'
  * The broadcasts and accumulators of one job in one worker, which deserialized closures reach through handles.
  * `TaskRunner` calls `begin` and `updates` around each attempt, so the updates of a failed attempt are never sent.
  */
-export class SharedVariables implements SharedPort {
+export class WorkerVariables implements SharedPort {
   readonly #shares = new Map<string, AccumulatorShare>()
   /** Broadcasts that came with the plan: encoded until a function reads them, decoded from then on. */
   readonly #values: Map<string, { bytes: Uint8Array } | { value: unknown }>

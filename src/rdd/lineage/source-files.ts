@@ -1,0 +1,72 @@
+import type { AbortOptions } from '../../base/time/deadline.ts'
+import { folderColumns } from '../io/formats/folder-columns.ts'
+import { undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
+import { groupSmallParts } from '../plan/inputs/group-small-parts.ts'
+import { joinedSplits } from '../plan/inputs/text-splits.ts'
+import type { FileResolver } from '../plan/job-runner.ts'
+import type { TextSplit } from '../plan/plan.ts'
+import { shownPath } from '../plan/remote-access.ts'
+import type { Lineage } from './lineage.ts'
+
+/**
+ * Resolves the paths of a source when `freeze` first meets it. The result stays in the RDD's marks, so all its actions
+ * read the same version of the files. If two actions resolve concurrently, the first result wins.
+ */
+
+interface SourceEnvironment {
+  files: FileResolver
+  onWarning(text: string): void
+}
+
+/** The splits of a text source, one for each partition. */
+export async function resolvedSplits(
+  source: Lineage & { op: 'textFile' },
+  environment: SourceEnvironment,
+  { signal }: AbortOptions,
+): Promise<TextSplit[]> {
+  const { paths, minPartitions, isWhole = false, marks } = source
+  if (marks.splits !== undefined) return marks.splits
+  const found = await environment.files.resolveText(paths, minPartitions, { signal, isWhole })
+  warnOfFolderColumns(source, found, environment)
+  marks.splits ??= groupSmallParts(found, ({ start, end }) => end - start, minPartitions).map(joinedSplits)
+  return marks.splits
+}
+
+/** The files of any other source. What else its `find` returns, such as a table's reader, also goes into the marks. */
+export async function resolvedFiles(
+  source: Lineage & { op: 'files' },
+  environment: SourceEnvironment,
+  { signal }: AbortOptions,
+): Promise<readonly FoundFile[]> {
+  const { paths, layout, marks } = source
+  if (marks.files !== undefined) return marks.files
+  const cut = layout.by === 'block' ? layout.cuts[0] : undefined
+  const how = { signal, undividedBlocks: undividedBlocks(layout), ...(cut && { cut }) }
+  const resolve = (): Promise<FoundFile[]> => environment.files.resolveFiles(paths, how)
+  const found = (await source.find?.(resolve, { signal })) ?? { files: await resolve() }
+  if (found.table === undefined) warnOfFolderColumns(source, found.files, environment)
+  if (marks.files === undefined) Object.assign(marks, found)
+  return marks.files ?? found.files
+}
+
+/** The fields that name a source's paths in a plan, without credentials. `paths` is needed only if one has a comma. */
+export function pathFields(given: readonly string[]): { path: string; paths?: string[] } {
+  const paths = given.map(shownPath)
+  return { path: paths.join(','), ...(paths.some(path => path.includes(',')) && { paths }) }
+}
+
+/** A column that the source's own paths name is no surprise. */
+function warnOfFolderColumns(
+  source: Lineage & { paths: readonly string[] },
+  files: readonly { path?: string }[],
+  environment: SourceEnvironment,
+): void {
+  if (source.omitsFolderColumns !== true) return
+  const all = new Set(files.flatMap(({ path = '' }) => Object.keys(folderColumns(path))))
+  const omitted = [...all].filter(name => !source.paths.some(path => path.includes(`${name}=`)))
+  if (omitted.length === 0) return
+  environment.onWarning(
+    `${source.label}() omits the partition columns in folder names: "${omitted.join('", "')}". ` +
+      'Pass { folderColumns: true } to read them, or false to omit them without this warning',
+  )
+}
