@@ -14,7 +14,7 @@ import { filesSource } from '../sources/files-source.ts'
 import { firstRecords } from '../sources/files/text-sample.ts'
 import { plainSettings } from '../statements/select/sql-query.ts'
 import { fragmentOf } from '../planner/steps/fragment-of.ts'
-import type { Piece, StoredTable } from '../planner/steps/relation.ts'
+import type { InputSplit, StoredTable } from '../planner/steps/relation.ts'
 import { allOf } from '../planner/steps/step.ts'
 
 export interface Preview {
@@ -36,7 +36,7 @@ const CELL_CHARS = 500
 /** DuckDB decodes 2,048 rows at a time. */
 const DECODED_ROWS = 4_096
 /** No further row groups or files are read once either limit is reached. */
-const PIECES = { count: 16, bytes: 2 ** 20 } as const
+const SPLITS = { count: 16, bytes: 2 ** 20 } as const
 const MEMORY_BYTES = 512 * 2 ** 20
 
 /**
@@ -48,7 +48,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   const table = await tableAt(path, resolver, text => warnings.push(text), signal)
   const { scan } = table
   const columns = table.columns.slice(0, COLUMNS).map(({ name, type }) => ({ name, type }))
-  let isTruncated = firstPieces(table).length < startingPieces(table).length
+  let isTruncated = firstSplits(table).length < startingSplits(table).length
   const host = hostOf(scan, resolver, () => (isTruncated = true), signal)
   const rows = await firstRows(table, columns, { ...host, firstRows: DECODED_ROWS }, signal).catch(
     async (error: unknown) => {
@@ -76,7 +76,7 @@ async function firstRows(
   host: FragmentHost,
   signal: AbortSignal,
 ): Promise<Preview['rows']> {
-  const inputs = [allOf({ name: 'previewed', columns }, { ...table, pieces: firstPieces(table) })]
+  const inputs = [allOf({ name: 'previewed', columns }, { ...table, splits: firstSplits(table) })]
   const node = fragmentOf(
     { how: 'whole', what: 'preview', parts: 1, sql: `FROM previewed LIMIT ${ROWS + 1}`, columns, inputs },
     { kind: 'rows', options: { asText: true } },
@@ -119,20 +119,20 @@ async function tableAt(
   }
 }
 
-/** Text is always read from the start of its file, so only each file's first piece is used. */
-function startingPieces({ pieces, scan }: StoredTable): Piece[] {
-  return scan.format === 'parquet' ? pieces : pieces.filter(({ start }) => start === 0)
+/** Text is always read from the start of its file, so only each file's first split is used. */
+function startingSplits({ splits, scan }: StoredTable): InputSplit[] {
+  return scan.format === 'parquet' ? splits : splits.filter(({ start }) => start === 0)
 }
 
-function firstPieces(table: StoredTable): Piece[] {
-  const taken: Piece[] = []
+function firstSplits(table: StoredTable): InputSplit[] {
+  const taken: InputSplit[] = []
   let rows = 0
   let bytes = 0
-  for (const piece of startingPieces(table)) {
-    taken.push(piece)
-    if (table.scan.files[piece.file]!.deletionVector === undefined) rows += piece.rows ?? 0
-    bytes += piece.end - piece.start
-    if (rows > ROWS || bytes >= PIECES.bytes || taken.length === PIECES.count) break
+  for (const split of startingSplits(table)) {
+    taken.push(split)
+    if (table.scan.files[split.file]!.deletionVector === undefined) rows += split.rows ?? 0
+    bytes += split.end - split.start
+    if (rows > ROWS || bytes >= SPLITS.bytes || taken.length === SPLITS.count) break
   }
   return taken
 }
@@ -169,7 +169,7 @@ function hostOf(
       const isDocument = format === 'json' && reading === 1
       const isJoined = files.length > 1 && sizeBytes <= JOINED.fileBytes
       if (isDocument || isJoined) return stored
-      // An error's line number includes the lines of the empty range before the piece.
+      // An error's line number includes the lines of the empty range before the split.
       return {
         ...stored,
         bytes: (start, end) =>

@@ -1,7 +1,7 @@
 import { heldBytes, heldOfTables, peersFor, peersHolding, type BytesByPeer } from './steps/locality.ts'
 import {
   bytesOf,
-  bytesOfPieces,
+  bytesOfSplits,
   readFractionOf,
   weightOf,
   weightOfAll,
@@ -156,7 +156,7 @@ export class Layouts {
       if (!mayUseReplicas || relation.kind !== 'stored' || relation.columnFractions === undefined)
         return plain
       const fraction = readFractionOf(relation, columns)
-      const assignment = assignToReplicas(relation.pieces, cut, peers, mesh, fraction)
+      const assignment = assignToReplicas(relation.splits, cut, peers, mesh, fraction)
       const bytes = fraction * (assignment?.movedBytes ?? Infinity)
       return bytes < (1 - REPLICAS.savedMin) * plain.bytes ? { member, cut, bytes, assignment } : plain
     })
@@ -224,20 +224,20 @@ export class Layouts {
   }
 }
 
-/** A task may get this multiple of an even share of a table, or two pieces. */
+/** A task may get this multiple of an even share of a table, or two splits. */
 const UNEVEN_MAX = 3
 
 function isEven(input: Input): boolean {
-  if (!('pieces' in input)) return true
-  const { pieces, relation } = input
-  const bytesMax = (UNEVEN_MAX / pieces.length) * bytesOfPieces(relation.pieces)
-  return pieces.every(own => own.length <= 2 || bytesOfPieces(own) <= bytesMax)
+  if (!('splits' in input)) return true
+  const { splits, relation } = input
+  const bytesMax = (UNEVEN_MAX / splits.length) * bytesOfSplits(relation.splits)
+  return splits.every(own => own.length <= 2 || bytesOfSplits(own) <= bytesMax)
 }
 
 function heldOfPart(inputs: readonly Input[], part: number): BytesByPeer {
   const held: BytesByPeer = new Map()
   for (const input of inputs)
-    if ('pieces' in input) heldBytes(input.pieces[part]!, readFractionOf(input.relation, input.columns), held)
+    if ('splits' in input) heldBytes(input.splits[part]!, readFractionOf(input.relation, input.columns), held)
   return held
 }
 

@@ -15,7 +15,7 @@ import { originOf } from './scope.ts'
 import { rangedWindows } from './windows/ranged-windows.ts'
 import { commonKeysOf } from './windows/window-keys.ts'
 
-/** A LIMIT up to this is first tried on the table's first piece, before all tasks are launched. */
+/** A LIMIT up to this is first tried on the table's first split, before all tasks are launched. */
 const LIMIT_PROBE_ROWS_MAX = 100_000n
 
 /** Plans one SELECT whose uncorrelated subqueries are materialized. Mutates the tree. @throws NotDistributable */
@@ -61,7 +61,7 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
     query.from_table.type === 'BASE_TABLE' && analysis.occurrences.length === 1 && query.where_clause === null
   const keepsOrder =
     analysis.rows.leaves.length === 1 && modifiers.orders.length === 0 && !modifiers.isDistinct
-  const probed = keepsOrder ? await fromFirstPiece(analysis, modifiers, planning) : undefined
+  const probed = keepsOrder ? await fromFirstSplit(analysis, modifiers, planning) : undefined
   return probed ?? (await singlePhase(await placer.place({ together: [], keepsOrder }), isScan))
 }
 
@@ -86,8 +86,8 @@ async function placeWindows(
   return await placer.byHash(driving, texts)
 }
 
-/** Answers `FROM t LIMIT 10` from the first piece of the table. Undefined when that has too few rows. */
-async function fromFirstPiece(
+/** Answers `FROM t LIMIT 10` from the first split of the table. Undefined when that has too few rows. */
+async function fromFirstSplit(
   { query, occurrences, rows }: QueryAnalysis,
   { limit, columns }: ResultModifiers,
   { binder, runner }: PlannerContext,
@@ -100,7 +100,7 @@ async function fromFirstPiece(
     occurrences.length > 1
   )
     return undefined
-  const inputs = [allOf(only, { ...only.relation, pieces: only.relation.pieces.slice(0, 1) })]
+  const inputs = [allOf(only, { ...only.relation, splits: only.relation.splits.slice(0, 1) })]
   const what = `the first rows of ${titleOf(only)}`
   const found = await runner.exchange(
     { how: 'in place', what, parts: 1, sql: await binder.print(query), columns, inputs },

@@ -9,7 +9,7 @@ import {
   type Relation,
 } from './steps/relation.ts'
 import { countOf, type Workers } from './steps/locality.ts'
-import { evenRuns, assignPieces, type ScanAssignment } from './steps/scan-assignment.ts'
+import { evenRuns, assignSplits, type ScanAssignment } from './steps/scan-assignment.ts'
 import type { StepRunner } from './steps/step-runner.ts'
 import { bucketOf, hashOf, type Input, type Step, type View } from './steps/step.ts'
 import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } from './steps/tuning.ts'
@@ -131,7 +131,7 @@ export function isLargeInput(table: ReadTable, parts: number, planning: PlannerC
   const load =
     relation.kind === 'exchange'
       ? Math.max(weight, ROW_BYTES_MIN * relation.rows)
-      : Math.max(bytes, ROW_BYTES_MIN * relation.pieces.reduce((sum, { rows = 0 }) => sum + rows, 0))
+      : Math.max(bytes, ROW_BYTES_MIN * relation.splits.reduce((sum, { rows = 0 }) => sum + rows, 0))
   return (
     (parts > SHUFFLE_COST ? load : (bytes * (parts - 1)) / SHUFFLE_COST) > planning.tuning.broadcastBytes ||
     exceedsTask(weight, planning)
@@ -153,7 +153,7 @@ export function hashCut(
   return { by: 'hash', hash: hashOf(keys), buckets, rowsMin }
 }
 
-/** Divides a relation among tasks without a shuffle. @param given A precomputed assignment of its pieces. */
+/** Divides a relation among tasks without a shuffle. @param given A precomputed assignment of its splits. */
 export function partitionInPlace(
   { name, columns }: View,
   relation: Relation,
@@ -172,12 +172,12 @@ export function partitionInPlace(
     const buckets = atLeastOne(evenRuns(relation.filled, count, () => 1))
     return { input: { ...view, relation, buckets }, parts: buckets.length }
   }
-  const assignment = given ?? assignPieces(relation.pieces, count, planning.workers, keepsOrder)
-  const pieces = atLeastOne(assignment.pieces)
+  const assignment = given ?? assignSplits(relation.splits, count, planning.workers, keepsOrder)
+  const splits = atLeastOne(assignment.splits)
   const isPlaced = planning.workers.overNetwork === true && assignment.peers.length > 0
   return {
-    input: { ...view, relation, pieces, ...(isPlaced && { peers: assignment.peers }) },
-    parts: pieces.length,
+    input: { ...view, relation, splits, ...(isPlaced && { peers: assignment.peers }) },
+    parts: splits.length,
   }
 }
 

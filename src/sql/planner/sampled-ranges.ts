@@ -1,7 +1,7 @@
 import { blobLiteral, identifier, literal, nameList, renamed } from '../duckdb/sql-text.ts'
 import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
-import { bytesOfPieces, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
-import { evenPieces, evenRuns } from './steps/scan-assignment.ts'
+import { bytesOfSplits, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
+import { evenSplits, evenRuns } from './steps/scan-assignment.ts'
 import { checkExchangeable } from './steps/step-runner.ts'
 import type { Input, Step } from './steps/step.ts'
 import { bucketsMax, exceedsTask, fitBytes, partsFor, type PlannerContext } from './planner-context.ts'
@@ -22,8 +22,8 @@ const RANGES_MAX = 2_048
 
 /** A key is frequent if its rows would fill this many ranges. */
 const FREQUENT_RANGES = 1.5
-/** The skew pretest reads one piece in `stride`, but at least `piecesMin`. Its estimate is multiplied by `margin`. */
-const PRETEST = { stride: 8, piecesMin: 12, margin: 1.5 } as const
+/** The skew pretest reads one split in `stride`, but at least `splitsMin`. Its estimate is multiplied by `margin`. */
+const PRETEST = { stride: 8, splitsMin: 12, margin: 1.5 } as const
 /** Generates a low-discrepancy sequence, which avoids aliasing with a periodic file layout. */
 const GOLDEN_RATIO = 0.618034
 
@@ -158,33 +158,33 @@ export async function skewedSampleOf(
   return isSkewed(sample, planning) ? sample : undefined
 }
 
-/** False if a few pieces of the scanned table show no frequent group. @throws NotDistributable */
+/** False if a few splits of the scanned table show no frequent group. @throws NotDistributable */
 export async function mayBeSkewed(scan: Step, group: string, planning: PlannerContext): Promise<boolean> {
   const thin = thinned(scan)
   if (thin === undefined) return true
   const some = await sampleOf(thin.step, blobLiteral(''), planning, { group })
   const weight = some.weight / thin.fraction
   const groupWeight = (PRETEST.margin * some.groupWeight) / thin.fraction
-  // A filter may have left nothing of these pieces, and much of others.
+  // A filter may have left nothing of these splits, and much of others.
   return some.sampled.length === 0 || isSkewed({ ...some, weight, groupWeight }, planning)
 }
 
-/** Reduces a scan to a subset of each task's pieces, with their share of the bytes. Undefined if that saves little. */
+/** Reduces a scan to a subset of each task's splits, with their share of the bytes. Undefined if that saves little. */
 function thinned(scan: Step): { step: Step; fraction: number } | undefined {
   const [table, ...others] = scan.inputs
-  if (table === undefined || !('pieces' in table)) return undefined
-  const all = table.pieces.flat()
-  const stride = Math.min(PRETEST.stride, all.length / PRETEST.piecesMin)
+  if (table === undefined || !('splits' in table)) return undefined
+  const all = table.splits.flat()
+  const stride = Math.min(PRETEST.stride, all.length / PRETEST.splitsMin)
   let picked = 0
-  const pieces = table.pieces.map(own =>
-    evenPieces(own, Math.ceil(own.length / stride)).map(
+  const splits = table.splits.map(own =>
+    evenSplits(own, Math.ceil(own.length / stride)).map(
       run => run[Math.floor(run.length * ((++picked * GOLDEN_RATIO) % 1))]!,
     ),
   )
-  const fraction = bytesOfPieces(pieces.flat()) / bytesOfPieces(all)
+  const fraction = bytesOfSplits(splits.flat()) / bytesOfSplits(all)
   if (!(fraction <= 1 / 2)) return undefined
   // The weight of a scan is estimated from its relation.
-  const input = { ...table, relation: { ...table.relation, pieces: pieces.flat() }, pieces }
+  const input = { ...table, relation: { ...table.relation, splits: splits.flat() }, splits }
   return { step: { ...scan, what: `some parts of ${scan.what}`, inputs: [input, ...others] }, fraction }
 }
 

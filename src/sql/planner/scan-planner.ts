@@ -78,7 +78,7 @@ export class ScanPlanner {
         const matching = new Set(rows.flat())
         occurrence.relation = {
           ...relation,
-          pieces: relation.pieces.filter(({ file }) => matching.has(file)),
+          splits: relation.splits.filter(({ file }) => matching.has(file)),
         }
       } catch (error) {
         // The query will raise the error itself if it reads a row of that file.
@@ -198,7 +198,7 @@ export class ScanPlanner {
   /** A well-encoded result may have few bytes, yet more rows than the table that it would filter. */
   #outnumbers(reducer: TableOccurrence, target: TableOccurrence): boolean {
     if (reducer.relation.kind !== 'exchange' || target.relation.kind !== 'stored') return false
-    const targetRows = target.relation.pieces.reduce((sum, { rows = Infinity }) => sum + rows, 0)
+    const targetRows = target.relation.splits.reduce((sum, { rows = Infinity }) => sum + rows, 0)
     const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
     return reducer.relation.rows > targetRows && isLargeInput(reducer, tasks, this.#planning)
   }

@@ -62,7 +62,7 @@ const EXTENSIONS = [
 /** Per table. Further warnings appear once these are fixed. */
 const WARNINGS_MAX = 20
 
-/** Keyed by file versions. The size is counted as pieces times columns. */
+/** Keyed by file versions. The size is counted as splits times columns. */
 const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
 
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
@@ -152,7 +152,7 @@ async function storedTable(
     )
   }
   if (isCacheable)
-    tableCache.set(key, table, { size: (table.pieces.length + found.length) * table.columns.length + 1 })
+    tableCache.set(key, table, { size: (table.splits.length + found.length) * table.columns.length + 1 })
   for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
   return found === listed ? { ...table, scan: { ...table.scan, paths: shown } } : table
 }
@@ -167,7 +167,7 @@ async function tableOf(
   const inspected = await TABLES[format](inspection)
   if (inspected === undefined) return undefined
   const { columns: stored, readings, readingOf, ...layout } = inspected
-  const constants = await fileConstants(inspection, new Set(layout.pieces.map(({ file }) => file)))
+  const constants = await fileConstants(inspection, new Set(layout.splits.map(({ file }) => file)))
   const warnings = [...layout.warnings, ...constants.flatMap(({ warning }) => warning ?? [])]
   const columns = new Map(stored.map(column => [folded(column.name), column]))
   const { filename, encoding } = inspection.options

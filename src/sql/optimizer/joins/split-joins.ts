@@ -168,7 +168,7 @@ async function tryCandidate(
 function hasLowCardinality(term: Term): boolean {
   const { relation } = term.occurrence
   if (!isOrigin(term) || relation.kind !== 'stored' || relation.columnFractions === undefined) return false
-  const rows = relation.pieces.reduce((sum, piece) => sum + (piece.rows ?? 0), 0)
+  const rows = relation.splits.reduce((sum, split) => sum + (split.rows ?? 0), 0)
   return bytesOf(relation, [term.column]) < LOW_CARDINALITY_BYTES * rows
 }
 

@@ -41,7 +41,7 @@ export async function planRandomProjection(query: Select, context: RuleContext):
     inner.modifiers.some(({ type }) => type === 'ORDER_MODIFIER') ||
     !(functions.isGrouped(inner) || inner.from_table.type === 'JOIN')
   const source = await unsliced(await context.plan(inner), context)
-  const isScan = isLinear && source.inputs.length <= 1 && source.inputs.every(input => 'pieces' in input)
+  const isScan = isLinear && source.inputs.length <= 1 && source.inputs.every(input => 'splits' in input)
   const values = source.columns.map(({ type }, at) => ({ name: `__v${at}`, type }))
   const randomColumns = calls.map((call, at) => ({
     name: `__r${at}`,

@@ -207,5 +207,5 @@ export function nullOnError(text: string, column: string): string {
 }
 
 function mayBeNull({ relation }: TableOccurrence, { name }: Column): boolean {
-  return relation.kind !== 'stored' || !relation.pieces.every(piece => piece.bounds?.has(folded(name)))
+  return relation.kind !== 'stored' || !relation.splits.every(split => split.bounds?.has(folded(name)))
 }

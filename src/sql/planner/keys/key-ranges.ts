@@ -1,6 +1,6 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
-import { evenPieces } from '../steps/scan-assignment.ts'
+import { bytesOfSplits, RANGED_TYPE, type InputSplit } from '../steps/relation.ts'
+import { evenSplits } from '../steps/scan-assignment.ts'
 import { hashOf, keyText, type Input } from '../steps/step.ts'
 import type { ColumnOrigin } from '../scope.ts'
 
@@ -22,8 +22,8 @@ interface Range {
 
 /** Disjoint ranges of similar size that cover all values. Undefined unless the table is clustered by the key. */
 export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined {
-  const bounded = boundedPieces(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
-  const starts = [...new Set(evenPieces(bounded, parts).map(([first]) => first!.min))]
+  const bounded = boundedSplits(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
+  const starts = [...new Set(evenSplits(bounded, parts).map(([first]) => first!.min))]
   if (starts.length < 2 || starts.length <= parts / 2) return undefined
   if (key.column.type === 'DATE' && starts.some(days => days > DAYS_MAX || days < -DAYS_MAX)) return undefined
   const ranges = starts.map((min, at) => ({
@@ -31,8 +31,8 @@ export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined 
     max: (starts[at + 1] ?? 2n ** 63n) - 1n,
   }))
   // Unclustered row groups all start near the minimum, so the last task would get them all.
-  const bytesMax = (OVERLAP_MAX / ranges.length + 2 / bounded.length) * bytesOfPieces(bounded)
-  return piecesIn(key, ranges)?.every(pieces => bytesOfPieces(pieces) <= bytesMax) === true
+  const bytesMax = (OVERLAP_MAX / ranges.length + 2 / bounded.length) * bytesOfSplits(bounded)
+  return splitsIn(key, ranges)?.every(splits => bytesOfSplits(splits) <= bytesMax) === true
     ? ranges
     : undefined
 }
@@ -46,10 +46,10 @@ export function inputsByRange(
   ranges: readonly Range[],
   isTogether: boolean,
 ): Input[] {
-  const overlapping = piecesIn(key!, ranges)
+  const overlapping = splitsIn(key!, ranges)
   if (overlapping === undefined) return []
   // Prefer whole row groups: DuckDB assumes a selectivity of 20% for a filter, and then picks a worse join order.
-  const own = overlapping.map((pieces, at) => pieces.filter(({ min }) => min >= ranges[at]!.min))
+  const own = overlapping.map((splits, at) => splits.filter(({ min }) => min >= ranges[at]!.min))
   const isFiltered = own.some(
     ({ length }, at) => length < overlapping[at]!.length && (isTogether || length === 0),
   )
@@ -57,27 +57,27 @@ export function inputsByRange(
     ? ranges
     : ranges.map(({ min, max }, at) => ({
         min,
-        max: own[at]!.reduce((most, piece) => (piece.max > most ? piece.max : most), max),
+        max: own[at]!.reduce((most, split) => (split.max > most ? split.max : most), max),
       }))
   const inputOf = (
     { occurrence: { name, columns, relation }, column }: ColumnOrigin,
-    pieces: Piece[][] | undefined,
+    splits: InputSplit[][] | undefined,
   ): Input[] =>
-    pieces === undefined || relation.kind !== 'stored'
+    splits === undefined || relation.kind !== 'stored'
       ? []
       : [
           {
             name,
             columns,
             relation,
-            pieces,
+            splits,
             hash: hashOf([keyText(column)]),
             ...(isFiltered && { where: conditionsOf(column, ranges) }),
           },
         ]
   return [
     ...inputOf(key!, isFiltered ? overlapping : own),
-    ...followers.flatMap(each => inputOf(each, piecesIn(each, needed))),
+    ...followers.flatMap(each => inputOf(each, splitsIn(each, needed))),
   ]
 }
 
@@ -91,15 +91,18 @@ function conditionsOf({ name, type }: ColumnOrigin['column'], ranges: readonly R
 }
 
 /** The row groups that overlap each range. Undefined where the tasks would read too many of them twice. */
-function piecesIn(key: ColumnOrigin, ranges: readonly Range[]): (Piece & Range)[][] | undefined {
-  const bounded = boundedPieces(key)
+function splitsIn(key: ColumnOrigin, ranges: readonly Range[]): (InputSplit & Range)[][] | undefined {
+  const bounded = boundedSplits(key)
   if (bounded === undefined) return undefined
-  const pieces = ranges.map(({ min, max }) => bounded.filter(piece => piece.max >= min && piece.min <= max))
-  const bytesMax = (OVERLAP_MAX + (2 * (ranges.length - 1)) / bounded.length) * bytesOfPieces(bounded)
-  return bytesOfPieces(pieces.flat()) > bytesMax ? undefined : pieces
+  const splits = ranges.map(({ min, max }) => bounded.filter(split => split.max >= min && split.min <= max))
+  const bytesMax = (OVERLAP_MAX + (2 * (ranges.length - 1)) / bounded.length) * bytesOfSplits(bounded)
+  return bytesOfSplits(splits.flat()) > bytesMax ? undefined : splits
 }
 
-function boundedPieces({ occurrence: { relation }, column }: ColumnOrigin): (Piece & Range)[] | undefined {
+function boundedSplits({
+  occurrence: { relation },
+  column,
+}: ColumnOrigin): (InputSplit & Range)[] | undefined {
   if (
     relation.kind !== 'stored' ||
     !RANGED_TYPE.test(column.type) ||
@@ -107,9 +110,9 @@ function boundedPieces({ occurrence: { relation }, column }: ColumnOrigin): (Pie
   )
     return undefined
   const name = folded(column.name)
-  const bounded = relation.pieces.flatMap(piece => {
-    const bounds = piece.bounds?.get(name)
-    return bounds === undefined ? [] : [{ ...piece, ...bounds }]
+  const bounded = relation.splits.flatMap(split => {
+    const bounds = split.bounds?.get(name)
+    return bounds === undefined ? [] : [{ ...split, ...bounds }]
   })
-  return bounded.length === relation.pieces.length ? bounded : undefined
+  return bounded.length === relation.splits.length ? bounded : undefined
 }

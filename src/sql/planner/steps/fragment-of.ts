@@ -9,7 +9,7 @@ import type {
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { calledIn } from '../../parser/tokens.ts'
 import { traceOf } from './loads.ts'
-import { weightOfAll, type Piece } from './relation.ts'
+import { weightOfAll, type InputSplit } from './relation.ts'
 import { isPartitioned, plannedPeers, type Step } from './step.ts'
 
 export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
@@ -21,13 +21,13 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   const inputs = step.inputs.map((input): FragmentInput => {
     const { name, columns, where } = input
     const view = { name, columns, ...(where !== undefined && { where }) }
-    if ('pieces' in input)
+    if ('splits' in input)
       return {
         ...view,
         source: {
           kind: 'files',
           scan: input.relation.scan,
-          ranges: input.pieces.map(rangesOf),
+          ranges: input.splits.map(rangesOf),
         },
       }
     fetchedBytes += Math.floor(input.relation.bytes / input.buckets.length)
@@ -75,8 +75,8 @@ function settingsFor(step: Step, output: FragmentOutput, all: QuerySettings): Qu
   const cut = output.kind === 'exchange' ? output.cut : undefined
   const texts = new Set([step.sql, cut?.by === 'hash' ? cut.hash : cut?.by === 'range' ? cut.key : ''])
   for (const input of step.inputs) {
-    const ofPieces = 'pieces' in input ? input.pieces.flat().map(({ where }) => where) : []
-    for (const text of [input.hash, ...(input.where ?? []), ...ofPieces]) texts.add(text ?? '')
+    const ofSplits = 'splits' in input ? input.splits.flat().map(({ where }) => where) : []
+    for (const text of [input.hash, ...(input.where ?? []), ...ofSplits]) texts.add(text ?? '')
   }
   const names = new Set([...texts].flatMap(calledIn))
   const called = functions.filter(({ name }) => names.has(name))
@@ -92,12 +92,12 @@ function labelOf({ how, what }: Step): string {
 }
 
 /** Merges adjacent row groups of a block. Most ranges then recur across queries, which can share the cached copies. */
-function rangesOf(pieces: readonly Piece[]): ScannedRange[] {
+function rangesOf(splits: readonly InputSplit[]): ScannedRange[] {
   const ranges: ScannedRange[] = []
-  for (const [index, { file, start, end, blockId, where }] of pieces.entries()) {
+  for (const [index, { file, start, end, blockId, where }] of splits.entries()) {
     const last = ranges.at(-1)
     const isNext = last?.file === file && last.end === start && last.where === where
-    if (isNext && pieces[index - 1]?.blockId === blockId) last.end = end
+    if (isNext && splits[index - 1]?.blockId === blockId) last.end = end
     else ranges.push({ file, start, end, ...(where !== undefined && { where }) })
   }
   return ranges

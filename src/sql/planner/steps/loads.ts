@@ -1,6 +1,6 @@
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
-import { readFractionOf, type Exchange, type Piece, type Relation } from './relation.ts'
+import { readFractionOf, type Exchange, type InputSplit, type Relation } from './relation.ts'
 import { isPartitioned, type Input, type Load, type SqlStep, type Step, type StepInput } from './step.ts'
 
 /** The input sizes of a step's tasks, known in advance from footers and from the output of earlier steps. */
@@ -70,7 +70,7 @@ export function fractionOf(load: Load, whole: Load): number {
   return (hasRows ? load.rows! / whole.rows! : load.bytes / whole.bytes) || 0
 }
 
-/** One load per task, or one for a broadcast. Tasks that filter the same piece are assumed to share it evenly. */
+/** One load per task, or one for a broadcast. Tasks that filter the same split are assumed to share it evenly. */
 function loadsOf(input: Input): Load[] {
   const isFiltered = input.where !== undefined
   if ('buckets' in input) {
@@ -80,17 +80,17 @@ function loadsOf(input: Input): Load[] {
     )
   }
   const fraction = readFractionOf(input.relation, input.columns)
-  const placeOf = ({ file, start }: Piece): string => `${file} ${start}`
+  const placeOf = ({ file, start }: InputSplit): string => `${file} ${start}`
   const readers = Map.groupBy(
-    input.pieces.flat().filter(({ where }) => isFiltered || where !== undefined),
+    input.splits.flat().filter(({ where }) => isFiltered || where !== undefined),
     placeOf,
   )
-  const loadOf = (piece: Piece): Load => {
-    const tasks = readers.get(placeOf(piece))?.length ?? 1
-    const bytes = (fraction * (piece.end - piece.start)) / tasks
-    return piece.rows === undefined ? { bytes } : { rows: piece.rows / tasks, bytes }
+  const loadOf = (split: InputSplit): Load => {
+    const tasks = readers.get(placeOf(split))?.length ?? 1
+    const bytes = (fraction * (split.end - split.start)) / tasks
+    return split.rows === undefined ? { bytes } : { rows: split.rows / tasks, bytes }
   }
-  return input.pieces.map(pieces => sumOf(pieces.map(loadOf)))
+  return input.splits.map(splits => sumOf(splits.map(loadOf)))
 }
 
 function rowsByTask(

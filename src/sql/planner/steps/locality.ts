@@ -1,4 +1,4 @@
-import { readFractionOf, type Piece, type ReadTable } from './relation.ts'
+import { readFractionOf, type InputSplit, type ReadTable } from './relation.ts'
 
 /** Data locality: pure functions that choose peers for tasks from sizes and replica holders. */
 
@@ -16,13 +16,13 @@ export function countOf(workers: Workers): number {
   return workers.values().reduce((sum, count) => sum + count, 0)
 }
 
-/** @param fraction The fraction of each piece that is read. */
+/** @param fraction The fraction of each split that is read. */
 export function heldBytes(
-  pieces: readonly Piece[],
+  splits: readonly InputSplit[],
   fraction = 1,
   held: BytesByPeer = new Map(),
 ): BytesByPeer {
-  for (const { start, end, holders, spans = [{ bytes: end - start, holders }] } of pieces) {
+  for (const { start, end, holders, spans = [{ bytes: end - start, holders }] } of splits) {
     for (const span of spans)
       for (const peer of span.holders) held.set(peer, (held.get(peer) ?? 0) + fraction * span.bytes)
   }
@@ -32,7 +32,7 @@ export function heldBytes(
 export function heldOfTables(tables: readonly ReadTable[]): BytesByPeer {
   const held: BytesByPeer = new Map()
   for (const { relation, columns } of tables)
-    if (relation.kind === 'stored') heldBytes(relation.pieces, readFractionOf(relation, columns), held)
+    if (relation.kind === 'stored') heldBytes(relation.splits, readFractionOf(relation, columns), held)
   return held
 }
 

@@ -5,19 +5,19 @@ import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import type { FileRange } from '../../../rdd/plan/stored-file.ts'
 
-/** An input split, the smallest unit that a task can read: a row group, a stored partition of text, or a whole file. */
-export interface Piece extends FileRange {
-  /** The block in which the piece starts. */
+/** The smallest unit that a task can read: a row group, a block of text, or a whole file. */
+export interface InputSplit extends FileRange {
+  /** The block in which the split starts. */
   blockId: string
   /** Peers that have all of it. */
   holders: readonly string[]
-  /** For a piece that spans blocks: its bytes in each block, and that block's holders. */
+  /** For a split that spans blocks: its bytes in each block, and that block's holders. */
   spans?: readonly { bytes: number; holders: readonly string[] }[]
   /** Absent for text. */
   rows?: number
-  /** An SQL predicate that restricts the piece's rows. */
+  /** An SQL predicate that restricts the split's rows. */
   where?: string
-  /** Min/max statistics by folded name, for integer and date columns without NULLs in this piece. */
+  /** Min/max statistics by folded name, for integer and date columns without NULLs in this split. */
   bounds?: ReadonlyMap<string, { min: bigint; max: bigint }>
 }
 
@@ -28,7 +28,7 @@ export interface StoredTable {
   kind: 'stored'
   columns: Column[]
   scan: Scan
-  pieces: Piece[]
+  splits: InputSplit[]
   /** Inference warnings about ambiguous values. */
   warnings: readonly string[]
   /** For JSON: readings that check only the nested values in use. Other checks would cost time and fail needlessly. */
@@ -47,7 +47,7 @@ export interface StoredTable {
 export interface Exchange extends ExchangeSizes {
   kind: 'exchange'
   columns: Column[]
-  /** Its partitions are the buckets, and their elements pieces of Parquet files. */
+  /** Its partitions are the buckets, and their elements chunks of Parquet files. */
   lineage: Lineage
   cut: Cut
   /** The paths of the source tables of these rows. */
@@ -64,14 +64,14 @@ export interface ReadTable {
   columns: readonly Column[]
 }
 
-export function bytesOfPieces(pieces: readonly FileRange[]): number {
-  return pieces.reduce((sum, { start, end }) => sum + end - start, 0)
+export function bytesOfSplits(splits: readonly FileRange[]): number {
+  return splits.reduce((sum, { start, end }) => sum + end - start, 0)
 }
 
 /** The stored bytes read for these columns. */
 export function bytesOf(relation: Relation, columns: readonly Column[]): number {
   if (relation.kind === 'exchange') return relation.bytes
-  return readFractionOf(relation, columns) * bytesOfPieces(relation.pieces)
+  return readFractionOf(relation, columns) * bytesOfSplits(relation.splits)
 }
 
 /** The fraction of the table's bytes that is read for these columns. */
@@ -100,11 +100,11 @@ const TEXT_WEIGHT = { plain: 2, compressed: 8 } as const
 /** The weight of columns is their estimated in-memory size. It underestimates long dictionary-encoded values. */
 export function weightOf(relation: Relation, columns: readonly Column[]): number {
   if (relation.kind === 'exchange') return relation.bytes + VALUE_BYTES * relation.rows * columns.length
-  const { weights, pieces, scan } = relation
+  const { weights, splits, scan } = relation
   const isCompressed = /\.(?:gz|zst)$/i.test(scan.files[0]?.path ?? '')
   const ofText = TEXT_WEIGHT[isCompressed ? 'compressed' : 'plain'] / relation.columns.length
   const ofColumn = ({ name }: Column): number => (weights ? (weights.get(folded(name)) ?? 0) : ofText)
-  return columns.reduce((sum, each) => sum + ofColumn(each), 0) * bytesOfPieces(pieces)
+  return columns.reduce((sum, each) => sum + ofColumn(each), 0) * bytesOfSplits(splits)
 }
 
 export function weightOfAll(inputs: readonly ReadTable[]): number {

@@ -1,11 +1,11 @@
 import type { Cut } from '../../../rdd/plan/fragment.ts'
 import { heldBytes, type Workers } from './locality.ts'
-import { bytesOfPieces, type Piece } from './relation.ts'
-import { evenPieces, type ScanAssignment } from './scan-assignment.ts'
+import { bytesOfSplits, type InputSplit } from './relation.ts'
+import { evenSplits, type ScanAssignment } from './scan-assignment.ts'
 import { PART_BYTES } from './tuning.ts'
 
 /**
- * A shuffle that uses all replicas. Every holder of a piece scans it, and writes only some of its buckets: those that it will read
+ * A shuffle that uses all replicas. Every holder of a split scans it, and writes only some of its buckets: those that it will read
  * itself, and its part of those whose readers have no replica. No row is then sent to a peer that has it on its disk.
  */
 
@@ -18,25 +18,25 @@ export interface ReplicaAssignment extends ScanAssignment {
 const HOLDER_SETS_MAX = 256
 
 /**
- * Assigns each row to exactly one task, wherever the tasks run. Undefined if the pieces are too scattered.
+ * Assigns each row to exactly one task, wherever the tasks run. Undefined if the splits are too scattered.
  * @param readers The peer of each task that reads the exchange. Task `t` reads the buckets whose remainder is `t`.
- * @param fraction The fraction of each piece that is read.
+ * @param fraction The fraction of each split that is read.
  */
 export function assignToReplicas(
-  pieces: readonly Piece[],
+  splits: readonly InputSplit[],
   { hash, buckets }: Pick<Cut & { by: 'hash' }, 'hash' | 'buckets'>,
   readers: readonly string[],
   workers: Workers,
   fraction: number,
 ): ReplicaAssignment | undefined {
-  const sets = Map.groupBy(pieces, piece => scannersOf(piece, workers).join())
+  const sets = Map.groupBy(splits, split => scannersOf(split, workers).join())
   if (sets.size > HOLDER_SETS_MAX || sets.has('')) return undefined
   const sent = new Map<string, number>()
-  const scanned = new Map<string, Piece[]>()
+  const scanned = new Map<string, InputSplit[]>()
   let movedBytes = 0
   for (const set of sets.values()) {
     const scanners = scannersOf(set[0]!, workers)
-    const bytes = bytesOfPieces(set)
+    const bytes = bytesOfSplits(set)
     const writerFor = (reader: string): string => {
       if (scanners.includes(reader)) return reader
       const writer = scanners.reduce((least, peer) =>
@@ -49,28 +49,28 @@ export function assignToReplicas(
     const held = heldBytes(set)
     for (const [writer, tasks] of Map.groupBy(readers.keys(), task => writerFor(readers[task]!))) {
       const where = `${hash} % ${buckets} % ${readers.length} IN (${tasks.join(', ')})`
-      const own = tasks.length === readers.length ? set : set.map(piece => ({ ...piece, where }))
+      const own = tasks.length === readers.length ? set : set.map(split => ({ ...split, where }))
       scanned.set(writer, (scanned.get(writer) ?? []).concat(own))
       movedBytes += bytes - held.get(writer)!
     }
   }
   const assigned = [...scanned].flatMap(([peer, own]) => {
-    const bytes = fraction * bytesOfPieces(own)
+    const bytes = fraction * bytesOfSplits(own)
     const tasks = Math.max(
       1,
       Math.min(workers.get(peer)!, Math.floor(bytes / PART_BYTES.min)),
       Math.ceil(bytes / PART_BYTES.max),
     )
-    return evenPieces(own, tasks).map(run => ({ run, peer }))
+    return evenSplits(own, tasks).map(run => ({ run, peer }))
   })
-  return { pieces: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer), movedBytes }
+  return { splits: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer), movedBytes }
 }
 
-/** The peers with workers that hold all of a piece, or else the one that holds most of it. */
-function scannersOf(piece: Piece, workers: Workers): string[] {
-  const holders = piece.holders.filter(peer => workers.has(peer))
+/** The peers with workers that hold all of a split, or else the one that holds most of it. */
+function scannersOf(split: InputSplit, workers: Workers): string[] {
+  const holders = split.holders.filter(peer => workers.has(peer))
   if (holders.length > 0) return holders.sort()
-  const partial = [...heldBytes([piece])].filter(([peer]) => workers.has(peer))
+  const partial = [...heldBytes([split])].filter(([peer]) => workers.has(peer))
   return partial
     .sort(([, a], [, b]) => b - a)
     .slice(0, 1)

@@ -1,6 +1,6 @@
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { ByPart, Column } from '../../../rdd/plan/fragment.ts'
-import type { Exchange, Piece, Relation, StoredTable } from './relation.ts'
+import type { Exchange, InputSplit, Relation, StoredTable } from './relation.ts'
 
 /** An amount of input. */
 export interface Load {
@@ -53,7 +53,10 @@ export type Input = View & {
   hash?: string
   /** The preferred peer of each task. */
   peers?: string[]
-} & ({ relation: StoredTable; pieces: ByPart<Piece[]> } | { relation: Exchange; buckets: ByPart<number[]> })
+} & (
+    | { relation: StoredTable; splits: ByPart<InputSplit[]> }
+    | { relation: Exchange; buckets: ByPart<number[]> }
+  )
 
 /** A plan fragment whose output is not yet chosen. */
 export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts'> {
@@ -65,7 +68,7 @@ export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts'> {
 /** A broadcast input: every task reads the whole relation. */
 export function allOf({ name, columns }: View, relation: Relation): Input {
   return relation.kind === 'stored'
-    ? { name, columns, relation, pieces: [relation.pieces] }
+    ? { name, columns, relation, splits: [relation.splits] }
     : { name, columns, relation, buckets: [relation.filled] }
 }
 
@@ -98,7 +101,7 @@ export function reading(relation: Exchange, what: string): Step {
 
 /** Whether tasks read different parts of the input. */
 export function isPartitioned(input: Input): boolean {
-  return ('pieces' in input ? input.pieces : input.buckets).length > 1
+  return ('splits' in input ? input.splits : input.buckets).length > 1
 }
 
 /**

@@ -1,6 +1,6 @@
 import { ofPart } from '../../../rdd/plan/fragment.ts'
 import { byHeld, countOf, heldBytes, heldOfTables, type Workers } from './locality.ts'
-import { bytesOf, bytesOfPieces, readFractionOf, type ReadTable, type Relation } from './relation.ts'
+import { bytesOf, bytesOfSplits, readFractionOf, type ReadTable, type Relation } from './relation.ts'
 import type { Input } from './step.ts'
 import { PART_BYTES } from './tuning.ts'
 
@@ -16,7 +16,7 @@ export function budgetOf(relations: readonly Relation[], fraction: number): numb
   // Objects in S3 or on the web cross a network in any case, and many downloads at once are the fastest.
   const isRemote = (relation: Relation): boolean =>
     relation.kind === 'stored' &&
-    bytesOfPieces(relation.pieces.filter(({ holders, spans }) => !spans && holders.length === 0)) >
+    bytesOfSplits(relation.splits.filter(({ holders, spans }) => !spans && holders.length === 0)) >
       PART_BYTES.min
   if (fraction === Infinity || relations.some(isRemote)) return Infinity
   const sizeOf = (relation: Relation): number =>
@@ -38,10 +38,10 @@ export function broadcastBytes(table: ReadTable, peers: readonly string[], mesh:
 
 /** The traffic of a partitioned scan. */
 export function scanBytes(input: Input, peers: readonly string[], mesh: Workers): number {
-  if (!('pieces' in input)) return remoteBytes(input.relation.bytes, mesh)
+  if (!('splits' in input)) return remoteBytes(input.relation.bytes, mesh)
   const lacked = peers.reduce((sum, peer, task) => {
-    const pieces = ofPart(input.pieces, task)
-    return sum + bytesOfPieces(pieces) - (heldBytes(pieces).get(peer) ?? 0)
+    const splits = ofPart(input.splits, task)
+    return sum + bytesOfSplits(splits) - (heldBytes(splits).get(peer) ?? 0)
   }, 0)
   return readFractionOf(input.relation, input.columns) * lacked
 }
@@ -82,8 +82,8 @@ export function parallelismLevels(mesh: Workers, bytes: number): Parallelism[] {
 
 /**
  * Restricts the mesh to the peers that hold the most input.
- * @param wanted Every peer needs these tables, or an even part of each of their pieces.
- * @param scanned One holder of each of its pieces is enough.
+ * @param wanted Every peer needs these tables, or an even part of each of their splits.
+ * @param scanned One holder of each of its splits is enough.
  */
 export function narrowed(
   mesh: Workers,
@@ -94,7 +94,7 @@ export function narrowed(
   const chosen = new Map<string, number>()
   if (peers === mesh.size) for (const [peer, count] of mesh) chosen.set(peer, Math.min(count, workersEach))
   const heldWanted = heldOfTables(chosen.size === 0 ? wanted : [])
-  let left = scanned?.relation.kind === 'stored' ? scanned.relation.pieces : []
+  let left = scanned?.relation.kind === 'stored' ? scanned.relation.splits : []
   const fraction = scanned?.relation.kind === 'stored' ? readFractionOf(scanned.relation, scanned.columns) : 0
   while (chosen.size < peers) {
     const best = byHeld(heldBytes(left, fraction, new Map(heldWanted)), mesh).find(peer => !chosen.has(peer))!

@@ -139,7 +139,7 @@ async function withTotals(
   ranges: readonly KeyRange[] | undefined,
   { binder, runner }: PlannerContext,
 ): Promise<Omit<Step, 'columns'>> {
-  // Only partitions that cross a bound have other pieces.
+  // Only partitions that cross a bound have rows in other ranges.
   const crossing = (input: Input): Input => {
     if (ranges === undefined || input.name !== driving.name) return input
     const where = ranges.map(
@@ -149,7 +149,7 @@ async function withTotals(
     return { ...input, where }
   }
   const read = new Set(tablesIn(totals).map(each => each.table_name))
-  const pieces = await runner.exchange(
+  const totalled = await runner.exchange(
     {
       ...placement,
       what: `totals of ${placement.what}`,
@@ -160,7 +160,7 @@ async function withTotals(
     { by: 'nothing' },
   )
   const others: Input = {
-    ...allOf(view, pieces),
+    ...allOf(view, totalled),
     ...(ranges && {
       where: ranges.map(({ from, to }) => `__key < ${to} AND __key || ${ABOVE_KEYS} > ${from}`),
     }),

@@ -8,12 +8,12 @@ import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { directionOf } from '../result-modifiers.ts'
 import type { PlannerContext } from '../planner-context.ts'
-import { framesPeers, piecesOf, wholeNumberOf, type Pieces } from './window-frames.ts'
+import { framesPeers, contributingRanges, wholeNumberOf, type RangeComparison } from './window-frames.ts'
 import type { RangeKeys } from './window-keys.ts'
 
 /**
- * Running windows as a parallel prefix sum. A first step totals each piece of a window partition. Each task then
- * evaluates the windows over its own pieces, and adjusts them by the totals of the others.
+ * Running windows as a parallel prefix sum. A first step totals each range of a window partition. Each task then
+ * evaluates the windows over its own ranges, and adjusts them by the totals of the others.
  */
 
 export interface RunningTotals {
@@ -25,18 +25,18 @@ export interface RunningTotals {
 }
 
 /**
- * Selects the other pieces that contribute, by number or by window order. "Peers" here are rows that tie in that order.
+ * Selects the other ranges that contribute, by number or by window order. "Peers" here are rows that tie in that order.
  */
-type Counted = Pieces | 'before' | 'before, peers once' | 'before or peers' | 'after or peers'
+type Counted = RangeComparison | 'before' | 'before, peers once' | 'before or peers' | 'after or peers'
 
-/** Used when tied rows never span pieces. */
-const BY_NUMBER = new Map<Counted, Pieces>([
+/** Used when tied rows never span ranges. */
+const BY_NUMBER = new Map<Counted, RangeComparison>([
   ['before', '<'],
   ['before, peers once', '<'],
   ['before or peers', '<'],
   ['after or peers', '>'],
 ])
-/** Used otherwise. Pieces that share tied rows have the same first key, `__first`. */
+/** Used otherwise. Ranges that share tied rows have the same first key, `__first`. */
 const BY_KEY = new Map<Counted, string>([
   ['before', '__first < __own'],
   ['before, peers once', '__first < __own QUALIFY row_number() OVER (PARTITION BY __key, __first) = 1'],
@@ -48,7 +48,7 @@ const BY_KEY = new Map<Counted, string>([
 interface Parts {
   /** The window over the task's own rows. */
   own: string
-  pieces: Counted
+  ranges: Counted
   /** Its argument, and the sort key of its ORDER BY. */
   x: string
   order: string
@@ -58,13 +58,13 @@ interface Parts {
   call(name: string): string
   /** Another aggregate in the same frame, over the task's own rows. */
   framed(name: string): Promise<string>
-  /** The totals of other pieces, merged by an aggregate over `__total`. NULL where there are none. */
-  others(total: string, merge: string, pieces: Counted): string
+  /** The totals of other ranges, merged by an aggregate over `__total`. NULL where there are none. */
+  others(total: string, merge: string, ranges: Counted): string
 }
 
 /**
  * The queries share the FROM and WHERE of `body`.
- * @param splitsPeers Tied rows may span several pieces, which then hold no other rows.
+ * @param splitsPeers Tied rows may span several ranges, which then hold no other rows.
  * @throws NotDistributable
  */
 export async function runningTotals(
@@ -77,12 +77,12 @@ export async function runningTotals(
   const { partition, order } = keys.inQuery
   const name = catalog.freshName('totals')
   const aggregates: string[] = []
-  const others: Parts['others'] = (total, merge, pieces) => {
+  const others: Parts['others'] = (total, merge, ranges) => {
     if (!aggregates.includes(total)) aggregates.push(total)
     const from =
-      splitsPeers && BY_KEY.has(pieces)
-        ? `(SELECT *, max(__first) FILTER (__part = ${PART_NUMBER}) OVER (PARTITION BY __key) AS __own FROM ${name}) WHERE ${BY_KEY.get(pieces)}`
-        : `${name} WHERE __part ${BY_NUMBER.get(pieces) ?? pieces} ${PART_NUMBER}`
+      splitsPeers && BY_KEY.has(ranges)
+        ? `(SELECT *, max(__first) FILTER (__part = ${PART_NUMBER}) OVER (PARTITION BY __key) AS __own FROM ${name}) WHERE ${BY_KEY.get(ranges)}`
+        : `${name} WHERE __part ${BY_NUMBER.get(ranges) ?? ranges} ${PART_NUMBER}`
     const some = `SELECT __key, __part, __a${aggregates.indexOf(total)} AS __total FROM ${from}`
     // A correlated subquery would make DuckDB hold all rows once more.
     const lookup = `SELECT map(list(__key), list(__all)) FROM (SELECT __key, ${merge} AS __all FROM (${some}) GROUP BY 1)`
@@ -96,7 +96,7 @@ export async function runningTotals(
     const only = window.filter_expr ? ` FILTER (${await binder.printExpression(window.filter_expr)})` : ''
     const formula = await formulaOf(window, {
       own: await binder.printExpression(window),
-      pieces: countedBy(window),
+      ranges: countedBy(window),
       x,
       order,
       over,
@@ -123,9 +123,9 @@ export async function runningTotals(
 }
 
 function countedBy(window: Expression): Counted {
-  const pieces = piecesOf(window)!
-  if (window.type !== 'WINDOW_AGGREGATE' || !framesPeers(window)) return pieces
-  return pieces === '<' ? 'before or peers' : 'after or peers'
+  const ranges = contributingRanges(window)!
+  if (window.type !== 'WINDOW_AGGREGATE' || !framesPeers(window)) return ranges
+  return ranges === '<' ? 'before or peers' : 'after or peers'
 }
 
 async function overText({ partitions, orders }: RangeKeys, { binder }: PlannerContext): Promise<string> {
@@ -140,13 +140,13 @@ async function overText({ partitions, orders }: RangeKeys, { binder }: PlannerCo
   )
 }
 
-/** The window over all pieces. */
+/** The window over all ranges. */
 async function formulaOf(window: Expression, parts: Parts): Promise<string> {
-  const { own, pieces, x, order, over } = parts
+  const { own, ranges, x, order, over } = parts
   const counted = (local: string, total: string, which: Counted): string =>
     `(${local} + coalesce(${parts.others(total, 'sum(__total)', which)}, 0)::BIGINT)`
   const summed = (local: string, total: string): string => {
-    const rest = parts.others(total, 'sum(__total)', pieces)
+    const rest = parts.others(total, 'sum(__total)', ranges)
     return `coalesce(${local} + ${rest}, ${local}, ${rest})`
   }
   const ranked = (call: string, which: Counted): string =>
@@ -186,27 +186,27 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
       const best =
         window.type === 'WINDOW_FIRST_VALUE' || window.type === 'WINDOW_LEAD' ? 'arg_min' : 'arg_max'
       const nearest = (value: string): string =>
-        parts.others(`${best}(${value}, ${order})`, `${best}(__total, __part)`, pieces)
+        parts.others(`${best}(${value}, ${order})`, `${best}(__total, __part)`, ranges)
       if (window.ignore_nulls === true) return `coalesce(${own}, ${nearest(x)})`
       // Wrapping in a list distinguishes a NULL value from a partition without totals.
       return `coalesce(${nearest(`[${x}]`)}, [${own}])[1]`
     }
     case 'count':
-      return counted(own, parts.call('count'), pieces)
+      return counted(own, parts.call('count'), ranges)
     case 'sum':
     case 'count_if':
       return summed(own, parts.call(window.function_name!))
     case 'avg':
     case 'mean': {
-      const count = counted(await parts.framed('count'), parts.call('count'), pieces)
+      const count = counted(await parts.framed('count'), parts.call('count'), ranges)
       return `${summed(await parts.framed('sum'), parts.call('sum'))}::DOUBLE / ${count}`
     }
     case 'min':
     case 'bool_and':
-      return `least(${own}, ${parts.others(parts.call(window.function_name!), 'min(__total)', pieces)})`
+      return `least(${own}, ${parts.others(parts.call(window.function_name!), 'min(__total)', ranges)})`
     case 'max':
     case 'bool_or':
-      return `greatest(${own}, ${parts.others(parts.call(window.function_name!), 'max(__total)', pieces)})`
+      return `greatest(${own}, ${parts.others(parts.call(window.function_name!), 'max(__total)', ranges)})`
     default:
       throw new NotDistributable(`${window.function_name}() needs its whole partition`)
   }

@@ -2,14 +2,14 @@ import { argumentsOf, positionOf, signature } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression, type Order } from '../../parser/tree.ts'
 
 /**
- * What a window needs of the rest of its partition when that is split into pieces, one for each task.
- * - 'running': a total of each other piece (running-totals.ts).
- * - 'moving': a few rows of the neighbouring pieces (moving-frames.ts).
+ * What a window needs of the rest of its partition when that is split into ranges, one for each task.
+ * - 'running': a total of each other range (running-totals.ts).
+ * - 'moving': a few rows of the neighbouring ranges (moving-frames.ts).
  */
 export type WindowKind = 'running' | 'moving'
 
-/** How the numbers of the contributing pieces compare with the task's own. */
-export type Pieces = '<' | '<=' | '>' | '>=' | '<>'
+/** How the numbers of the contributing ranges compare with the task's own. */
+export type RangeComparison = '<' | '<=' | '>' | '>=' | '<>'
 
 /** The window specification that all windows of a step share. */
 export interface SharedWindowSpec {
@@ -55,7 +55,7 @@ export function sharedSpecOf(windows: readonly Expression[]): SharedWindowSpec |
 export function kindOf(window: Expression): WindowKind | undefined {
   // COLUMNS() makes several windows of one.
   if (ownExpressions(window).some(each => each.class === 'STAR')) return undefined
-  if (piecesOf(window) !== undefined) return 'running'
+  if (contributingRanges(window) !== undefined) return 'running'
   return reachOf(window) === undefined ? undefined : 'moving'
 }
 
@@ -64,8 +64,8 @@ export function isOverAll(window: Expression): boolean {
   return window.type === 'WINDOW_AGGREGATE' && window.exclude_clause === 'NO_OTHER' && framed(window) === '<>'
 }
 
-/** The other pieces whose totals a running window needs. Undefined for other windows. */
-export function piecesOf(window: Expression): Pieces | undefined {
+/** The other ranges whose totals a running window needs. Undefined for other windows. */
+export function contributingRanges(window: Expression): RangeComparison | undefined {
   const { type, function_name: name = '', orders = [] } = window
   if (window.arg_orders?.length || window.distinct === true) return undefined
   if (type === 'WINDOW_NTILE') return (wholeNumberOf(argumentsOf(window)[0]) ?? 0) > 0 ? '<' : undefined
@@ -74,15 +74,15 @@ export function piecesOf(window: Expression): Pieces | undefined {
     const isFill = window.ignore_nulls === true && orders.length > 0 && !window.offset_expr
     return isFill ? (type === 'WINDOW_LAG' ? '<' : '>') : undefined
   }
-  const pieces = window.exclude_clause === 'NO_OTHER' ? framed(window) : undefined
+  const ranges = window.exclude_clause === 'NO_OTHER' ? framed(window) : undefined
   if (type === 'WINDOW_AGGREGATE')
-    return TOTALLED.has(name) && argumentsOf(window).length <= 1 ? pieces : undefined
+    return TOTALLED.has(name) && argumentsOf(window).length <= 1 ? ranges : undefined
   if (orders.length === 0 || (type !== 'WINDOW_FIRST_VALUE' && type !== 'WINDOW_LAST_VALUE')) return undefined
   const [towards, away] = type === 'WINDOW_FIRST_VALUE' ? (['<', '>'] as const) : (['>', '<'] as const)
   // Forward and backward fill.
-  if (window.ignore_nulls === true) return pieces === away ? away : undefined
+  if (window.ignore_nulls === true) return ranges === away ? away : undefined
   const hasOwnRow = !window.start_expr && !window.end_expr
-  return hasOwnRow && (pieces === towards || pieces === '<>') ? `${towards}=` : undefined
+  return hasOwnRow && (ranges === towards || ranges === '<>') ? `${towards}=` : undefined
 }
 
 /** How many preceding or following rows a moving window needs. Undefined for other windows. */
@@ -103,7 +103,7 @@ export function framesPeers(window: Expression): boolean {
   return [window.start, window.end].includes('CURRENT_ROW_RANGE') && framed(window) !== '<>'
 }
 
-/** Whether tied rows may span pieces that hold no other rows. Not for a fill, which gives them all the same value. */
+/** Whether tied rows may span ranges that hold no other rows. Not for a fill, which gives them all the same value. */
 export function maySplitPeers(window: Expression): boolean {
   return !(FRAMED.has(window.type) && window.ignore_nulls === true && framesPeers(window))
 }
@@ -118,8 +118,8 @@ function rowsTo(bound: string | undefined, amount: Expression | null | undefined
   return bound?.endsWith('_ROWS') ? wholeNumberOf(amount) : undefined
 }
 
-/** The other pieces that the frame covers, if it covers each either whole or not at all. */
-function framed(window: Expression): Pieces | undefined {
+/** The other ranges that the frame covers, if it covers each either whole or not at all. */
+function framed(window: Expression): RangeComparison | undefined {
   const { start, end, orders = [] } = window
   const isAtRow = (
     bound: string | undefined,

@@ -1,12 +1,12 @@
 import { hasCode } from '../../../base/errors.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
-import type { Piece } from '../../planner/steps/relation.ts'
+import type { InputSplit } from '../../planner/steps/relation.ts'
 import { csvColumns, type HeaderGroup } from './csv-columns.ts'
 import { sniffDialect } from './csv-dialect.ts'
 import {
-  blockPieces,
+  blockSplits,
   inspectEach,
-  pieceAcross,
+  splitAcross,
   type InspectionContext,
   type InspectionResult,
 } from '../files/file-inspection.ts'
@@ -45,7 +45,7 @@ export async function csvTable(context: InspectionContext): Promise<InspectionRe
   return {
     ...typed,
     readingOf,
-    pieces: files.flatMap((file, index) => {
+    splits: files.flatMap((file, index) => {
       const quoting = groups[readingOf[index]!]?.quoting
       if (quoting === undefined) return []
       // Blocks were split assuming standard quoting. If that was wrong, DuckDB reports an unclosed quote.
@@ -57,18 +57,18 @@ export async function csvTable(context: InspectionContext): Promise<InspectionRe
         heads[index]!.split('\n')
           .slice(0, -1)
           .some(line => line.split(quoting.quote).length % 2 === 0)
-      const pieces = blockPieces(file, index, mayCut && (isSure || !(isLenient || hasOpenLine)))
-      return options.footerLines ? withWholeFooter(pieces) : pieces
+      const splits = blockSplits(file, index, mayCut && (isSure || !(isLenient || hasOpenLine)))
+      return options.footerLines ? withWholeFooter(splits) : splits
     }),
   }
 }
 
 /** A footer may begin in the second-to-last block. */
-function withWholeFooter(pieces: readonly Piece[]): Piece[] {
-  const [before, last] = pieces.slice(-2)
+function withWholeFooter(splits: readonly InputSplit[]): InputSplit[] {
+  const [before, last] = splits.slice(-2)
   return before && last
-    ? [...pieces.slice(0, -2), pieceAcross([before, last], before.start, last.end)]
-    : [...pieces]
+    ? [...splits.slice(0, -2), splitAcross([before, last], before.start, last.end)]
+    : [...splits]
 }
 
 async function groupOfFirst(

@@ -14,7 +14,7 @@ import { storedNames } from '../../../rdd/io/formats/parquet/stored-names.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
+import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
 import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from '../files/reader-options.ts'
@@ -134,11 +134,11 @@ async function relationOf(
     return placed.map(file => read.get(file))
   })
   const groups = new RowGroups()
-  const pieces: Piece[] = []
+  const splits: InputSplit[] = []
   for (const [index, file] of found.entries()) {
     const footer = opened[index]
-    if (footer === undefined) pieces.push(wholePiece(file, index, rowCountOf(live[index]!.add)))
-    else pieces.push(...groups.add(file, index, footer, columnsOf(file, footer), true))
+    if (footer === undefined) splits.push(wholeSplit(file, index, rowCountOf(live[index]!.add)))
+    else splits.push(...groups.add(file, index, footer, columnsOf(file, footer), true))
   }
   const files = found.map((file, index) => ({
     path: file.path,
@@ -151,7 +151,7 @@ async function relationOf(
   return {
     kind: 'stored',
     columns,
-    pieces,
+    splits,
     warnings: [],
     ...groups.sizes(),
     statistics: (file, name) => fieldStatistics(fieldNamed(stored, name)!, live[file]!.add, {}),
@@ -169,12 +169,12 @@ async function relationOf(
   }
 }
 
-/** The only piece of a single-block file. */
-function wholePiece({ blocks, holders }: FoundFile, file: number, rows: number | undefined): Piece {
+/** The only split of a single-block file. */
+function wholeSplit({ blocks, holders }: FoundFile, file: number, rows: number | undefined): InputSplit {
   const { blockId, bytes } = blocks[0]!
-  const piece: Piece = { file, start: 0, end: bytes, blockId, holders: holders?.[0] ?? [] }
-  if (rows !== undefined) piece.rows = rows
-  return piece
+  const split: InputSplit = { file, start: 0, end: bytes, blockId, holders: holders?.[0] ?? [] }
+  if (rows !== undefined) split.rows = rows
+  return split
 }
 
 async function footersOf(

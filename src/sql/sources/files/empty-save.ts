@@ -36,7 +36,7 @@ export function emptySave(paths: string[], warn: (message: string) => void): Sto
   return {
     kind: 'stored',
     columns: [{ name: NO_COLUMNS, type: 'VARCHAR' }],
-    pieces: [],
+    splits: [],
     warnings: [],
     scan: {
       format: 'parquet',

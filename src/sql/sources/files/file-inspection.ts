@@ -7,7 +7,7 @@ import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
-import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
+import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import type { ReaderOptions } from './reader-options.ts'
 
 export interface InspectedFile extends FoundFile, ByteSource {
@@ -21,7 +21,7 @@ export interface InspectedFiles {
   readSmall(files: readonly InspectedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
 }
 
-/** The inputs for inspecting files to determine their schema and pieces. */
+/** The inputs for inspecting files to determine their schema and splits. */
 export interface InspectionContext extends InspectedFiles {
   options: ReaderOptions
   database: Database
@@ -30,7 +30,7 @@ export interface InspectionContext extends InspectedFiles {
 
 export interface InspectionResult extends Pick<
   StoredTable,
-  'columns' | 'pieces' | 'columnFractions' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
+  'columns' | 'splits' | 'columnFractions' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
 > {
   readings: Reading[]
   /** For each file, the index of its reading. */
@@ -100,25 +100,25 @@ function withHead(file: InspectedFile, head: Uint8Array): InspectedFile {
   }
 }
 
-/** One piece per block if the file is splittable, or else one for the whole file. */
-export function blockPieces(
+/** One split per block if the file is splittable, or else one for the whole file. */
+export function blockSplits(
   { blocks, holders = [] }: FoundFile,
   file: number,
   isSplittable: boolean,
-): Piece[] {
+): InputSplit[] {
   let end = 0
-  const pieces = blocks.map(({ blockId, bytes }, index) => ({
+  const splits = blocks.map(({ blockId, bytes }, index) => ({
     file,
     start: end,
     end: (end += bytes),
     blockId,
     holders: holders[index] ?? [],
   }))
-  return isSplittable ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
+  return isSplittable ? splits : splits.slice(0, 1).map(() => splitAcross(splits, 0, end))
 }
 
-/** Bytes [start, end) of a file as one piece. @param blocks The blocks that the range overlaps. */
-export function pieceAcross(blocks: readonly Piece[], start: number, end: number): Piece {
+/** Bytes [start, end) of a file as one split. @param blocks The blocks that the range overlaps. */
+export function splitAcross(blocks: readonly InputSplit[], start: number, end: number): InputSplit {
   const first = blocks[0]!
   if (blocks.length === 1) return { ...first, start, end }
   const spans = blocks.map(({ holders, ...block }) => ({

@@ -7,7 +7,7 @@ import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { hasPlainDates, jsonColumns } from './json-columns.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import {
-  blockPieces,
+  blockSplits,
   inspectEach,
   withSampleErrors,
   prefetched,
@@ -89,9 +89,9 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
     readings: readingsOf(checks),
     readingsFor: mayUse => readingsOf(checks.filter(check => check.path.length === 0 || mayUse(check))),
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
-    pieces: filled.flatMap(index => {
+    splits: filled.flatMap(index => {
       const file = files[index]!
-      return blockPieces(
+      return blockSplits(
         file,
         index,
         forms[index] === 'lines' &&

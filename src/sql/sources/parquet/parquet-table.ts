@@ -3,7 +3,7 @@ import { PARQUET_MAGIC, ParquetFooter } from '../../duckdb/parquet/parquet-foote
 import { folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
-import type { Piece } from '../../planner/steps/relation.ts'
+import type { InputSplit } from '../../planner/steps/relation.ts'
 import {
   inspectEach,
   withSampleErrors,
@@ -32,7 +32,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     }
   >()
   const groups = new RowGroups()
-  const pieces: Piece[][] = []
+  const splits: InputSplit[][] = []
   const readingOf = files.map(() => -1)
   for (const [index, footer] of footers.entries()) {
     // Releases up to 0.3.0 saved an empty dataset as files without columns, which DuckDB refuses.
@@ -69,7 +69,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     for (const { column, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks))
       if (!isAllNull) kind.empty.delete(kind.columns[column]?.name ?? '')
     // Rows are numbered from the first row group that DuckDB sees.
-    pieces.push(groups.add(file, index, footer, columns, !inspection.options.passed.has('file_row_number')))
+    splits.push(groups.add(file, index, footer, columns, !inspection.options.passed.has('file_row_number')))
   }
   if (kinds.size === 0) return undefined
   // The schema of an empty file is used only if it cannot cause a mismatch error.
@@ -105,6 +105,6 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       checks: wideningChecks(kind, types),
     })),
     readingOf,
-    pieces: pieces.flat(),
+    splits: splits.flat(),
   }
 }

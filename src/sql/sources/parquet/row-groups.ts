@@ -2,18 +2,18 @@ import type { ParquetFooter, RowGroup } from '../../duckdb/parquet/parquet-foote
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import {
-  bytesOfPieces,
+  bytesOfSplits,
   RANGED_TYPE,
   VALUE_BYTES,
-  type Piece,
+  type InputSplit,
   type StoredTable,
 } from '../../planner/steps/relation.ts'
-import { blockPieces, pieceAcross } from '../files/file-inspection.ts'
+import { blockSplits, splitAcross } from '../files/file-inspection.ts'
 
 /** The footer bytes per table that a plan may embed. It equals the size of a task's own first footer read. */
 const PLANNED_FOOTER_BYTES_MAX = 64 * 1024
 
-/** Derives a table's pieces and column sizes from its Parquet footers. */
+/** Derives a table's splits and column sizes from its Parquet footers. */
 export class RowGroups {
   readonly #columnBytes = new Map<string, number>()
   readonly #weights = new Map<string, number>()
@@ -27,7 +27,7 @@ export class RowGroups {
     footer: ParquetFooter,
     columns: readonly Column[],
     isSplittable: boolean,
-  ): Piece[] {
+  ): InputSplit[] {
     const { groups } = footer
     for (const { column, start, end, values, uncompressedBytes } of groups.flatMap(({ chunks }) => chunks)) {
       const name = columns[column]?.name ?? ''
@@ -35,11 +35,12 @@ export class RowGroups {
       this.#weights.set(name, (this.#weights.get(name) ?? 0) + uncompressedBytes + VALUE_BYTES * values)
     }
     if (file.blocks.length > 1) this.#footers.set(index, footer.bytes)
-    const isSplit = isSplittable && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
-    const blocks = blockPieces(file, index, isSplit)
-    const pieces = isSplit ? groupPieces(groups, blocks, columns) : blocks
-    this.#totalBytes += bytesOfPieces(pieces)
-    return pieces
+    const isByGroup =
+      isSplittable && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
+    const blocks = blockSplits(file, index, isByGroup)
+    const splits = isByGroup ? groupSplits(groups, blocks, columns) : blocks
+    this.#totalBytes += bytesOfSplits(splits)
+    return splits
   }
 
   /** Totals over the files added so far. */
@@ -55,11 +56,11 @@ export class RowGroups {
   }
 }
 
-function groupPieces(
+function groupSplits(
   groups: readonly RowGroup[],
-  blocks: readonly Piece[],
+  blocks: readonly InputSplit[],
   columns: readonly Column[],
-): Piece[] {
+): InputSplit[] {
   let block = 0
   return groups.map(({ start, end, rows, chunks }, at) => {
     while (blocks[block]!.end <= start) block++
@@ -70,6 +71,6 @@ function groupPieces(
     const next = groups[at + 1]?.start ?? end
     let last = block
     while (blocks[last]!.end < next) last++
-    return { ...pieceAcross(blocks.slice(block, last + 1), start, next), rows, bounds: new Map(known) }
+    return { ...splitAcross(blocks.slice(block, last + 1), start, next), rows, bounds: new Map(known) }
   })
 }

@@ -8,9 +8,9 @@ import { argumentsOf, bareName, column, isPlainStar, select, signature } from '.
 import { isExpression, nodesIn, type BaseTable, type Expression, type Select } from '../../parser/tree.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { fragmentOf } from '../../planner/steps/fragment-of.ts'
-import type { Piece } from '../../planner/steps/relation.ts'
+import type { InputSplit } from '../../planner/steps/relation.ts'
 import type { Input, Step } from '../../planner/steps/step.ts'
-import { pieceStatistics } from './piece-statistics.ts'
+import { splitStatistics } from './split-statistics.ts'
 
 /** Column pruning and data skipping for the RDD operators that follow a SELECT without joins, groups, sorts or limits. */
 
@@ -19,7 +19,7 @@ const JOINED_OPERANDS = 6
 const BARE_SELECT = signature({ ...select([]), from_table: null })
 
 export type ScanQuery = Select & { from_table: BaseTable }
-type ScanInput = Extract<Input, { pieces: unknown }>
+type ScanInput = Extract<Input, { splits: unknown }>
 
 /**
  * Whether the query only filters and projects the rows of one table, with the same result each time.
@@ -47,7 +47,7 @@ export function plainScanOf(
   settings: QuerySettings,
 ): PlainScan | undefined {
   const [input, other] = step.inputs
-  if (input?.name !== query.from_table.table_name || other || !('pieces' in input)) return undefined
+  if (input?.name !== query.from_table.table_name || other || !('splits' in input)) return undefined
   const { relation } = input
   const columnOf = (item: Expression): Column | undefined =>
     relation.columns.find(({ name }) => folded(name) === folded(bareName(item) ?? '\0'))
@@ -75,14 +75,14 @@ export function plainScanOf(
   return {
     isRepeatable: !relation.scan.files.some(isRemoteFile),
     narrowed({ fields, condition }) {
-      const isRead = (piece: Piece): boolean =>
+      const isRead = (split: InputSplit): boolean =>
         !condition ||
-        mayMatch(condition, field => pieceStatistics(relation, piece, originOf.get(field), options))
-      const from = { ...input, pieces: input.pieces.map(pieces => pieces.filter(isRead)) }
+        mayMatch(condition, field => splitStatistics(relation, split, originOf.get(field), options))
+      const from = { ...input, splits: input.splits.map(splits => splits.filter(isRead)) }
       const narrow = fields === undefined || isLenient ? { ...step, inputs: [from] } : selecting(fields, from)
-      const readPieces = new Set(from.pieces.flat())
-      const readFiles = new Set(readPieces.values().map(({ file }) => file))
-      const filesWithSkips = input.pieces.flat().flatMap(piece => (readPieces.has(piece) ? [] : piece.file))
+      const readSplits = new Set(from.splits.flat())
+      const readFiles = new Set(readSplits.values().map(({ file }) => file))
+      const filesWithSkips = input.splits.flat().flatMap(split => (readSplits.has(split) ? [] : split.file))
       return {
         fragment: fragmentOf(narrow, { kind: 'rows', options }, settings).fragment,
         skippedFiles: new Set(filesWithSkips.filter(file => !readFiles.has(file))).size,

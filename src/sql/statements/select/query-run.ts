@@ -338,7 +338,7 @@ class QueryRun {
     ) {
       // DESCRIBE needs no row.
       const { relation } = await source.relation({ ...this.#action, runsJobs: false })
-      if (relation.kind === 'stored') return { ...relation, pieces: [] }
+      if (relation.kind === 'stored') return { ...relation, splits: [] }
       return { ...relation, columns: await this.#columnsOf(source), filled: [], bytes: 0 }
     }
     const { relation, steps } = await source.relation(this.#action)

@@ -46,7 +46,7 @@ function withoutRows(columns: Column[]): StoredTable {
   return {
     kind: 'stored',
     columns,
-    pieces: [],
+    splits: [],
     warnings: [],
     scan: { format: 'parquet', encoding: 'utf-8', files: [], readings: [], constants: [], guessedWhole: [] },
   }

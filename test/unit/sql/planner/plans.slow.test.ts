@@ -56,12 +56,12 @@ test.each([
     /→ 10 rows/,
   ],
   [
-    'LIMIT reads only the first piece of a table',
+    'LIMIT reads only the first split of a table',
     `from sales limit 3`,
     /first rows of sales → 3 rows.*\n2. merge/,
   ],
   [
-    'LIMIT reads all pieces when the first has too few rows',
+    'LIMIT reads all splits when the first has too few rows',
     `select id from sales where id > 298 limit 3`,
     /2. in place \(2 tasks\)/,
   ],

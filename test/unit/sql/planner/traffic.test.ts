@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { below, seededRandom, shuffled } from '../../../../src/base/random.ts'
-import { pieceAcross } from '../../../../src/sql/sources/files/file-inspection.ts'
-import { bytesOfPieces, type Piece } from '../../../../src/sql/planner/steps/relation.ts'
+import { splitAcross } from '../../../../src/sql/sources/files/file-inspection.ts'
+import { bytesOfSplits, type InputSplit } from '../../../../src/sql/planner/steps/relation.ts'
 import { assignToReplicas } from '../../../../src/sql/planner/steps/replica-assignment.ts'
-import { assignPieces } from '../../../../src/sql/planner/steps/scan-assignment.ts'
+import { assignSplits } from '../../../../src/sql/planner/steps/scan-assignment.ts'
 import { firstAffordable, parallelismLevels } from '../../../../src/sql/planner/steps/traffic.ts'
 
 const PEERS = Array.from({ length: 9 }, (_, at) => `p${at}`)
@@ -12,7 +12,7 @@ const meshOf = (workersEach: number) =>
 const SEEDS = Array.from({ length: 50 }, (_, seed) => seed)
 
 /** The row groups of a file of ten blocks of 6 MB, each on three random peers. */
-function rowGroups(seed: number, groupBytes: number): Piece[] {
+function rowGroups(seed: number, groupBytes: number): InputSplit[] {
   const random = seededRandom(seed)
   const blocks = Array.from({ length: 10 }, (_, at) => ({
     file: 0,
@@ -24,29 +24,29 @@ function rowGroups(seed: number, groupBytes: number): Piece[] {
   return Array.from({ length: Math.floor(60e6 / groupBytes) }, (_, at) => {
     const [start, end] = [at * groupBytes, (at + 1) * groupBytes]
     const touched = blocks.filter(block => block.start < end && block.end > start)
-    return pieceAcross(touched, start, end)
+    return splitAcross(touched, start, end)
   })
 }
 
 test('a scan usually has at most one task with remote reads, even if row groups span blocks', () => {
   const remoteTasks = SEEDS.map(seed => {
     const groups = rowGroups(seed, 3.5e6)
-    const { pieces, peers } = assignPieces(groups, 9, meshOf(1), false)
-    expect(pieces.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
-    return pieces.filter((own, at) => own.some(({ holders }) => !holders.includes(peers[at]!))).length
+    const { splits, peers } = assignSplits(groups, 9, meshOf(1), false)
+    expect(splits.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
+    return splits.filter((own, at) => own.some(({ holders }) => !holders.includes(peers[at]!))).length
   })
   // If many row groups are not entirely on any peer, a single task for them would be too slow.
   expect(remoteTasks.filter(count => count <= 1).length).toBeGreaterThan(0.8 * SEEDS.length)
 })
 
 test.for(SEEDS.slice(0, 10))(
-  'a shuffle that reads from all replicas writes each bucket of each piece once: seed %i',
+  'a shuffle that reads from all replicas writes each bucket of each split once: seed %i',
   seed => {
     const random = seededRandom(seed)
     const groups = rowGroups(seed, 1e6 + below(random, 7e6))
     const readers = Array.from({ length: 1 + below(random, 18) }, (_, task) => PEERS[task % 9]!)
-    const { pieces, peers } = assignToReplicas(groups, { hash: 'h', buckets: 32 }, readers, meshOf(2), 1)!
-    const written = pieces.flatMap((own, at) =>
+    const { splits, peers } = assignToReplicas(groups, { hash: 'h', buckets: 32 }, readers, meshOf(2), 1)!
+    const written = splits.flatMap((own, at) =>
       own.flatMap(({ start, holders, where }) => {
         const tasks =
           where === undefined ? [...readers.keys()] : /\((.*)\)/.exec(where)![1]!.split(',').map(Number)
@@ -63,7 +63,7 @@ test.for(SEEDS.slice(0, 10))(
 test('a shuffle from three replicas on nine peers moves 2/3 of the data instead of 8/9', () => {
   const groups = rowGroups(1, 3e6)
   const { movedBytes } = assignToReplicas(groups, { hash: 'h', buckets: 9 }, PEERS, meshOf(1), 1)!
-  expect(movedBytes / bytesOfPieces(groups)).toBeCloseTo(2 / 3)
+  expect(movedBytes / bytesOfSplits(groups)).toBeCloseTo(2 / 3)
 })
 
 test('a join uses fewer workers only to meet its budget or save much traffic, with a floor set by its size', () => {

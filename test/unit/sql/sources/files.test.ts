@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { withPlainLineEnds } from '../../../../src/sql/sources/files/clean-text.ts'
-import { assignPieces } from '../../../../src/sql/planner/steps/scan-assignment.ts'
+import { assignSplits } from '../../../../src/sql/planner/steps/scan-assignment.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -180,19 +180,19 @@ test('partition folders become columns, and filters on them prune files', async 
   expect(await late.getNumPartitions()).toBe(1)
 })
 
-test.each([true, false])('the pieces of each scan task are on one peer (in order: %s)', keepsOrder => {
+test.each([true, false])('the splits of each scan task are on one peer (in order: %s)', keepsOrder => {
   const peers = 'abcdef'.split('')
-  const pieces = Array.from({ length: 60 }, (_, at) => ({
+  const splits = Array.from({ length: 60 }, (_, at) => ({
     file: 0,
     start: at,
     end: at + 1,
     blockId: `${at}`,
     holders: [peers[at % 6], peers[(at + 1) % 6]],
   }))
-  const { pieces: shares } = assignPieces(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
+  const { splits: shares } = assignSplits(splits, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
   for (const share of shares)
     expect(peers.some(peer => share.every(({ holders }) => holders.includes(peer)))).toBe(true)
-  expect(keepsOrder ? shares.flat() : shares.flat().sort((a, b) => a.start - b.start)).toEqual(pieces)
+  expect(keepsOrder ? shares.flat() : shares.flat().sort((a, b) => a.start - b.start)).toEqual(splits)
   expect(shares).toHaveLength(keepsOrder ? 36 : 12)
 })
 

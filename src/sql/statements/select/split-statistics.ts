@@ -3,15 +3,15 @@ import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
 import { DAY_MS } from '../../duckdb/instants.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { kindOf, type ValueKind } from '../../execution/row-values.ts'
-import { RANGED_TYPE, type Piece, type StoredTable } from '../../planner/steps/relation.ts'
+import { RANGED_TYPE, type InputSplit, type StoredTable } from '../../planner/steps/relation.ts'
 
 const DAY = /^[1-9]\d{3}-\d\d-\d\d$/
 const UTC_TIME = /^[1-9]\d{3}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z$/
 
-/** What the planner knows about a column's values in a piece, as JavaScript receives them. */
-export function pieceStatistics(
+/** What the planner knows about a column's values in a split, as JavaScript receives them. */
+export function splitStatistics(
   { scan, statistics }: StoredTable,
-  { file, bounds }: Piece,
+  { file, bounds }: InputSplit,
   column: Column | undefined,
   options: RowOptions,
 ): FieldStatistics | undefined {
