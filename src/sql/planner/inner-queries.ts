@@ -1,6 +1,6 @@
 import type { Exchange } from './steps/relation.ts'
 import { checkExchangeable } from './steps/step-runner.ts'
-import { allOf, type Step } from './steps/step.ts'
+import { reading, type Step } from './steps/step.ts'
 import { constant, derivedTable, limit, select, signature } from '../parser/nodes.ts'
 import {
   replaceNode,
@@ -135,12 +135,7 @@ export async function resultOf(
   const result = await runner.exchange(step, { by: 'part' })
   if (step.parts <= SCATTERED_BUCKETS || result.bytes >= tuning.wholeBytes || result.rows > tuning.mergeRows)
     return result
-  const { columns } = result
-  const inputs = [allOf({ name: '__parts', columns }, result)]
-  return await runner.exchange(
-    { how: 'merge', what: 'a small result', parts: 1, sql: 'FROM __parts', columns, inputs },
-    { by: 'nothing' },
-  )
+  return await runner.exchange(reading(result, 'a small result'), { by: 'nothing' })
 }
 
 function anyRowOf(query: Query): Query {

@@ -1,5 +1,5 @@
 import { withUniqueNames } from '../duckdb/sql-text.ts'
-import { allOf, type Step } from './steps/step.ts'
+import { allOf, reading, type Step } from './steps/step.ts'
 import { resultsOf, windowsOf } from '../parser/functions.ts'
 import { tablesIn, type Expression, type Select } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
@@ -106,13 +106,5 @@ async function fromFirstSplit(
     { how: 'in place', what, parts: 1, sql: await binder.print(query), columns, inputs },
     { by: 'nothing' },
   )
-  if (found.rows < limit) return undefined
-  return {
-    how: 'merge',
-    what: 'LIMIT',
-    parts: 1,
-    sql: 'FROM __first',
-    columns,
-    inputs: [allOf({ name: '__first', columns }, found)],
-  }
+  return found.rows < limit ? undefined : reading(found, 'LIMIT')
 }

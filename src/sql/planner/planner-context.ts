@@ -11,7 +11,7 @@ import {
 import { countOf, type Workers } from './steps/locality.ts'
 import { evenRuns, assignSplits, type ScanAssignment } from './steps/scan-assignment.ts'
 import type { StepRunner } from './steps/step-runner.ts'
-import { bucketOf, hashOf, type Input, type Step, type View } from './steps/step.ts'
+import { bucketOf, hashOf, reading, ROWS, type Input, type Step, type View } from './steps/step.ts'
 import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } from './steps/tuning.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Functions } from '../parser/functions.ts'
@@ -179,6 +179,12 @@ export function partitionInPlace(
     input: { ...view, relation, splits, ...(isPlaced && { peers: assignment.peers }) },
     parts: splits.length,
   }
+}
+
+/** A step that returns the rows of an exchange, divided among tasks without a shuffle. */
+export function rescan(rows: Exchange, what: string, planning: PlannerContext, keepsOrder: boolean): Step {
+  const { input, parts } = partitionInPlace({ name: ROWS, columns: rows.columns }, rows, planning, keepsOrder)
+  return { ...reading(rows, what), how: 'in place', parts, inputs: [input] }
 }
 
 /**

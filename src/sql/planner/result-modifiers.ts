@@ -1,7 +1,7 @@
 import { folded, identifier, nameList, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
 import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
 import { weightOf, weightOfAll, type Exchange } from './steps/relation.ts'
-import { allOf, keyText, type Step } from './steps/step.ts'
+import { keyText, reading, ROWS, type Step } from './steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
 import { bareName, isOrderByAll, positionOf, signature } from '../parser/nodes.ts'
 import { ownExpressions, type Expression, type Order, type Query } from '../parser/tree.ts'
@@ -9,10 +9,10 @@ import { NotDistributable } from '../parser/not-distributable.ts'
 import {
   bucketsFor,
   byKey,
-  partitionInPlace,
   exceedsTask,
-  hashCut,
   fitsOneMerge,
+  hashCut,
+  rescan,
   type PlannerContext,
 } from './planner-context.ts'
 import { partitionByRange, hasSortKey, isHeavy, sampleOf, sortKey, tieBreaker } from './sampled-ranges.ts'
@@ -29,9 +29,6 @@ export interface ResultModifiers {
   limit: bigint | undefined
   offset: bigint
 }
-
-/** The view through which a merge reads the previous step. */
-const PARTS = '__parts'
 
 /** Below this size, sorting in one task is faster than an extra step, regardless of tuning. */
 const SORT_BYTES_MIN = 32 * 1024
@@ -144,8 +141,8 @@ export async function planModifiers(
       limit === undefined ? `${key} || ${tieBreaker(body.columns)}` : key,
       planning,
     )
-    const { input, ranges } = await partitionByRange(PARTS, sample, planning)
-    const sql = lastText(PARTS, body.columns, { ...modifiers, limit: undefined, offset: 0n })
+    const { input, ranges } = await partitionByRange(ROWS, sample, planning)
+    const sql = lastText(ROWS, body.columns, { ...modifiers, limit: undefined, offset: 0n })
     const step: Step = {
       how: 'by range',
       what: 'ORDER BY',
@@ -162,15 +159,7 @@ export async function planModifiers(
   const partsWeight = weightOf(parts, parts.columns)
   if (!(mayBeLarge ? isLargeSort(partsWeight, parts.rows, planning) : exceedsTask(partsWeight, planning)))
     return merged(parts, modifiers)
-  const distributed = partitionInPlace({ name: PARTS, columns: body.columns }, parts, planning, false)
-  return await sorted({
-    ...each,
-    how: 'in place',
-    what: 'the rows to sort',
-    parts: distributed.parts,
-    sql: `FROM ${PARTS}`,
-    inputs: [distributed.input],
-  })
+  return await sorted(rescan(parts, 'the rows to sort', planning, false))
 }
 
 /** Counts the rows in each range of a sort, and gives each task its part of LIMIT and OFFSET. */
@@ -182,7 +171,7 @@ async function limited(
   const counts = await runner.rowsOf<{ part: number; rows: number }>({
     ...sort,
     what: 'counts of the sorted rows',
-    sql: `SELECT ${PART_NUMBER}::INTEGER, count(*)::DOUBLE FROM ${PARTS}`,
+    sql: `SELECT ${PART_NUMBER}::INTEGER, count(*)::DOUBLE FROM ${ROWS}`,
     columns: [
       { name: 'part', type: 'INTEGER' },
       { name: 'rows', type: 'DOUBLE' },
@@ -228,9 +217,9 @@ async function planDistinct(each: Step, modifiers: ResultModifiers, planning: Pl
   const relation = await planning.runner.exchange(each, cut)
   if (fitsOneMerge(relation, planning)) return merged(relation, modifiers)
   const step = {
-    ...byKey([{ view: { name: PARTS, columns }, relation }], each.parts, planning),
+    ...byKey([{ view: { name: ROWS, columns }, relation }], each.parts, planning),
     what: isDistinct ? 'DISTINCT' : 'DISTINCT ON',
-    sql: partialText(PARTS, columns, modifiers),
+    sql: partialText(ROWS, columns, modifiers),
     columns,
   }
   return await planModifiers(step, { ...modifiers, isDistinct: false, distinctOn: [] }, planning)
@@ -244,14 +233,8 @@ function merged(parts: Exchange, modifiers: ResultModifiers): Step {
     orders.length > 0 && 'ORDER BY',
     (limit !== undefined || offset > 0n) && 'LIMIT',
   ]
-  return {
-    how: 'merge',
-    what: what.filter(Boolean).join(', '),
-    parts: 1,
-    sql: lastText(PARTS, parts.columns, modifiers),
-    columns,
-    inputs: [allOf({ name: PARTS, columns: parts.columns }, parts)],
-  }
+  const step = reading(parts, what.filter(Boolean).join(', '))
+  return { ...step, sql: lastText(ROWS, parts.columns, modifiers), columns }
 }
 
 /** The per-task DISTINCT and top-N. @param all Includes the hidden columns. */

@@ -10,7 +10,7 @@
 import { renamed } from '../../duckdb/sql-text.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { formulaOf } from '../../planner/aggregates/merge-formulas.ts'
-import { partitionInPlace } from '../../planner/planner-context.ts'
+import { rescan } from '../../planner/planner-context.ts'
 import {
   hasSortKey,
   isHeavy,
@@ -64,7 +64,9 @@ export const exactQuantiles: OptimizerRule = {
       where_clause: query.where_clause,
     })
     if (keys.length > 0 && isCheapToRead && !(await mayBeSkewed(planned, '__g', context))) return undefined
-    const source = isCheapToRead ? planned : await materialized(planned, context)
+    const source = isCheapToRead
+      ? planned
+      : rescan(await resultOf(planned, context), 'the values of its quantiles', context, false)
     const lookups = new Map<Expression, Expression>()
     for (const [at, calls] of byValue.entries()) {
       const sample = await sampleOfValues(valuesOf(source, at), context)
@@ -137,25 +139,6 @@ export async function skewOfGroups(
 
 export function hasFewGroups({ sampled }: Sample): boolean {
   return new Set(sampled.map(({ group }) => group)).size <= GROUPS_MAX
-}
-
-/** Runs a step, and returns a step that reads its output. */
-async function materialized(step: Step, context: SelectRuleContext): Promise<Step> {
-  const { columns } = step
-  const { input, parts } = partitionInPlace(
-    { name: '__values', columns },
-    await resultOf(step, context),
-    context,
-    false,
-  )
-  return {
-    how: 'in place',
-    what: 'the values of its quantiles',
-    parts,
-    sql: 'FROM __values',
-    columns,
-    inputs: [input],
-  }
 }
 
 function valuesOf(source: Step, at: number): Step {

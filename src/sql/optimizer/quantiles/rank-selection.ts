@@ -3,7 +3,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
 import { sampleOf, sortKey, type SampledRow, type Sample } from '../../planner/sampled-ranges.ts'
 import type { Exchange } from '../../planner/steps/relation.ts'
-import { allOf, type Step } from '../../planner/steps/step.ts'
+import { allOf, reading, ROWS, type Step } from '../../planner/steps/step.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { Quantile } from './quantile-formulas.ts'
 
@@ -38,14 +38,7 @@ export async function selectQuantiles(
   const counts = (...names: string[]): Column[] => names.map(name => ({ name, type: 'BIGINT' }))
   const run = (step: Step): Promise<Exchange> => runner.exchange(step, { by: 'nothing' })
   const merge = (what: string, from: Exchange, sql: string, columns: Column[]): Promise<Exchange> =>
-    run({
-      how: 'merge',
-      what,
-      parts: 1,
-      sql,
-      columns,
-      inputs: [allOf({ name: '__counts', columns: from.columns }, from)],
-    })
+    run({ ...reading(from, what), sql, columns })
   const range = rangeText(
     sampled,
     quantiles.flatMap(each => each.fractions),
@@ -64,7 +57,7 @@ export async function selectQuantiles(
     'the ranges that hold a quantile',
     ofRanges,
     `SELECT __g, __range, __below, __n FROM (SELECT *, (sum(__count) OVER (PARTITION BY __g ORDER BY __range) - __count)::BIGINT AS __below, ` +
-      `sum(__count) OVER (PARTITION BY __g)::BIGINT AS __n FROM (SELECT __g, __range, sum(__count) AS __count FROM __counts GROUP BY ALL)) ` +
+      `sum(__count) OVER (PARTITION BY __g)::BIGINT AS __n FROM (SELECT __g, __range, sum(__count) AS __count FROM ${ROWS} GROUP BY ALL)) ` +
       `WHERE ${ranks.map(rank => `${rank} BETWEEN __below AND __below + __count - 1`).join(' OR ')}`,
     [group, ...counts('__range', '__below', '__n')],
   )
@@ -84,7 +77,7 @@ export async function selectQuantiles(
     'quantiles',
     ofValues,
     `SELECT __g, ${formulas.join(', ')} FROM (SELECT *, __below + sum(__count) OVER (PARTITION BY __g, __below ORDER BY __v) AS __through ` +
-      `FROM __counts) GROUP BY __g, __n`,
+      `FROM ${ROWS}) GROUP BY __g, __n`,
     [group, ...quantiles.map(({ type }, at) => ({ name: `__q${at}`, type }))],
   )
 }

@@ -1,7 +1,7 @@
 import { renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { planModifiers, resultModifiersOf } from '../../planner/result-modifiers.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
-import { partitionInPlace, type PlannerContext } from '../../planner/planner-context.ts'
+import { rescan, type PlannerContext } from '../../planner/planner-context.ts'
 import { isMethodCall } from '../../planner/scope.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall, isUnnest } from '../../parser/functions.ts'
@@ -137,12 +137,5 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
 async function unsliced(step: Step, planning: PlannerContext): Promise<Step> {
   const [only, other] = step.inputs
   if (step.parts === 1 || (other === undefined && only?.hash === undefined)) return step
-  const { columns } = step
-  const { input, parts } = partitionInPlace(
-    { name: '__rows', columns },
-    await resultOf(step, planning),
-    planning,
-    true,
-  )
-  return { how: 'in place', what: 'an inner result', parts, sql: 'FROM __rows', columns, inputs: [input] }
+  return rescan(await resultOf(step, planning), 'an inner result', planning, true)
 }

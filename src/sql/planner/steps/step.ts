@@ -72,7 +72,8 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
     : { name, columns, relation, buckets: [relation.filled] }
 }
 
-const ROWS = '__rows'
+/** The view through which a step reads its only exchange. */
+export const ROWS = '__rows'
 
 /** One task for each bucket. */
 export function bucketByBucket(relation: Exchange, what: string): Step {
