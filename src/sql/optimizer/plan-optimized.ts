@@ -6,7 +6,7 @@ import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/pla
 import type { Step } from '../planner/steps/step.ts'
 import { argumentsOf, table, withArguments } from '../parser/nodes.ts'
 import { copied, isExpression, isQuery, nodesIn, tablesIn, type Query } from '../parser/tree.ts'
-import { NotDistributable, withFallback } from '../parser/not-distributable.ts'
+import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { OPTIMIZER_RULES } from './rules.ts'
 import type { OptimizerRule, RuleContext } from './optimizer-rule.ts'
 
@@ -32,13 +32,10 @@ export async function planOptimized(
     run: async other => table(await catalog.add(await resultOf(await planOther(other), planning))),
   }
   for (const rule of OPTIMIZER_RULES.filter(each => each.stage === stage)) {
-    const tree = await withFallback(
-      async () => {
-        const made = await applied(rule, copied(query), context)
-        return made && (await checked(await normalized(made, planning), context))
-      },
-      () => undefined,
-    )
+    const tree = await ifDistributable(async () => {
+      const made = await applied(rule, copied(query), context)
+      return made && (await checked(await normalized(made, planning), context))
+    })
     if (tree === undefined) continue
     const step = await plan(tree)
     const [what, later] = step.what.split(REWRITTEN_BY)

@@ -18,7 +18,7 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import { NotDistributable, withFallback } from '../parser/not-distributable.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
 import {
   expandStars,
   FromColumns,
@@ -113,11 +113,7 @@ async function canPushDown(
     return linear.includes(side) && (side === linear[0] || !namesUsing(conjunct, join))
   })
   if (!isSafe || isMergedBeside(conjunct, part, from)) return false
-  return await withFallback(
-    async () =>
-      (await binder.describe({ ...select([constant(1)], part), where_clause: conjunct })).length > 0,
-    () => false,
-  )
+  return await binder.binds({ ...select([constant(1)], part), where_clause: conjunct })
 }
 
 /** The columns that a staged subtree exposes to the rest of its query. */

@@ -18,7 +18,7 @@ import {
   type Query,
   type Select,
 } from './tree.ts'
-import { NotDistributable } from './not-distributable.ts'
+import { ifDistributable, NotDistributable } from './not-distributable.ts'
 import { withReusedCtesMaterialized } from './reused-ctes.ts'
 
 declare global {
@@ -121,6 +121,11 @@ export class Binder {
         throw new NotDistributable('its parts do not stand on their own', { cause: error })
       throw error
     }
+  }
+
+  /** Whether a query binds on its own, which a correlated one does not. */
+  async binds(query: Query): Promise<boolean> {
+    return (await ifDistributable(() => this.describe(query))) !== undefined
   }
 
   /** Why a tree does not bind, or undefined if it does. It is faster than `describe`, as it does not verify the printed tree. */

@@ -16,3 +16,8 @@ export async function withFallback<T>(
     throw error
   }
 }
+
+/** The result of `attempt`, or undefined if it throws `NotDistributable`. */
+export function ifDistributable<T>(attempt: () => Promise<T>): Promise<T | undefined> {
+  return withFallback<T | undefined>(attempt, () => undefined)
+}

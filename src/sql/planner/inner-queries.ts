@@ -13,7 +13,7 @@ import {
   type Modifier,
   type Query,
 } from '../parser/tree.ts'
-import { withFallback } from '../parser/not-distributable.ts'
+import { ifDistributable } from '../parser/not-distributable.ts'
 import { hasBareNull, standInFor } from './null-columns.ts'
 import type { PlannerContext } from './planner-context.ts'
 
@@ -74,7 +74,7 @@ export class InnerQueries {
         query: { node },
       } = entry.value
       const uses = tablesIn(query).filter(each => each.table_name === entry.key)
-      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#isUncorrelated(node))) continue
+      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#planning.binder.binds(node))) continue
       const result = uses.length > 1 ? await this.#result(node) : undefined
       if (uses.length > 1 && result === undefined) continue
       const { length } = await this.#planning.binder.describe(node)
@@ -92,20 +92,10 @@ export class InnerQueries {
     }
   }
 
-  #isUncorrelated(query: Query): Promise<boolean> {
-    return withFallback(
-      async () => (await this.#planning.binder.describe(query)).length > 0,
-      () => false,
-    )
-  }
-
   /** Undefined if the query cannot be materialized. */
   async #result(query: Query): Promise<Exchange | undefined> {
-    if (!(await this.#isUncorrelated(query))) return undefined
-    return await withFallback<Exchange | undefined>(
-      async () => resultOf(await this.#plan(unfenced(query)), this.#planning),
-      () => undefined,
-    )
+    if (!(await this.#planning.binder.binds(query))) return undefined
+    return await ifDistributable(async () => resultOf(await this.#plan(unfenced(query)), this.#planning))
   }
 }
 

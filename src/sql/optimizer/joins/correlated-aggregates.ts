@@ -27,7 +27,7 @@ import {
   type Query,
   type Select,
 } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, expressionOf, named } from '../trees.ts'
 import { estimatePartitioning, readBy } from './partitioning-estimate.ts'
@@ -70,10 +70,7 @@ export const correlatedAggregates: OptimizerRule = {
       (context.catalog.filtered.has(table.name) || !estimate.scanPlanner.hasReducer(table))
     for (const each of inner) {
       if (!readBy(each.from_table, estimate.large).some(isWorthIt)) continue
-      const made = await withFallback(
-        () => decorrelated(each, context),
-        () => undefined,
-      )
+      const made = await ifDistributable(() => decorrelated(each, context))
       if (made === undefined) continue
       replaceNode(each, made)
       return query

@@ -16,7 +16,7 @@ import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
 import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
 import { replaceNode, isQuery, nodesIn, ownExpressions, type Expression } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
 import { estimatePartitioning, readBy } from './partitioning-estimate.ts'
@@ -41,10 +41,7 @@ export const inAsExists: OptimizerRule = {
     for (const { holder, test } of tests) {
       const [result] = readBy(test.subquery, estimate?.broadcast ?? [])
       if (result === undefined || !context.catalog.results.has(result.name)) continue
-      const made = await withFallback(
-        () => asExists(test, context.analysis.scopeOf(holder), context),
-        () => undefined,
-      )
+      const made = await ifDistributable(() => asExists(test, context.analysis.scopeOf(holder), context))
       if (made === undefined) continue
       replaceNode(test, named(made, test.alias))
       hasChanged = true

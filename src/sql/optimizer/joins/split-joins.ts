@@ -14,7 +14,7 @@ import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../../planner/scope.ts'
 import { bytesOf } from '../../planner/steps/relation.ts'
 import { replaceNode, copied, type From, type Select } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import { joinsOf, leavesOf } from '../from-columns.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
@@ -52,10 +52,7 @@ export const splitJoins: OptimizerRule = {
     if (!hasUnknownKey && !estimate.broadcast.some(each => graph.isKeyed(each))) return undefined
     const trials: Trial[] = []
     for (const candidate of candidatesOf(query, estimate, context)) {
-      const trial = await withFallback(
-        () => tryCandidate(copied(query), candidate, estimate, context),
-        () => undefined,
-      )
+      const trial = await ifDistributable(() => tryCandidate(copied(query), candidate, estimate, context))
       if (trial === undefined) continue
       if (trial.isAllPartitioned && !trial.mayMultiply) return trial.query
       trials.push(trial)

@@ -13,7 +13,7 @@
  */
 import { conjuncts, select } from '../../parser/nodes.ts'
 import { copied, isExpression, isQuery, walk, type Expression, type Select } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
 import { estimatePartitioning, readBy, type PartitioningEstimate } from './partitioning-estimate.ts'
@@ -26,9 +26,8 @@ export const splitSubqueries: OptimizerRule = {
     if (!estimate?.broadcast.some(each => context.analysis.graph.isKeyed(each))) return undefined
     for (const at of selectsIn(query).keys()) {
       const copy = copied(query)
-      const isSplit = await withFallback(
-        () => (at === 0 ? splitOutermost(copy, estimate, context) : splitNested(copy, at, estimate, context)),
-        () => false,
+      const isSplit = await ifDistributable(() =>
+        at === 0 ? splitOutermost(copy, estimate, context) : splitNested(copy, at, estimate, context),
       )
       if (isSplit) return copy
     }
@@ -52,11 +51,7 @@ async function splitOutermost(
   const computed: Expression[] = []
   for (const each of subqueriesIn([outside, outside.length === 0 ? results : []])) {
     if (!isPartitioned(each) || readBy(each, large).length === 0) continue
-    const binds = await withFallback(
-      async () => (await binder.describe(select([each], query.from_table))).length > 0,
-      () => false,
-    )
-    if (binds) computed.push(each)
+    if (await binder.binds(select([each], query.from_table))) computed.push(each)
   }
   const inner = await stage(query, query.from_table, context, { moves: isPartitioned, computed })
   // Otherwise the rule would match its own output.

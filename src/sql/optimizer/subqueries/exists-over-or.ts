@@ -7,7 +7,6 @@
  */
 import { conjuncts, constant, operation, select } from '../../parser/nodes.ts'
 import { replaceNode, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, named } from '../trees.ts'
 import { BRANCHES_MAX, disjuncts, isJoinEquality } from './disjunctions.ts'
@@ -39,14 +38,8 @@ async function branchesOf(inner: Select, context: SelectRuleContext): Promise<Se
   const tables = tablesIn(inner.from_table)
   if (!context.analysis.occurrences.some(each => tables.includes(each.table) && context.isLarge(each)))
     return undefined
-  const isCorrelated = (condition: Expression): Promise<boolean> =>
-    withFallback(
-      () =>
-        context.binder
-          .describe({ ...select([constant(1)], inner.from_table), where_clause: condition })
-          .then(() => false),
-      () => true,
-    )
+  const isCorrelated = async (condition: Expression): Promise<boolean> =>
+    !(await context.binder.binds({ ...select([constant(1)], inner.from_table), where_clause: condition }))
   const hasKey = async (some: Expression[]): Promise<boolean> =>
     (await Promise.all(some.filter(isJoinEquality).map(isCorrelated))).includes(true)
   if (await hasKey(conditions)) return undefined

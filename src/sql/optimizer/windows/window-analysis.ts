@@ -17,7 +17,7 @@ import { weightOfAll } from '../../planner/steps/relation.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { constant } from '../../parser/nodes.ts'
 import { replaceNode, type Expression, type Select } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import type { SelectRuleContext } from '../optimizer-rule.ts'
 import { stage } from '../staging.ts'
 import { named } from '../trees.ts'
@@ -54,9 +54,8 @@ export async function isPartitionableAsIs(query: Select, context: SelectRuleCont
     readsOneTable(query, analysis) ||
     analysis.occurrences.every(each => cut.includes(each.name) || !context.isLarge(each))
   const spec = sharedSpecOf(windows)
-  const ranged = await withFallback(
+  const ranged = await ifDistributable(
     async () => spec && (await rangeKeysOf(spec, query, analysis, context)),
-    () => undefined,
   )
   if (ranged !== undefined && othersAreSmall([ranged.driving.name])) return true
   const common = commonKeysOf(windows, analysis)

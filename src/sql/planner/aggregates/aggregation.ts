@@ -5,7 +5,7 @@ import { allOf, isPartitioned, type Step } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { table } from '../../parser/nodes.ts'
 import { tablesIn, type Query, type Select } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable, NotDistributable, withFallback } from '../../parser/not-distributable.ts'
 import { Grouping } from './grouping.ts'
 import { phasesOf, type PartialMode, type AggregationPhases } from './phases.ts'
 import type { Placement } from '../placement.ts'
@@ -71,14 +71,11 @@ async function splitAgain(
     columns: new Map(view.columns.map(({ name }) => [name, undefined])),
     isOpen: false,
   }
-  return await withFallback(
-    async () => {
-      const grouping = await Grouping.of(query, { leaves: [leaf], merged: new Map() }, planning)
-      const again = { query, columns, grouping, placement }
-      return { ...again, phases: await bindPhases(again, hasSets ? 'sets' : 'distinct groups', planning) }
-    },
-    () => undefined,
-  )
+  return await ifDistributable(async () => {
+    const grouping = await Grouping.of(query, { leaves: [leaf], merged: new Map() }, planning)
+    const again = { query, columns, grouping, placement }
+    return { ...again, phases: await bindPhases(again, hasSets ? 'sets' : 'distinct groups', planning) }
+  })
 }
 
 async function planMerge(

@@ -3,7 +3,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import { keyText, keyType } from '../steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { ownExpressions } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { JoinLink } from '../query-analysis.ts'
 import { comparedType, typeOf } from './key-types.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
@@ -55,10 +55,7 @@ export class HashKeys {
   static async of(links: readonly JoinLink[], binder: Binder): Promise<HashKeys> {
     const known: KeyLink[] = []
     for (const link of links) {
-      const keyed = await withFallback(
-        () => keyLinkOf(link, binder),
-        () => undefined,
-      )
+      const keyed = await ifDistributable(() => keyLinkOf(link, binder))
       if (keyed !== undefined) known.push(keyed)
     }
     return new HashKeys(known)

@@ -4,7 +4,7 @@ import { allOf, type Input, type Step } from '../steps/step.ts'
 import { isUnnest, windowsOf } from '../../parser/functions.ts'
 import { column, isPlainStar, signature } from '../../parser/nodes.ts'
 import { ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import { haveSameTypes } from '../aggregates/aggregation.ts'
 import { planModifiers, withModifiersPerTask, type ResultModifiers } from '../result-modifiers.ts'
 import type { ScanPlanner } from '../scan-planner.ts'
@@ -54,10 +54,7 @@ interface RangePlan {
 
 /** The last step of the query. Undefined where the partitions are small, or where a window needs all of its partition. */
 export async function rangedWindows(windowed: Windowed, planning: PlannerContext): Promise<Step | undefined> {
-  const plan = await withFallback(
-    () => rangePlanOf(windowed, planning),
-    () => undefined,
-  )
+  const plan = await ifDistributable(() => rangePlanOf(windowed, planning))
   if (plan === undefined) return undefined
   const { keys, queries } = plan
   const { placement, ranges } = await placed(plan, windowed, planning)
