@@ -1,6 +1,6 @@
 import { folded } from '../duckdb/sql-text.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
-import { column, select, signature, star } from '../parser/nodes.ts'
+import { column, leavesOf, select, signature, star } from '../parser/nodes.ts'
 import {
   copied,
   isExpression,
@@ -21,12 +21,6 @@ export interface FromColumn {
   leaf: From | undefined
   /** Whether USING has merged the column. */
   isMerged: boolean
-}
-
-/** The leaves of a join tree. */
-export function leavesOf(from: From): From[] {
-  if (from.type === 'JOIN') return [...leavesOf(from.left), ...leavesOf(from.right)]
-  return from.type === 'EMPTY' ? [] : [from]
 }
 
 /** The joins of a join tree, in pre-order. */

@@ -6,7 +6,8 @@ import { ownExpressions, rewritten, type Expression, type Modifier, type Select 
 import { NotDistributable } from '../parser/not-distributable.ts'
 import { withoutStars } from './from-columns.ts'
 import type { RuleContext } from './optimizer-rule.ts'
-import { named } from './trees.ts'
+import { named, qualified } from './trees.ts'
+import { outputPosition } from '../planner/result-modifiers.ts'
 
 export interface ResolvedSelect {
   query: Select
@@ -39,14 +40,9 @@ export async function resolveSelect(given: Select, context: RuleContext): Promis
       return item && grouping.withoutAliases(item)
     })
 
-  // Output names take precedence over input columns.
   const resolvedTerm = (term: Expression): Expression => {
-    const name = bareName(term)
-    const places = columns.flatMap((each, at) =>
-      name !== undefined && folded(each.name) === folded(name) ? [at] : [],
-    )
-    if (places.length > 1) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
-    return places[0] === undefined ? resolved(term) : constant(places[0] + 1)
+    const position = outputPosition(term, columns)
+    return position === undefined ? resolved(term) : constant(position + 1)
   }
   const resolvedModifier = (modifier: Modifier): Modifier => {
     if (modifier.type === 'DISTINCT_MODIFIER')
@@ -92,4 +88,26 @@ function explicitGroups(
     group_sets: sets.length === 1 ? [[...keys.keys()]] : sets,
     aggregate_handling: 'STANDARD_HANDLING',
   }
+}
+
+/**
+ * Restates clauses of a grouped SELECT over its groups, which become the derived table `alias`. Only keys and
+ * aggregates move into that table: a cast must not fail for a group that HAVING or QUALIFY drops.
+ * @param passed Receives the table's items, keyed by `meaningOf`.
+ */
+export function overGroups<Tree>(
+  clauses: Tree,
+  { query, meaningOf }: ResolvedSelect,
+  { alias, passed }: { alias: string; passed: Map<string, Expression> },
+  { catalog, functions }: RuleContext,
+): Tree {
+  const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
+  return rewritten(clauses, each => {
+    const meaning = meaningOf(each)
+    if (!keys.has(meaning) && !functions.isAggregate(each) && each.type !== 'GROUPING_FUNCTION')
+      return each.class === 'LAMBDA' ? each : undefined
+    const item = passed.get(meaning) ?? named(each, catalog.freshName('g'))
+    passed.set(meaning, item)
+    return qualified(alias, item.alias)
+  })
 }

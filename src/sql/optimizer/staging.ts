@@ -2,7 +2,7 @@ import { folded } from '../duckdb/sql-text.ts'
 import { sidesOf } from '../planner/query-analysis.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
 import { isMethodCall } from '../planner/scope.ts'
-import { bareName, column, conjuncts, constant, isPlainStar, select } from '../parser/nodes.ts'
+import { bareName, column, conjuncts, constant, isPlainStar, leavesOf, select } from '../parser/nodes.ts'
 import {
   replaceNode,
   copied,
@@ -26,7 +26,6 @@ import {
   isWithin,
   joinsAbove,
   joinsOf,
-  leavesOf,
   namesUsing,
   visibleLeavesOf,
 } from './from-columns.ts'

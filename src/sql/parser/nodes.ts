@@ -95,6 +95,17 @@ export function select(items: Expression[], from: From = { type: 'EMPTY', alias:
   }
 }
 
+/** The GROUP BY clause of a SELECT, without grouping sets. */
+export function groupedBy(keys: Expression[]): Pick<Select, 'group_expressions' | 'group_sets'> {
+  return { group_expressions: keys, group_sets: keys.length === 0 ? [] : [[...keys.keys()]] }
+}
+
+/** The leaves of a join tree. */
+export function leavesOf(from: From): From[] {
+  if (from.type === 'JOIN') return [...leavesOf(from.left), ...leavesOf(from.right)]
+  return from.type === 'EMPTY' ? [] : [from]
+}
+
 export function limit(rows: number): Modifier {
   return { type: 'LIMIT_MODIFIER', limit: constant(rows), offset: null }
 }

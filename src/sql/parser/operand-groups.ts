@@ -1,5 +1,5 @@
-import { argumentsOf, fieldsOf, signature, typed } from './nodes.ts'
-import { isExpression, type Expression, type From } from './tree.ts'
+import { argumentsOf, fieldsOf, leavesOf, signature, typed } from './nodes.ts'
+import { isExpression, type Expression } from './tree.ts'
 import type { QueryPart } from './type-probe.ts'
 
 /** An expression, or a column of a table or inner query by its name or position. */
@@ -32,10 +32,6 @@ export async function operandGroups(
   if (part.type !== 'JOIN') return []
   const names = part.ref_type === 'NATURAL' ? await namesOf(part.right) : part.using_columns
   return names.map(column => leavesOf(part).map(leaf => ({ part: leaf, column })))
-}
-
-function leavesOf(from: From): From[] {
-  return from.type === 'JOIN' ? [from.left, from.right].flatMap(leavesOf) : [from]
 }
 
 function groupsIn(expression: Expression): Expression[][] {

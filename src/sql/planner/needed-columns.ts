@@ -1,6 +1,6 @@
 import { folded } from '../duckdb/sql-text.ts'
 import type { Column, ValueCheck } from '../../rdd/plan/fragment.ts'
-import { bytesOf, type Relation } from './steps/relation.ts'
+import type { Relation } from './steps/relation.ts'
 import { allOf, type Input } from './steps/step.ts'
 import { isOrderByAll, isPlainStar } from '../parser/nodes.ts'
 import {
@@ -151,8 +151,4 @@ export function plainInputs(query: Query, { relations }: QueryCatalog): Input[] 
       inputs.set(name, allOf({ name, columns: needed.of(table, relation) }, relation))
   }
   return [...inputs.values()]
-}
-
-export function bytesRead(inputs: readonly Input[]): number {
-  return inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
 }

@@ -71,7 +71,17 @@ export function directionOf({ type, null_order: nulls }: Order): string {
   )
 }
 
-/** In ORDER BY and DISTINCT ON, output names take precedence over input columns. */
+/**
+ * The output column that a term of ORDER BY or DISTINCT ON names. It takes precedence over an input column.
+ * @throws NotDistributable if several have the name
+ */
+export function outputPosition(term: Expression, columns: readonly Column[]): number | undefined {
+  const name = folded(bareName(term) ?? '')
+  const [first, second] = columns.flatMap((each, at) => (folded(each.name) === name ? [at] : []))
+  if (second !== undefined) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
+  return first
+}
+
 function placeOf(
   expression: Expression,
   query: Query,
@@ -79,10 +89,7 @@ function placeOf(
   { hidden, isDistinct }: ResultModifiers,
 ): number {
   const items = query.type === 'SELECT_NODE' ? query.select_list : []
-  const name = folded(bareName(expression) ?? '')
-  const [first, second] = named.flatMap((each, index) => (folded(each.name) === name ? [index] : []))
-  if (second !== undefined) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
-  const position = positionOf(expression) ?? first
+  const position = outputPosition(expression, named) ?? positionOf(expression)
   if (position !== undefined) return position
   const isSame = (item: Expression): boolean => signature({ ...item, alias: '' }) === signature(expression)
   const same = items.findIndex(isSame)

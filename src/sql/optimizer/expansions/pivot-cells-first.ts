@@ -6,7 +6,7 @@ import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planner-
 import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
 import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
-import { column, constant, select, star, table, typed } from '../../parser/nodes.ts'
+import { column, constant, groupedBy, select, star, table, typed } from '../../parser/nodes.ts'
 import {
   replaceNode,
   isFrom,
@@ -71,8 +71,7 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
   const keys = [...groups, ...texts]
   const cells: Select = {
     ...select([...keys, ...calls.map((call, at) => named(call, `__a${at}`))], pivot.source),
-    group_expressions: keys.map((_, at) => constant(at + 1)),
-    group_sets: [[...keys.keys()]],
+    ...groupedBy(keys.map((_, at) => constant(at + 1))),
   }
   const aggregates: Expression[] = []
   for (const [at, each] of pivot.aggregates.entries()) {

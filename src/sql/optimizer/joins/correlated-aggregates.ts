@@ -16,7 +16,7 @@ import { typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type TableOccurrence } from '../../planner/scope.ts'
 import { keyType } from '../../planner/steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { column, conjuncts, select } from '../../parser/nodes.ts'
+import { column, conjuncts, groupedBy, select } from '../../parser/nodes.ts'
 import {
   replaceNode,
   isQuery,
@@ -115,8 +115,7 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
   const groups: Select = {
     ...select([...keys, ...values], query.from_table),
     where_clause: conjunction(local),
-    group_expressions: keys.map(key => named(key, '')),
-    group_sets: [[...keys.keys()]],
+    ...groupedBy(keys.map(key => named(key, ''))),
   }
   // It fails to bind if anything else is correlated.
   await binder.describe(groups)

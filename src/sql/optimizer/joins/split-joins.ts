@@ -15,12 +15,13 @@ import { isOrigin, type TableOccurrence, type Term } from '../../planner/scope.t
 import { bytesOf } from '../../planner/steps/relation.ts'
 import { replaceNode, copied, type From, type Select } from '../../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
-import { joinsOf, leavesOf } from '../from-columns.ts'
+import { joinsOf } from '../from-columns.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
 import { fenced } from '../trees.ts'
 import { commaFirst, joinedFirst, joinsAfterComma } from './join-order.ts'
 import { estimatePartitioning, readBy, type PartitioningEstimate } from './partitioning-estimate.ts'
+import { leavesOf } from '../../parser/nodes.ts'
 
 /** A join subtree that could run first. `find` locates it in a copy of the query, and may reorder that copy. */
 interface Candidate {

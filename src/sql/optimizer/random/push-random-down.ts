@@ -15,6 +15,7 @@ import { NotDistributable } from '../../parser/not-distributable.ts'
 import { fromFirst } from '../staging.ts'
 import { named, qualified } from '../trees.ts'
 import { callsRandom } from './seeded-values.ts'
+import { outputPosition } from '../../planner/result-modifiers.ts'
 
 /**
  * Moves per-row random calls below aggregation, windows and `unnest`, into a derived table.
@@ -74,16 +75,12 @@ function keysOf(query: Select, { functions }: PlannerContext): Expression[] {
 /** Replaces repetitions of a select item by its ordinal: they refer to its value and must not be evaluated again. */
 export async function withPositions(query: Select, { binder }: PlannerContext): Promise<Select> {
   const columns = await binder.describe(query)
-  const names = columns.map(({ name }) => folded(name))
   const items = query.select_list.map(item => signature({ ...item, alias: '' }))
   for (const key of query.group_expressions)
     if (callsRandom(key) && items.includes(signature(key)))
       replaceNode(key, constant(items.indexOf(signature(key)) + 1))
   for (const term of termsOf(query)) {
-    const name = bareName(term)
-    const byName = names.flatMap((each, at) => (name !== undefined && each === folded(name) ? [at] : []))
-    if (byName.length > 1) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
-    const at = positionOf(term) ?? byName[0] ?? items.indexOf(signature(term))
+    const at = positionOf(term) ?? outputPosition(term, columns) ?? items.indexOf(signature(term))
     if (at >= 0) replaceNode(term, constant(at + 1))
   }
   if (nodesIn(query.modifiers, isExpression).some(each => each.class === 'POSITIONAL_REFERENCE'))

@@ -10,23 +10,20 @@
  * reference fails to bind, which cancels the rule.
  */
 import { folded } from '../../duckdb/sql-text.ts'
-import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { resultsOf } from '../../parser/functions.ts'
-import { column, conjuncts, select } from '../../parser/nodes.ts'
+import { column, conjuncts, leavesOf, select } from '../../parser/nodes.ts'
 import {
   isExpression,
   nodesIn,
   ownExpressions,
-  rewritten,
   tablesIn,
   type Expression,
   type Select,
 } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
-import { leavesOf } from '../from-columns.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, fenced, named, qualified } from '../trees.ts'
-import { resolveSelect, type ResolvedSelect } from '../resolve-select.ts'
+import { overGroups, resolveSelect, type ResolvedSelect } from '../resolve-select.ts'
 
 export const subqueryOverGroups: OptimizerRule = {
   name: 'subquery-over-groups',
@@ -35,24 +32,16 @@ export const subqueryOverGroups: OptimizerRule = {
     const { catalog, functions } = context
     if (!functions.isGrouped(given) || !hasLargeSubquery(given, context)) return undefined
     const resolved = await resolveSelect(given, context)
-    const { query, meaningOf } = resolved
+    const { query } = resolved
     if (subqueriesIn(query.group_expressions).length > 0) return undefined
     const alias = qualifierOf(query) ?? catalog.freshName('j')
     const passed = namedKeys(resolved, given, alias)
-    const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
     const { inside = [], outside = [] } = Object.groupBy(conjuncts(query.having), each =>
       subqueriesIn(each).length > 0 ? 'outside' : 'inside',
     )
     const { select_list: items, qualify, modifiers } = query
-    // Only keys and aggregates move inside: a cast must not fail for a group that HAVING drops.
-    const outer = rewritten({ items, where: conjunction(outside), qualify, modifiers }, each => {
-      const meaning = meaningOf(each)
-      if (!keys.has(meaning) && !functions.isAggregate(each) && each.type !== 'GROUPING_FUNCTION')
-        return each.class === 'LAMBDA' ? each : undefined
-      const item = passed.get(meaning) ?? named(each, catalog.freshName('g'))
-      passed.set(meaning, item)
-      return qualified(alias, item.alias)
-    })
+    const clauses = { items, where: conjunction(outside), qualify, modifiers }
+    const outer = overGroups(clauses, resolved, { alias, passed }, context)
     const groups = {
       ...query,
       select_list: [...passed.values()],
@@ -77,8 +66,8 @@ function subqueriesIn(tree: unknown): Expression[] {
 /** Ignores subqueries in aggregate arguments, which are evaluated per input row. */
 function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
   const overRows = subqueriesIn(context.functions.aggregatesIn(resultsOf(query)))
-  const overGroups = subqueriesIn(resultsOf(query)).filter(each => !overRows.includes(each))
-  const tables = tablesIn(overGroups.map(({ subquery }) => subquery))
+  const later = subqueriesIn(resultsOf(query)).filter(each => !overRows.includes(each))
+  const tables = tablesIn(later.map(({ subquery }) => subquery))
   return (
     tables.length > 0 &&
     context.analysis.occurrences.some(each => tables.includes(each.table) && context.isLarge(each))

@@ -13,7 +13,7 @@ import { kindOf } from '../../planner/windows/window-frames.ts'
 import { commonKeysOf } from '../../planner/windows/window-keys.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { argumentsOf, select, signature, withArguments } from '../../parser/nodes.ts'
+import { argumentsOf, groupedBy, select, signature, withArguments } from '../../parser/nodes.ts'
 import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
@@ -54,8 +54,7 @@ export const totalWindow: OptimizerRule = {
     const totals: Select = {
       ...select([...keys, ...aggregates.values()], query.from_table),
       where_clause: query.where_clause,
-      group_expressions: partitions,
-      group_sets: keys.length === 0 ? [] : [[...keys.keys()]],
+      ...groupedBy(partitions),
     }
     const { select_list: items, qualify, modifiers } = query
     const outer = {

@@ -6,14 +6,13 @@
  *   SELECT g0, g1, rank() OVER (PARTITION BY g0 ORDER BY g2)
  *   FROM (SELECT a AS g0, b AS g1, sum(x) AS g2 FROM t GROUP BY a, b)
  */
-import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { constant, select } from '../../parser/nodes.ts'
-import { rewritten, type Expression } from '../../parser/tree.ts'
+import type { Expression } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
-import { fenced, named, qualified } from '../trees.ts'
+import { fenced, named } from '../trees.ts'
 import { hasLargeInput } from './window-analysis.ts'
-import { resolveSelect } from '../resolve-select.ts'
+import { overGroups, resolveSelect } from '../resolve-select.ts'
 
 export const windowOverGroups: OptimizerRule = {
   name: 'window-over-groups',
@@ -22,23 +21,13 @@ export const windowOverGroups: OptimizerRule = {
     const { catalog, functions } = context
     if (windowsOf(given).length === 0 || !functions.isGrouped(given) || !hasLargeInput(context))
       return undefined
-    const { query, meaningOf } = await resolveSelect(given, context)
+    const resolved = await resolveSelect(given, context)
+    const { query } = resolved
     if (query.group_expressions.length === 0) return undefined
-    const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
     const alias = catalog.freshName('j')
     const passed = new Map<string, Expression>()
-    // Only keys and aggregates move inside: a cast must not fail for a group that QUALIFY drops.
-    const outer = rewritten(
-      { items: query.select_list, qualify: query.qualify, modifiers: query.modifiers },
-      each => {
-        const meaning = meaningOf(each)
-        if (!keys.has(meaning) && !functions.isAggregate(each) && each.type !== 'GROUPING_FUNCTION')
-          return each.class === 'LAMBDA' ? each : undefined
-        const item = passed.get(meaning) ?? named(each, catalog.freshName('g'))
-        passed.set(meaning, item)
-        return qualified(alias, item.alias)
-      },
-    )
+    const clauses = { items: query.select_list, qualify: query.qualify, modifiers: query.modifiers }
+    const outer = overGroups(clauses, resolved, { alias, passed }, context)
     // An aggregate left in a lambda would now aggregate the groups.
     if (functions.aggregatesIn(outer).length > 0) return undefined
     const items = passed.size > 0 ? [...passed.values()] : [named(constant(1), '__group')]

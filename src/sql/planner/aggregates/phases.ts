@@ -7,6 +7,7 @@ import {
   column,
   constant,
   derivedTable,
+  groupedBy,
   select,
   withArguments,
 } from '../../parser/nodes.ts'
@@ -212,8 +213,4 @@ async function formulasOf(
     if (text !== undefined && (text !== DISTINCT_COUNT || (await knowsDistinctCount(binder))))
       formulas.set(text, await binder.expression(text))
   return formulas
-}
-
-function groupedBy(keys: Expression[]): Pick<Select, 'group_expressions' | 'group_sets'> {
-  return { group_expressions: keys, group_sets: keys.length === 0 ? [] : [[...keys.keys()]] }
 }

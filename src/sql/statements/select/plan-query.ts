@@ -5,9 +5,15 @@ import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { ScanPlanner } from '../../planner/scan-planner.ts'
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { InnerQueries } from '../../planner/inner-queries.ts'
-import { bytesRead, plainInputs } from '../../planner/needed-columns.ts'
+import { plainInputs } from '../../planner/needed-columns.ts'
 import { Placer } from '../../planner/placement.ts'
-import { exceedsTask, partsFor, type PlannerContext, type Sizing } from '../../planner/planner-context.ts'
+import {
+  bytesOfAll,
+  exceedsTask,
+  partsFor,
+  type PlannerContext,
+  type Sizing,
+} from '../../planner/planner-context.ts'
 import { planSelect } from '../../planner/plan-select.ts'
 import { planSetOperation } from '../../planner/set-operation.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
@@ -30,7 +36,7 @@ export async function planQuery(query: Query, planning: PlannerContext, depth = 
   const small = await planSmall(query, planning)
   if (small !== undefined) return small
   const inputs = plainInputs(query, catalog)
-  if (partsFor(bytesRead(inputs), weightOfAll(inputs), planning) === 1)
+  if (partsFor(bytesOfAll(inputs), weightOfAll(inputs), planning) === 1)
     return await singleTask(query, inputs, 'one task is enough', planning)
   const plan = (inner: Query): Promise<Step> => planQuery(inner, planning, depth)
   const rewritten = async (stage: OptimizerRule['stage'], tree: Query): Promise<Step | undefined> =>
@@ -71,7 +77,7 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
   const inputs = plainInputs(query, basics.catalog)
   const isSmall =
     inputs.length === 0 ||
-    (bytesRead(inputs) < basics.tuning.wholeBytes && !exceedsTask(weightOfAll(inputs), basics))
+    (bytesOfAll(inputs) < basics.tuning.wholeBytes && !exceedsTask(weightOfAll(inputs), basics))
   return isSmall ? await singleTask(query, inputs, 'it is small', basics) : undefined
 }
 
