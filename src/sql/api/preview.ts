@@ -2,13 +2,11 @@ import { bodyOf } from '../../base/body.ts'
 import { hasCode, invariant } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
 import { Database } from '../duckdb/database.ts'
-import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { loadLibrary } from '../duckdb/library.ts'
 import { JOINED } from '../sources/files/joined-files.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
 import type { Column, Reading, Scan } from '../../rdd/plan/fragment.ts'
-import { sizeOf } from '../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import { filesSource } from '../sources/files-source.ts'
 import { firstRecords } from '../sources/files/text-sample.ts'
@@ -16,6 +14,7 @@ import { plainSettings } from '../statements/select/sql-query.ts'
 import { fragmentOf } from '../planner/steps/fragment-of.ts'
 import type { InputSplit, StoredTable } from '../planner/steps/relation.ts'
 import { allOf } from '../planner/steps/step.ts'
+import { requesterInput } from '../../rdd/io/formats/file-input.ts'
 
 export interface Preview {
   columns: Column[]
@@ -148,26 +147,14 @@ function hostOf(
     partition: 0,
     partitions: 1,
     operator: 'preview',
-    native: {
-      peer: 'local',
-      pathPrefix: `${temporaryPrefix()}preview-`,
-      workers: 1,
-      tasksBytes: MEMORY_BYTES,
-      diskReserveBytes: 0,
-    },
+    native: withoutPeer('preview', MEMORY_BYTES),
     open(file) {
-      const sizeBytes = sizeOf(file.blocks)
-      const stored = {
-        path: file.path,
-        sizeBytes,
-        bytes: (start: number, end: number) =>
-          resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
-      }
+      const stored = requesterInput(file, resolver, { signal })
       if (format === 'parquet') return stored
       // A JSON document (reading 1) cannot be truncated, and small files are concatenated from their stored bytes.
       const { reading } = files.find(({ path }) => path === file.path)!
       const isDocument = format === 'json' && reading === 1
-      const isJoined = files.length > 1 && sizeBytes <= JOINED.fileBytes
+      const isJoined = files.length > 1 && stored.sizeBytes <= JOINED.fileBytes
       if (isDocument || isJoined) return stored
       // An error's line number includes the lines of the empty range before the split.
       return {

@@ -2,6 +2,7 @@ import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import type { StoredFile } from '../../rdd/plan/stored-file.ts'
 import type { NativePorts } from '../../rdd/plan/task.ts'
 import type { ByteSource } from './parquet/parquet-footer.ts'
+import { temporaryPrefix } from './temporary-folders.ts'
 
 /** The services that a task provides to its fragment. */
 export interface FragmentHost {
@@ -38,4 +39,10 @@ export interface FragmentHost {
 /** Whether the peer has less memory per worker than DuckDB's minimum. */
 export function isOvercommitted({ native }: FragmentHost): boolean {
   return native.tasksBytes / native.workers < FRAGMENT_BYTES_MIN
+}
+
+/** The ports of a fragment that runs outside a peer. @param name Begins the name of its temporary directory. */
+export function withoutPeer(name: string, tasksBytes: number): NativePorts {
+  const pathPrefix = `${temporaryPrefix()}${name}-`
+  return { peer: 'local', pathPrefix, workers: 1, tasksBytes, diskReserveBytes: 0 }
 }

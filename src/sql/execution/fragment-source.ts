@@ -1,9 +1,7 @@
 import { collectGarbage } from '../../base/process/garbage.ts'
-import type { FragmentHost } from '../duckdb/fragment-host.ts'
-import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
+import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { ofPart, PIECE_BYTES } from '../../rdd/plan/fragment.ts'
 import type { PlanNode } from '../../rdd/plan/plan.ts'
-import type { NativePorts } from '../../rdd/plan/task.ts'
 import { branchOf, invalid, operatorName } from '../../rdd/engine/branch.ts'
 import { fileInput } from '../../rdd/io/formats/file-input.ts'
 import { rowsSink, type RowsState } from '../../rdd/engine/sinks/sinks.ts'
@@ -40,7 +38,7 @@ export function fragmentSource(
     partitions: node.partitions,
     operator,
     fields: node.pruning?.fields,
-    native: ports.native ?? withoutPeer(ports.memoryLimitBytes),
+    native: ports.native ?? withoutPeer('task', ports.memoryLimitBytes),
     open: file => fileInput(task, file, { start: 0, end: 0 }, operator),
     async readParent(parent, bucket, take) {
       const state: RowsState = { rows: [] }
@@ -83,15 +81,5 @@ export function fragmentSource(
       // Files are emitted one piece at a time.
       if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
     }
-  }
-}
-
-function withoutPeer(tasksBytes: number): NativePorts {
-  return {
-    peer: 'local',
-    pathPrefix: `${temporaryPrefix()}task-`,
-    workers: 1,
-    tasksBytes,
-    diskReserveBytes: 0,
   }
 }

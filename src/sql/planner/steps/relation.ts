@@ -64,6 +64,13 @@ export interface ReadTable {
   columns: readonly Column[]
 }
 
+/** A table without files. @param paths The paths that the query names, if any. */
+export function emptyTable(columns: Column[], paths?: string[]): StoredTable {
+  const noFiles = { files: [], readings: [], constants: [], guessedWhole: [] }
+  const scan: Scan = { format: 'parquet', encoding: 'utf-8', ...(paths && { paths }), ...noFiles }
+  return { kind: 'stored', columns, splits: [], warnings: [], scan }
+}
+
 export function bytesOfSplits(splits: readonly FileRange[]): number {
   return splits.reduce((sum, { start, end }) => sum + end - start, 0)
 }

@@ -2,7 +2,7 @@ import { SUCCESS_NAME } from '../../../base/output-layout.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
-import type { StoredTable } from '../../planner/steps/relation.ts'
+import { emptyTable, type StoredTable } from '../../planner/steps/relation.ts'
 
 /** Bounds the search for the marker of a save. */
 const SEARCH = { depth: 16, names: 64 } as const
@@ -33,19 +33,5 @@ export function emptySave(paths: string[], warn: (message: string) => void): Sto
     `${paths.join(', ')} was saved without rows, so it has no columns that a query could name: ` +
       `read it together with other saves, or save it as Parquet with { columns: { id: 'BIGINT' } }`,
   )
-  return {
-    kind: 'stored',
-    columns: [{ name: NO_COLUMNS, type: 'VARCHAR' }],
-    splits: [],
-    warnings: [],
-    scan: {
-      format: 'parquet',
-      encoding: 'utf-8',
-      paths,
-      files: [],
-      readings: [],
-      constants: [],
-      guessedWhole: [],
-    },
-  }
+  return emptyTable([{ name: NO_COLUMNS, type: 'VARCHAR' }], paths)
 }

@@ -4,11 +4,12 @@ import type { Database } from '../../duckdb/database.ts'
 import { unreadable } from './file-errors.ts'
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import type { ReaderOptions } from './reader-options.ts'
+import { requesterInput } from '../../../rdd/io/formats/file-input.ts'
 
 export interface InspectedFile extends FoundFile, ByteSource {
   /** The whole file, while it is prefetched. */
@@ -47,13 +48,8 @@ export function inspectedFiles(
   { signal }: AbortOptions,
 ): InspectedFiles {
   const files = found.map(file => {
-    const sizeBytes = sizeOf(file.blocks)
-    return {
-      ...file,
-      sizeBytes,
-      bytes: (start: number, end: number) =>
-        resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
-    }
+    const input: ByteSource = requesterInput(file, resolver, { signal })
+    return { ...file, sizeBytes: input.sizeBytes, bytes: input.bytes.bind(input) }
   })
   return { files, readSmall: (some, end) => resolver.readSmall?.(some, { end, signal }) }
 }

@@ -1,8 +1,7 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableSource } from '../../sources/table-source.ts'
-import type { Relation, StoredTable } from '../../planner/steps/relation.ts'
+import { emptyTable, type Relation } from '../../planner/steps/relation.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
@@ -23,7 +22,7 @@ export async function withoutSkippedFiles(
   if (sources.values().every(source => source.skipping === undefined) || !hasConditions(tree))
     return relations
   const catalog = new QueryCatalog(binder)
-  for (const [name, source] of sources) catalog.relations.set(name, withoutRows(await source.columns(action)))
+  for (const [name, source] of sources) catalog.relations.set(name, emptyTable(await source.columns(action)))
   const analysis = new QueryAnalysis(tree, { catalog, functions: await Functions.of(binder) })
   for (const [name, [only, other]] of Map.groupBy(analysis.occurrences, occurrence => occurrence.name)) {
     const all = other === undefined ? only!.conditions.map(({ own }) => own) : []
@@ -40,14 +39,4 @@ function hasConditions(tree: Query): boolean {
     nodesIn(tree, isQuery).some(query => query.type === 'SELECT_NODE' && query.where_clause !== null) ||
     nodesIn(tree, isFrom).some(from => from.type === 'JOIN')
   )
-}
-
-function withoutRows(columns: Column[]): StoredTable {
-  return {
-    kind: 'stored',
-    columns,
-    splits: [],
-    warnings: [],
-    scan: { format: 'parquet', encoding: 'utf-8', files: [], readings: [], constants: [], guessedWhole: [] },
-  }
 }
