@@ -1,5 +1,5 @@
 import type { Snapshot } from '../delta/log/snapshot.ts'
-import { inBatches } from '../delta/log/table-files.ts'
+import { REQUESTS_AT_ONCE } from '../delta/log/table-files.ts'
 import { partitionFields, type DataFile } from '../delta/read/data-files.ts'
 import { localTimeOf } from '../delta/read/partition-values.ts'
 import { compactionBatches } from '../delta/read/small-files.ts'
@@ -10,6 +10,7 @@ import type { Cursor } from './cursor.ts'
 import { rewriteFiles } from './rewrite-files.ts'
 import { counted, type Outcome, type ParsedStatement, type Session } from './session.ts'
 import { Target } from './target.ts'
+import { inParallel } from '../../base/parallel.ts'
 
 /** `OPTIMIZE t`. Each batch commits on its own: it changes no rows, and a conflict then repeats only that batch. */
 export function parseOptimize(cursor: Cursor): ParsedStatement {
@@ -22,9 +23,8 @@ export function parseOptimize(cursor: Cursor): ParsedStatement {
     const snapshot = await target.snapshot(session)
     checkWritable(snapshot, false)
     let { version } = snapshot
-    const errors: unknown[] = []
-    const compact = async (batch: readonly DataFile[]): Promise<void> => {
-      if (errors.length > 0) return
+    // After an error, the running batches end before the statement fails or runs again.
+    await inParallel(batchesOf(snapshot), REQUESTS_AT_ONCE, undefined, async batch => {
       const source = { ...snapshot, files: new Map(batch.map(({ path, add }) => [path, add])) }
       using transaction = new Transaction(session, snapshot.path, snapshot)
       await rewriteFiles(session, transaction, source, schemaOf(snapshot), {
@@ -35,10 +35,7 @@ export function parseOptimize(cursor: Cursor): ParsedStatement {
       const committed = await transaction.commit({ operation: 'OPTIMIZE', removes, dataChange: false })
       version = Math.max(version, committed!)
       merged += batch.length
-    }
-    // The other batches must end before the statement fails or runs again.
-    await inBatches(batchesOf(snapshot), batch => compact(batch).catch(error => errors.push(error)))
-    if (errors.length > 0) throw errors[0]
+    })
     const message = `merged ${counted(merged, 'small file')} of ${target.name} (version ${version})`
     return { ...target.fields, version, message }
   }

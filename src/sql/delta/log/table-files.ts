@@ -8,7 +8,7 @@ import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 
 /** Reads a table's files in the mesh, locally or in S3. Names are never globbed: each resolves to exactly one file. */
 
-const REQUESTS_AT_ONCE = 16
+export const REQUESTS_AT_ONCE = 16
 
 /** Resolves one file per name. @throws an error that satisfies `isMissing` if one does not exist */
 export async function filesBelow(

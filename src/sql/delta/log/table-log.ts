@@ -71,7 +71,7 @@ export async function loadSnapshot(
   { signal, version, onListing }: LoadOptions & { version?: number | undefined } = {},
 ): Promise<Snapshot | undefined> {
   const table = path.replace(/\/+$/, '')
-  const log = new TableLog(files, table, { signal }, onListing)
+  const log = new TableLog(files, table, { signal, onListing })
   if (version !== undefined) return (await log.load(version))?.snapshot
   const cache = cacheOf(files)
   const cached = cache.get(table)
@@ -86,16 +86,9 @@ export async function loadSnapshot(
 class TableLog {
   readonly #files: FileResolver
   readonly #table: string
-  readonly #options: AbortOptions
-  readonly #onListing: LoadOptions['onListing']
+  readonly #options: LoadOptions
 
-  constructor(
-    files: FileResolver,
-    table: string,
-    options: AbortOptions,
-    onListing: LoadOptions['onListing'],
-  ) {
-    this.#onListing = onListing
+  constructor(files: FileResolver, table: string, options: LoadOptions) {
     this.#files = files
     this.#table = table
     this.#options = options
@@ -189,9 +182,10 @@ class TableLog {
   }
 
   async #list(from?: number): Promise<LogListing> {
-    const options = { ...this.#options, ...(from !== undefined && { startAfter: paddedVersion(from) }) }
+    const { signal, onListing } = this.#options
+    const options = { signal, ...(from !== undefined && { startAfter: paddedVersion(from) }) }
     const names = (await this.#files.namesIn?.(`${this.#table}/${LOG_FOLDER}`, Infinity, options)) ?? []
-    this.#onListing?.(names)
+    onListing?.(names)
     return listingOf(names)
   }
 

@@ -8,8 +8,7 @@ import { historyOf, versionAt } from '../log/history.ts'
 import { LOG_FOLDER } from '../log/log-files.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
-
-const CHECKED_AT_ONCE = 16
+import { inBatches } from '../log/table-files.ts'
 
 /** Whether a directory has a Delta log. @param path A literal path, not a glob. */
 export async function isDeltaTable(
@@ -63,15 +62,11 @@ export async function tableOrFiles(
   }
   const files = new Set(found.map(({ path }) => path))
   const directories = isCheckedFirst ? [] : literals.filter(path => !files.has(path))
-  for (let at = 0; at < directories.length; at += CHECKED_AT_ONCE) {
-    const some = directories.slice(at, at + CHECKED_AT_ONCE)
-    const verdicts = await Promise.all(some.map(path => isDeltaTable(resolver, path, { signal })))
-    const table = some[verdicts.indexOf(true)]
-    if (table === undefined) continue
-    if (only !== undefined) return await load(only)
-    throw invalid(
-      `${table} is a Delta table, which cannot be one of several paths: read it alone, and use a union`,
-    )
-  }
-  return found
+  const verdicts = await inBatches(directories, path => isDeltaTable(resolver, path, { signal }))
+  const table = directories[verdicts.indexOf(true)]
+  if (table === undefined) return found
+  if (only !== undefined) return await load(only)
+  throw invalid(
+    `${table} is a Delta table, which cannot be one of several paths: read it alone, and use a union`,
+  )
 }
