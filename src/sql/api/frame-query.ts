@@ -1,6 +1,5 @@
 import { hasCode, type ShoalError } from '../../base/errors.ts'
 import { Database } from '../duckdb/database.ts'
-import { loadLibrary } from '../duckdb/library.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded, identifier } from '../duckdb/sql-text.ts'
 import { valueTypeOf } from '../duckdb/sql-types.ts'
@@ -40,7 +39,7 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const queries = await Promise.all(used.map(source => spec.origins.get(source)!.query(action.options)))
   const options = { ...sharedOptions(queries), ...spec.options }
   const [sources, names] = [new Map<FrameSource, ResolvedSource>(), new Map<string, TableSource>()]
-  await using database = await Database.open(loadLibrary(), action.options)
+  await using database = await Database.open(action.options)
   const resolve = async (source: FrameSource, at: number): Promise<void> => {
     const table = spec.origins.get(source)!.cached ?? (await queries[at]!.inlined(database, action))
     // The number tells versions of a table apart.

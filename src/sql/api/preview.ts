@@ -3,7 +3,6 @@ import { hasCode, invariant } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
 import { Database } from '../duckdb/database.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
-import { loadLibrary } from '../duckdb/library.ts'
 import { JOINED } from '../sources/files/joined-files.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import type { Column, Reading, Scan } from '../../rdd/plan/fragment.ts'
@@ -106,7 +105,7 @@ async function tableAt(
   warn: (text: string) => void,
   signal: AbortSignal,
 ): Promise<StoredTable> {
-  await using database = await Database.open(loadLibrary(), { signal })
+  await using database = await Database.open({ signal })
   try {
     await database.applySettings(plainSettings())
     const source = await filesSource({ paths: [escapeGlob(path)] }, { resolver, database, signal, warn })

@@ -18,7 +18,7 @@ import { guardCall } from '../../base/process/termination-guard.ts'
 import { decodeRows } from '../../rows/index.ts'
 import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
 import { FunctionSlots, type VectorFunction } from './function-slots.ts'
-import type { Library } from './library.ts'
+import { loadLibrary, type Library } from './library.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
@@ -58,6 +58,8 @@ const idle = new Map<string, Instance[]>()
 export interface DatabaseOptions extends AbortOptions {
   /** The path of its directory begins with this. @default in the system's temporary directory */
   prefix?: string
+  /** The version of DuckDB that the query was planned with. @default any */
+  version?: string | undefined
   /** The functions that will be defined. */
   functions?: ReadonlyMap<string, { returns: string }> | undefined
 }
@@ -90,11 +92,10 @@ export class Database implements AsyncDisposable {
     this.#signal = signal
   }
 
-  /** @internal */
-  static async open(
-    library: Library,
-    { prefix = temporaryPrefix(), signal, functions }: DatabaseOptions,
-  ): Promise<Database> {
+  /** @throws PACKAGE_MISSING */
+  static async open(options: DatabaseOptions): Promise<Database> {
+    const { prefix = temporaryPrefix(), version, signal, functions } = options
+    const library = loadLibrary(version)
     const signatures = JSON.stringify(Array.from(functions ?? [], ([name, { returns }]) => [name, returns]))
     const waiting = idle.get(prefix) ?? []
     const at = waiting.findLastIndex(instance => instance.signatures === signatures)

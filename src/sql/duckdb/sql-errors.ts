@@ -18,6 +18,11 @@ export class DuckError extends Error {
   }
 }
 
+/** A rejection handler that gives undefined for an error of DuckDB, and throws any other. */
+export function ignoreDuckError(error: unknown): undefined {
+  if (!(error instanceof DuckError)) throw error
+}
+
 export function sqlInvalid(reason: string): ShoalError<'SQL_INVALID'> {
   return new ShoalError('SQL_INVALID', { reason }, reason)
 }

@@ -3,7 +3,6 @@ import { Database } from '../duckdb/database.ts'
 import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-space.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { InputViews } from './input-views.ts'
-import { loadLibrary } from '../duckdb/library.ts'
 import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
 import { rowsOf } from './row-values.ts'
 import { savedFiles } from './saved-files.ts'
@@ -26,7 +25,8 @@ export async function* runFragment(
   functions: ReadonlyMap<string, UdfDefinition> = new Map(),
 ): AsyncGenerator<readonly unknown[], void> {
   const { settings } = fragment
-  await using database = await Database.open(loadLibrary(settings.version), {
+  await using database = await Database.open({
+    version: settings.version,
     prefix: host.native.pathPrefix,
     signal,
     functions,

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import type { Database } from '../duckdb/database.ts'
 import { TIMESTAMPTZ, withZones, type SourceColumn } from '../duckdb/instants.ts'
-import { DuckError } from '../duckdb/sql-errors.ts'
+import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { copied, tablesIn, walk, type Query } from './tree.ts'
@@ -79,14 +79,10 @@ async function dependsOnZone(
     await database.set('TimeZone', timeZone)
     return await database.rows(`SELECT ${trial} FROM ${SAMPLES}`)
   }
-  for (const trial of trials) {
-    try {
-      if (!isDeepStrictEqual(await resultIn(zone, trial), await resultIn('UTC', trial))) return true
-    } catch (error) {
-      // The samples do not suit every operand.
-      if (!(error instanceof DuckError)) throw error
-    }
-  }
+  const differs = async (trial: string): Promise<boolean> =>
+    !isDeepStrictEqual(await resultIn(zone, trial), await resultIn('UTC', trial))
+  // The samples do not suit every operand.
+  for (const trial of trials) if (await differs(trial).catch(ignoreDuckError)) return true
   await database.set('TimeZone', 'UTC')
   return false
 }

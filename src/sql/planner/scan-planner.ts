@@ -1,4 +1,4 @@
-import { DuckError } from '../duckdb/sql-errors.ts'
+import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literalList, nameList } from '../duckdb/sql-text.ts'
 import type { Column, Cut } from '../../rdd/plan/fragment.ts'
 import { peersHolding } from './steps/locality.ts'
@@ -71,19 +71,12 @@ export class ScanPlanner {
         return `unnest(${literalList(files.map(file => file.constants[at] ?? null))})::${type} AS ${identifier(name)}`
       })
       const all = `SELECT unnest(range(${files.length}))::INTEGER AS __file, ${items.join(', ')}`
-      try {
-        const rows = await this.#planning.binder.database.rows<[number]>(
-          `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`,
-        )
-        const matching = new Set(rows.flat())
-        occurrence.relation = {
-          ...relation,
-          splits: relation.splits.filter(({ file }) => matching.has(file)),
-        }
-      } catch (error) {
-        // The query will raise the error itself if it reads a row of that file.
-        if (!(error instanceof DuckError)) throw error
-      }
+      const sql = `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`
+      // The query will raise the error itself if it reads a row of that file.
+      const rows = await this.#planning.binder.database.rows<[number]>(sql).catch(ignoreDuckError)
+      if (rows === undefined) continue
+      const matching = new Set(rows.flat())
+      occurrence.relation = { ...relation, splits: relation.splits.filter(({ file }) => matching.has(file)) }
     }
   }
 

@@ -2,7 +2,6 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withReruns } from '../delta/commit/conflicts.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
 import { Database } from '../duckdb/database.ts'
-import { loadLibrary } from '../duckdb/library.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { withoutUrlSecrets } from '../sources/catalog/named-tables.ts'
@@ -121,7 +120,7 @@ class ScriptRun<Query extends ScriptQuery> {
 
   /** Checks only the syntax, because the tables may not exist yet. */
   async #checkQueries(statements: readonly ParsedStatement[]): Promise<void> {
-    await using database = await Database.open(loadLibrary(), { signal: this.#host.signal })
+    await using database = await Database.open({ signal: this.#host.signal })
     const binder = new Binder(database)
     await database.set('TimeZone', this.#options.timeZone ?? 'UTC').catch((error: unknown) => {
       throw error instanceof DuckError ? sqlInvalid(error.reason) : error

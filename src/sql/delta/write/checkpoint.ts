@@ -2,7 +2,6 @@ import { readFile, writeFile } from 'node:fs/promises'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { Database } from '../../duckdb/database.ts'
-import { loadLibrary } from '../../duckdb/library.ts'
 import { columnsOption, literal } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Action } from '../log/actions.ts'
@@ -98,7 +97,7 @@ function stateOf(snapshot: Snapshot): Action[] {
 }
 
 async function parquetOf(actions: readonly Action[], options: AbortOptions): Promise<Uint8Array> {
-  await using database = await Database.open(loadLibrary(), options)
+  await using database = await Database.open(options)
   const [json, parquet] = [database.newPath(), database.newPath()]
   await writeFile(json, actionLines(actions), options)
   const rows = `read_json(${literal(json)}, format = 'newline_delimited', hive_partitioning = false, ${columnsOption(COLUMNS)})`

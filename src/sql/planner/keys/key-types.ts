@@ -1,4 +1,4 @@
-import { DuckError } from '../../duckdb/sql-errors.ts'
+import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { select, table } from '../../parser/nodes.ts'
 import { keyType } from '../steps/step.ts'
@@ -25,14 +25,10 @@ export async function comparedType(a: string, b: string, binder: Binder): Promis
       : undefined
   }
   if (![NUMBER, MOMENT].some(kind => kind.test(a) && kind.test(b))) return undefined
-  try {
-    const { type } = (await binder.describeText(`SELECT coalesce(NULL::${a}, NULL::${b})`))[0]!
-    // Beyond 38 digits coalesce() gives up decimal places, which `=` keeps.
-    return type.startsWith('DECIMAL') && scaleOf(type) < Math.max(scaleOf(a), scaleOf(b)) ? undefined : type
-  } catch (error) {
-    if (error instanceof DuckError) return undefined
-    throw error
-  }
+  const columns = await binder.describeText(`SELECT coalesce(NULL::${a}, NULL::${b})`).catch(ignoreDuckError)
+  const type = columns?.[0]?.type
+  // Beyond 38 digits coalesce() gives up decimal places, which `=` keeps.
+  return type?.startsWith('DECIMAL') && scaleOf(type) < Math.max(scaleOf(a), scaleOf(b)) ? undefined : type
 }
 
 function scaleOf(type: string): number {

@@ -1,6 +1,5 @@
 import type { FragmentFunction } from '../../../rdd/plan/fragment.ts'
 import { Database } from '../../duckdb/database.ts'
-import { loadLibrary } from '../../duckdb/library.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { TRY_PREFIX } from '../../duckdb/sql-text.ts'
 import { Binder } from '../../parser/binder.ts'
@@ -12,7 +11,7 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
   // The names that DataFrames generate are not worth listing DuckDB's functions for.
   const names = udfs.map(({ name }) => name).filter(name => !name.startsWith('__udf'))
   if (names.length === 0) return
-  await using database = await Database.open(loadLibrary(), { signal })
+  await using database = await Database.open({ signal })
   const binder = new Binder(database)
   const builtins = await Functions.of(binder)
   for (const name of names) {

@@ -1,7 +1,6 @@
 import { Database } from '../../duckdb/database.ts'
-import { loadLibrary } from '../../duckdb/library.ts'
-import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { folded, identifier, withUniqueNames } from '../../duckdb/sql-text.ts'
+import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded, identifier, noRows, withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
@@ -89,7 +88,7 @@ export async function withBound<T>(
   const { functions: udfs = [] } = spec.settings
   await checkNames(udfs, signal)
   const functions = standInsFor(udfs)
-  await using database = await Database.open(loadLibrary(), { signal, functions })
+  await using database = await Database.open({ signal, functions })
   try {
     const binder = new Binder(database, udfs)
     defineFunctions(database, functions, { warn() {} })
@@ -249,24 +248,16 @@ class QueryRun {
       / -> |\bto_\w+\(CAST\(|DISTINCT FROM CAST\('[tf]'/.test(name)
     if (!columns.some(mayDiffer)) return columns
     const tables = new Map<string, string>()
-    for (const [name, source] of sources) {
-      const items = (await this.#columnsOf(source)).map(
-        each => `NULL::${each.type} AS ${identifier(each.name)}`,
-      )
-      tables.set(folded(name), `${identifier(name)} AS (SELECT ${items.join(', ')})`)
-    }
+    for (const [name, source] of sources)
+      tables.set(folded(name), `${identifier(name)} AS (${noRows(await this.#columnsOf(source))})`)
     const prefix = tables.size === 0 ? '' : `WITH ${[...tables.values()].join(', ')} `
-    try {
-      const written = await this.#binder.describeText(`${prefix}FROM (\n${this.#statement.sql}\n)`)
-      return columns.map((each, at) =>
-        mayDiffer(each) && !each.name.includes('$')
-          ? { ...each, name: written[at]?.name ?? each.name }
-          : each,
-      )
-    } catch (error) {
-      if (error instanceof DuckError) return columns
-      throw error
-    }
+    const sql = `${prefix}FROM (\n${this.#statement.sql}\n)`
+    const written = await this.#binder.describeText(sql).catch(ignoreDuckError)
+    return columns.map((each, at) =>
+      mayDiffer(each) && !each.name.includes('$')
+        ? { ...each, name: written?.[at]?.name ?? each.name }
+        : each,
+    )
   }
 
   /** The fallback without a usable tree: the user's text runs in a single task, and errors refer to that text. */

@@ -1,6 +1,6 @@
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { marked, TIMESTAMPTZ, withZones, type SourceColumn } from '../../duckdb/instants.ts'
-import { DuckError } from '../../duckdb/sql-errors.ts'
+import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, noRows } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../../parser/binder.ts'
 
@@ -15,14 +15,10 @@ export async function withInstants(
     .filter(([, own]) => own.some(({ isInstant }) => isInstant))
     .map(([name, own]) => `${identifier(name)} AS (${noRows(withZones(own))})`)
   if (zoned.length === 0 || !columns.some(({ type }) => type === 'TIMESTAMP')) return columns
-  try {
-    const described = await binder.describeText(`WITH ${zoned.join(', ')} FROM (${sql})`)
-    return columns.map((each, at) =>
-      marked(each, each.type === 'TIMESTAMP' && described[at]?.type === TIMESTAMPTZ),
-    )
-  } catch (error) {
-    // Some functions take only a TIMESTAMP.
-    if (error instanceof DuckError) return columns
-    throw error
-  }
+  // Some functions take only a TIMESTAMP.
+  const described = await binder.describeText(`WITH ${zoned.join(', ')} FROM (${sql})`).catch(ignoreDuckError)
+  if (described === undefined) return columns
+  return columns.map((each, at) =>
+    marked(each, each.type === 'TIMESTAMP' && described[at]?.type === TIMESTAMPTZ),
+  )
 }

@@ -6,7 +6,6 @@ import { FileClient } from '../../../../src/dht/index.ts'
 import { serveFindFiles } from '../../../../src/node/client/file-search.ts'
 import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { filesSource } from '../../../../src/sql/sources/files-source.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
@@ -15,7 +14,7 @@ let mesh, database, barriers
 
 beforeAll(async () => {
   mesh = await DhtMesh.start(['ada'])
-  database = await Database.open(loadLibrary(), {})
+  database = await Database.open({})
   const { transport, ports } = mesh.peers.get('ada')
   barriers = vi.spyOn(ports, 'readBarrier')
   serveFindFiles(transport, ports.readBarrier)

@@ -2,7 +2,6 @@ import { writeFile } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -108,7 +107,7 @@ test('DuckDB cannot read files outside its own directory', async () => {
   await using duck = await Duck.open()
   const path = duck.newPath('.csv')
   await writeFile(path, 'a\n1\n')
-  await using database = await Database.open(loadLibrary(), {})
+  await using database = await Database.open({})
   await expect(database.run(`from read_csv('${path}')`)).rejects.toThrow(/Permission/)
   await expect(database.run('set autoload_known_extensions = true')).rejects.toThrow(/locked/)
   await expect(mesh.sql(`from '${path}'`).collect()).rejects.toMatchObject({ code: 'NOT_FOUND' })

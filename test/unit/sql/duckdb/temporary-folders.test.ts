@@ -9,7 +9,7 @@ const source = name => JSON.stringify(new URL(`../../../../src/sql/duckdb/${name
 const PLANNER = `
   import { Database } from ${source('database')}
   import { loadLibrary } from ${source('library')}
-  const database = await Database.open(loadLibrary(), {})
+  const database = await Database.open({})
   console.log(database.directory())
   process.stdin.resume()`
 

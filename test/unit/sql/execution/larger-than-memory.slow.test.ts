@@ -3,7 +3,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { fitsTable } from '../../../../src/sql/duckdb/exchange-types.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { duckdbVersion, loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { writeExchange, type WriteBuffers } from '../../../../src/sql/execution/written-files.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { runs } from '../../../support/seeds.ts'
@@ -173,7 +172,7 @@ describe('tasks that run out of memory', () => {
   ] as const)(
     'write only to buckets that readers expect: %i rows at first, %i when split',
     async ([plainRows, slicedRows]) => {
-      await using database = await Database.open(loadLibrary(duckdbVersion()), {})
+      await using database = await Database.open({})
       const cut = { by: 'hash', hash: 'hash(id)', buckets: 4, rowsMin: 1_000 } as const
       const buffers = { savedBytes: MIB, exchangeBytes: MIB, flushRows: 2_048, isFrugal: true }
       const write = (rows: number, given?: WriteBuffers) =>

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { comparedType } from '../../../../src/sql/planner/keys/key-types.ts'
 import { Binder } from '../../../../src/sql/parser/binder.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
@@ -183,7 +182,7 @@ test('equal values of different types have the same hash when cast to their comp
     ],
     [moments, 'DATE;TIMESTAMP;TIMESTAMP_S;TIMESTAMP_MS;TIMESTAMP_NS;TIMESTAMP WITH TIME ZONE;VARCHAR'],
   ] as const
-  await using database = await Database.open(loadLibrary(), {})
+  await using database = await Database.open({})
   const binder = new Binder(database)
   let matches = 0
   for (const [values, types] of kinds) {

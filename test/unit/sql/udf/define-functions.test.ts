@@ -1,7 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { TRY_PREFIX } from '../../../../src/sql/duckdb/sql-text.ts'
 import { rowsOf } from '../../../../src/sql/execution/row-values.ts'
 import { defineFunctions } from '../../../../src/sql/udf/define-functions.ts'
@@ -18,7 +17,7 @@ function udf(returns: string, fn: Function, callsOnNull = false): UdfDefinition 
 
 async function open(given: Record<string, UdfDefinition>, signal?: AbortSignal): Promise<Database> {
   const functions = new Map(Object.entries(given))
-  const database = await Database.open(loadLibrary(), { functions, signal })
+  const database = await Database.open({ functions, signal })
   defineFunctions(database, functions, host)
   await database.set('TimeZone', 'UTC')
   return database
