@@ -17,8 +17,8 @@ import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
 import { NamedResult } from './named-result.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { tableRows, type JobOptions } from './table-saving.ts'
-import { holdQuery, rowsOf, writeTable, type Table } from './table.ts'
+import { tableRows, writeToTable, type JobOptions } from './table-saving.ts'
+import { holdQuery, rowsOf, type Table } from './table.ts'
 
 /** The result of a statement that `execute` has run. */
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
@@ -112,7 +112,8 @@ export function queryHost<Row extends object>(
         return rows.columns
       },
       explain: analyze => table.explain({ ...action, analyze }),
-      write: (path, how) => writeTable(table, path, { ...action, ...how, isStatement: true }),
+      write: (path, how) =>
+        writeToTable(environment, path, rowsOf(table), { ...action, ...how, isStatement: true }),
       stage: async (transaction, schema, match) => {
         using rows = await tableRows(environment, rowsOf(table), action)
         return await transaction.write(rows, schema, match)

@@ -1,6 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
-import type { TableWrite } from '../delta/write/table-write.ts'
 import type { CsvSaveOptions } from '../../rdd/io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions, SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
@@ -19,7 +18,7 @@ import type { Column } from '../../rdd/plan/fragment.ts'
 import { beginQuery, type QueryText } from '../../rdd/plan/query-trace.ts'
 import type { StorageLevel, StorageLevelName } from '../../rdd/plan/storage-level.ts'
 import type { ActionContext, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
-import { queryRows, saveAsTable, writeToTable, type RowsOpener } from './table-saving.ts'
+import { queryRows, saveAsTable, type RowsOpener } from './table-saving.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import type { HeldSource } from './named-result.ts'
@@ -51,15 +50,6 @@ export let holdQuery: (table: Table<object>) => HeldSource<SqlQuery>
 
 /** The rows of a table's query, for writes to Delta tables. */
 export let rowsOf: (table: Table<object>) => RowsOpener
-
-/** Writes the rows of a query to the Delta table at a path of the mesh. */
-export function writeTable(
-  table: Table<object>,
-  path: string,
-  options: TableWrite & ActionOptions,
-): Promise<SavedTable> {
-  return writeToTable(insideOf(table).environment, path, rowsOf(table), options)
-}
 
 /**
  * The lazy result of a query: an RDD of row objects with a known schema. An action runs the query as a series of jobs,
