@@ -1,8 +1,6 @@
-import type { DuckDBType } from '@duckdb/node-api'
-import type { Database } from '../../duckdb/database.ts'
-import type { Library } from '../../duckdb/library.ts'
-import { identifier, noRows } from '../../duckdb/sql-text.ts'
+import { identifier } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
+import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 
 /** A scalar type, at any depth of a column. */
 export interface Leaf {
@@ -18,14 +16,13 @@ export interface NestedColumns {
   mapped: (replace: (leaf: Leaf) => string) => Column[]
 }
 
-export async function nestedColumns(columns: readonly Column[], database: Database): Promise<NestedColumns> {
-  const { library } = database
-  const row = await database.typeOf(`SELECT __row FROM (${noRows(columns)}) AS __row`)
-  const types = row instanceof library.DuckDBStructType ? row.entryTypes : []
+/** @param columns As DESCRIBE gives them for JSON, so without fixed-size arrays. */
+export function nestedColumns(columns: readonly Column[]): NestedColumns {
+  const types = columns.map(({ type }) => parseSqlType(type))
   const mapped: NestedColumns['mapped'] = replace =>
     columns.map(({ name }, index) => ({
       name,
-      type: withLeaves(library, types[index]!, (type, path) => replace({ column: name, path, type })),
+      type: withLeaves(types[index]!, (type, path) => replace({ column: name, path, type })),
     }))
   const leaves: Leaf[] = []
   mapped(leaf => {
@@ -37,18 +34,14 @@ export async function nestedColumns(columns: readonly Column[], database: Databa
 
 /** A type as SQL, with each type at the end of a path replaced. */
 function withLeaves(
-  duckdb: Library,
-  type: DuckDBType,
+  type: SqlType,
   replace: (leaf: string, path: string[]) => string,
   path: string[] = [],
 ): string {
-  const below = (inner: DuckDBType, step: string): string =>
-    withLeaves(duckdb, inner, replace, [...path, step])
-  if (type instanceof duckdb.DuckDBListType) return `${below(type.valueType, '[]')}[]`
-  if (type instanceof duckdb.DuckDBMapType) return `MAP(VARCHAR, ${below(type.valueType, '{}')})`
-  if (!(type instanceof duckdb.DuckDBStructType)) return replace(type.alias ?? type.toString(), path)
-  const fields = type.entryNames.map(
-    (name, index) => `${identifier(name)} ${below(type.entryTypes[index]!, `.${name}`)}`,
-  )
+  const below = (inner: SqlType, step: string): string => withLeaves(inner, replace, [...path, step])
+  if (type.kind === 'scalar') return replace(type.text, path)
+  if (type.kind === 'list') return `${below(type.item, '[]')}[]`
+  if (type.kind === 'map') return `MAP(VARCHAR, ${below(type.value, '{}')})`
+  const fields = type.fields.map(field => `${identifier(field.name)} ${below(field.type, `.${field.name}`)}`)
   return `STRUCT(${fields.join(', ')})`
 }

@@ -39,7 +39,7 @@ export async function jsonColumns(
   { database, options, isZoned }: InspectionContext,
 ): Promise<JsonColumns> {
   const { passed, isLenient, sampleRows } = options
-  const { leaves, mapped } = await nestedColumns(detected, database)
+  const { leaves, mapped } = nestedColumns(detected)
   const sample = { ...sampled, rows: rowsAs(mapped(() => 'VARCHAR')) }
   const hasTimeFormat = TIMESTAMP_OPTIONS.some(name => passed.has(name))
   const hasFormat = hasTimeFormat || DATE_OPTIONS.some(name => passed.has(name))
@@ -153,7 +153,7 @@ export async function hasPlainDates(
   rowsAs: (columns: Column[]) => string,
   database: Database,
 ): Promise<boolean> {
-  const { leaves, mapped } = await nestedColumns(detected, database)
+  const { leaves, mapped } = nestedColumns(detected)
   const sample = { path: '', isComplete: true, rows: rowsAs(mapped(() => 'VARCHAR')) }
   const day = String.raw`[1-9]\d{3}-\d\d-\d\d`
   const classify = ({ type }: InferredColumn, text: string): string =>

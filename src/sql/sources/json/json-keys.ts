@@ -1,8 +1,7 @@
-import type { DuckDBType } from '@duckdb/node-api'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { Database } from '../../duckdb/database.ts'
-import type { Library } from '../../duckdb/library.ts'
-import { folded, literalList, noRows } from '../../duckdb/sql-text.ts'
+import { folded, literalList } from '../../duckdb/sql-text.ts'
+import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 
 /**
  * Finds a key, at any depth, that the schema lacks. DuckDB checks for these only if it inferred the schema itself.
@@ -14,13 +13,14 @@ export async function unknownKey(
   columns: readonly Column[],
   used: readonly (readonly string[])[] = [[]],
 ): Promise<string | undefined> {
-  const row = await database.typeOf(`SELECT __row FROM (${noRows(columns)}) AS __row`)
-  const open = used.filter(path => mayLackKey(database.library, row, path))
+  const fields = columns.map(({ name, type }) => ({ name, type: parseSqlType(type) }))
+  const row: SqlType = { kind: 'struct', text: 'the row', fields }
+  const open = used.filter(path => mayLackKey(row, path))
   if (open.length === 0) return undefined
   const records = `read_json_objects(${literalList(paths)}, format = 'auto', hive_partitioning = false)`
   for await (const chunk of database.chunks(`SELECT DISTINCT json_structure(json) FROM ${records}`)) {
     for (const structure of chunk.getColumnValues(0)) {
-      for (const keys of unknownIn(database.library, JSON.parse(String(structure)), row)) {
+      for (const keys of unknownIn(JSON.parse(String(structure)), row)) {
         const overlaps = (path: readonly string[]): boolean =>
           keys.slice(0, path.length).every((key, at) => folded(key) === path[at])
         if (open.some(overlaps)) return keys.join('.')
@@ -31,24 +31,23 @@ export async function unknownKey(
 }
 
 /** Whether the path leads out of the type, or to a value that has structs. */
-function mayLackKey(duckdb: Library, type: DuckDBType, path: readonly string[]): boolean {
-  if (type instanceof duckdb.DuckDBListType) return mayLackKey(duckdb, type.valueType, path)
-  if (type instanceof duckdb.DuckDBMapType) return mayLackKey(duckdb, type.valueType, path.slice(1))
-  if (!(type instanceof duckdb.DuckDBStructType)) return false
-  const field = type.entryTypes[type.entryNames.findIndex(name => folded(name) === path[0])]
-  return field === undefined || mayLackKey(duckdb, field, path.slice(1))
+function mayLackKey(type: SqlType, path: readonly string[]): boolean {
+  if (type.kind === 'scalar') return false
+  if (type.kind === 'list') return mayLackKey(type.item, path)
+  const inner =
+    type.kind === 'map' ? type.value : type.fields.find(({ name }) => folded(name) === path[0])?.type
+  return inner === undefined || mayLackKey(inner, path.slice(1))
 }
 
-function* unknownIn(duckdb: Library, structure: unknown, type: DuckDBType): Generator<string[], void> {
+function* unknownIn(structure: unknown, type: SqlType): Generator<string[], void> {
   if (typeof structure !== 'object' || structure === null) return
   if (Array.isArray(structure)) {
-    if (type instanceof duckdb.DuckDBListType) yield* unknownIn(duckdb, structure[0], type.valueType)
+    if (type.kind === 'list') yield* unknownIn(structure[0], type.item)
     return
   }
-  if (!(type instanceof duckdb.DuckDBStructType || type instanceof duckdb.DuckDBMapType)) return
+  if (type.kind !== 'struct' && type.kind !== 'map') return
   for (const [key, value] of Object.entries(structure)) {
-    const field =
-      type instanceof duckdb.DuckDBMapType ? type.valueType : type.entryTypes[type.entryNames.indexOf(key)]
-    for (const below of field === undefined ? [[]] : unknownIn(duckdb, value, field)) yield [key, ...below]
+    const inner = type.kind === 'map' ? type.value : type.fields.find(({ name }) => name === key)?.type
+    for (const below of inner === undefined ? [[]] : unknownIn(value, inner)) yield [key, ...below]
   }
 }
