@@ -1,14 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import {
-  CHUNK_METADATA,
-  GROUP,
-  METADATA,
-  ParquetFooter,
-  STATISTICS,
-  type RowGroup,
-} from './parquet-footer.ts'
-import { ThriftReader } from './thrift-reader.ts'
+import { integerOf, ParquetFooter } from './parquet-footer.ts'
 
 /** The statistics of a file in a Delta table's log, from the footer that DuckDB has written. */
 
@@ -17,19 +9,12 @@ const COLUMNS_MAX = 32
 const TEXT_CHARACTERS_MAX = 32
 const LAST_CHARACTER = '\u{10FFFF}'
 
-interface Chunk {
-  values: number
-  nulls?: number
-  min?: Buffer
-  max?: Buffer
-}
-
 type Side = 'min' | 'max'
 
 /** @returns JSON. A bound that is unknown, or that JSON cannot hold, is left out. */
 export async function fileStatistics(path: string, columns: readonly Column[]): Promise<string> {
-  const { groups } = await ParquetFooter.readLocal(path)
-  const all = groups.map(scalarChunks)
+  const footer = await ParquetFooter.readLocal(path)
+  const all = footer.scalarStatistics()
   const members: Record<Side | 'nulls', string[]> = { min: [], max: [], nulls: [] }
   for (const { name, type } of columns.slice(0, COLUMNS_MAX)) {
     const chunks = all.map(group => group.get(name))
@@ -45,34 +30,8 @@ export async function fileStatistics(path: string, columns: readonly Column[]): 
       if (bound !== undefined) members[side].push(`${key}:${bound}`)
     }
   }
-  const rows = groups.reduce((sum, group) => sum + group.rows, 0)
+  const rows = footer.groups.reduce((sum, group) => sum + group.rows, 0)
   return `{"numRecords":${rows},"minValues":{${members.min.join()}},"maxValues":{${members.max.join()}},"nullCount":{${members.nulls.join()}}}`
-}
-
-/** Keyed by column name. */
-function scalarChunks({ encoded }: RowGroup): Map<string, Chunk> {
-  const reader = new ThriftReader(Buffer.from(encoded))
-  const chunks = new Map<string, Chunk>()
-  const readMetadata = (): void => {
-    const chunk: Chunk = { values: 0 }
-    reader.struct(field => {
-      if (field === METADATA.values) chunk.values = reader.integer()
-      else if (field === METADATA.path) {
-        const path = reader.list(() => reader.binary())
-        if (path.length === 1) chunks.set(String(path[0]), chunk)
-      } else if (field === METADATA.statistics)
-        reader.struct(statistic => {
-          if (statistic === STATISTICS.nulls) chunk.nulls = reader.integer()
-          else if (statistic === STATISTICS.min) chunk.min = reader.binary()
-          else if (statistic === STATISTICS.max) chunk.max = reader.binary()
-        })
-    })
-  }
-  reader.struct(field => {
-    if (field === GROUP.chunks)
-      reader.list(() => reader.struct(part => (part === CHUNK_METADATA ? readMetadata() : undefined)))
-  })
-  return chunks
 }
 
 /** The outermost of the bounds of all row groups, as JSON. */
@@ -97,13 +56,6 @@ function boundOf(bounds: Buffer[], type: string, side: Side): string | undefined
   if (scale === 0) return String(value)
   const digits = String(value < 0n ? -value : value).padStart(scale + 1, '0')
   return `${value < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
-}
-
-/** DuckDB writes wide decimals as 16 big-endian bytes. */
-function integerOf(bytes: Buffer): bigint {
-  if (bytes.length === 4) return BigInt(bytes.readInt32LE())
-  if (bytes.length === 8) return bytes.readBigInt64LE()
-  return BigInt.asIntN(8 * bytes.length, BigInt(`0x${bytes.toString('hex')}`))
 }
 
 function timeBound(micros: bigint, shown: (text: string) => string): string | undefined {

@@ -31,6 +31,15 @@ export interface ColumnChunk extends Extent {
   isAllNull: boolean
   /** Min/max statistics. Set only for INT32 and INT64 chunks without NULLs. */
   bounds?: { min: bigint; max: bigint }
+  /** Where the footer has its statistics. Cached footers would be too large with their values. */
+  statisticsAt: number | undefined
+}
+
+/** The statistics of a column chunk, with its bounds in their plain encoding. */
+interface Statistics {
+  nulls?: number
+  min?: Buffer
+  max?: Buffer
 }
 
 export interface RowGroup extends Extent {
@@ -77,7 +86,7 @@ export const METADATA = {
   bloom: 14,
   bloomBytes: 15,
 } as const
-export const STATISTICS = { nulls: 3, max: 5, min: 6 } as const
+const STATISTICS = { nulls: 3, max: 5, min: 6 } as const
 /** Bytes of a value, by physical type: INT32 and INT64. */
 const INTEGER_BYTES: Record<number, number> = { 1: 4, 2: 8 }
 
@@ -165,6 +174,22 @@ export class ParquetFooter {
       each => each.convertedType === TIMESTAMP_MILLIS && !each.hasLogicalType,
     )
     return [...own.map(({ name }) => name), ...this.marked]
+  }
+
+  /** For each row group, the statistics and value counts of its top-level scalar columns, by name. */
+  scalarStatistics(): Map<string, Statistics & { values: number }>[] {
+    const columns = this.#columns()
+    const reader = new ThriftReader(this.bytes)
+    return this.groups.map(({ chunks }) => {
+      const byName = new Map<string, Statistics & { values: number }>()
+      for (const { column, values, statisticsAt } of chunks) {
+        const { name, children } = columns[column]!
+        if (children > 0 || statisticsAt === undefined) continue
+        reader.at = statisticsAt
+        byName.set(name, { values, ...statisticsOf(reader) })
+      }
+      return byName
+    })
   }
 
   /** The whole schema, depth first from its root. */
@@ -256,12 +281,15 @@ function columnChunk(
   const numbers: number[] = []
   let name = ''
   let statistics: Statistics = {}
+  let statisticsAt: number | undefined
   reader.struct(field => {
-    const width = INTEGER_BYTES[numbers[METADATA.type] ?? 0]
     if (field === METADATA.bloom && !keepsBloomFilter) reader.clearInteger()
     else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
     else if (field === METADATA.path) name = String(reader.list(() => reader.binary())[0])
-    else if (field === METADATA.statistics) statistics = statisticsOf(reader, width)
+    else if (field === METADATA.statistics) {
+      statisticsAt = reader.at
+      statistics = statisticsOf(reader)
+    }
   })
   const column = columns.get(name) ?? columns.size
   columns.set(name, column)
@@ -277,30 +305,30 @@ function columnChunk(
     uncompressedBytes: numbers[METADATA.uncompressedBytes] ?? 0,
     codec: numbers[METADATA.codec] ?? 0,
     isAllNull,
+    statisticsAt,
   }
   const bloom = numbers[METADATA.bloom] ?? 0
   if (bloom > 0)
     chunk.bloomFilter = { start: bloom, end: bloom + (numbers[METADATA.bloomBytes] ?? BLOOM_BYTES_MAX) }
-  if (nulls === 0 && min !== undefined && max !== undefined) chunk.bounds = { min, max }
+  const width = INTEGER_BYTES[numbers[METADATA.type] ?? 0]
+  if (nulls === 0 && width !== undefined && min?.length === width && max?.length === width)
+    chunk.bounds = { min: integerOf(min), max: integerOf(max) }
   return chunk
 }
 
-interface Statistics {
-  nulls?: number
-  min?: bigint
-  max?: bigint
+/** Decodes a bound. DuckDB writes wide decimals as 16 big-endian bytes. */
+export function integerOf(bytes: Buffer): bigint {
+  if (bytes.length === 4) return BigInt(bytes.readInt32LE())
+  if (bytes.length === 8) return bytes.readBigInt64LE()
+  return BigInt.asIntN(8 * bytes.length, BigInt(`0x${bytes.toString('hex')}`))
 }
 
-/** @param width Bytes of a value, for integers. Other types give no bounds. */
-function statisticsOf(reader: ThriftReader, width: number | undefined): Statistics {
+function statisticsOf(reader: ThriftReader): Statistics {
   const found: Statistics = {}
   reader.struct(field => {
     if (field === STATISTICS.nulls) found.nulls = reader.integer()
-    if (field !== STATISTICS.min && field !== STATISTICS.max) return
-    const bytes = reader.binary()
-    if (bytes.length === width)
-      found[field === STATISTICS.min ? 'min' : 'max'] =
-        width === 4 ? BigInt(bytes.readInt32LE()) : bytes.readBigInt64LE()
+    else if (field === STATISTICS.min) found.min = reader.binary()
+    else if (field === STATISTICS.max) found.max = reader.binary()
   })
   return found
 }
