@@ -3,8 +3,7 @@ import type { PlannerContext } from '../planner/planner-context.ts'
 import { column, leavesOf, select, signature, star } from '../parser/nodes.ts'
 import {
   copied,
-  isExpression,
-  nodesIn,
+  expressionsIn,
   ownExpressions,
   type Expression,
   type From,
@@ -39,7 +38,7 @@ export function isWithin(part: From, from: From): boolean {
 
 /** Whether an expression may name a column of the join's USING. */
 export function namesUsing(expression: Expression | null, { using_columns: using }: Join): boolean {
-  const names = nodesIn(expression, isExpression).map(each =>
+  const names = expressionsIn(expression).map(each =>
     folded(each.column_names?.[0] ?? (each.catalog || each.schema) ?? ''),
   )
   return using.some(name => names.includes(folded(name)))

@@ -5,7 +5,7 @@ import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
 import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
 import type { Step } from '../planner/steps/step.ts'
 import { argumentsOf, table, withArguments } from '../parser/nodes.ts'
-import { copied, isExpression, isQuery, nodesIn, tablesIn, type Query } from '../parser/tree.ts'
+import { copied, expressionsIn, queriesIn, tablesIn, type Query } from '../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { OPTIMIZER_RULES } from './rules.ts'
 import type { OptimizerRule, RuleContext } from './optimizer-rule.ts'
@@ -62,7 +62,7 @@ async function applied(rule: OptimizerRule, query: Query, context: RuleContext):
 /** Returns a copy with flattened AND and OR, as the parser produces, and a unique name for each table reference. */
 async function normalized(query: Query, { catalog }: PlannerContext): Promise<Query> {
   const tree = copied(query)
-  for (const node of nodesIn(tree, isExpression).toReversed()) {
+  for (const node of expressionsIn(tree).toReversed()) {
     if (node.class !== 'CONJUNCTION') continue
     const operands = argumentsOf(node).flatMap(each => (each.type === node.type ? argumentsOf(each) : [each]))
     Object.assign(node, withArguments(node, operands))
@@ -83,7 +83,7 @@ async function checked(query: Query, context: RuleContext): Promise<Query> {
   // A fenced query that cannot be materialized would match the rule again. One that reads a CTE cannot bind yet.
   const isOwn = (inner: Query): boolean =>
     tablesIn(inner).every(each => context.catalog.relations.has(each.table_name))
-  for (const inner of nodesIn(Object.values(query), isQuery))
+  for (const inner of queriesIn(Object.values(query)))
     if (isFenced(inner) && isOwn(inner)) await checkRunsFirst(inner, context)
   return query
 }

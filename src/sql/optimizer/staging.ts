@@ -4,13 +4,14 @@ import type { PlannerContext } from '../planner/planner-context.ts'
 import { isMethodCall } from '../planner/scope.ts'
 import { bareName, column, conjuncts, constant, isPlainStar, leavesOf, select } from '../parser/nodes.ts'
 import {
-  replaceNode,
   copied,
+  expressionsIn,
+  fromsIn,
   isExpression,
-  isFrom,
   isQuery,
-  nodesIn,
   ownExpressions,
+  queriesIn,
+  replaceNode,
   tablesIn,
   walk,
   type Expression,
@@ -59,12 +60,12 @@ export async function fromFirst(query: Select, planning: PlannerContext): Promis
 
 /** The SELECTs of a query, itself first. */
 export function selectsIn(query: Query): Select[] {
-  return nodesIn(query, isQuery).filter(each => each.type === 'SELECT_NODE')
+  return queriesIn(query).filter(each => each.type === 'SELECT_NODE')
 }
 
 /** Turns `EXISTS (SELECT * …)` into `SELECT 1`, so that staging its FROM does not project every column. */
 export function dropStarOfExists(holder: Select, query: Query, { functions }: PlannerContext): void {
-  const isExists = nodesIn(query, isExpression).some(
+  const isExists = expressionsIn(query).some(
     each => each.subquery_type === 'EXISTS' && each.subquery?.node === holder,
   )
   if (isExists && holder.select_list.every(isPlainStar) && functions.isLinear(holder))
@@ -227,8 +228,8 @@ class ExposedColumns {
       ...tablesIn(query).flatMap(
         each => relations.get(each.table_name)?.columns.map(({ name }) => name) ?? [],
       ),
-      ...nodesIn(query, isFrom).flatMap(each => ('column_name_alias' in each ? each.column_name_alias : [])),
-      ...nodesIn(query, isExpression).map(({ alias }) => alias),
+      ...fromsIn(query).flatMap(each => ('column_name_alias' in each ? each.column_name_alias : [])),
+      ...expressionsIn(query).map(({ alias }) => alias),
     ].map(folded)
   }
 

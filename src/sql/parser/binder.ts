@@ -7,12 +7,12 @@ import type { Column, FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
 import {
-  replaceNode,
   copied,
+  expressionsIn,
   isExpression,
   isFrom,
   isQuery,
-  nodesIn,
+  replaceNode,
   walk,
   type Expression,
   type Query,
@@ -50,13 +50,13 @@ export class Binder {
   /** Whether only a task can evaluate the expression. */
   callsUdf(expression: Expression): boolean {
     const isUdf = (call: Expression): boolean => this.udfs.some(({ name }) => name === call.function_name)
-    return this.udfs.length > 0 && nodesIn(expression, isExpression).some(isUdf)
+    return this.udfs.length > 0 && expressionsIn(expression).some(isUdf)
   }
 
   /** A copy that may stand inside TRY, because it calls the twins of its udfs. */
   forTry(expression: Expression): Expression {
     const copy = copied(expression)
-    for (const call of nodesIn(copy, isExpression)) {
+    for (const call of expressionsIn(copy)) {
       const twin = TRY_PREFIX + (call.function_name ?? '')
       if (this.udfs.some(({ name }) => name === twin)) call.function_name = twin
     }

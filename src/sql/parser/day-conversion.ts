@@ -6,7 +6,16 @@ import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
 import type { Binder } from './binder.ts'
 import { parameterOf, signature, typed, withArguments } from './nodes.ts'
-import { isExpression, isFrom, isQuery, nodesIn, replaceNode, walk, type Query } from './tree.ts'
+import {
+  expressionsIn,
+  isExpression,
+  isFrom,
+  isQuery,
+  queriesIn,
+  replaceNode,
+  walk,
+  type Query,
+} from './tree.ts'
 import { inBindOrder, typeIn, withReplaced, type QueryPart } from './type-probe.ts'
 import { operandGroups, type Operand } from './operand-groups.ts'
 
@@ -82,20 +91,20 @@ export class DayConversion {
   #instantNames(): Set<string> {
     const names = new Set([...this.#dates.map(({ name }) => name), ...listedNames(this.#query)].map(folded))
     const naming = [
-      ...nodesIn(this.#query, isExpression).filter(({ alias }) => alias),
+      ...expressionsIn(this.#query).filter(({ alias }) => alias),
       // One side of a UNION names the values of the other.
-      ...nodesIn(this.#query, isQuery).filter(({ type }) => type !== 'SELECT_NODE'),
+      ...queriesIn(this.#query).filter(({ type }) => type !== 'SELECT_NODE'),
     ]
     for (let known = -1; known < names.size;) {
       known = names.size
       for (const part of naming.filter(each => this.#mayHaveInstant(each, names)))
-        for (const { alias } of nodesIn(part, isExpression)) if (alias) names.add(folded(alias))
+        for (const { alias } of expressionsIn(part)) if (alias) names.add(folded(alias))
     }
     return names
   }
 
   #mayHaveInstant(part: QueryPart, names: ReadonlySet<string>): boolean {
-    return nodesIn(part, isExpression).some(
+    return expressionsIn(part).some(
       each =>
         each.class === 'STAR' ||
         each.cast_type?.id === TIMESTAMPTZ ||
@@ -143,7 +152,7 @@ export class DayConversion {
       fieldOf(await typeIn(this.#query, operand.part, this.#binder, this.#asDays(dates)), operand)?.type
         .text === 'DATE'
     // Trying the columns that the operand names first saves a probe for each of the others.
-    const written = nodesIn(operand.part, isExpression).flatMap(each => each.column_names ?? [])
+    const written = expressionsIn(operand.part).flatMap(each => each.column_names ?? [])
     const named = this.#dates.filter(({ name }) => written.map(folded).includes(folded(name)))
     const origins = (await comesFrom(named)) ? named : this.#dates
     if (origins !== named && !(await comesFrom(origins))) return undefined
@@ -200,7 +209,7 @@ function listedNames(query: Query): string[] {
 
 /** DuckDB's optimizer compares a DATE with a constant instant by its time of day in UTC, which misses local midnight. */
 function localConstant(x: string, part: QueryPart, site: QueryPart): string | undefined {
-  const isConstant = isExpression(part) && nodesIn(part, isExpression).every(each => !each.column_names)
+  const isConstant = isExpression(part) && expressionsIn(part).every(each => !each.column_names)
   return isConstant && site.type.startsWith('COMPARE_') ? `${x}::TIMESTAMP` : undefined
 }
 

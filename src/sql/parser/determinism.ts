@@ -1,16 +1,7 @@
 import { literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { Functions } from './functions.ts'
-import {
-  isExpression,
-  isFrom,
-  isQuery,
-  nodesIn,
-  walk,
-  type Expression,
-  type From,
-  type Query,
-} from './tree.ts'
+import { expressionsIn, fromsIn, queriesIn, walk, type Expression, type From, type Query } from './tree.ts'
 
 /** Aggregates that do not depend on the order of their rows. */
 const ORDER_FREE = new Set([
@@ -40,8 +31,8 @@ const RANKS = new Set(['rank', 'dense_rank', 'rank_dense', 'percent_rank', 'cume
  * have run, and the tables must be declared to the binder.
  */
 export async function isDeterministic(query: Query, binder: Binder): Promise<boolean> {
-  const expressions = nodesIn(query, isExpression)
-  if (nodesIn(query, isQuery).some(picksRows) || nodesIn(query, isFrom).some(dependsOnOrder)) return false
+  const expressions = expressionsIn(query)
+  if (queriesIn(query).some(picksRows) || fromsIn(query).some(dependsOnOrder)) return false
   if (expressions.some(each => each.class === 'COLLATE' || (each.class === 'WINDOW' && seesTies(each))))
     return false
   const calls = expressions.filter(

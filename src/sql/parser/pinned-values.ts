@@ -1,15 +1,7 @@
 import { folded, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { bareName, derivedTable, select, star } from './nodes.ts'
-import {
-  replaceNode,
-  isExpression,
-  isQuery,
-  nodesIn,
-  ownExpressions,
-  type Expression,
-  type Query,
-} from './tree.ts'
+import { expressionsIn, ownExpressions, queriesIn, replaceNode, type Expression, type Query } from './tree.ts'
 
 const CLOCK_FUNCTIONS = new Set([
   'now',
@@ -44,7 +36,7 @@ export async function pinColumnNames(query: Query, binder: Binder): Promise<void
     each.class === 'SUBQUERY' ||
     each.function_name === 'getvariable' ||
     clockText(each) !== undefined
-  for (const item of nodesIn(query, isQuery).flatMap(node =>
+  for (const item of queriesIn(query).flatMap(node =>
     node.type === 'SELECT_NODE' ? node.select_list : [],
   )) {
     const parts = ownExpressions(item)
@@ -52,7 +44,7 @@ export async function pinColumnNames(query: Query, binder: Binder): Promise<void
     item.alias =
       bareName(item) ?? (await binder.printExpression(item)).replaceAll(/getvariable\('(\w+)'\)/g, '$$$1')
   }
-  for (const { function_name: name, children = [] } of nodesIn(query, isExpression)) {
+  for (const { function_name: name, children = [] } of expressionsIn(query)) {
     if (name === 'struct_pack') for (const field of children) field.alias ||= field.column_names?.at(-1) ?? ''
   }
 }
@@ -68,7 +60,7 @@ export async function pinCurrentTime(
   binder: Binder,
   pinned: Map<string, [string, string]>,
 ): Promise<void> {
-  const all = nodesIn(query, isExpression)
+  const all = expressionsIn(query)
   const aliases = new Set(all.filter(each => each.alias !== bareName(each)).map(({ alias }) => folded(alias)))
   const clocks = all.filter(each => {
     const text = clockText(each)

@@ -1,6 +1,6 @@
 import { edited, type Edit } from './source-text.ts'
 import { isSign, isWord, tokensOf } from './tokens.ts'
-import { isQuery, nodesIn, tablesIn, type Query } from './tree.ts'
+import { queriesIn, tablesIn, type Query } from './tree.ts'
 
 /**
  * Under a LIMIT, DuckDB inlines a CTE at each of its references, which takes exponential time if such CTEs read each other.
@@ -24,7 +24,7 @@ export function withReusedCtesMaterialized(query: Query, sql: string): string {
 
 /** Leaves out recursive and generated rows, which may be endless without the LIMIT. */
 function reusedCtes(query: Query): Set<string> {
-  const ctes = nodesIn(query, isQuery).flatMap(({ cte_map }) => cte_map.map)
+  const ctes = queriesIn(query).flatMap(({ cte_map }) => cte_map.map)
   if (ctes.some(({ value }) => value.query.node.type === 'RECURSIVE_CTE_NODE')) return new Set()
   const references = Map.groupBy(tablesIn(query), ({ table_name }) => table_name)
   const reused = ctes.filter(

@@ -7,7 +7,7 @@ import { Functions } from './functions.ts'
 import { edited, editedAgain, relocated, withPosition, type Edit, type EditedText } from './source-text.ts'
 import { withNamedVersions, type TableVersion } from './table-versions.ts'
 import { argumentsAt, calledIn, hasQuery, isSign, isWord, tokensOf, type Token } from './tokens.ts'
-import { isFrom, nodesIn, type Query } from './tree.ts'
+import { fromsIn, type Query } from './tree.ts'
 
 /** A call such as `read_csv('/a.csv', header = true)`. Its arguments are SQL. */
 export interface ReaderCall {
@@ -192,7 +192,7 @@ async function checkCalls(text: string, sql: string, tree: Query | undefined, bi
     const { tableFunctions } = await Functions.of(binder)
     suspects.push(...calledIn(sql).filter(name => tableFunctions.has(name)))
   }
-  for (const from of nodesIn(tree, isFrom)) {
+  for (const from of fromsIn(tree)) {
     if (from.type === 'TABLE_FUNCTION') suspects.push(from.function.function_name ?? '')
     if (from.type === 'SHOW_REF' && from.query === null)
       throw sqlRefused('there are no schemas or databases to show: use SHOW TABLES, or DESCRIBE with a table')

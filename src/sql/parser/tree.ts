@@ -183,14 +183,28 @@ export function walk(tree: unknown, visit: (node: object) => boolean | void): vo
   for (const child of Object.values(tree)) walk(child, visit)
 }
 
-export function nodesIn<Node extends object>(tree: unknown, is: (node: object) => node is Node): Node[] {
+function nodesIn<Node extends object>(tree: unknown, is: (node: object) => node is Node): Node[] {
   const found: Node[] = []
   walk(tree, node => void (is(node) && found.push(node)))
   return found
 }
 
+/** All expressions and their parts, including those of subqueries. */
+export function expressionsIn(tree: unknown): Expression[] {
+  return nodesIn(tree, isExpression)
+}
+
+export function queriesIn(tree: unknown): Query[] {
+  return nodesIn(tree, isQuery)
+}
+
+/** All tables, joins, derived tables and table functions. */
+export function fromsIn(tree: unknown): From[] {
+  return nodesIn(tree, isFrom)
+}
+
 export function tablesIn(tree: unknown): BaseTable[] {
-  return nodesIn(tree, isFrom).filter(from => from.type === 'BASE_TABLE')
+  return fromsIn(tree).filter(from => from.type === 'BASE_TABLE')
 }
 
 /** All expressions and their parts, but not those of subqueries. */

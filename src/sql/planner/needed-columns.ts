@@ -7,9 +7,8 @@ import {
   copied,
   isExpression,
   isFrom,
-  isQuery,
-  nodesIn,
   ownExpressions,
+  queriesIn,
   tablesIn,
   walk,
   type BaseTable,
@@ -54,7 +53,7 @@ export class NeededColumns {
         this.#passing.add(node.subquery!.node)
       return true
     })
-    for (const node of nodesIn(query, isQuery)) if (node.type === 'SELECT_NODE') this.#visitSelect(node)
+    for (const node of queriesIn(query)) if (node.type === 'SELECT_NODE') this.#visitSelect(node)
   }
 
   /** Returns at least one column, to preserve the row count. */

@@ -1,6 +1,6 @@
 import type { Binder } from '../parser/binder.ts'
 import { column, isNullLiteral, select, star, table } from '../parser/nodes.ts'
-import { isQuery, nodesIn, type Query, type Select } from '../parser/tree.ts'
+import { queriesIn, type Query, type Select } from '../parser/tree.ts'
 import type { PlannerContext } from './planner-context.ts'
 
 /**
@@ -30,9 +30,7 @@ export async function standInFor(
 }
 
 export function hasBareNull(query: Query): boolean {
-  return nodesIn(query, isQuery).some(
-    each => each.type === 'SELECT_NODE' && each.select_list.some(isNullLiteral),
-  )
+  return queriesIn(query).some(each => each.type === 'SELECT_NODE' && each.select_list.some(isNullLiteral))
 }
 
 /** DESCRIBE would say INTEGER. */

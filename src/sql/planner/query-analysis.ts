@@ -4,8 +4,8 @@ import { isUnnest, resultsOf, type Functions } from '../parser/functions.ts'
 import { column, conjuncts, fieldsOf, isPlainStar } from '../parser/nodes.ts'
 import {
   isQuery,
-  nodesIn,
   ownExpressions,
+  queriesIn,
   tablesIn,
   walk,
   type BaseTable,
@@ -143,9 +143,7 @@ export class QueryAnalysis {
     this.#within(query.select_list, query.group_sets.length > 1 ? { ...rows, linear: [] } : rows)
     this.#within([query.cte_map, query.group_expressions, query.having, query.qualify, query.modifiers])
     for (const conjunct of conjuncts(query.where_clause)) this.#analyzeConjunct(conjunct, rows, rows.linear)
-    this.hasOuterAggregate ||= nodesIn(resultsOf(query), isQuery).some(inner =>
-      this.#mayAggregateOuter(inner),
-    )
+    this.hasOuterAggregate ||= queriesIn(resultsOf(query)).some(inner => this.#mayAggregateOuter(inner))
     return rows
   }
 

@@ -8,9 +8,8 @@ import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { column, constant, groupedBy, select, star, table, typed } from '../../parser/nodes.ts'
 import {
+  fromsIn,
   replaceNode,
-  isFrom,
-  nodesIn,
   rewritten,
   type Expression,
   type From,
@@ -34,7 +33,7 @@ export const pivotCellsFirst: OptimizerRule = {
   name: 'pivot-cells-first',
   stage: 'inlined',
   async apply(query, context) {
-    const pivot = nodesIn(query, isFrom).find(isPivot)
+    const pivot = fromsIn(query).find(isPivot)
     if (pivot === undefined) return undefined
     const name = await context.catalog.add(await pivoted(pivot, context))
     replaceNode(pivot, { ...table(name), alias: pivot.alias })

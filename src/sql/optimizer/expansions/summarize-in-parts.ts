@@ -5,7 +5,7 @@ import { standInFor } from '../../planner/null-columns.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import { allOf } from '../../planner/steps/step.ts'
 import { derivedTable } from '../../parser/nodes.ts'
-import { replaceNode, isFrom, nodesIn } from '../../parser/tree.ts'
+import { fromsIn, replaceNode } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { summaryOf } from './summary-sql.ts'
 
@@ -22,7 +22,7 @@ export const summarizeInParts: OptimizerRule = {
   stage: 'inlined',
   async apply(query, context) {
     const { binder, catalog, runner } = context
-    const from = nodesIn(query, isFrom).find(each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY')
+    const from = fromsIn(query).find(each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY')
     if (from?.type !== 'SHOW_REF' || from.query === null) return undefined
     if (!(await knowsDistinctCount(binder))) return undefined
     const columns = await binder.describe(from.query)

@@ -18,9 +18,8 @@ import { keyType } from '../../planner/steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { column, conjuncts, groupedBy, select } from '../../parser/nodes.ts'
 import {
+  queriesIn,
   replaceNode,
-  isQuery,
-  nodesIn,
   rewritten,
   tablesIn,
   type Expression,
@@ -61,7 +60,7 @@ export const correlatedAggregates: OptimizerRule = {
   name: 'correlated-aggregates',
   stage: 'select',
   async apply(query, context) {
-    const inner = nodesIn(Object.values(query), isQuery).filter(each => isScalarAggregate(each, context))
+    const inner = queriesIn(Object.values(query)).filter(each => isScalarAggregate(each, context))
     const estimate = inner.length === 0 ? undefined : await estimatePartitioning(context.analysis, context)
     if (estimate === undefined) return undefined
     // Range partitioning needs no shuffle, and semi-join reduction may leave few rows to aggregate.

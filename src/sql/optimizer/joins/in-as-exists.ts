@@ -15,7 +15,7 @@
 import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
 import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
-import { replaceNode, isQuery, nodesIn, ownExpressions, type Expression } from '../../parser/tree.ts'
+import { ownExpressions, queriesIn, replaceNode, type Expression } from '../../parser/tree.ts'
 import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
@@ -28,7 +28,7 @@ export const inAsExists: OptimizerRule = {
   name: 'in-as-exists',
   stage: 'select',
   async apply(query, context) {
-    const tests = nodesIn(query, isQuery).flatMap(holder =>
+    const tests = queriesIn(query).flatMap(holder =>
       holder.type === 'SELECT_NODE'
         ? ownExpressions([holder.where_clause, holder.select_list])
             .filter(each => each.subquery_type === 'ANY' && each.comparison_type === 'COMPARE_EQUAL')

@@ -6,7 +6,7 @@ import { hasBareNull } from '../../planner/null-columns.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { select, star, table } from '../../parser/nodes.ts'
-import { isQuery, nodesIn, type Query, type Select } from '../../parser/tree.ts'
+import { queriesIn, type Query, type Select } from '../../parser/tree.ts'
 import { callsRandom } from './seeded-values.ts'
 
 /** Fuses sampling with partial aggregation, so that the sample is never materialized. */
@@ -16,7 +16,7 @@ export function randomInputOf(query: Query, { functions }: PlannerContext): { no
   if (query.type !== 'SELECT_NODE' || !functions.isGrouped(query)) return undefined
   const { from_table: from, ...rest } = query
   const others = Object.values(rest)
-  const isPlain = !callsRandom(others) && nodesIn(others, isQuery).length === 0
+  const isPlain = !callsRandom(others) && queriesIn(others).length === 0
   return isPlain && from.type === 'SUBQUERY' && !hasBareNull(from.subquery.node) ? from.subquery : undefined
 }
 

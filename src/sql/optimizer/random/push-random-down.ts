@@ -4,10 +4,9 @@ import type { PlannerContext } from '../../planner/planner-context.ts'
 import { isRandomCall, isUnnest, resultsOf, windowsOf } from '../../parser/functions.ts'
 import { bareName, constant, positionOf, signature } from '../../parser/nodes.ts'
 import {
-  replaceNode,
-  isExpression,
-  nodesIn,
+  expressionsIn,
   ownExpressions,
+  replaceNode,
   type Expression,
   type Select,
 } from '../../parser/tree.ts'
@@ -83,7 +82,7 @@ export async function withPositions(query: Select, { binder }: PlannerContext): 
     const at = positionOf(term) ?? outputPosition(term, columns) ?? items.indexOf(signature(term))
     if (at >= 0) replaceNode(term, constant(at + 1))
   }
-  if (nodesIn(query.modifiers, isExpression).some(each => each.class === 'POSITIONAL_REFERENCE'))
+  if (expressionsIn(query.modifiers).some(each => each.class === 'POSITIONAL_REFERENCE'))
     throw new NotDistributable('it is ordered by a number with #')
   // Explicit aliases preserve the column names when the items are rewritten.
   return {

@@ -7,11 +7,10 @@ import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall, isUnnest } from '../../parser/functions.ts'
 import { argumentsOf, column, conjuncts, constant, positionOf, select, table } from '../../parser/nodes.ts'
 import {
-  replaceNode,
   copied,
-  isQuery,
-  nodesIn,
   ownExpressions,
+  queriesIn,
+  replaceNode,
   rewritten,
   type Expression,
   type Select,
@@ -36,7 +35,7 @@ export async function planRandomProjection(query: Select, context: RuleContext):
   const { binder, catalog, functions } = context
   const { inner, outer, calls } = split(copied(query), await binder.describe(query), context)
   if (callsRandom(inner)) throw new NotDistributable('it draws in a join, a subquery, HAVING or QUALIFY')
-  const isLinear = nodesIn(inner, isQuery).every(each => functions.isLinear(each))
+  const isLinear = queriesIn(inner).every(each => functions.isLinear(each))
   const keepsOrder =
     inner.modifiers.some(({ type }) => type === 'ORDER_MODIFIER') ||
     !(functions.isGrouped(inner) || inner.from_table.type === 'JOIN')

@@ -3,11 +3,10 @@ import type { PlannerContext } from '../../planner/planner-context.ts'
 import { isUnnest } from '../../parser/functions.ts'
 import { column, conjuncts, derivedTable, select, star } from '../../parser/nodes.ts'
 import {
-  replaceNode,
-  isFrom,
-  isQuery,
-  nodesIn,
+  fromsIn,
   ownExpressions,
+  queriesIn,
+  replaceNode,
   type From,
   type Query,
   type Sample,
@@ -27,10 +26,8 @@ import { conjunction, selectOf } from '../trees.ts'
  * @throws NotDistributable
  */
 export async function replaceSamples(query: Query, planning: PlannerContext): Promise<void> {
-  const selects = nodesIn(query, isQuery).flatMap(each =>
-    each.type === 'SELECT_NODE' && each.sample ? [each] : [],
-  )
-  const tables = nodesIn(query, isFrom).filter(each => each.sample !== null)
+  const selects = queriesIn(query).flatMap(each => (each.type === 'SELECT_NODE' && each.sample ? [each] : []))
+  const tables = fromsIn(query).filter(each => each.sample !== null)
   if (selects.length + tables.length === 0) return
   const needed = new NeededColumns(query)
   const sampleTable = async (from: From, sample: Sample): Promise<void> => {

@@ -2,7 +2,7 @@ import { InnerQueries, resultOf, unfenced } from '../../planner/inner-queries.ts
 import { standInFor } from '../../planner/null-columns.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall } from '../../parser/functions.ts'
-import { copied, isExpression, isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
+import { copied, expressionsIn, fromsIn, isQuery, type Query } from '../../parser/tree.ts'
 import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
 import { withPlainItems } from '../expansions/expand-stars.ts'
 import type { OptimizerRule, RuleContext } from '../optimizer-rule.ts'
@@ -26,7 +26,7 @@ export const seededRandom: OptimizerRule = {
   stage: 'written',
   async apply(query, context) {
     // These force the query into a single task, so no step may run early.
-    const isWhole = nodesIn(query, isExpression).some(
+    const isWhole = expressionsIn(query).some(
       each => each.class === 'COLLATE' || (context.functions.isVolatile(each) && !isRandomCall(each)),
     )
     if (isWhole) return undefined
@@ -76,7 +76,7 @@ async function withSeededValues(query: Query, context: RuleContext): Promise<Que
     if (callsRandom(query.modifiers)) throw new NotDistributable('it is in random order')
     return { ...query, left: await asQuery(query.left, context), right: await asQuery(query.right, context) }
   }
-  const summary = nodesIn(query, isFrom).find(
+  const summary = fromsIn(query).find(
     each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY' && callsRandom(each),
   )
   if (summary?.type === 'SHOW_REF') {

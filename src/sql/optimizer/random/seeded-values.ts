@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { nameList } from '../../duckdb/sql-text.ts'
 import { PART_NUMBER, type Column } from '../../../rdd/plan/fragment.ts'
 import { isRandomCall } from '../../parser/functions.ts'
-import { isExpression, nodesIn } from '../../parser/tree.ts'
+import { expressionsIn } from '../../parser/tree.ts'
 
 /** Random values as pure functions of a seed and a row's number, so that each attempt of a task computes the same ones. */
 
@@ -37,5 +37,5 @@ export function seededValue(name: string, row: string): string {
 
 /** Whether it calls `random()` or `uuid()`, also in a subquery. */
 export function callsRandom(tree: unknown): boolean {
-  return nodesIn(tree, isExpression).some(isRandomCall)
+  return expressionsIn(tree).some(isRandomCall)
 }

@@ -10,7 +10,7 @@
  */
 import type { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
-import { isExpression, nodesIn } from '../../parser/tree.ts'
+import { expressionsIn } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { selectOf } from '../trees.ts'
 
@@ -26,10 +26,7 @@ export const anyAsExtremes: OptimizerRule = {
   stage: 'select',
   async apply(query, context) {
     const { binder, catalog } = context
-    for (const { subquery, subquery_type: kind, comparison_type: comparison } of nodesIn(
-      query,
-      isExpression,
-    )) {
+    for (const { subquery, subquery_type: kind, comparison_type: comparison } of expressionsIn(query)) {
       if (subquery === undefined || kind !== 'ANY' || comparison === 'COMPARE_EQUAL') continue
       // A subquery that is not correlated has run by now, and reads its result.
       const { node } = subquery

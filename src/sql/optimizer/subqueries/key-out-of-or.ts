@@ -8,7 +8,7 @@
  * The distributive law also holds in three-valued logic. DuckDB does the same, but only within a task.
  */
 import { conjuncts, operation, signature } from '../../parser/nodes.ts'
-import { replaceNode, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
+import { queriesIn, replaceNode, type Expression } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction } from '../trees.ts'
 import { conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'
@@ -17,7 +17,7 @@ export const keyOutOfOr: OptimizerRule = {
   name: 'key-out-of-or',
   stage: 'select',
   async apply(query, context) {
-    const changes = nodesIn(query, isQuery)
+    const changes = queriesIn(query)
       .flatMap(each => (each.type === 'SELECT_NODE' ? conjunctsOf(each) : []))
       .flatMap(condition => {
         const made = factored(condition)

@@ -12,14 +12,7 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import { resultsOf } from '../../parser/functions.ts'
 import { column, conjuncts, leavesOf, select } from '../../parser/nodes.ts'
-import {
-  isExpression,
-  nodesIn,
-  ownExpressions,
-  tablesIn,
-  type Expression,
-  type Select,
-} from '../../parser/tree.ts'
+import { expressionsIn, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, fenced, named, qualified } from '../trees.ts'
@@ -77,7 +70,7 @@ function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
 /** The table of FROM that the subqueries name. The groups take its alias. @throws NotDistributable */
 function qualifierOf(query: Select): string | undefined {
   const bodies = subqueriesIn(resultsOf(query)).map(({ subquery }) => subquery)
-  const mentioned = nodesIn(bodies, isExpression).flatMap(({ column_names: [first, second] = [] }) =>
+  const mentioned = expressionsIn(bodies).flatMap(({ column_names: [first, second] = [] }) =>
     second === undefined ? [] : [folded(first!)],
   )
   const [only, other] = leavesOf(query.from_table).filter(({ alias }) => mentioned.includes(folded(alias)))

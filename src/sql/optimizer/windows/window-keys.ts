@@ -8,7 +8,7 @@
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { isMethodCall, overOneTable } from '../../planner/scope.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { isExpression, nodesIn, type Expression } from '../../parser/tree.ts'
+import { expressionsIn, type Expression } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './window-analysis.ts'
 import { resolveSelect } from '../resolve-select.ts'
@@ -58,7 +58,7 @@ function withoutConstants(window: Expression): Expression {
 
 /** Includes `(SELECT NULL)`, the usual idiom where a window requires an ORDER BY. */
 function isConstant(key: Expression): boolean {
-  return !nodesIn(key, isExpression).some(
+  return !expressionsIn(key).some(
     each => each.class === 'COLUMN_REF' || isMethodCall(each) || Boolean(each.relation_name),
   )
 }

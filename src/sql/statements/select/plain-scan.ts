@@ -5,7 +5,7 @@ import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
 import { folded, identifier, nameList, renamed } from '../../duckdb/sql-text.ts'
 import type { Functions } from '../../parser/functions.ts'
 import { argumentsOf, bareName, column, isPlainStar, select, signature } from '../../parser/nodes.ts'
-import { isExpression, nodesIn, type BaseTable, type Expression, type Select } from '../../parser/tree.ts'
+import { expressionsIn, type BaseTable, type Expression, type Select } from '../../parser/tree.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { fragmentOf } from '../../planner/steps/fragment-of.ts'
 import type { InputSplit } from '../../planner/steps/relation.ts'
@@ -36,7 +36,7 @@ export function isScanQuery(query: Select, functions: Functions | undefined): qu
     return functions !== undefined && !functions.isAggregate(each) && !functions.isVolatile(each)
   }
   const otherClauses = signature({ ...query, select_list: [], from_table: null, where_clause: null })
-  return otherClauses === BARE_SELECT && nodesIn(query, isExpression).every(isRowWise)
+  return otherClauses === BARE_SELECT && expressionsIn(query).every(isRowWise)
 }
 
 /** Undefined unless the step runs the query directly on files. */

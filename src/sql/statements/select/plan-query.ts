@@ -18,7 +18,7 @@ import { planSelect } from '../../planner/plan-select.ts'
 import { planSetOperation } from '../../planner/set-operation.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
 import type { Input, Step } from '../../planner/steps/step.ts'
-import { copied, isExpression, isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
+import { copied, expressionsIn, fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
 
 type Basics = Pick<PlannerContext, 'binder' | 'catalog'> & Sizing
@@ -83,12 +83,12 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
 
 /** All tasks and attempts must compute the same value for each part of the query. */
 function checkRepeatable(query: Query, { functions }: PlannerContext): void {
-  for (const each of nodesIn(query, isExpression)) {
+  for (const each of expressionsIn(query)) {
     if (functions.isVolatile(each)) throw new NotDistributable(`it calls ${each.function_name}()`)
     // An exchange would drop the collation.
     if (each.class === 'COLLATE') throw new NotDistributable('it has COLLATE')
   }
-  const sources = [...nodesIn(query, isFrom), ...nodesIn(query, isQuery)]
+  const sources = [...fromsIn(query), ...queriesIn(query)]
   if (sources.some(each => 'sample' in each && each.sample !== null))
     throw new NotDistributable('it draws a sample')
 }

@@ -39,7 +39,7 @@ import { withPivotValues } from '../../parser/pivot-values.ts'
 import { pinCurrentTime, pinColumnNames, wrapSummarize } from '../../parser/pinned-values.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
-import { isExpression, nodesIn, replaceNode, tablesIn, type Query } from '../../parser/tree.ts'
+import { expressionsIn, replaceNode, tablesIn, type Query } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
 
@@ -201,7 +201,7 @@ class QueryRun {
     }
     const { clocks = new Map<string, [string, string]>(), parameters, isZoned } = this.#spec
     await pinCurrentTime(tree, known, binder, clocks)
-    for (const each of binder.udfs.length === 0 ? [] : nodesIn(tree, isExpression))
+    for (const each of binder.udfs.length === 0 ? [] : expressionsIn(tree))
       if (each.type === 'OPERATOR_TRY') replaceNode(each, binder.forTry(each))
     await rewriteListParameters(tree, parameters, binder)
     const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))

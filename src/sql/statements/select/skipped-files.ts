@@ -5,7 +5,7 @@ import { emptyTable, type Relation } from '../../planner/steps/relation.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
-import { isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
+import { fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 
 /**
  * Applies data skipping to a query's tables, so that excluded files are not even resolved.
@@ -36,7 +36,7 @@ export async function withoutSkippedFiles(
 
 function hasConditions(tree: Query): boolean {
   return (
-    nodesIn(tree, isQuery).some(query => query.type === 'SELECT_NODE' && query.where_clause !== null) ||
-    nodesIn(tree, isFrom).some(from => from.type === 'JOIN')
+    queriesIn(tree).some(query => query.type === 'SELECT_NODE' && query.where_clause !== null) ||
+    fromsIn(tree).some(from => from.type === 'JOIN')
   )
 }

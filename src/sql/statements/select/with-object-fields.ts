@@ -1,5 +1,5 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import { isQuery, nodesIn, type From, type Query } from '../../parser/tree.ts'
+import { queriesIn, type From, type Query } from '../../parser/tree.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { TableColumn, TableSource } from '../../sources/table-source.ts'
 
@@ -31,7 +31,7 @@ export async function withObjectFields(
 /** The tables and CTEs whose columns reach the result through `*` alone, so that the query does not state their order. */
 function expandedTables(tree: Query): Set<string> {
   const ctes = new Map(
-    nodesIn(tree, isQuery).flatMap(({ cte_map }) => cte_map.map.map(({ key, value }) => [key, value])),
+    queriesIn(tree).flatMap(({ cte_map }) => cte_map.map.map(({ key, value }) => [key, value])),
   )
   const found = new Set<string>()
   const visitQuery = (query: Query): void => {
