@@ -12,7 +12,7 @@ import { firstRecords } from '../sources/files/text-sample.ts'
 import { plainSettings } from '../statements/select/sql-query.ts'
 import { fragmentOf } from '../planner/steps/fragment-of.ts'
 import type { InputSplit, StoredTable } from '../planner/steps/relation.ts'
-import { allOf } from '../planner/steps/step.ts'
+import { allOf, wholeStep } from '../planner/steps/step.ts'
 import { requesterInput } from '../../rdd/io/formats/file-input.ts'
 
 export interface Preview {
@@ -76,7 +76,7 @@ async function firstRows(
 ): Promise<Preview['rows']> {
   const inputs = [allOf({ name: 'previewed', columns }, { ...table, splits: firstSplits(table) })]
   const node = fragmentOf(
-    { how: 'whole', what: 'preview', parts: 1, sql: `FROM previewed LIMIT ${ROWS + 1}`, columns, inputs },
+    wholeStep('preview', `FROM previewed LIMIT ${ROWS + 1}`, columns, inputs),
     { kind: 'rows', options: { asText: true } },
     plainSettings(),
   )

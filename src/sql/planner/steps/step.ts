@@ -72,6 +72,11 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
     : { name, columns, relation, buckets: [relation.filled] }
 }
 
+/** One task that runs a whole query. */
+export function wholeStep(what: string, sql: string, columns: Column[], inputs: Input[]): Step {
+  return { how: 'whole', what, parts: 1, sql, columns, inputs }
+}
+
 /** The view through which a step reads its only exchange. */
 export const ROWS = '__rows'
 

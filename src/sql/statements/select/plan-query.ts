@@ -17,7 +17,7 @@ import {
 import { planSelect } from '../../planner/plan-select.ts'
 import { planSetOperation } from '../../planner/set-operation.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
-import type { Input, Step } from '../../planner/steps/step.ts'
+import { wholeStep, type Input, type Step } from '../../planner/steps/step.ts'
 import { copied, expressionsIn, fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
 
@@ -108,12 +108,5 @@ async function singleTaskWithPrescans(query: Query, reason: string, planning: Pl
 
 async function singleTask(query: Query, inputs: Input[], reason: string, { binder }: Basics): Promise<Step> {
   const columns = withUniqueNames(await binder.describe(query))
-  return {
-    how: 'whole',
-    what: `because ${reason}`,
-    parts: 1,
-    sql: await binder.print(query),
-    columns,
-    inputs,
-  }
+  return wholeStep(`because ${reason}`, await binder.print(query), columns, inputs)
 }

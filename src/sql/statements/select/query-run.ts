@@ -23,7 +23,7 @@ import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf, type Workers } from '../../planner/steps/locality.ts'
 import { withFooters, type Relation } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
-import { allOf, bucketByBucket, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import { allOf, bucketByBucket, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
 import { bindError } from '../../parser/bind-error.ts'
@@ -276,7 +276,7 @@ class QueryRun {
         const relation = await this.#relationOf(source)
         inputs.push(allOf({ name, columns: relation.columns }, relation))
       }
-      return { how: 'whole', what: `because ${reason}`, parts: 1, sql, columns: [], inputs }
+      return wholeStep(`because ${reason}`, sql, [], inputs)
     }
     const columns =
       this.#statement.tree === undefined

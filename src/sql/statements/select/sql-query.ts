@@ -32,7 +32,7 @@ import { reportOf } from '../../planner/steps/loads.ts'
 import type { Exchange } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { planText } from '../../planner/steps/step-text.ts'
-import { bucketByBucket, reading, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import { bucketByBucket, reading, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import type { ColumnTypes } from '../../../rdd/io/formats/schema/column-types.ts'
@@ -227,15 +227,7 @@ export class SqlQuery implements ComputedSource {
       return this.#written(reading((await this.#exchanged(action)).relation, 'one file'), saved)
     const rows = this.#written(last, { ...saved, header: false })
     if (saved.header === false) return rows
-    const { columns } = last
-    const header: Step = {
-      how: 'whole',
-      what: 'the header',
-      parts: 1,
-      sql: noRows(columns),
-      columns,
-      inputs: [],
-    }
+    const header = wholeStep('the header', noRows(last.columns), last.columns, [])
     // The header is hidden from the displayed plan.
     const { step: _step, ...first } = this.#written(header, saved)
     return { op: 'union', ...origin('sql'), parents: [first, rows] }
