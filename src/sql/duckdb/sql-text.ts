@@ -32,9 +32,9 @@ export function renamed(sql: string, columns: readonly Column[]): string {
   return `(${sql}) AS __q(${nameList(columns)})`
 }
 
-/** A query with these columns and no row. */
-export function noRows(columns: readonly Column[]): string {
-  const items = columns.map(({ name, type }) => `NULL::${type} AS ${identifier(name)}`)
+/** A query with these columns and no row. @param valueOf Gives an expression of a type. */
+export function noRows(columns: readonly Column[], valueOf = (type: string) => `NULL::${type}`): string {
+  const items = columns.map(({ name, type }) => `${valueOf(type)} AS ${identifier(name)}`)
   return `SELECT ${items.join(', ')} WHERE false`
 }
 

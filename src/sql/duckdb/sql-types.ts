@@ -1,5 +1,7 @@
 import { parseColumnType, sqlName, structType } from '../../rdd/io/formats/schema/column-types.ts'
 import type { RowOptions } from '../../rdd/plan/fragment.ts'
+import { fitsTable } from './exchange-types.ts'
+import { literal } from './sql-text.ts'
 
 /** A parsed type from DESCRIBE. `text` is always the full type name. */
 export type SqlType = { text: string } & (
@@ -54,6 +56,21 @@ export function withLists(value: string, type: string): { value: string; type: S
     token.startsWith('[') ? '[]' : token,
   )
   return { value: text === type ? value : `${value}::${text}`, type: parseSqlType(text) }
+}
+
+/** An expression of a type, for a query without rows. No cast can name an unnamed struct, so that is constructed. */
+export function placeholderOf(text: string): string {
+  const type = fitsTable(text) ? undefined : parseSqlType(text)
+  if (type === undefined || type.kind === 'scalar') return `NULL::${text}`
+  if (type.kind === 'map')
+    return `map([${placeholderOf(type.key.text)}], [${placeholderOf(type.value.text)}])`
+  if (type.kind === 'list') {
+    const [item, size] = [placeholderOf(type.item.text), /(\d*)\]$/.exec(text)![1]]
+    return size ? `array_value(${Array(Number(size)).fill(item).join(', ')})` : `[${item}]`
+  }
+  const values = type.fields.map(field => placeholderOf(field.type.text))
+  if (type.fields[0]!.name === '') return `row(${values.join(', ')})`
+  return `{${type.fields.map(({ name }, at) => `${literal(name)}: ${values[at]}`).join(', ')}}`
 }
 
 /** The type as DuckDB names it. @throws PLAN_INVALID */

@@ -28,6 +28,7 @@ import { DuckError } from '../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
+import { placeholderOf } from '../duckdb/sql-types.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 
@@ -68,7 +69,7 @@ export class InputViews {
       const isParquet = source.kind === 'files' && source.scan.format === 'parquet'
       if (this.#mayCallMax && isParquet && columns.some(({ type }) => type === 'DOUBLE' || type === 'FLOAT'))
         selects.push(noRows(columns))
-      const rows = selects.join(' UNION ALL ') || noRows(columns)
+      const rows = selects.join(' UNION ALL ') || noRows(columns, placeholderOf)
       const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
       views.push(`CREATE TEMP VIEW ${identifier(name)} AS ${sql}`)
     }

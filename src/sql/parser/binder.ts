@@ -2,7 +2,7 @@ import { LRUCache } from 'lru-cache'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier, literal, TRY_PREFIX } from '../duckdb/sql-text.ts'
+import { identifier, literal, noRows, TRY_PREFIX } from '../duckdb/sql-text.ts'
 import type { Column, FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
@@ -20,6 +20,8 @@ import {
 } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
 import { withReusedCtesMaterialized } from './reused-ctes.ts'
+import { placeholderOf } from '../duckdb/sql-types.ts'
+import { fitsTable } from '../duckdb/exchange-types.ts'
 
 declare global {
   interface JSON {
@@ -148,7 +150,11 @@ export class Binder {
 
   async declare(name: string, columns: readonly Column[]): Promise<void> {
     const fields = columns.map(each => `${identifier(each.name)} ${each.type}`)
-    await this.database.run(`CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`)
+    await this.database.run(
+      columns.every(({ type }) => fitsTable(type))
+        ? `CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`
+        : `CREATE TEMP VIEW ${identifier(name)} AS ${noRows(columns, placeholderOf)}`,
+    )
   }
 
   #unchecked(node: Query): Promise<string> {

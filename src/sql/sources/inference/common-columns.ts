@@ -40,7 +40,9 @@ export async function commonColumns(
       return { name, type: isBeside ? withLargestScale(own.replaceAll(FLOAT, 'DOUBLE'), types) : own }
     }),
   )
-  const all = await database.describe([...new Set(voting.map(noRows))].join(' UNION ALL BY NAME '))
+  const all = await database.describe(
+    [...new Set(voting.map(each => noRows(each)))].join(' UNION ALL BY NAME '),
+  )
   if (isByName === true) return { columns: all, warnings: [] }
   for (const { path, columns } of schemas) {
     const names = new Set(columns.map(({ name }) => folded(name)))

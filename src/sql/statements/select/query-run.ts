@@ -21,7 +21,7 @@ import { withObjectFields } from './with-object-fields.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf, type Workers } from '../../planner/steps/locality.ts'
-import { withFooters, type Relation } from '../../planner/steps/relation.ts'
+import { emptyTable, withFooters, type Relation } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { allOf, bucketByBucket, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
@@ -322,16 +322,10 @@ class QueryRun {
     if (known !== undefined) return known
     const { tree } = this.#statement
     const from = tree?.type === 'SELECT_NODE' ? tree.from_table : undefined
-    if (
-      from?.type === 'SHOW_REF' &&
-      from.show_type === 'DESCRIBE' &&
-      tablesIn(from).length === tablesIn(tree).length
-    ) {
-      // DESCRIBE needs no row.
-      const { relation } = await source.relation({ ...this.#action, runsJobs: false })
-      if (relation.kind === 'stored') return { ...relation, splits: [] }
-      return { ...relation, columns: await this.#columnsOf(source), filled: [], bytes: 0 }
-    }
+    const isDescribe = from?.type === 'SHOW_REF' && from.show_type === 'DESCRIBE'
+    // DESCRIBE needs no row, so it also works for types that cannot be shuffled.
+    if (isDescribe && tablesIn(from).length === tablesIn(tree).length)
+      return emptyTable(await this.#columnsOf(source))
     const { relation, steps } = await source.relation(this.#action)
     if (relation.kind === 'exchange') this.#runner.expectChanges()
     this.#runner.reports.push(...steps)

@@ -139,6 +139,19 @@ test('paths, datasets and queries can be used as tables, and a query result as a
   )
 })
 
+test('DESCRIBE shows the types of a view or named query that cannot be shuffled', async () => {
+  const local = createLocal()
+  const sql = `select [1, 2]::int[2] as fixed, (1, 'x') as unnamed, union_value(k := 1) as choice,
+    {"it's": [(1, 2)], m: map {'k': array_value((1, [2]), (3, [4]))}} as nested`
+  const types = (await local.sql(sql).columns()).map(({ type }) => type)
+  await local.execute(`create view v as ${sql}`)
+  local.registerTable('r', local.sql(sql))
+  for (const described of ['v', 'r', 'select * from v']) {
+    const rows = await local.sql(`describe ${described}`).collect()
+    expect(rows.map(row => row['column_type'])).toEqual(types)
+  }
+})
+
 test('DESCRIBE and SUMMARIZE return rows like any query', async () => {
   expect(await mesh.sql(`describe '/pets'`).collect()).toMatchObject([
     { column_name: 'name' },
