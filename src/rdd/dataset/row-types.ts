@@ -12,11 +12,12 @@ import {
 import { isRecord, type Inference } from '../io/formats/schema/row-schema.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { steps } from '../lineage/builders.ts'
-import { builtin } from '../lineage/lineage.ts'
+import { builtin, type Probe } from '../lineage/lineage.ts'
 import type { ModeOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { StoredFile } from '../plan/stored-file.ts'
 import { derived, type Dataset } from './dataset.ts'
+import type { ActionOptions } from './run.ts'
 
 /** Decides which columns of a dataset have a type already, for every writer of Parquet and for queries. */
 
@@ -40,13 +41,19 @@ export interface TypedDataset {
 export async function withRowTypes(
   dataset: Dataset,
   operator: string,
-  options: SchemaOptions & ModeOptions & PartitionOptions & AbortOptions,
+  options: SchemaOptions &
+    ModeOptions &
+    PartitionOptions &
+    Probe['options'] &
+    Pick<ActionOptions, 'tags' | 'speculation'>,
   directory?: string,
 ): Promise<TypedDataset> {
   checkSchemaOptions(operator, options)
-  const { columns, types: declared = {}, nested = false, mode, signal } = options
-  const known =
-    columns === undefined ? await sourceTypes(dataset, declared, { signal }) : new Map<string, string>()
+  const { columns, types: declared = {}, nested = false, mode, signal, taskTimeoutMs } = options
+  const { labels = dataset.environment.runner.labels(options) } = options
+  // A query may run jobs to infer the types of the datasets that it reads.
+  const job = { signal, taskTimeoutMs, labels }
+  const known = columns === undefined ? await sourceTypes(dataset, declared, job) : new Map<string, string>()
   const folders = [options.partitionBy ?? []].flat()
   // Folders store no types, and appended files must go on matching those that inference has typed.
   for (const name of folders) known.delete(name)
@@ -81,7 +88,7 @@ function checkSchemaOptions(operator: string, { columns, types, nested }: Schema
 async function sourceTypes(
   { typeSources = new Set(), environment }: Dataset,
   declared: ColumnTypes,
-  options: AbortOptions,
+  options: Probe['options'],
 ): Promise<Map<string, string>> {
   const schemas: ColumnTypes[] = []
   for (const source of typeSources) if (source !== undefined) schemas.push(await source(options))

@@ -1,11 +1,10 @@
-import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { NamedResult } from './named-result.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { freeUnreachableResults } from './stored-results.ts'
-import { noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
+import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
 
 /** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
 export interface TypedRows extends SchemaOptions {
@@ -60,9 +59,7 @@ async function encode(naming: Naming, content: TypedRows, options: Options): Pro
   using rows = await typedRows(naming, insideOf(content.rows), content, options)
   const { asJson, onlyNull, isInferred } = rows
   const hasColumns = Object.keys(rows.types).length > 0
-  const { signal, labels, taskTimeoutMs } = options
-  const action = { ...labels, signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) }
-  const isUnknown = (rows.isPartial || !hasColumns) && (await isEmpty(rows.dataset, action))
+  const isUnknown = (rows.isPartial || !hasColumns) && (await hasNoRows(rows, options))
   const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options)
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source?.relation({ runsJobs: true, options })

@@ -15,6 +15,7 @@ import { withRowTypes } from '../../rdd/dataset/row-types.ts'
 import { inferColumns, type InferredRows } from '../../rdd/dataset/inferred-columns.ts'
 import { TUNING } from '../planner/steps/tuning.ts'
 import { storeResult } from './stored-results.ts'
+import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
 
 /** Datasets of objects on their way into a query or a table. */
 
@@ -52,10 +53,10 @@ export async function typedRows(
 ): Promise<TypedRows> {
   const { columns, types: declared, nested } = schema
   const { dataset, inference } = await withRowTypes(given, operator, {
+    ...options,
     ...(columns && { columns }),
     ...(declared && { types: declared }),
     ...(nested !== undefined && { nested }),
-    signal: options.signal,
   })
   if (columns !== undefined)
     return {
@@ -78,6 +79,12 @@ export async function typedRows(
   const onlyNull = [...open.keys()].filter(name => open.get(name) === null)
   const { rows: count, columnBytes } = seen
   return { ...rows, types, asJson, onlyNull, open, isPartial, isInferred: true, count, columnBytes }
+}
+
+/** Runs a job, with the options of the action that needs the types. */
+export function hasNoRows({ dataset }: TypedRows, options: ActionContext['options']): Promise<boolean> {
+  const { signal, labels, taskTimeoutMs } = options
+  return isEmpty(dataset, { ...labels, signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) })
 }
 
 /** @param columns Those of `asJson` that stay text. */
@@ -103,15 +110,14 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
 export async function typedSource(
   { operator, subject }: Naming,
   { dataset, types, isInferred, count = 0, columnBytes = new Map() }: TypedRows,
-  { signal, labels, mayUse = () => true }: ActionContext['options'],
+  { mayUse = () => true, ...options }: ActionContext['options'],
 ): Promise<DatasetSource> {
-  const options = { signal, ...(labels && { labels }) }
   const names = Object.keys(types)
   if (names.length === 0) throw noColumns({ subject })
   if (new Set(names.map(folded)).size < names.length)
     throw sqlInvalid(`${subject} has columns whose names differ only in case, which SQL cannot tell apart`)
   // A query is divided by the size of all columns. That is known only if they are measured, and stored as written.
-  const mayOmit = count > TUNING.mergeRows && labels?.optimize !== false
+  const mayOmit = count > TUNING.mergeRows && options.labels?.optimize !== false
   const omitted = new Map(mayOmit ? [...columnBytes].filter(([name]) => !mayUse(name)) : [])
   if (omitted.size === names.length) omitted.delete(names[0]!)
   const columns = Object.fromEntries(Object.entries(types).filter(([name]) => !omitted.has(name)))

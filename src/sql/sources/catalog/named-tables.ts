@@ -95,7 +95,7 @@ export class NamedTables {
       [...new Set(names)].map(async name => {
         const key = isPathName(name) ? name : folded(name)
         const source =
-          this.#found.get(key) ?? (await this.#find(name, statement, lookup).catch(rethrowAt(name)))
+          this.#found.get(key) ?? (await this.#find(name, statement, lookup, action).catch(rethrowAt(name)))
         return [name, firstOf(this.#found, key, source)] as const
       }),
     )
@@ -117,9 +117,14 @@ export class NamedTables {
     )
   }
 
-  async #find(given: string, statement: Statement, lookup: TableLookup): Promise<TableSource> {
+  async #find(
+    given: string,
+    statement: Statement,
+    lookup: TableLookup,
+    action: ActionContext,
+  ): Promise<TableSource> {
     const { resolver, database, signal } = lookup
-    if (LISTINGS.has(given)) return await this.#listing(LISTINGS.get(given)!, lookup)
+    if (LISTINGS.has(given)) return await this.#listing(LISTINGS.get(given)!, lookup, action)
     const pinned = this.#shared.tables.get(given)
     if (pinned !== undefined) return await pinned(lookup, this.#viewOf)
     const at = statement.versions.get(given)
@@ -211,13 +216,13 @@ export class NamedTables {
     return [...registered, ...(await storedNames(resolver, { signal }))]
   }
 
-  async #listing(hasColumns: boolean, lookup: TableLookup): Promise<View> {
+  async #listing(hasColumns: boolean, lookup: TableLookup, { options }: ActionContext): Promise<View> {
     const { signal } = lookup
     if (this.#views.length > 0) throw sqlRefused('a view cannot use SHOW TABLES')
     const columnsOf: (name: string) => ReturnType<TableSource['columns']> = async name => {
       const source = await this.#stored(name, undefined, lookup)
       if (source === undefined) throw noTable(name, [])
-      return await source.columns({ runsJobs: false, options: { signal } })
+      return await source.columns({ runsJobs: false, options })
     }
     const sql = await listingSql(await this.#listed(lookup), hasColumns ? columnsOf : undefined, { signal })
     return this.#view('SHOW TABLES', sql, this.emptied())

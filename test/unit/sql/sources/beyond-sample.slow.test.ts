@@ -119,6 +119,20 @@ describe('a nested JSON key beyond the sample', () => {
   })
 })
 
+test('JSON keys that look like SQL keep their names and types, and a later one is found', async () => {
+  const keys = ['a, b', 'WITH TIME ZONE', 'x "y" (z', "it's", 'l[]', 'Größe']
+  const inner = Object.fromEntries(keys.map(key => [key, { [key]: ['2025-01-02T03:04:05Z'] }]))
+  const rows = Array.from({ length: 200 }, () => ({ inner }))
+  const mesh = createLocal({
+    files: { '/first': linesOf(rows), '/t': linesOf([...rows, { inner: { 'a, b': { late: 1 } } }]) },
+  })
+  const dates = keys.map(key => [key, { [key]: [new Date('2025-01-02T03:04:05Z')] }])
+  expect(await mesh.sql(`from read_json('/first')`, berlin).first()).toEqual({
+    inner: Object.fromEntries(dates),
+  })
+  await expect(mesh.sql(`from ${SAMPLED}`).collect()).rejects.toThrow('"inner.a, b.late"')
+})
+
 describe('a record that exceeds a limit', () => {
   const endless = head => Buffer.concat([gzipSync(head), ...Array(2_048).fill(gzipSync('a'.repeat(2 ** 20)))])
   const objects = '{"a":1}\n'.repeat(100_000)
