@@ -1,4 +1,5 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { escapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
 import { fileTypes } from '../io/formats/parquet/file-types.ts'
@@ -161,11 +162,9 @@ export async function firstFileTypes(
   directory: string,
   options: AbortOptions,
 ): Promise<ColumnTypes> {
-  const found = await files
-    .resolveFiles([directory.replaceAll(/[\\*?[\]{}]/g, '\\$&')], options)
-    .catch((error: unknown) => {
-      if (!hasCode(error, 'NOT_FOUND')) throw error
-      return []
-    })
+  const found = await files.resolveFiles([escapeGlob(directory)], options).catch((error: unknown) => {
+    if (!hasCode(error, 'NOT_FOUND')) throw error
+    return []
+  })
   return await typesOfFiles(found.slice(0, 1), files, options)
 }
