@@ -122,9 +122,12 @@ describe('a nested JSON key beyond the sample', () => {
 test('JSON keys that look like SQL keep their names and types, and a later one is found', async () => {
   const keys = ['a, b', 'WITH TIME ZONE', 'x "y" (z', "it's", 'l[]', 'Größe']
   const inner = Object.fromEntries(keys.map(key => [key, { [key]: ['2025-01-02T03:04:05Z'] }]))
-  const rows = Array.from({ length: 200 }, () => ({ inner }))
+  const rows = Array.from({ length: 3_000 }, () => ({ inner }))
   const mesh = createLocal({
-    files: { '/first': linesOf(rows), '/t': linesOf([...rows, { inner: { 'a, b': { late: 1 } } }]) },
+    files: {
+      '/first': linesOf(rows.slice(0, 1)),
+      '/t': linesOf([...rows, { inner: { 'a, b': { late: 1 } } }]),
+    },
   })
   const dates = keys.map(key => [key, { [key]: [new Date('2025-01-02T03:04:05Z')] }])
   expect(await mesh.sql(`from read_json('/first')`, berlin).first()).toEqual({
