@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { writeTable } from '../../../../src/sql/api/table.ts'
+import { writeTable } from '../../../support/sql/write-table.ts'
 import { commitName } from '../../../../src/sql/delta/log/log-files.ts'
 import type { Snapshot } from '../../../../src/sql/delta/log/snapshot.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { writeTable } from '../../../../src/sql/api/table.ts'
+import { writeTable } from '../../../support/sql/write-table.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
 import { partitionKey } from '../../../../src/sql/delta/write/partition-values.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
