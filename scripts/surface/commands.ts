@@ -1,6 +1,6 @@
 import type { Argument, Command, Option } from 'commander'
 
-/** What `shared()` in src/cli/settings.ts gives to a command. */
+/** What `addSharedOptions()` in src/cli/settings.ts gives to a command. */
 const COMMON = ['--debug', '--json', '--key VALUE', '--no-wait', '--peer VALUE', '--stale']
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { sleep } from '../../../src/base/index.ts'
-import { humanBytes } from '../../../src/cli/terminal/units.ts'
+import { humanBytes } from '../../../src/base/units.ts'
 import { BenchMesh, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
 import { interleaved, median, ms, timeMs, type Figures } from '../figures.ts'
 import { tpchFolder } from '../tpch/data.ts'
