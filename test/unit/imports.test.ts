@@ -103,13 +103,13 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
     {
-      executor: 'cache/replica-targets executor executor-options results/part-files',
-      jobs: 'detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',
+      executor: 'cache/replica-targets executor executor-options results/store-part',
+      jobs: 'version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',
     },
     {
       broadcast: 'index messages',
       packages: '*',
-      log: 'election-view leader-caller mesh-log mesh-version.machine output-commits store-failure runs/*',
+      log: 'election-view leader-caller legacy-saves mesh-log mesh-version.machine output-commits store-failure runs/*',
     },
     { access: '*', disk: '*', files: '*', messages: '*' },
   ],

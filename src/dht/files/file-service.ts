@@ -1,4 +1,4 @@
-import { collect, type AbortOptions, type BlockId, type Incoming, type PeerId } from '../../base/index.ts'
+import type { AbortOptions, BlockId, PeerId } from '../../base/index.ts'
 import { BlockHealth } from '../health/block-health.ts'
 import { BlockReader, type BlockRange } from '../transfer/block-reader.ts'
 import {
@@ -10,54 +10,46 @@ import {
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import { ReplicaService } from '../transfer/replica-service.ts'
 import type { OpenFile } from '../writes/block-stream.ts'
-import { splitBody } from '../transfer/replica-batch.ts'
-import { BATCH_BYTES_MAX, FILE_DEFAULTS, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
+import { FILE_DEFAULTS, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
-import type { DraftAppend } from '../writes/draft-writer.ts'
 import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
 import { FileSplicer } from '../writes/file-splicer.ts'
 import { RangeReader } from './range-reader.ts'
 import { FileWriter, type FileSource } from '../writes/file-writer.ts'
-import {
-  fileAppend,
-  fileAppendOnce,
-  fileGet,
-  filePut,
-  filePutMany,
-  filePutOnce,
-  type PutReply,
-} from '../messages/file-messages.ts'
-import { NamespaceService } from './namespace-service.ts'
+import { fileGet, type PutReply } from '../messages/file-messages.ts'
+import { serveNamespace } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
-import { PausedUploads } from '../writes/paused-uploads.ts'
 import { serveSmallGets } from './small-get.ts'
 import type { SmallBlockReader } from '../transfer/small-block-reader.ts'
 import { ClientWrites } from '../writes/client-writes.ts'
 import { serveSettlements } from '../writes/write-attempts.ts'
-import { putMany } from '../writes/small-put.ts'
-import { StagedWriter, type StagedTarget } from '../writes/staged-writer.ts'
-import type { ReadBlock, WriteOptions } from '../writes/write-opening.ts'
+import { writeOpen } from '../writes/legacy-open-writes.ts'
+import { StagedWriter, type StagedChunk, type StagedTarget } from '../writes/staged-writer.ts'
+import type { ReadBlock, WriteContext, WriteOptions } from '../writes/write-opening.ts'
 
 /**
  * A peer's file service: serves files and directories to clients and local jobs, and replicas to other peers. It
  * handles requests as soon as it is constructed; `start` begins the background tasks.
  */
 export class FileService implements AsyncDisposable {
-  /** The size of partitions in drafts. Undefined while this peer takes no blocks. */
+  /** The size of blocks in drafts. Undefined while this peer takes no blocks. */
   readonly draftBlockBytes: () => number | undefined
   /** The puts and appends that clients have requested. */
   readonly clientWrites: ClientWrites
+  /** This peer's replicas: checks, counters, the scrub and the audit. */
+  readonly health: BlockHealth
+  /** Reads many small blocks at once. */
+  readonly smallBlocks: SmallBlockReader
+  readonly #writing: WriteContext
   readonly #writer: FileWriter
-  readonly #staged: (target: StagedTarget) => StagedWriter
   readonly #reader: FileReader
   readonly #ranges: RangeReader
   readonly #blockReader: BlockReader
   readonly #blocks: BlockService
   readonly #replicas: ReplicaService
   readonly #orphans: OrphanCollector
-  readonly #health: BlockHealth
 
   constructor(ports: FileServicePorts, options: Partial<FileOptions> = {}) {
     const all = { ...FILE_DEFAULTS, ...options }
@@ -65,47 +57,36 @@ export class FileService implements AsyncDisposable {
       const self = ports.peers().find(({ peerId }) => peerId === ports.transport.self)
       return (self?.weight ?? 0) > 0 && ports.store.failure === undefined ? all.partitionBytes : undefined
     }
-    this.clientWrites = new ClientWrites(ports)
     this.#blocks = new BlockService(ports, all)
     this.#replicas = new ReplicaService(ports, all)
     const sink: ReplicaSink = { send: this.#replicas.send, askToCopy: this.askToCopy.bind(this) }
-    this.#blockReader = new BlockReader(ports, all, (peer, block) => this.#health.reportBad(peer, block))
-    this.#health = new BlockHealth(
+    this.#blockReader = new BlockReader(ports, all, (peer, block) => this.health.reportBad(peer, block))
+    this.health = new BlockHealth(
       ports,
       all,
       (request, copyOptions) => this.#blocks.copy(request, copyOptions),
       () => this.#blockReader.counts,
     )
     const readBlock: ReadBlock = (path, block, range) => this.#blockReader.read(path, block, range)
-    this.#writer = new FileWriter(ports, all, sink, readBlock)
+    this.smallBlocks = this.#blockReader.small
+    this.#writing = { ports, options: all, sink, readBlock }
+    this.#writer = new FileWriter(this.#writing)
+    this.clientWrites = new ClientWrites(this.#writing)
     this.#ranges = new RangeReader(
       () => ports.namespace(),
       readBlock,
       all.prefetchBytes,
       wait => ports.readBarrier(wait),
     )
-    new FileSplicer(ports, all, sink, readBlock).register(ports.transport)
-    this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
     this.#reader = new FileReader(ports, this.#ranges)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
-    const uploads = new PausedUploads(ports.transport.self, all, () => this.clientWrites.onProgress())
-    this.#register(ports, new NamespaceService(ports), uploads)
-    ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {
-      const contents = splitBody(filePutMany.name, head.files, await collect(body, BATCH_BYTES_MAX))
-      const files = head.files.map((options, at) => ({ path: options.path, content: contents[at]!, options }))
-      return {
-        files: await this.clientWrites.run(signal, stop =>
-          putMany({ ports, defaults: all, sink }, files, { signal: stop, onProgress, writer: head.writer }),
-        ),
-      }
-    })
-    new FileChecker(ports, this.#health).register(ports.transport)
+    this.#register(ports)
   }
 
   /** Starts orphan collection, the audit and the scrub. */
   start(): void {
     this.#orphans.start()
-    this.#health.start()
+    this.health.start()
   }
 
   /** Writes a file and makes it visible atomically. */
@@ -113,21 +94,23 @@ export class FileService implements AsyncDisposable {
     return this.#writer.put(path, source, options)
   }
 
-  /** Writes a file that stays invisible until a `commit-output` names it. The caller renews its lease. */
+  /** As `put`, for at most `SMALL_BLOCK_BYTES`, with one log entry. */
+  async putSmall(path: string, bytes: Uint8Array, options: WriteOptions = {}): Promise<PutReply> {
+    return this.#writer.putSmall(path, bytes, options)
+  }
+
+  /** Writes the files of one part of a save, for `merge-output`. Each is preceded by a marker with its name. */
+  async writeStaged(target: StagedTarget, source: AsyncIterable<StagedChunk>): Promise<void> {
+    return new StagedWriter(this.#writing, target).write(source)
+  }
+
+  /** Writes a file without committing it, for the saves of clients up to 0.4.0. The caller renews its lease. */
   async writeOpen(
     path: string,
     source: FileSource,
-    options: WriteOptions & { leaseMs?: number } = {},
+    options?: WriteOptions & { leaseMs?: number },
   ): Promise<OpenFile> {
-    return this.#writer.writeOpen(path, source, options)
-  }
-
-  /** Writes the files of one part of a job, for `merge-output`. Each is preceded by a marker with its name. */
-  async writeStaged(
-    target: StagedTarget,
-    source: AsyncIterable<Uint8Array | DraftAppend | { file: string }>,
-  ): Promise<void> {
-    return this.#staged(target).write(source)
+    return writeOpen(this.#writing, path, source, options)
   }
 
   /** Looks a file up and streams it, or a part of it. */
@@ -135,14 +118,9 @@ export class FileService implements AsyncDisposable {
     return this.#reader.open(path, options)
   }
 
-  /** Streams one partition that was located before, from wherever it is. `path` only names it in errors. */
+  /** Streams one block that was located before, from wherever it is. `path` only names it in errors. */
   readBlock(path: string, block: BlockStatus, range: BlockRange = {}): AsyncGenerator<Uint8Array, void> {
     return this.#blockReader.read(path, block, range)
-  }
-
-  /** Reads many small blocks at once. */
-  get smallBlocks(): SmallBlockReader {
-    return this.#blockReader.small
   }
 
   /** Streams a range of a block or span that the plan of a job names. */
@@ -163,44 +141,25 @@ export class FileService implements AsyncDisposable {
     return this.#orphans.sweep(options)
   }
 
-  /** This peer's replicas: checks, counters, the scrub and the audit. */
-  get health(): BlockHealth {
-    return this.#health
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     this.#replicas[Symbol.dispose]()
     this.#blocks[Symbol.dispose]()
-    await this.#health[Symbol.asyncDispose]()
+    await this.health[Symbol.asyncDispose]()
     await this.#orphans[Symbol.asyncDispose]()
   }
 
-  #register(ports: FileServicePorts, namespace: NamespaceService, uploads: PausedUploads): void {
+  #register(ports: FileServicePorts): void {
     const { transport } = ports
-    namespace.register(transport)
+    serveNamespace(ports)
+    new FileChecker(ports, this.health).register(transport)
+    new FileSplicer(this.#writing).register()
+    this.clientWrites.register(this.#writer)
     this.#blocks.register(transport)
     this.#replicas.register(transport)
-    this.#health.register(transport)
+    this.health.register(transport)
     this.smallBlocks.register(transport)
     serveSmallGets(ports, this.smallBlocks)
     serveSettlements(ports)
-    const put = (upload: Incoming<WriteOptions & { path: string; small?: boolean | undefined }>) =>
-      this.clientWrites.run(upload.signal, async signal => {
-        const { head, body, onProgress } = upload
-        const { path, small, ...options } = head
-        return small === true
-          ? this.#writer.putSmall(path, await collect(body, SMALL_BLOCK_BYTES), { ...options, signal })
-          : this.#writer.put(path, uploads.bodyOf(upload), { ...options, signal, onProgress })
-      })
-    const append = (upload: Incoming<Pick<WriteOptions, 'attempt'> & { path: string }>, seams = false) =>
-      this.clientWrites.run(upload.signal, signal => {
-        const { head, onProgress } = upload
-        return this.#writer.append(head.path, uploads.bodyOf(upload), { ...head, seams, signal, onProgress })
-      })
-    transport.handle(filePut, put)
-    transport.handle(filePutOnce, put)
-    transport.handle(fileAppend, upload => append(upload, upload.head.seams))
-    transport.handle(fileAppendOnce, upload => append(upload, true))
     transport.handle(fileGet, async ({ head: { path, ...options }, signal }) => {
       const asOf = options.consistency === 'stale' ? { asOf: ports.asOf() } : {}
       const { body, ...head } = await this.#reader.open(path, { ...options, signal })

@@ -1,10 +1,10 @@
 import { appendWriteId, parseBlockId } from '../block-id.ts'
-import { TAIL_MERGES, type FileOptions } from '../config.ts'
-import { accepted, type FileServicePorts } from '../file-ports.ts'
+import { TAIL_MERGES } from '../config.ts'
+import { accepted } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { seamAfter } from './seams.ts'
 import { abandonWrite } from './write-lease.ts'
-import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
+import type { AppendOptions, WriteContext, WriteOpening } from './write-opening.ts'
 
 /**
  * Opens an append. It starts after the last block, or rewrites small trailing blocks to merge them with the new bytes.
@@ -12,9 +12,7 @@ import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
  * record.
  */
 export async function openAppend(
-  ports: FileServicePorts,
-  defaults: FileOptions,
-  readBlock: ReadBlock,
+  { ports, options: defaults, readBlock }: WriteContext,
   path: string,
   { signal, attempt, seams = false }: AppendOptions & { seams?: boolean | undefined },
 ): Promise<WriteOpening> {
@@ -23,7 +21,7 @@ export async function openAppend(
   const command = { type: 'begin-append', path, leaseMs, ...(attempt && { token: attempt.token }) } as const
   // Not cancellable: only its result can release the lease, which blocks all other appends.
   const begun = accepted(await ports.propose(command, { isStoring: true }))
-  const { fileId, lease, format, replication, partitions, sizeBytes } = begun
+  const { fileId, lease, format, replication, partitions: blockCount, sizeBytes } = begun
   const { partitionBytes = defaults.partitionBytes } = begun
   const opening: WriteOpening = {
     path,
@@ -34,18 +32,19 @@ export async function openAppend(
     format,
     partitionBytes,
     replication,
-    from: partitions,
+    from: blockCount,
     bytesBefore: sizeBytes,
     visibleBytes: sizeBytes,
     isResumable: false,
-    ...(seams && { writeId: appendWriteId(lease, ports.random), commitsBlocks: true }),
+    commitsBlocks: true,
+    ...(seams && { writeId: appendWriteId(lease, ports.random) }),
   }
   try {
     signal?.throwIfAborted()
     const namespace = ports.namespace()
     const blocks = namespace.blocksOf(namespace.pathOf(fileId) ?? path)
     const last = blocks.at(-1)
-    if (last === undefined || last.index !== partitions - 1 || last.midLine === true) return opening
+    if (last === undefined || last.index !== blockCount - 1 || last.midLine === true) return opening
     const rewriting = (from: number): WriteOpening => {
       async function* prefix(): AsyncGenerator<Uint8Array, void> {
         for (const block of blocks.slice(from)) yield* readBlock(path, block, { signal })
@@ -57,7 +56,7 @@ export async function openAppend(
       bytes < partitionBytes && (tail === true || (index === 0 && parseBlockId(blockId)?.fileId === fileId))
     if (seams) {
       const from = firstMerged(blocks, partitionBytes, isMergeable)
-      if (from < partitions) return rewriting(from)
+      if (from < blockCount) return rewriting(from)
     } else if (last.sizeBytes < partitionBytes) return rewriting(last.index)
     const seam = await seamAfter(format, last, start => readBlock(path, last, { start, signal }))
     return seam === undefined || seams ? { ...opening, seam } : rewriting(last.index)
@@ -73,13 +72,13 @@ export async function openAppend(
  */
 function firstMerged(
   blocks: readonly BlockStatus[],
-  partitionBytes: number,
+  blockBytes: number,
   isMergeable: (block: BlockStatus) => boolean,
 ): number {
   const { alwaysBytes, smallBytes, smallRatio } = TAIL_MERGES
   let from = blocks.length
   let behindBytes = 0
-  for (let index = blocks.length - 1; index >= 0 && behindBytes < partitionBytes; index--) {
+  for (let index = blocks.length - 1; index >= 0 && behindBytes < blockBytes; index--) {
     const block = blocks[index]!
     if (!isMergeable(block)) break
     const ratio = block.sizeBytes < smallBytes ? smallRatio : 1

@@ -1,6 +1,12 @@
-import { raceAbort, withExactDeadline, type ShoalError } from '../../base/index.ts'
-import type { FileServicePorts } from '../file-ports.ts'
+import { collect, raceAbort, withExactDeadline, type Incoming, type ShoalError } from '../../base/index.ts'
+import { BATCH_BYTES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
+import { fileAppend, fileAppendOnce, filePut, filePutMany, filePutOnce } from '../messages/file-messages.ts'
+import { splitBody } from '../transfer/replica-batch.ts'
+import type { FileWriter } from './file-writer.ts'
+import { PausedUploads } from './paused-uploads.ts'
+import { putMany } from './small-put.ts'
 import { leasesReleased } from './write-lease.ts'
+import type { WriteContext, WriteOptions } from './write-opening.ts'
 
 export interface DrainLimits {
   /** Ends the wait for running writes. */
@@ -11,27 +17,59 @@ export interface DrainLimits {
   releaseMs: number
 }
 
-/** Tracks the writes that this peer performs for clients, so that a planned stop can end them in order. */
+/**
+ * Serves the puts and appends of clients, by passing their bodies to `FileWriter`. It tracks the running ones, so that a
+ * planned stop can let them finish or end them in order.
+ */
 export class ClientWrites {
-  readonly #ports: FileServicePorts
+  readonly #context: WriteContext
   readonly #running = new Map<AbortController, Promise<unknown>>()
   /** Set when writes are cut off. Resolves with their error once their leases are released. */
   #drained: Promise<ShoalError> | undefined
   #hasProgressed = false
 
-  constructor(ports: FileServicePorts) {
-    this.#ports = ports
+  constructor(context: WriteContext) {
+    this.#context = context
   }
 
-  onProgress(): void {
-    this.#hasProgressed = true
+  register(writer: FileWriter): void {
+    const { transport } = this.#context.ports
+    const uploads = new PausedUploads(
+      transport.self,
+      this.#context.options,
+      () => (this.#hasProgressed = true),
+    )
+    const put = (upload: Incoming<WriteOptions & { path: string; small?: boolean | undefined }>) =>
+      this.#run(upload.signal, async signal => {
+        const { head, body, onProgress } = upload
+        const { path, small, ...options } = head
+        return small === true
+          ? writer.putSmall(path, await collect(body, SMALL_BLOCK_BYTES), { ...options, signal })
+          : writer.put(path, uploads.bodyOf(upload), { ...options, signal, onProgress })
+      })
+    const append = (upload: Incoming<Pick<WriteOptions, 'attempt'> & { path: string }>, seams = false) =>
+      this.#run(upload.signal, signal => {
+        const { head, onProgress } = upload
+        return writer.append(head.path, uploads.bodyOf(upload), { ...head, seams, signal, onProgress })
+      })
+    transport.handle(filePut, put)
+    transport.handle(filePutOnce, put)
+    transport.handle(fileAppend, upload => append(upload, upload.head.seams))
+    transport.handle(fileAppendOnce, upload => append(upload, true))
+    transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {
+      const contents = splitBody(filePutMany.name, head.files, await collect(body, BATCH_BYTES_MAX))
+      const files = head.files.map((options, at) => ({ path: options.path, content: contents[at]!, options }))
+      const putAll = (stop: AbortSignal) =>
+        putMany(this.#context, files, { signal: stop, onProgress, writer: head.writer })
+      return { files: await this.#run(signal, putAll) }
+    })
   }
 
   /** The errors of a drain wait until the leases are released, so that a retry elsewhere does not conflict with them. */
-  async run<Result>(signal: AbortSignal, write: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  async #run<Result>(signal: AbortSignal, write: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const drained = this.#drained
     if (drained !== undefined) throw await drained
-    this.onProgress()
+    this.#hasProgressed = true
     const stop = new AbortController()
     const result = write(AbortSignal.any([signal, stop.signal]))
     this.#running.set(stop, result)
@@ -54,7 +92,9 @@ export class ClientWrites {
       this.#hasProgressed = false
       await atMost(stallMs, Promise.allSettled(this.#running.values()), deadline)
     } while (this.#running.size > 0 && this.#hasProgressed && !deadline.aborted)
-    const released = Promise.allSettled(this.#running.values()).then(() => leasesReleased(this.#ports))
+    const released = Promise.allSettled(this.#running.values()).then(() =>
+      leasesReleased(this.#context.ports),
+    )
     this.#drained = atMost(releaseMs, released).then(() => reason)
     for (const stop of this.#running.keys()) stop.abort(reason)
     await this.#drained

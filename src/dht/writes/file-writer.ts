@@ -1,18 +1,15 @@
 import { bodyOf, untilAborted } from '../../base/index.ts'
 import { openAppend } from './append-opening.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
-import type { ReplicaSink } from '../transfer/block-writer.ts'
-import type { FileOptions } from '../config.ts'
 import type { DraftAppend } from './draft-writer.ts'
-import { accepted, type FileServicePorts } from '../file-ports.ts'
-import { putSmall } from './small-put.ts'
+import { putReply, putSmall } from './small-put.ts'
 import { Splitter } from './splitter.ts'
 import { commitWrite } from './write-attempts.ts'
 import { abandonWrite, WriteLease } from './write-lease.ts'
 import {
   openWrite,
   type AppendOptions,
-  type ReadBlock,
+  type WriteContext,
   type WriteOpening,
   type WriteOptions,
 } from './write-opening.ts'
@@ -22,21 +19,15 @@ import type { AppendReply, PutReply } from '../messages/file-messages.ts'
 export type FileSource = AsyncIterable<Uint8Array | DraftAppend>
 
 /**
- * Writes files: splits a stream into partitions, and streams each to its owners. Memory is bounded by the queues of the
- * blocks in flight, whatever the file and partition size. A file is visible only after its commit. If a write fails
- * before that, its lease ends and the orphan collector deletes its blocks.
+ * Writes files for clients and tasks: takes a lease, splits a stream into blocks, and streams each to its owners.
+ * Memory is bounded by the queues of the blocks in flight, whatever the file and block size. A file is visible only
+ * after its commit. If a write fails before that, its lease ends and the orphan collector deletes its blocks.
  */
 export class FileWriter {
-  readonly #ports: FileServicePorts
-  readonly #options: FileOptions
-  readonly #sink: ReplicaSink
-  readonly #readBlock: ReadBlock
+  readonly #context: WriteContext
 
-  constructor(ports: FileServicePorts, options: FileOptions, sink: ReplicaSink, readBlock: ReadBlock) {
-    this.#ports = ports
-    this.#options = options
-    this.#sink = sink
-    this.#readBlock = readBlock
+  constructor(context: WriteContext) {
+    this.#context = context
   }
 
   /**
@@ -45,28 +36,19 @@ export class FileWriter {
    * happened), whatever the source throws.
    */
   async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutReply> {
-    const opening = await openWrite(this.#ports, this.#options, path, options)
+    const { ports } = this.#context
+    const opening = await openWrite(this.#context, path, options)
     const { fileId, lease } = opening
-    return this.#write(opening, source, options, async (file, signal) => {
-      const { blockCount } = file
-      await commitWrite(
-        this.#ports,
-        { type: 'commit-file', fileId, blockCount, lease },
-        { path, client: options, signal },
-      )
-      return this.#result(file)
+    return this.write(opening, source, options, async (file, signal) => {
+      const command = { type: 'commit-file', fileId, blockCount: file.blockCount, lease } as const
+      await commitWrite(ports, command, path, { ...options, signal })
+      return putReply(ports, file)
     })
   }
 
   /** As `put`, for a file of at most `SMALL_BLOCK_BYTES`. It usually takes one log entry in place of three. */
   async putSmall(path: string, bytes: Uint8Array, options: WriteOptions): Promise<PutReply> {
-    const file = await putSmall(
-      { ports: this.#ports, defaults: this.#options, sink: this.#sink },
-      path,
-      bytes,
-      options,
-    )
-    return file === undefined ? this.put(path, bodyOf(bytes), options) : this.#result(file)
+    return (await putSmall(this.#context, path, bytes, options)) ?? this.put(path, bodyOf(bytes), options)
   }
 
   /** Appends to a file atomically. A concurrent append fails with WRITE_CONFLICT. */
@@ -75,84 +57,49 @@ export class FileWriter {
     source: AsyncIterable<Uint8Array>,
     options: AppendOptions & { seams?: boolean | undefined } = {},
   ): Promise<AppendReply> {
-    const opening = await openAppend(this.#ports, this.#options, this.#readBlock, path, options)
-    const { fileId, lease, from, seam, visibleBytes, commitsBlocks } = opening
-    return this.#write(opening, source, options, async (file, signal) => {
-      const { blockCount, bytes, unrecorded: blocks = [] } = file
-      const commit = { fileId, blockCount, lease, from }
-      const command =
-        commitsBlocks === true
-          ? { type: 'commit-append' as const, ...commit, blocks, ...(seam !== undefined && { seam }) }
-          : { type: 'commit-file' as const, ...commit }
-      await commitWrite(this.#ports, command, {
-        path,
-        client: options,
-        sizeBytes: bytes,
+    const { ports } = this.#context
+    const opening = await openAppend(this.#context, path, options)
+    const { fileId, lease, from, seam, visibleBytes } = opening
+    return this.write(opening, source, options, async (file, signal) => {
+      const { blockCount, unrecorded: blocks = [] } = file
+      const added = { from, blockCount, blocks, ...(seam !== undefined && { seam }) }
+      await commitWrite(ports, { type: 'commit-append', fileId, lease, ...added }, path, {
+        ...options,
         signal,
       })
-      return { ...this.#result(file), appended: bytes - visibleBytes }
+      return { ...putReply(ports, file), appended: file.bytes - visibleBytes }
     })
   }
 
-  /**
-   * Writes a file without committing it, for `commit-output`: the caller keeps the lease alive from here on.
-   * @param options.leaseMs counted from the last byte. @default the writer's own lease
-   */
-  async writeOpen(
-    path: string,
-    source: FileSource,
-    options: WriteOptions & { leaseMs?: number } = {},
-  ): Promise<OpenFile> {
-    const opening = await openWrite(this.#ports, this.#options, path, options)
-    const { fileId } = opening
-    return this.#write(opening, source, options, async (file, signal) => {
-      const leaseMs = options.leaseMs ?? this.#options.leaseMs
-      accepted(
-        await this.#ports.propose({ type: 'extend-lease', fileId, leaseMs }, { signal, isStoring: true }),
-      )
-      return file
-    })
-  }
-
-  #result({ fileId, bytes, blockCount, degraded, fullDisks }: OpenFile): PutReply {
-    const result: PutReply = { fileId, bytes, partitions: blockCount, index: this.#ports.appliedIndex() }
-    if (degraded > 0) result.degraded = degraded
-    if (fullDisks.length > 0) result.fullDisks = fullDisks
-    return result
-  }
-
-  async #write<Result>(
+  /** Stores the blocks of an opened write, and then calls `commit`. It renews the lease until that has finished. */
+  async write<Result>(
     opening: WriteOpening,
     source: FileSource,
-    options: AppendOptions,
+    { signal: given, onProgress }: AppendOptions,
     commit: (file: OpenFile, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    using lease = new WriteLease(this.#ports, opening)
-    const signal = options.signal === undefined ? lease.lost : AbortSignal.any([options.signal, lease.lost])
-    const stream = new BlockStream(
-      { ...opening, onProgress: options.onProgress, readBlock: this.#readBlock },
-      this.#ports,
-      this.#options,
-      this.#sink,
-    )
+    const { ports, options, sink, readBlock } = this.#context
+    using lease = new WriteLease(ports, opening)
+    const signal = given === undefined ? lease.lost : AbortSignal.any([given, lease.lost])
+    const stream = new BlockStream({ ...opening, onProgress, readBlock }, ports, options, sink)
     const splitter = new Splitter(opening)
-    const sources = opening.prefix === undefined ? [source] : [opening.prefix, source]
-    const writeAll = async (pieces: FileSource): Promise<void> => {
-      for await (const piece of untilAborted(pieces, signal)) {
-        if (piece instanceof Uint8Array) {
+    const writeAll = async (chunks: FileSource): Promise<void> => {
+      for await (const chunk of untilAborted(chunks, signal)) {
+        if (chunk instanceof Uint8Array) {
           const before = stream.dissolveDraft()
           if (before !== undefined) await writeAll(before)
-          await stream.write(splitter.push(piece), signal)
-        } else await stream.writeDraft(piece, signal)
+          await stream.write(splitter.push(chunk), signal)
+        } else await stream.writeDraft(chunk, signal)
       }
     }
     try {
-      for (const each of sources) await writeAll(each)
+      if (opening.prefix !== undefined) await writeAll(opening.prefix)
+      await writeAll(source)
       await stream.write(splitter.finish(), signal)
       return await commit(await stream.end(signal), signal)
     } catch (error) {
       if (opening.isResumable) await stream.salvage()
-      else abandonWrite(this.#ports, opening.fileId, opening.lease)
+      else abandonWrite(ports, opening.fileId, opening.lease)
       throw error
     } finally {
       stream.abort()

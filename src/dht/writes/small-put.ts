@@ -1,52 +1,46 @@
 import { setMaxListeners } from 'node:events'
 import { hasCode } from '../../base/index.ts'
 import { unleasedBlockId } from '../block-id.ts'
-import { REPLICATION, type FileOptions } from '../config.ts'
+import { REPLICATION } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
-import type { PutOutcome } from '../messages/file-messages.ts'
+import type { PutOutcome, PutReply } from '../messages/file-messages.ts'
 import type { SmallFile } from '../namespace/namespace-commands.ts'
-import type { NamespaceView } from '../namespace-types.ts'
-import { ACKS_MIN, BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
+import type { NamespaceView } from '../namespace/namespace-view.ts'
+import { ACKS_MIN, BlockWriter } from '../transfer/block-writer.ts'
 import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { OpenFile } from './block-stream.ts'
 import { Splitter } from './splitter.ts'
 import { commitWrite } from './write-attempts.ts'
-import { fileIdFor, type WriteOptions } from './write-opening.ts'
+import { fileIdFor, type WriteContext, type WriteOptions } from './write-opening.ts'
 
 /** Files of at most `SMALL_BLOCK_BYTES` take one log entry: first their blocks are written, without a lease, and then their names. */
-
-interface Parts {
-  ports: FileServicePorts
-  defaults: FileOptions
-  sink: ReplicaSink
-}
 
 /** A peer that has not heard of a leader for longer may not know where the block belongs. */
 const STATE_AGE_MS_MAX = 3_000
 
 /** @returns undefined when nothing became visible and the file must be written under a lease, which also finds the right error */
 export async function putSmall(
-  parts: Parts,
+  context: WriteContext,
   path: string,
   bytes: Uint8Array,
   options: WriteOptions,
-): Promise<OpenFile | undefined> {
+): Promise<PutReply | undefined> {
   const { signal = new AbortController().signal } = options
-  const written = await writeUnleased(parts, path, bytes, options, signal)
+  const written = await writeUnleased(context, path, bytes, options, signal)
   if (written === undefined) return undefined
   try {
-    await commitWrite(parts.ports, { type: 'put-file', ...written.entry }, { path, client: options, signal })
+    await commitWrite(context.ports, { type: 'put-file', ...written.entry }, path, { ...options, signal })
   } catch (error) {
     // The refusal has used up an attempt's number, so its client makes the next one.
     if (hasCode(error, 'LEASE_LOST') && options.attempt === undefined) return undefined
     throw error
   }
-  return written.file
+  return putReply(context.ports, written.file)
 }
 
 /** Stores many files with one request to each owner, and one log entry. */
 export async function putMany(
-  { ports, defaults, sink }: Parts,
+  context: WriteContext,
   files: readonly { path: string; content: Uint8Array; options: WriteOptions }[],
   {
     signal: given,
@@ -54,15 +48,16 @@ export async function putMany(
     writer,
   }: Pick<WriteOptions, 'writer'> & { signal: AbortSignal; onProgress: () => void },
 ): Promise<PutOutcome[]> {
+  const { ports } = context
   const signal = AbortSignal.any([given])
   setMaxListeners(0, signal)
   // All writers start in this turn of the event loop, so they can share one view of the mesh.
   const [peers, asOf, appliedIndex] = [ports.peers(), ports.asOf(), ports.appliedIndex()]
   const seen = { ...ports, peers: () => peers, asOf: () => asOf, appliedIndex: () => appliedIndex }
-  const parts = { ports: seen, defaults, sink: new ReplicaBatch(ports, defaults, sink) }
+  const batch = { ...context, ports: seen, sink: new ReplicaBatch(ports, context.options, context.sink) }
   const all = await Promise.all(
     files.map(({ path, content, options }) =>
-      writeUnleased(parts, path, content, { ...options, onProgress }, signal),
+      writeUnleased(batch, path, content, { ...options, onProgress }, signal),
     ),
   )
   const written = all.filter(each => each !== undefined)
@@ -76,20 +71,17 @@ export async function putMany(
   const refused =
     written.length === 0 ? [] : accepted(await ports.propose(command, { signal, isStoring: true })).refused
   const lost = new Set(refused.map(at => written[at]))
-  const index = ports.appliedIndex()
   return files.map(({ path, options }, at) => {
     const each = all[at]
     if (each === undefined || lost.has(each))
       return options.overwrite !== true && isFile(ports.namespace(), path) ? 'exists' : 'alone'
-    const { fileId, bytes, blockCount, degraded, fullDisks } = each.file
-    const lacking = { ...(degraded > 0 && { degraded }), ...(fullDisks.length > 0 && { fullDisks }) }
-    return { fileId, bytes, partitions: blockCount, index, ...lacking }
+    return putReply(ports, each.file)
   })
 }
 
 /** Writes the file's block to its owners. Returns undefined if the file needs a lease. */
 async function writeUnleased(
-  { ports, defaults, sink }: Parts,
+  { ports, options: defaults, sink }: WriteContext,
   path: string,
   bytes: Uint8Array,
   options: WriteOptions,
@@ -123,6 +115,13 @@ async function writeUnleased(
     if (hasCode(error, 'UNDER_REPLICATED')) return undefined
     throw error
   }
+}
+
+/** The reply to a write that has just been committed. */
+export function putReply(ports: FileServicePorts, file: OpenFile): PutReply {
+  const { fileId, bytes, blockCount, degraded, fullDisks } = file
+  const lacking = { ...(degraded > 0 && { degraded }), ...(fullDisks.length > 0 && { fullDisks }) }
+  return { fileId, bytes, partitions: blockCount, index: ports.appliedIndex(), ...lacking }
 }
 
 function isFile(namespace: NamespaceView, path: string): boolean {

@@ -2,13 +2,7 @@ import { hash } from 'node:crypto'
 import { asFileId, fromWire, ShoalError, type FileId } from '../../base/index.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { fileSettle } from '../messages/file-messages.ts'
-import type {
-  CommitAppend,
-  CommitFile,
-  NamespaceResult,
-  PutFile,
-  SessionSeq,
-} from '../namespace/namespace-commands.ts'
+import type { CommandOf, NamespaceResult, SessionSeq } from '../namespace/namespace-commands.ts'
 
 /**
  * An attempt at a write commits under its client's session number. Settling proposes `abandon-file` under the same number,
@@ -21,19 +15,17 @@ export function attemptFileId({ clientId, seq }: SessionSeq): FileId {
 }
 
 interface CommitOptions {
-  path: string
-  /** The `attempt` and the `writer` of the request. */
-  client: { attempt?: { session: SessionSeq } | undefined; writer?: string | undefined }
-  /** The size that the file has after an append. */
-  sizeBytes?: number
+  attempt?: { session: SessionSeq } | undefined
+  writer?: string | undefined
   signal: AbortSignal
 }
 
 /** Makes a write visible. @throws the refusal, or LEASE_LOST if the attempt was settled first */
 export async function commitWrite(
   ports: FileServicePorts,
-  command: CommitFile | CommitAppend | PutFile,
-  { path, client: { attempt, writer }, sizeBytes, signal }: CommitOptions,
+  command: CommandOf<'commit-file' | 'commit-append' | 'put-file'>,
+  path: string,
+  { attempt, writer, signal }: CommitOptions,
 ): Promise<void> {
   const numbered = {
     ...command,
@@ -43,13 +35,6 @@ export async function commitWrite(
   const result = accepted(await ports.propose(numbered, { signal, isStoring: true }))
   if ('abandoned' in result)
     throw new ShoalError('LEASE_LOST', { path }, `the client has given up this attempt to write ${path}`)
-  // The log takes the `commit-file` of an expired append for a duplicate, and answers with the old size.
-  if (sizeBytes !== undefined && 'partitions' in result && result.sizeBytes < sizeBytes)
-    throw new ShoalError(
-      'LEASE_LOST',
-      { path },
-      `the lease of the append to ${path} expired before its commit`,
-    )
 }
 
 /** Tells clients whether an attempt has committed, and otherwise fences it. */

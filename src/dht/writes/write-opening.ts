@@ -1,6 +1,7 @@
 import { ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
 import { newFileId } from '../block-id.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
+import type { ReplicaSink } from '../transfer/block-writer.ts'
 import { REPLICATION, type FileOptions } from '../config.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus, FileFormat, Seam } from '../namespace-types.ts'
@@ -8,6 +9,14 @@ import { slotOf } from '../slots/ring.ts'
 import type { WriteAttempt } from '../messages/file-messages.ts'
 import { attemptFileId } from './write-attempts.ts'
 import { abandonWrite, type WriteGrant } from './write-lease.ts'
+
+/** What all writers of a peer share. */
+export interface WriteContext {
+  ports: FileServicePorts
+  options: FileOptions
+  sink: ReplicaSink
+  readBlock: ReadBlock
+}
 
 export interface AppendOptions extends AbortOptions {
   /** Called while replicas make progress, during which the source may not be read. */
@@ -29,16 +38,16 @@ export interface WriteOptions extends AppendOptions {
   partitionBytes?: number | undefined
   /** Replication factor, 1–16. @default 3 */
   replication?: number | undefined
-  /** Place a replica of the first partition on this peer, which saves a transfer. @default false: random placement */
+  /** Place a replica of the first block on this peer, which saves a transfer. @default false: random placement */
   near?: boolean | undefined
-  /** With `near`: the file may have several partitions, so place the next few on this peer too. @default false */
+  /** With `near`: the file may have several blocks, so place the next few on this peer too. @default false */
   isLarge?: boolean | undefined
   /**
    * Makes the upload resumable: its recorded blocks survive an interruption. 1–64 of `[0-9A-Za-z_-]`.
    * @default none: an interrupted write is abandoned
    */
   token?: string | undefined
-  /** With a token: the number of partitions already recorded, which the source omits. @default 0: start over */
+  /** With a token: the number of blocks already recorded, which the source omits. @default 0: start over */
   from?: number | undefined
   /** With a token: retain a partial upload for `resumableLeaseMs`. @default false: for the ordinary lease */
   keep?: boolean | undefined
@@ -52,7 +61,7 @@ export interface WriteOpening extends WriteGrant {
   format: FileFormat
   partitionBytes: number
   replication: number
-  /** First partition that is written. */
+  /** First block that is written. */
   from: number
   /** Bytes before it. */
   bytesBefore: number
@@ -60,7 +69,7 @@ export interface WriteOpening extends WriteGrant {
   visibleBytes: number
   /** For an append: the bytes of the trailing blocks that it rewrites. */
   prefix?: AsyncIterable<Uint8Array>
-  /** Where in a record the first partition begins. */
+  /** Where in a record the first block begins. */
   seam?: Seam | undefined
   /** The write id of all its blocks. @default a random one for each */
   writeId?: string
@@ -70,13 +79,12 @@ export interface WriteOpening extends WriteGrant {
   isResumable: boolean
 }
 
-/** Reads one partition of a file, from wherever it is. */
+/** Reads one block of a file, from wherever it is. */
 export type ReadBlock = (path: string, block: BlockStatus, range: BlockRange) => AsyncIterable<Uint8Array>
 
 /** Opens a new file, or resumes the interrupted upload with the same token. */
 export async function openWrite(
-  ports: FileServicePorts,
-  defaults: FileOptions,
+  { ports, options: defaults }: WriteContext,
   path: string,
   options: WriteOptions,
 ): Promise<WriteOpening> {
@@ -97,7 +105,7 @@ export async function openWrite(
   }
   let begun = await propose()
   if (from === 0 && begun.blocks > 0) {
-    // The recorded partitions were split differently, or are too few to be worth resuming, so start over.
+    // The recorded blocks were split differently, or are too few to be worth resuming, so start over.
     const { fileId: old, lease } = begun
     accepted(await ports.propose({ type: 'abandon-file', fileId: old, lease }, { signal, isStoring: true }))
     begun = await propose()
@@ -141,8 +149,7 @@ const LOCAL_DRAWS_MAX = 1024
 const LOCAL_BLOCKS = 4
 
 /**
- * Placement follows from the file id, so this samples ids for one whose first `blocks` partitions are local (best
- * effort).
+ * Placement follows from the file id, so this samples ids for one whose first `blocks` are local (best effort).
  */
 export function localFileId(ports: FileServicePorts, replication: number, blocks = 1): FileId {
   const { slotCount } = ports.slots()

@@ -5,6 +5,7 @@ import {
   type AbortOptions,
   type FileId,
   inParallel,
+  withFailover,
 } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
 import { spanOf, type FileClient } from '../../dht/client.ts'
@@ -12,25 +13,23 @@ import {
   sizeOf,
   textSplits,
   type CheckOptions,
-  type CommitOptions,
   type FoundFile,
   type StoredFile,
   type FileResolver,
   type ListOptions,
-  type OutputPart,
   type ResolveOptions,
   type SmallReadOptions,
   type StagedOutput,
   type TextBlock,
   type TextSplit,
 } from '../../rdd/client.ts'
-import { PEER, SESSION_FILES } from '../config.ts'
+import { SESSION_FILES } from '../config.ts'
 import { unescapeGlob } from '../../base/glob.ts'
 import { isLocalPath, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
 import { refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
-import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
-import { withFailover } from '../access/failover.ts'
+import { SAVE_SUFFIX_SINCE, VersionGate } from '../jobs/version-gate.ts'
+import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
 import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshFile } from './file-search.ts'
@@ -52,25 +51,15 @@ export class MeshFiles implements FileResolver {
   readonly #access: MeshAccess
   readonly #session: string
   readonly #sessionStore: SessionStore
-  readonly #holdEveryMs: number
+  readonly #gate: VersionGate
   /** File id → path in the mesh, for files that plans show under another path, such as uploaded local files. */
   readonly #storedAt = new Map<string, string>()
   readonly #finder: FileFinder
   #commits = 0
   #isRestricted = false
 
-  /**
-   * @param holdEveryMs how often the lease of an unfinished dataset's parts is extended.
-   * @default a third of their lease
-   */
-  constructor(
-    files: FileClient,
-    access: MeshAccess,
-    session: string,
-    sessionStore: SessionStore,
-    holdEveryMs: number = PEER.partLeaseMs / 3,
-  ) {
-    this.#holdEveryMs = holdEveryMs
+  constructor(files: FileClient, access: MeshAccess, session: string, sessionStore: SessionStore) {
+    this.#gate = new VersionGate(access)
     this.#files = files
     this.store = new MeshStore(files, access, session)
     this.#access = access
@@ -253,60 +242,20 @@ export class MeshFiles implements FileResolver {
   async stageOutput({ signal }: AbortOptions = {}): Promise<StagedOutput> {
     const own = this.#sessionStore.newResultPath()
     const directory = `${own}/out`
-    await this.#files.mkdir(directory, { parents: true, signal })
+    const [hasSuffixes] = await Promise.all([
+      withFailover(() => this.#gate.has(SAVE_SUFFIX_SINCE, { signal }), { signal }),
+      this.#files.mkdir(directory, { parents: true, signal }),
+    ])
     return {
       directory,
+      needsNames: !hasSuffixes,
       merge: async (path, parts, merge, options = {}) => {
-        const head = { path, winner: this.#newCommitId(), directory, parts, merge }
+        // The id makes the commit idempotent, so that it can be retried through another peer.
+        const head = { path, winner: `${this.#session}/${++this.#commits}`, directory, parts, merge }
         await withFailover(() => this.#access.callAttached(mergeOutput, head, options), options)
       },
       [Symbol.dispose]: () => this.#sessionStore.discard(own),
     }
-  }
-
-  /** The id makes a commit idempotent, so that it can be retried through another peer. */
-  #newCommitId(): string {
-    return `${this.#session}/${++this.#commits}`
-  }
-
-  holdOutput(parts: () => readonly OutputPart[]): Disposable {
-    const stop = new AbortController()
-    let busy = false
-    const hold = async (): Promise<void> => {
-      const fileIds = parts().map(({ file }) => file.split(' ')[0] ?? '')
-      for (let at = 0; at < fileIds.length; at += HELD_PARTS_MAX) {
-        const request = { fileIds: fileIds.slice(at, at + HELD_PARTS_MAX) }
-        await this.#access.callAttached(holdOutput, request, { signal: stop.signal })
-      }
-    }
-    const timer = setInterval(() => {
-      if (busy) return
-      busy = true
-      hold()
-        // The next extension comes long before the lease ends. If all fail, the commit reports the lost part.
-        .catch(() => undefined)
-        .finally(() => (busy = false))
-    }, this.#holdEveryMs)
-    timer.unref()
-    return {
-      [Symbol.dispose]: () => {
-        clearInterval(timer)
-        stop.abort()
-      },
-    }
-  }
-
-  async commitOutput(
-    path: string,
-    parts: readonly OutputPart[],
-    { suffix = '', overwrite = false, ...options }: CommitOptions = {},
-  ): Promise<void> {
-    const written = parts.map(({ file }) => {
-      const [fileId = '', blockCount = '0'] = file.split(' ')
-      return { fileId, blockCount: Number(blockCount) }
-    })
-    const head = { path, winner: this.#newCommitId(), suffix, overwrite, parts: written }
-    await withFailover(() => this.#access.callAttached(commitOutput, head, options), options)
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Logger, PeerId, Resources, Transport } from '../../base/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 import type { TaskIsolation } from '../peer-options.ts'
-import type { PutPart } from './results/part-files.ts'
+import type { PutPart } from './results/store-part.ts'
 import type { Piggyback } from './results/result-offers.ts'
 
 export interface ExecutorPorts {

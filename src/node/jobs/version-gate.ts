@@ -1,4 +1,4 @@
-import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import { hasCode, ignoring, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -7,12 +7,15 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 /** The mesh version that each plan version needs. Plans of version 2 may use features of 0.4.0, so they need 3. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 3, 3: 3 }
 const PRUNING_AND_FUNCTIONS_SINCE = 4
+/** The mesh version whose executors know the `suffix` of a save's action. */
+export const SAVE_SUFFIX_SINCE = 4
 
 /**
  * The mesh version that a plan needs. Pruning, `filename` and the functions of queries do not raise the plan's own
  * version, because older clients must be able to decode a stored plan to resume its job.
  */
-export function meshVersionFor({ version, nodes }: Plan): number {
+export function meshVersionFor({ version, nodes, action }: Plan): number {
+  if ('suffix' in action) return SAVE_SUFFIX_SINCE
   // `wholeFor` is only displayed, so older peers may ignore it.
   const isPruned = nodes.some(({ pruning = {} }) => Object.keys(pruning).some(key => key !== 'wholeFor'))
   const hasFunctions = nodes.some(node => node.op === 'fragment' && node.fragment.settings.functions)
@@ -41,6 +44,12 @@ export class VersionGate {
 
   constructor(access: Pick<MeshAccess, 'callLeader'>) {
     this.#access = access
+  }
+
+  /** Whether the mesh has this version now. */
+  async has(needed: number, options: AbortOptions): Promise<boolean> {
+    await this.admit(needed, { ...options, hasFallback: true }).catch(ignoring('TOO_OLD'))
+    return this.#version >= needed
   }
 
   /** @throws TOO_OLD */

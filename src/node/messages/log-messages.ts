@@ -7,21 +7,6 @@ import { blockHealth, type StoreHealth } from '../../dht/client.ts'
 import { detachedTerms, jobQuery } from '../../rdd/watch.ts'
 import { runDetails, type RunDetails } from './run-messages.ts'
 
-/** Atomically publishes a saved dataset's part files as one directory. */
-export const commitOutput = message({
-  name: 'node.output.commit',
-  from: 'everyone',
-  request: z.object({
-    path: z.string(),
-    /** The commit's id. A retry with the same id gets the original result. */
-    winner: z.string(),
-    suffix: z.string().max(64),
-    overwrite: z.boolean(),
-    parts: z.array(z.object({ fileId: z.string(), blockCount: z.int().nonnegative() })),
-  }),
-  reply: z.object({ files: z.number() }),
-})
-
 /** Atomically publishes the files that tasks have staged in `directory`. The target directory may exist already. */
 export const mergeOutput = message({
   name: 'node.output.merge',
@@ -34,17 +19,6 @@ export const mergeOutput = message({
     merge: outputMerge,
   }),
   reply: z.object({}),
-})
-
-/** The most part files in one `holdOutput` request. */
-export const HELD_PARTS_MAX = 1_000
-
-/** Extends the leases of finished part files. The requester sends it periodically while the rest is computed. */
-export const holdOutput = message({
-  name: 'node.output.hold',
-  from: 'everyone',
-  request: z.object({ fileIds: z.array(z.string().max(64)).max(HELD_PARTS_MAX) }),
-  reply: z.object({ held: z.int().nonnegative() }),
 })
 
 const memberStatus = documented({

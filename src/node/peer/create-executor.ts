@@ -11,7 +11,7 @@ import { ProgramHost, type ProgramHostParts } from '../jobs/runs/program-host.ts
 import type { MembersView } from '../status/members-view.ts'
 import { defaultTaskIsolation, defaultWorkers, thisMachine } from '../machine.ts'
 import { memoryBudget, type MemoryBudget } from './memory-budget.ts'
-import { storePart } from '../executor/results/part-files.ts'
+import { storePart } from '../executor/results/store-part.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import type { ExecutorPorts } from '../executor/executor-options.ts'
 import type { PeerCore } from './peer-core.ts'

@@ -30,6 +30,7 @@ import type { MeshLog } from '../log/mesh-log.ts'
 import { Mesh } from '../client/mesh.ts'
 import { advertisable } from '../../net/client.ts'
 import type { PeerTransport } from '../../net/index.ts'
+import { serveLeasedSaves } from '../log/legacy-saves.ts'
 import { serveOutputCommits } from '../log/output-commits.ts'
 import { BundleSweeper } from '../packages/bundle-sweeper.ts'
 import { releaseExpiredSnapshots } from '../files/leased-snapshot.ts'
@@ -150,7 +151,11 @@ class RunningPeer implements Peer {
     this.meshId = base.meshId
     this.#membership = new PeerMembership(core, this.#closing.signal)
     const { gossip, view: members } = this.#membership
-    this.#ports = filePorts({ transport, store, meshLog, members, log })
+    const hasCopyRate = (options.copyBytesPerSecond ?? options.files?.copyBytesPerSecond) !== undefined
+    this.#ports = {
+      ...filePorts({ transport, store, meshLog, members, log }),
+      hasSpareCapacity: () => !hasCopyRate && this.#executor.runningTasks === 0,
+    }
     this.#files = new FileService(this.#ports, {
       ...options.files,
       ...(options.copyBytesPerSecond === undefined ? {} : { copyBytesPerSecond: options.copyBytesPerSecond }),
@@ -260,6 +265,7 @@ class RunningPeer implements Peer {
     await this.#executor.start()
     this.#files.start()
     serveOutputCommits(this.#transport, this.#meshLog)
+    serveLeasedSaves(this.#transport, this.#meshLog)
     serveDetachedStatus({ transport: this.#transport, meshLog: this.#meshLog })
     serveFindFiles(this.#transport, barrier => this.#ports.readBarrier(barrier))
     serveInvitations({

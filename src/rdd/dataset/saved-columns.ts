@@ -38,7 +38,7 @@ export async function saveWithColumns(
   )
   const seen =
     options.mode === 'append' ? await fittedToFiles(dataset, path, rows.seen, { signal }) : rows.seen
-  await writeParts(rows.dataset, path, inferred.sinkOf(seen), options, labels, rows.isCached)
+  await writeParts(rows.dataset, path, inferred.sinkOf(seen), options, { labels, isCounted: rows.isCached })
 }
 
 /** Releases up to 0.3.0 stored the strings of `toJSON` as JSON, and appended files must match theirs. */

@@ -9,12 +9,18 @@ import {
   type CompressionOptions,
   type Sink,
 } from '../lineage/saved-lineage.ts'
-import type { JobLabels, OutputPart } from '../plan/job-runner.ts'
+import type { JobLabels } from '../plan/job-runner.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'
 import { checkPlainAppend } from './appending.ts'
 import type { Dataset } from './dataset.ts'
+import { withNamedParts } from './legacy-sinks.ts'
 import type { ActionOptions } from './run.ts'
+
+/**
+ * Every save to the mesh takes three steps. It creates a staging directory. Each task stores its part there, and the
+ * first attempt to finish wins. One log entry, `merge-output`, then moves all files to the path.
+ */
 
 /** Options of both attached and detached saves. */
 export interface OutputOptions extends ModeOptions {
@@ -22,7 +28,7 @@ export interface OutputOptions extends ModeOptions {
   overwrite?: boolean
   /**
    * The replication factor of the files, from 1 to 16. The peer that writes a file stores a replica of its first
-   * partition.
+   * block.
    * @default 3
    */
   replication?: number
@@ -60,7 +66,7 @@ export function modeOf<More extends string = never>(
 export async function checkOutput(
   { environment }: Dataset,
   path: string,
-  { name: operator, isNamed, layout }: Sink,
+  { name: operator, layout }: Sink,
   options: SaveOptions,
 ): Promise<boolean> {
   const { files } = environment
@@ -89,8 +95,8 @@ export async function checkOutput(
       await checkPlainAppend(files, path, operator === 'saveAsObjectFile', { signal })
     return true
   }
-  // Named files are staged elsewhere, so no task would notice an invalid path.
-  if (mode === 'overwrite' && (!isNamed || isRemotePath(path))) return true
+  // In the mesh, tasks write to a staging directory, so none of them would notice an invalid path.
+  if (mode === 'overwrite' && isRemotePath(path)) return true
   try {
     await files.checkOutput(path, { signal })
     return true
@@ -111,47 +117,59 @@ export async function save(
   options: SaveOptions = {},
   labels: JobLabels = dataset.environment.runner.labels(options),
 ): Promise<void> {
-  if (await checkOutput(dataset, path, sink, options)) await writeParts(dataset, path, sink, options, labels)
+  await writeParts(dataset, path, sink, options, {
+    labels,
+    isDue: () => checkOutput(dataset, path, sink, options),
+  })
 }
 
-/**
- * @param isCounted An earlier job has added these rows to accumulators, so a partition that is recomputed adds nothing.
- * @returns the nodes of the job's plan; none for a save to S3
- */
+interface SaveJob {
+  labels: JobLabels
+  /** An earlier job has added these rows to accumulators, so a partition that is recomputed adds nothing. */
+  isCounted?: boolean
+  /** Says whether there is anything to do. It runs while the staging directory is created, which saves round trips. */
+  isDue?: () => Promise<boolean>
+}
+
+/** @returns the nodes of the job's plan; none for a save to S3 */
 export async function writeParts(
   dataset: Dataset,
   path: string,
-  sink: Sink,
+  given: Sink,
   options: SaveOptions,
-  labels: JobLabels,
-  isCounted = false,
+  { labels, isCounted = false, isDue = async () => true }: SaveJob,
 ): Promise<PlanNode[]> {
-  const { replication, signal, name = sink.name } = options
-  const mode = modeOf(sink.name, options)
+  const { environment } = dataset
+  const { replication, signal, name = given.name } = options
+  const mode = modeOf(given.name, options)
   if (isRemotePath(path)) {
+    if (!(await isDue())) return []
     const { saveToS3 } = await import('./s3-saving.ts')
-    await saveToS3(dataset, { path, mode, sink }, { ...options, name, labels, isHelper: isCounted })
+    const running = { ...options, name, labels, isHelper: isCounted }
+    await saveToS3(dataset, { path, mode, sink: given }, running)
     return []
   }
-  const { files, runner } = dataset.environment
-  const parts: OutputPart[] = []
-  using staged = sink.isNamed ? await files.stageOutput({ signal }) : undefined
-  using _held = sink.isNamed ? undefined : files.holdOutput?.(() => parts)
-  const { lineage, action } = savedLineage(dataset.lineage, staged?.directory ?? path, sink, replication)
-  const plan = await freeze(lineage, action, dataset.environment, { ...options, labels })
-  const results = partials(runner, plan, { name, signal, labels, ordered: false, isHelper: isCounted })
-  await foldInOrder(results, resultPartitions(plan), rows => {
-    for (const row of rows) parts.push(row as OutputPart)
+  const checked = isDue()
+  // It is awaited below.
+  checked.catch(() => undefined)
+  using staged = await environment.files.stageOutput({ signal })
+  if (!(await checked)) return []
+  const sink = staged.needsNames === true ? withNamedParts(given) : given
+  const { lineage, action } = savedLineage(dataset.lineage, staged.directory, sink, {
+    replication,
+    suffix: sink.suffix,
   })
-  if (staged !== undefined) {
-    await staged.merge(path, parts.length, { mode, ...sink.layout }, { signal })
-    return plan.nodes
-  }
-  try {
-    await files.commitOutput(path, parts, { signal, suffix: sink.suffix, overwrite: mode === 'overwrite' })
-  } catch (error) {
-    const isTaken = hasCode(error, 'ALREADY_EXISTS') || hasCode(error, 'ALREADY_COMMITTED')
-    if (mode !== 'ignore' || !isTaken) throw error
-  }
+  const plan = await freeze(lineage, action, environment, { ...options, labels })
+  const parts = resultPartitions(plan)
+  const results = partials(environment.runner, plan, {
+    name,
+    signal,
+    labels,
+    ordered: false,
+    isHelper: isCounted,
+  })
+  // A task's result only confirms that its part is stored.
+  await foldInOrder(results, parts, () => {})
+  await staged.merge(path, parts.length, { mode, ...sink.layout }, { signal })
   return plan.nodes
 }

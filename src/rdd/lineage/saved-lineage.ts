@@ -328,16 +328,14 @@ export function savedLineage(
   lineage: Lineage,
   path: string,
   { name, action, isNamed }: Sink,
-  /** The replication factor of the parts. @default the mesh's */
-  replication?: number,
+  /** `suffix`: see the plan's action. A detached job has its own in its record. */
+  { replication, suffix }: { replication?: number | undefined; suffix?: string },
 ): { lineage: Lineage; action: LineageAction } {
-  const copies = replication === undefined ? {} : { replication }
-  if (action === 'saveText') return { lineage, action: { kind: action, path, ...copies } }
+  const target = { path, ...(replication !== undefined && { replication }) }
+  const naming = isNamed ? { isNamed } : suffix !== undefined && { suffix }
+  if (action === 'saveText') return { lineage, action: { kind: action, ...target, ...naming } }
   const bytes = steps(lineage, name, action.steps)
-  return {
-    lineage: bytes,
-    action: { kind: 'saveBytes', path, format: action.format, ...copies, ...(isNamed && { isNamed }) },
-  }
+  return { lineage: bytes, action: { kind: 'saveBytes', format: action.format, ...target, ...naming } }
 }
 
 function ending(format: string, codec: SaveCodec | undefined): string {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { matchesGlob, posix } from 'node:path'
+import { matchesGlob } from 'node:path'
 import { unescapeGlob } from '../../base/glob.ts'
 import { alreadyExists, notADirectory, notFound } from '../../base/path-errors.ts'
 import {
@@ -15,11 +15,9 @@ import { sizeOf, type FoundFile } from '../plan/inputs/file-layout.ts'
 import { decodeSinkChunks } from '../plan/inputs/sink-chunks.ts'
 import type {
   CheckOptions,
-  CommitOptions,
   FileResolver,
   FileVersions,
   ListOptions,
-  OutputPart,
   StagedOutput,
 } from '../plan/job-runner.ts'
 import type { StoredBlock, StoredFile, TextSplit } from '../plan/plan.ts'
@@ -38,7 +36,7 @@ export class LocalFiles implements FileResolver {
   readonly store = new LocalStore(this.#contents)
   readonly #blocks = new Map<string, Uint8Array>()
   #nextId = 0
-  /** Part files written by running jobs, by directory and name. */
+  /** The parts of running saves as encoded `SinkChunk`s, by staging directory and partition. */
   readonly #uncommitted = new Map<string, Uint8Array>()
 
   constructor(contents: Readonly<Record<string, string | Uint8Array>> = {}) {
@@ -173,18 +171,6 @@ export class LocalFiles implements FileResolver {
     if (first !== undefined) checkAppend(path, first, append)
   }
 
-  async commitOutput(path: string, parts: readonly OutputPart[], options: CommitOptions = {}): Promise<void> {
-    const { suffix = '', overwrite = false } = options
-    if (!overwrite) this.#checkOutput(path, {})
-    for (const old of this.list(path)) this.#contents.delete(old)
-    for (const { file } of parts) {
-      const staged = `${path}/${file}`
-      this.#contents.set(posix.normalize(staged + suffix), this.#uncommitted.get(staged) ?? new Uint8Array())
-      this.#uncommitted.delete(staged)
-    }
-    this.#contents.set(posix.join(path, SUCCESS_NAME), new Uint8Array())
-  }
-
   async stageOutput(): Promise<StagedOutput> {
     const directory = this.newResultPath()
     const parts = (): [string, Uint8Array][] =>
@@ -210,13 +196,13 @@ export class LocalFiles implements FileResolver {
     const taken = new Set(mode === 'append' ? old.flatMap(directoriesOf) : [])
     const names = new FileNames()
     const files: [path: string, content: Uint8Array[]][] = []
-    for (const piece of parts.flatMap(encoded => [...decodeSinkChunks(encoded)])) {
-      if (piece instanceof Uint8Array) {
-        files.at(-1)![1].push(piece)
+    for (const chunk of parts.flatMap(encoded => [...decodeSinkChunks(encoded)])) {
+      if (chunk instanceof Uint8Array) {
+        files.at(-1)![1].push(chunk)
         continue
       }
-      names.add(piece.file)
-      const file = `${path}/${piece.file}`
+      names.add(chunk.file)
+      const file = `${path}/${chunk.file}`
       const clash = directoriesOf(file).find(
         each => taken.has(each) && (each === file || this.#contents.has(each)),
       )
@@ -228,8 +214,8 @@ export class LocalFiles implements FileResolver {
     this.#contents.set(`${path}/${SUCCESS_NAME}`, new Uint8Array())
   }
 
-  stage(directory: string, file: string, content: Uint8Array): void {
-    this.#uncommitted.set(`${directory}/${file}`, content)
+  stage(directory: string, partition: number, encoded: Uint8Array): void {
+    this.#uncommitted.set(`${directory}/${partition}`, encoded)
   }
 
   block(blockId: string): Uint8Array {

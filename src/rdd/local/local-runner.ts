@@ -1,16 +1,16 @@
 import { crc32 } from 'node:zlib'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { destroyed } from '../shared/broadcast.ts'
-import { decodeRows } from '../../rows/index.ts'
 import { TaskRunner } from '../engine/task-runner.ts'
 import {
   partialOf,
   type JobRunner,
   type CacheReport,
-  type OutputPart,
   type PartialResult,
   type RunOptions,
 } from '../plan/job-runner.ts'
+import { partName } from '../plan/detached-job.ts'
+import { encodeSinkChunks } from '../plan/inputs/sink-chunks.ts'
 import { LocalFiles } from './local-files.ts'
 import { MemoryCache } from './memory-cache.ts'
 import { MemorySpill } from './memory-spill.ts'
@@ -186,7 +186,7 @@ export class LocalRunner implements JobRunner {
       }
       case 'result':
         if (plan.action.kind === 'saveText' || plan.action.kind === 'saveBytes')
-          this.#stage(plan.action.path, outcome, written)
+          this.#stage(plan.action, partition, written)
         return outcome
     }
   }
@@ -231,9 +231,16 @@ export class LocalRunner implements JobRunner {
     return known.is
   }
 
-  #stage(directory: string, { bytes, updateBytes = 0 }: Result, written: readonly Uint8Array[]): void {
-    const [part] = decodeRows<OutputPart>(bytes.subarray(0, bytes.byteLength - updateBytes))
-    if (part !== undefined) this.#files.stage(directory, part.file, Buffer.concat(written))
+  #stage(
+    { path, suffix }: { path: string; suffix?: string },
+    partition: number,
+    written: Uint8Array[],
+  ): void {
+    const encoded =
+      suffix === undefined
+        ? Buffer.concat(written)
+        : encodeSinkChunks([{ file: partName(partition, suffix) }, ...written])
+    this.#files.stage(path, partition, encoded)
   }
 }
 

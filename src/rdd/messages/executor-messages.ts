@@ -30,7 +30,9 @@ export const runTasks = message({
         replication: count.exactOptional(),
         /** Tasks name their files, and each part is a directory of them. */
         isNamed: z.boolean().exactOptional(),
-        /** Set if each part is committed as soon as it is complete, so that it survives any failure. */
+        /** As in the plan's action: each task stages one file, whose name ends in this. */
+        suffix: z.string().max(SUFFIX_MAX).exactOptional(),
+        /** Set for a detached job. Its parts are its whole result, so nothing is delivered to a program. */
         kept: z.object({ suffix: z.string().max(SUFFIX_MAX) }).exactOptional(),
       })
       .exactOptional(),

@@ -96,28 +96,17 @@ export interface JobRunner {
   cacheReports?(fingerprints: readonly string[], options?: AbortOptions): Promise<CacheReport[]>
 }
 
-/** One part file of a saved dataset, as its task reported it. */
-export interface OutputPart {
-  file: string
-  bytes: number
-}
-
-export interface CommitOptions extends AbortOptions {
-  /** Appended to the name of each part file, e.g. `.csv`. @default '' */
-  suffix?: string
-  /** Atomically moves existing output to the trash. @default false: ALREADY_EXISTS */
-  overwrite?: boolean
-}
-
 export interface CheckOptions extends AbortOptions {
   /** Files of this layout are to be added, so the directory may exist. */
   append?: OutputLayout
 }
 
-/** Where the tasks of a sink that names its files store them. Disposing of it removes what was not merged. */
+/** Where the tasks of a save store their files until the commit. Disposing of it removes what was not merged. */
 export interface StagedOutput extends Disposable {
   /** The path of the plan's action. */
   readonly directory: string
+  /** The mesh has peers of 0.4.0, which stage only files that tasks name themselves. */
+  readonly needsNames?: boolean
   /** Makes the files of all partitions visible below `path`, at once. @throws ALREADY_EXISTS, also for a name that two files have */
   merge(path: string, partitions: number, how: OutputMerge, options?: AbortOptions): Promise<void>
 }
@@ -200,9 +189,6 @@ export interface FileResolver {
   discard(path: string): void
   /** Throws ALREADY_EXISTS, or as `checkAppend` does, so that a job fails before it runs and not after. */
   checkOutput(path: string, options?: CheckOptions): Promise<void>
+  /** Creates the staging directory of a save. */
   stageOutput(options?: AbortOptions): Promise<StagedOutput>
-  /** Keeps saved parts from expiring until they are committed. Absent where parts never expire. */
-  holdOutput?(parts: () => readonly OutputPart[]): Disposable
-  /** Makes the saved parts visible atomically, in partition order. */
-  commitOutput(path: string, parts: readonly OutputPart[], options?: CommitOptions): Promise<void>
 }

@@ -52,7 +52,7 @@ export async function storeResult(
   }
   let tables: TableVersion[]
   try {
-    tables = tablesReadBy(files, await writeParts({ lineage, environment }, path, sink, saving, labels))
+    tables = tablesReadBy(files, await writeParts({ lineage, environment }, path, sink, saving, { labels }))
     stored.marks.files = await files.resolveFiles([path], { signal })
   } catch (error) {
     files.discard(path)

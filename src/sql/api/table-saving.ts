@@ -177,7 +177,7 @@ export async function tableRows(
       const dataset = { environment, lineage: rows.lineageOf(files) }
       const sink = deltaSink(files.partitionBy, prefix)
       const saving = { ...options, mode: 'errorIfExists' } as const
-      const nodes = await writeParts(dataset, directory, sink, saving, labels, isCounted)
+      const nodes = await writeParts(dataset, directory, sink, saving, { labels, isCounted })
       isCounted = true
       return tablesReadBy(environment.files, nodes)
     },

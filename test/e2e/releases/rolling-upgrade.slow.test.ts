@@ -118,6 +118,23 @@ async function expectTypedRows(mesh: CliMesh, round: string): Promise<void> {
     expect(await run(program, mesh, 'run', ROWS_PROGRAM, `/${round}/rows-${name}`)).toBe('done\n')
 }
 
+/** Until all peers are upgraded, the client adds a step that names the part files. The result must be the same. */
+async function expectPlainSaves(client: Mesh, round: string): Promise<void> {
+  const [text, json] = [`/${round}/text`, `/${round}/json`]
+  const lines = client.parallelize(['a', '', 'b'.repeat(2_000_000)], 3).filter(line => line !== '')
+  await Promise.all([
+    lines.saveAsTextFile(text),
+    lines
+      .detached()
+      .saveAsJsonLines(json)
+      .then(job => job.wait()),
+  ])
+  const sizes = async (path: string) =>
+    (await client.fs.ls(path)).map(file => `${file.name} ${file.sizeBytes}`)
+  expect(await sizes(text)).toEqual(['_SUCCESS 0', 'part-00000 2', 'part-00001 0', 'part-00002 2000001'])
+  expect((await sizes(json)).slice(1, 3)).toEqual(['part-00000.jsonl 4', 'part-00001.jsonl 0'])
+}
+
 const SALES = 'id,amount,note\n1,10,first\n2,20,second\n'
 
 async function isPruned(client: Mesh, jobId: string): Promise<boolean> {
@@ -204,6 +221,7 @@ test(
     for (const [path, content] of Object.entries(sparkFiles()))
       if (path.startsWith('/tables/vectors/')) await client.fs.put(path, bytesOf(content), { parents: true })
     await expectTypedRows(mesh, 'first')
+    await expectPlainSaves(client, 'first')
     await client.fs.put('/sales.csv', bytesOf(SALES))
     await using load = startLoad(client)
     const calling = client.sql('select twice(4) as n', {
@@ -232,6 +250,7 @@ test(
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
     await expectJobs(mesh, 'new-leader', last)
     await expectTypedRows(mesh, 'new-leader')
+    await expectPlainSaves(client, 'new-leader')
     await expect(calling.collect()).rejects.toThrow(tooOld)
     expect(await runPrunable(client)).toEqual([false, false])
 
@@ -247,6 +266,7 @@ test(
     await expectTypedRows(mesh, 'upgraded')
     await waitFor('pruned jobs', async () => (await runPrunable(client)).every(Boolean))
     expect(await calling.collect()).toEqual([{ n: 8 }])
+    await expectPlainSaves(client, 'upgraded')
     await Promise.all(
       ['0.3.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
     )

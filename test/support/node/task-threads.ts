@@ -23,7 +23,6 @@ export async function planOf(action: (context: SqlContext) => Promise<unknown>):
     async *readStored() {},
     checkOutput: () => Promise.resolve(),
     stageOutput: () => Promise.reject(new Error('no files here')),
-    commitOutput: () => Promise.resolve(),
   }
   const context = new SqlContext({ runner, files })
   await action(context).catch(() => {})

@@ -80,7 +80,7 @@ export class OutcomeHandler {
         const made = job.save === undefined ? outcome : await this.#closePart(task, outcome)
         const { checksum, rows, metrics } = made
         await this.#ports.reportCacheChanges()
-        // A part file that commits itself is the whole result, so there is nothing to deliver.
+        // The stored part is the whole result of a detached job, so there is nothing to deliver.
         const sizeBytes = made.bytes.byteLength
         const accepted =
           job.save?.kept !== undefined ||
@@ -120,9 +120,10 @@ export class OutcomeHandler {
     await this.#ports.store.discard(outputFileOf(task))
   }
 
-  /** Stores the part file durably, and makes its reference the result's only row. */
+  /** Stores the part durably. Clients up to 0.4.0 need a reference to their leased part as the result's only row. */
   async #closePart(task: RunningTask, outcome: ResultOutcome): Promise<ResultOutcome> {
     const part = await this.#ports.parts.close(task)
+    if (part === undefined) return outcome
     // The accumulator updates must stay at the end of the bytes.
     const updates = outcome.bytes.subarray(outcome.bytes.byteLength - (outcome.updateBytes ?? 0))
     const bytes = Buffer.concat([encodeRows([part]), updates])

@@ -1,12 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises'
+import { getOrInsert, ShoalError } from '../../../base/index.ts'
 import { draftsPrefixIn, type DraftPlace } from '../../../dht/index.ts'
-import { attemptKey, partName } from '../../../rdd/index.ts'
+import { attemptKey } from '../../../rdd/index.ts'
 import type { ExecutorJob } from '../executor-jobs.ts'
-import { PartFiles, type PartTarget, type PutPart, type StoredPart } from './part-files.ts'
 import type { RunningTask } from '../pool/task-host.ts'
 import type { PartChunk } from '../worker/worker-protocol.ts'
-
-const NOWHERE: NonNullable<ExecutorJob['save']> = { path: '', format: 'lines' }
+import type { PutPart } from './store-part.ts'
 
 export interface TaskPartsPorts {
   /** Undefined once the job has ended. */
@@ -18,87 +17,132 @@ export interface TaskPartsPorts {
   draftBlockBytes(): number | undefined
 }
 
+interface Upload {
+  push(chunk: PartChunk): Promise<void>
+  /** Ends the source, with an error if one is given. */
+  end(error?: Error): void
+  done: ReturnType<PutPart>
+}
+
 /**
- * Names and writes the part file of each task attempt that saves a partition. For a large part, it gives the worker a
- * directory for drafts: block files that the worker writes itself and the peer adopts. `OutcomeHandler` closes or
- * abandons the part when the attempt ends, which also removes that directory.
+ * Streams what each task attempt saves into the mesh. A write waits until the upload has taken its bytes, so nothing
+ * queues up here. For a large part, it gives the worker a directory for drafts: block files that the worker writes
+ * itself and the peer adopts. `OutcomeHandler` closes or abandons the part, which also removes that directory.
  */
 export class TaskParts {
   readonly #ports: TaskPartsPorts
-  readonly #files: PartFiles
+  readonly #uploads = new Map<string, Upload>()
   /** The draft directory of each attempt that requested one. Undefined if it could not be created. */
   readonly #drafts = new Map<string, Promise<string | undefined>>()
 
   constructor(ports: TaskPartsPorts) {
     this.#ports = ports
-    this.#files = new PartFiles((part, source) => ports.putPart(part, source))
   }
 
   /** Creates the attempt's draft directory. If this returns undefined, the worker sends bytes instead. */
   async openDrafts(task: RunningTask): Promise<DraftPlace | undefined> {
     const partitionBytes = this.#ports.draftBlockBytes()
-    if (partitionBytes === undefined) return undefined
-    const key = keyOf(task)
-    const made =
-      this.#drafts.get(key) ?? mkdtemp(draftsPrefixIn(this.#ports.dataDirectory)).catch(() => undefined)
-    this.#drafts.set(key, made)
-    const directory = await made
-    return directory === undefined
-      ? undefined
-      : { directory, format: this.#targetOf(task).format, partitionBytes }
+    const format = this.#ports.saveOf(task.jobId)?.format
+    if (partitionBytes === undefined || format === undefined) return undefined
+    const directory = await getOrInsert(this.#drafts, keyOf(task), () =>
+      mkdtemp(draftsPrefixIn(this.#ports.dataDirectory)).catch(() => undefined),
+    )
+    return directory === undefined ? undefined : { directory, format, partitionBytes }
   }
 
-  /** Resolves when the next piece may be written. */
-  async write(task: RunningTask, piece: PartChunk): Promise<void> {
-    const key = keyOf(task)
-    await this.#files.write(key, { ...this.#targetOf(task), isLarge: this.#drafts.has(key) }, piece)
+  /** Resolves when the next chunk may be written. */
+  async write(task: RunningTask, chunk: PartChunk): Promise<void> {
+    await this.#uploadOf(task).push(chunk)
   }
 
-  async close(task: RunningTask): Promise<StoredPart> {
-    try {
-      return await this.#files.close(keyOf(task), this.#targetOf(task))
-    } finally {
-      await this.#removeDrafts(keyOf(task))
-    }
+  /** Resolves when the part is durable. A task that wrote nothing has an empty part. */
+  async close(task: RunningTask): ReturnType<PutPart> {
+    return await this.#end(keyOf(task), this.#uploadOf(task))
   }
 
   async abandon(task: RunningTask): Promise<void> {
-    await this.#files.abandon(keyOf(task))
-    await this.#removeDrafts(keyOf(task))
+    const reason = new ShoalError('CANCELLED', { what: 'a part file of a failed task' })
+    await this.#end(keyOf(task), this.#uploads.get(keyOf(task)), reason).catch(() => undefined)
   }
 
-  async #removeDrafts(key: string): Promise<void> {
-    const made = this.#drafts.get(key)
+  #uploadOf(task: RunningTask): Upload {
+    const { jobId, input } = task
+    const key = keyOf(task)
+    return getOrInsert(this.#uploads, key, () =>
+      openUpload(async source => {
+        const save = this.#ports.saveOf(jobId)
+        if (save === undefined)
+          throw new ShoalError('CANCELLED', { what: 'a part file of a job that has ended' })
+        return await this.#ports.putPart(
+          { save, jobId, id: input.id, isLarge: this.#drafts.has(key) },
+          source,
+        )
+      }),
+    )
+  }
+
+  async #end(key: string, upload: Upload | undefined, error?: Error): ReturnType<PutPart> {
+    const drafts = this.#drafts.get(key)
+    this.#uploads.delete(key)
     this.#drafts.delete(key)
-    const directory = await made
-    if (directory === undefined) return
-    // A dying worker may still create a file. Anything left over is removed when the peer restarts.
-    await rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined)
-  }
-
-  #targetOf({ jobId, input }: RunningTask): PartTarget {
-    const { partition, term, attempt } = input.id
-    const { path, format, replication, kept, isNamed = false } = this.#ports.saveOf(jobId) ?? NOWHERE
-    if (kept !== undefined || isNamed) {
-      return {
-        path: `${path}/${partName(partition, kept?.suffix ?? '')}`,
-        format,
-        replication,
-        commitsItself: true,
-        isNamed,
-      }
-    }
-    const part = partName(partition, '')
-    const job = jobId.replaceAll('/', '-')
-    return {
-      path: `${path}/_attempts/${job}/${part}.${term}.${attempt}`,
-      format,
-      replication,
-      commitsItself: false,
+    upload?.end(error)
+    try {
+      return await upload?.done
+    } finally {
+      const directory = await drafts
+      // A dying worker may still create a file. Anything left over is removed when the peer restarts.
+      if (directory !== undefined)
+        await rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined)
     }
   }
 }
 
 function keyOf({ jobId, input }: RunningTask): string {
   return `${jobId} ${attemptKey(input.id)}`
+}
+
+/** An unbuffered channel from `push` to the file writer. */
+function openUpload(put: (source: AsyncIterable<PartChunk>) => ReturnType<PutPart>): Upload {
+  let offer: PartChunk | undefined
+  let isEnded = false
+  let failure: Error | undefined
+  let taken = Promise.withResolvers<void>()
+  let offered = Promise.withResolvers<void>()
+  async function* source(): AsyncGenerator<PartChunk> {
+    for (;;) {
+      if (failure !== undefined) throw failure
+      if (offer !== undefined) {
+        const chunk = offer
+        offer = undefined
+        yield chunk
+        taken.resolve()
+        continue
+      }
+      if (isEnded) return
+      await offered.promise
+      offered = Promise.withResolvers()
+    }
+  }
+  const done = put(source())
+  // Propagate the failure, so that no push waits for a consumer that has stopped.
+  done.catch((error: unknown) => {
+    failure ??= error instanceof Error ? error : new Error(String(error))
+    taken.reject(failure)
+  })
+  taken.promise.catch(() => {})
+  return {
+    async push(chunk) {
+      if (failure !== undefined) throw failure
+      taken = Promise.withResolvers()
+      offer = chunk
+      offered.resolve()
+      await taken.promise
+    },
+    end(error) {
+      isEnded = true
+      failure ??= error
+      offered.resolve()
+    },
+    done,
+  }
 }

@@ -91,10 +91,7 @@ function* bucketsRead(plan: Plan, of: PartitionOf, cache: CacheTracker): Generat
 
 /** Where and in which format result tasks write their part files. */
 function saveOptions({ plan: { action }, saveTo }: ActiveJob): Pick<RunRequest, 'save'> {
-  const format =
-    action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined
-  if (format === undefined || (action.kind !== 'saveText' && action.kind !== 'saveBytes')) return {}
-  const copies = action.replication === undefined ? {} : { replication: action.replication }
-  const named = action.kind === 'saveBytes' && action.isNamed === true && { isNamed: true }
-  return { save: { path: action.path, format, ...copies, ...named, ...saveTo } }
+  if (action.kind !== 'saveText' && action.kind !== 'saveBytes') return {}
+  const { kind: _, ...target } = action
+  return { save: { format: 'lines', ...target, ...saveTo } }
 }

@@ -57,7 +57,7 @@ export async function detachSaving(
 ): Promise<DetachedJob<void>> {
   const { signal } = options
   const { replication } = saving
-  const { name, inferred, isNamed, layout } = sink
+  const { name, inferred, layout } = sink
   const withoutFiles = (lineage: Lineage): Promise<DetachedJob<void>> => {
     const none = { kind: 'result', fold: 'none', ttlMs: options.ttlMs } as const
     return submit(derived(dataset, lineage), options, '', { ...objectSink(), name }, none)
@@ -71,7 +71,7 @@ export async function detachSaving(
     path,
     overwrite: mode === 'overwrite',
     ttlMs: options.ttlMs,
-    ...((isNamed || mode === 'ignore') && { merge: { mode, ...layout } }),
+    merge: { mode, ...layout },
   }
   const start = async (rows: Dataset, chosen: Sink): Promise<DetachedJob<void>> => {
     if (!isRemotePath(path)) return submit(rows, options, path, chosen, output, replication)
@@ -123,7 +123,7 @@ async function submit<R>(
       `${what}: only peers can run a job without its client`,
     )
   }
-  const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
+  const { lineage, action } = savedLineage(dataset.lineage, path, sink, { replication })
   const labels = runner.labels(options)
   const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
   checkDetachable(plan)

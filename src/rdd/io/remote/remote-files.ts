@@ -20,9 +20,6 @@ export class RemoteFiles implements FileResolver {
   readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
   readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
   readonly stageOutput: FileResolver['stageOutput'] = (...given) => this.#inner.stageOutput(...given)
-  readonly commitOutput: FileResolver['commitOutput'] = (...given) => this.#inner.commitOutput(...given)
-  readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
-    this.#inner.holdOutput?.(...given) ?? new DisposableStack()
   readonly versionsOf: FileResolver['versionsOf'] = async path =>
     isRemotePath(path) ? (await import('./s3-versions.ts')).s3Versions : await this.#inner.versionsOf(path)
   /** Each runs after every resolution, also a failed one, and its error takes precedence. */

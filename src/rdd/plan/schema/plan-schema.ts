@@ -4,10 +4,13 @@ import type { Comparison } from '../../../closure/index.ts'
 import { CONDITION, JOBS } from '../../config.ts'
 import type { BroadcastRef } from '../../shared/broadcast.ts'
 import { BROADCAST } from '../../shared/shared-config.ts'
-import { bytes, closureRef, count, text } from './fields.ts'
+import { bytes, closureRef, count, SUFFIX_MAX, text } from './fields.ts'
 import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fragment-schema.ts'
 
 /** The format of plans. Fields are encoded in schema order, so reordering them changes the hashes of plans. */
+
+/** Set if a save's `path` is a staging directory, and each task stores one file there: `part-00000` and this suffix. */
+const partSuffix = z.string().max(SUFFIX_MAX).exactOptional()
 
 /** Bounds the nesting of builtins. Ours nest two deep. */
 const FUNCTION_DEPTH_MAX = 8
@@ -263,7 +266,12 @@ export const action = z.discriminatedUnion('kind', [
   /** One row: the result of `fn(iterator, partitionIndex)`. */
   z.object({ kind: z.literal('partition'), fn: functionRef }),
   /** Writes String(element) + '\n' in UTF-8 to a part file of the directory `path`. One row: {file, bytes}. */
-  z.object({ kind: z.literal('saveText'), path: text, replication: count.exactOptional() }),
+  z.object({
+    kind: z.literal('saveText'),
+    path: text,
+    replication: count.exactOptional(),
+    suffix: partSuffix,
+  }),
   /** The same for elements that are already bytes. */
   z.object({
     kind: z.literal('saveBytes'),
@@ -272,6 +280,7 @@ export const action = z.discriminatedUnion('kind', [
     replication: count.exactOptional(),
     /** The elements are `SinkChunk`s that name their files, and `path` is a staging directory. */
     isNamed: z.boolean().exactOptional(),
+    suffix: partSuffix,
   }),
 ])
 

@@ -8,13 +8,7 @@ async function stage(mesh: DhtMesh, replication: number): Promise<void> {
     for (const file of NAMES) yield* [{ file }, Buffer.from('bytes of '), Buffer.from(file)]
   }
   mesh.apply({ type: 'mkdir', path: '/job' })
-  const target = {
-    directory: '/job',
-    part: 'part-00000',
-    format: 'binary',
-    replication,
-    leaseMs: 60_000,
-  } as const
+  const target = { directory: '/job', part: 'part-00000', format: 'binary', replication } as const
   await mesh.peer('ada').service.writeStaged(target, pieces())
 }
 

@@ -119,7 +119,6 @@ async function planOf(make: (mesh: SqlContext) => RDD<unknown>): Promise<Plan> {
       async *readStored() {},
       checkOutput: () => Promise.resolve(),
       stageOutput: () => Promise.reject(new Error('no files here')),
-      commitOutput: () => Promise.resolve(),
     },
   })
   await make(mesh)
