@@ -7,13 +7,13 @@ import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS, TRASH_NAME } from '../../dh
 import type { LocatedBlock, ReadOptions } from '../../dht/index.ts'
 import {
   appendLocal,
+  commitDraft,
   draftOf,
-  localFailure,
   readLocal,
   readSmallLocal,
   refuseExisting,
-  commitDraft,
   writeLocal,
+  written,
 } from './local-file.ts'
 import { withoutCollisions } from './local-names.ts'
 import { writeSmall } from './small-local-file.ts'
@@ -64,18 +64,18 @@ export async function downloadFile(
     const bytes = await writeLocal(local, counted(files.get(path, reading), onBytes), { overwrite })
     return { path, local, bytes }
   }
-  const { fileId, sizeBytes, partitions } = await files.locate(path, reading)
-  if (await hasContent(local, partitions)) {
+  const { fileId, sizeBytes, partitions: blocks } = await files.locate(path, reading)
+  if (await hasContent(local, blocks)) {
     onBytes(sizeBytes, true)
     return { path, local, bytes: sizeBytes, unchanged: true }
   }
   await refuseExisting(local, { overwrite })
   const draft = draftOf(local, fileId.slice(0, 8))
-  const resumedAt = await truncateToVerified(draft, partitions)
+  const resumedAt = await truncateToVerified(draft, blocks)
   onBytes(resumedAt, true)
   const rest = files.get(path, { ...reading, start: resumedAt, fileId })
   await appendLocal(draft, counted(rest, onBytes))
-  const good = await truncateToVerified(draft, partitions)
+  const good = await truncateToVerified(draft, blocks)
   if (good !== sizeBytes) {
     throw new ShoalError(
       'LOCAL_FILE',
@@ -90,42 +90,36 @@ export async function downloadFile(
 /** Whether a local file consists of these blocks. False if it cannot be read. */
 export async function hasContent(
   local: string,
-  partitions: readonly { bytes: number; sha256: string }[],
+  blocks: readonly { bytes: number; sha256: string }[],
 ): Promise<boolean> {
-  const sizeBytes = partitions.reduce((sum, { bytes }) => sum + bytes, 0)
+  const sizeBytes = blocks.reduce((sum, { bytes }) => sum + bytes, 0)
   try {
     const found = statSync(local)
     if (!found.isFile() || found.size !== sizeBytes) return false
     const small = sizeBytes <= SMALL_BLOCK_BYTES ? readSmallLocal(local, sizeBytes) : undefined
-    return (
-      (await matchingBytes(small ? bodyOf(small) : (await readLocal(local)).bytes, partitions)) === sizeBytes
-    )
+    return (await matchingBytes(small ? bodyOf(small) : (await readLocal(local)).bytes, blocks)) === sizeBytes
   } catch {
     return false
   }
 }
 
 /** Truncates a partial download to its whole, verified blocks. @returns the remaining size */
-async function truncateToVerified(draft: string, partitions: readonly LocatedBlock[]): Promise<number> {
-  const size = await stat(draft).then(
-    found => found.size,
-    () => undefined,
-  )
+async function truncateToVerified(draft: string, blocks: readonly LocatedBlock[]): Promise<number> {
+  const { size } = (await stat(draft).catch(() => undefined)) ?? {}
   if (size === undefined) return 0
-  const whole = partitions.filter(({ offset, bytes }) => offset + bytes <= size)
+  const whole = blocks.filter(({ offset, bytes }) => offset + bytes <= size)
   const { bytes } = await readLocal(draft)
   const good = await matchingBytes(bytes, whole)
-  if (good < size)
-    await truncate(draft, good).catch((error: unknown) => Promise.reject(localFailure(draft, 'write', error)))
+  if (good < size) await written(draft, truncate(draft, good))
   return good
 }
 
 /** The length in bytes of the longest prefix of the blocks whose checksums match the source. */
 export async function matchingBytes(
   source: AsyncIterable<Uint8Array>,
-  partitions: readonly { bytes: number; sha256: string }[],
+  blocks: readonly { bytes: number; sha256: string }[],
 ): Promise<number> {
-  const pending = partitions.filter(({ bytes }) => bytes > 0)
+  const pending = blocks.filter(({ bytes }) => bytes > 0)
   let matched = 0
   let next = pending.shift()
   let hash = createHash('sha256')
@@ -134,10 +128,10 @@ export async function matchingBytes(
   for await (const chunk of source) {
     let at = 0
     while (at < chunk.length) {
-      const piece = chunk.subarray(at, at + missing)
-      hash.update(piece)
-      at += piece.length
-      missing -= piece.length
+      const part = chunk.subarray(at, at + missing)
+      hash.update(part)
+      at += part.length
+      missing -= part.length
       if (missing > 0) continue
       if (hash.digest('hex') !== next.sha256) return matched
       matched += next.bytes
@@ -267,9 +261,7 @@ async function* batches(
 }
 
 async function makeFolder(path: string): Promise<void> {
-  await mkdir(path, { recursive: true }).catch((error: unknown) =>
-    Promise.reject(localFailure(path, 'write', error)),
-  )
+  await written(path, mkdir(path, { recursive: true }))
 }
 
 const PER_FILE_CODES: ReadonlySet<string> = new Set([
@@ -290,7 +282,7 @@ export function isPerFileError(error: unknown): boolean {
   return error instanceof ShoalError && PER_FILE_CODES.has(error.code)
 }
 
-async function* counted(
+export async function* counted(
   source: AsyncIterable<Uint8Array>,
   onBytes: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array, void> {

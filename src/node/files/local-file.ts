@@ -5,13 +5,14 @@ import { open, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { ShoalError } from '../../base/index.ts'
+import { markSingleWrite, ShoalError } from '../../base/index.ts'
 
-const CHUNK_BYTES = 256 * 1024
+/** The size of one read. Each chunk costs every peer of a write pipeline the same overhead, so it fills the largest frame. */
+const CHUNK_BYTES = 2 ** 20
 /** The size of the write buffer. */
 const QUEUED_BYTES = 2 ** 20
 
-/** Local data to upload. */
+/** Local data to upload. A chunk that was sent to a peer must not be read again. */
 export interface LocalSource {
   /** For messages: the file's path, or 'standard input'. */
   label: string
@@ -111,7 +112,13 @@ async function* readUnchanged(path: string, found: Stats, start: number): AsyncG
     const options = { start, highWaterMark: CHUNK_BYTES, autoClose: false }
     // Virtual files, such as those in /proc, report a size of 0.
     if (found.size === 0) yield* file.createReadStream(options)
-    else if (start < found.size) yield* file.createReadStream({ ...options, end: found.size - 1 })
+    else if (start < found.size) {
+      for await (const chunk of file.createReadStream({ ...options, end: found.size - 1 })) {
+        // A full chunk has a buffer of its own. Freeing that once it is sent avoids major garbage collections.
+        if (chunk.length === CHUNK_BYTES) markSingleWrite(chunk)
+        yield chunk
+      }
+    }
     const now = await file.stat()
     const isGrown = now.size > found.size
     if (found.size > 0 && !isGrown && (now.size !== found.size || now.mtimeMs !== found.mtimeMs))
@@ -190,7 +197,7 @@ export async function appendLocal(
 }
 
 /** Turns errors of the disk into LOCAL_FILE. Errors of the source stay as they are. */
-async function written<T>(path: string, work: Promise<T>): Promise<T> {
+export async function written<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work
   } catch (error) {
