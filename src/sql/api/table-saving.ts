@@ -14,8 +14,7 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { typedRows, typedSource, warnOfJson } from './typed-source.ts'
-import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
+import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
@@ -66,7 +65,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
     const rows = stack.use(await typedRows(naming, dataset, schema, options))
     // Without rows, `types` alone would define a table that lacks the inferred columns.
     const hasColumns = Object.keys(rows.types).length > 0 && !rows.isPartial
-    if (!hasColumns && !(rows.isInferred && (await isEmpty(rows.dataset, { signal: options.signal }))))
+    if (!hasColumns && !(rows.isInferred && (await hasNoRows(rows, options))))
       throw invalid('saveAsTable(): rows must be objects with at least one column')
     const source = hasColumns ? await typedSource(naming, rows, options) : undefined
     const described = (await source?.columns()) ?? []
