@@ -285,7 +285,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
     session,
   }),
   /**
-   * The output of a job: makes the directory `path` with one file per part (`part-00000` …) visible at once, out of open
+   * Legacy: makes the directory `path` with one file per part of a job (`part-00000` …) visible at once, out of open
    * writes or of a directory that has the parts already. The first winner's output stays; another gets ALREADY_COMMITTED.
    */
   z.object({
@@ -293,7 +293,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
     path,
     /** Names the attempt that commits, e.g. job id and term; the same winner again gets the first answer. */
     winner: z.string().min(1).max(256),
-    /** Legacy: complete open writes, one for each partition of the RDD, in order. Empty with `gathered`. */
+    /** Complete open writes, one for each partition of the RDD, in order. Empty with `gathered`. */
     parts: z.array(z.object({ fileId, blockCount: count })).max(outputPartsMax),
     /** Instead of `parts`: a directory with exactly `files` files, which is moved to `path`. */
     gathered: z.object({ directory: path, files: count }).exactOptional(),

@@ -1,4 +1,5 @@
-import { pack, unpack, type Logger, type MeshId, type PeerId, type Transport } from '../../base/index.ts'
+import { orUndefined, pack, unpack } from '../../base/index.ts'
+import type { Logger, MeshId, PeerId, Transport } from '../../base/index.ts'
 import { LEADER_TOPIC, publishedRaftEnvelope, raftMessageType, VOTE_TOPIC } from '../messages.ts'
 import type { DirectRaftMessage } from '../messages.ts'
 import type { RaftMessage } from '../raft/raft-types.ts'
@@ -61,12 +62,7 @@ export class RaftMessenger {
 
   /** `from` is the author who signed the message, so a relaying peer cannot impersonate a candidate or leader. */
   #onPublished(from: PeerId, data: Uint8Array): void {
-    let parsed
-    try {
-      parsed = publishedRaftEnvelope.safeParse(unpack(data))
-    } catch {
-      return
-    }
+    const parsed = publishedRaftEnvelope.safeParse(orUndefined(() => unpack(data)))
     if (parsed.success && parsed.data.meshId === this.#meshId) this.#received(from, parsed.data.message)
   }
 }

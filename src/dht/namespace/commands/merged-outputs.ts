@@ -1,4 +1,6 @@
+import { asFileId, type FileId } from '../../../base/index.ts'
 import { checkAppend, savedTwice, SUCCESS_NAME } from '../../../base/output-layout.ts'
+import { REPLICATION } from '../../config.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
 import {
   badCommand,
@@ -10,7 +12,7 @@ import {
 } from './command-context.ts'
 import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
 import { sumsOf, ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
-import { addSuccessMarker } from './outputs.ts'
+import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota, type Growth } from '../tree/quotas.ts'
 import { rm } from './removals.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
@@ -77,6 +79,22 @@ export const mergeOutput: Apply<'merge-output'> = (context, command) => {
   state.remove(from, timeMs)
   job.winner = winner
   return { ok: true }
+}
+
+/** Adds the `_SUCCESS` marker for external tools; datasets ignore it. */
+export function addSuccessMarker(
+  { state, timeMs }: CommandContext,
+  fileId: FileId,
+  parent: DirectoryNode,
+): void {
+  const shape = state.shapeOf({ format: 'binary', replication: REPLICATION, partitionBytes: undefined })
+  state.addFile(parent, {
+    name: SUCCESS_NAME,
+    fileId: asFileId(copyString(fileId)),
+    blocks: [],
+    shape,
+    timeMs,
+  })
 }
 
 /** The relative path of the first non-hidden file, in name order. */
