@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { hasCode, sleep, type BlockId, type PeerId, type Transport, inParallel } from '../../base/index.ts'
+import { hasCode, sleep, type BlockId, type PeerId, inParallel } from '../../base/index.ts'
 import type { BlockHealth } from '../health/block-health.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import {
@@ -49,7 +49,7 @@ export class FileChecker {
     this.#health = health
   }
 
-  register(transport: Transport): void {
+  register(): void {
     handleRead(this.#ports, fileCheck, async (_, { head, signal }) => {
       const isFirstPage = head.startAfter === undefined && head.startBlock === undefined
       const reports = this.#cachedReports(isFirstPage) ?? (await this.#fetchReports(signal))

@@ -151,7 +151,7 @@ export class FileService implements AsyncDisposable {
   #register(ports: FileServicePorts): void {
     const { transport } = ports
     serveNamespace(ports)
-    new FileChecker(ports, this.health).register(transport)
+    new FileChecker(ports, this.health).register()
     new FileSplicer(this.#writing).register()
     this.clientWrites.register(this.#writer)
     this.#blocks.register(transport)

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
-import { ShoalError, withDeadline, type PeerId, type Transport, type Revision } from '../../base/index.ts'
+import { ShoalError, withDeadline, type PeerId, type Revision } from '../../base/index.ts'
 import { replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { replicationStatus, type ReplicationHealth } from '../messages/block-messages.ts'
 import { fileLocate, fileLocateSmall, type LocatedBlock } from '../messages/file-messages.ts'
@@ -124,14 +124,5 @@ function replicationHealth(
     short,
     movingSlots: ports.slots().moving().length,
     worst: namespace.underReplicated(live, worstMax),
-  }
-}
-
-/** The form in which `FileService` registers these handlers. */
-export class NamespaceService {
-  readonly register: (transport: Transport) => void
-
-  constructor(ports: FileServicePorts) {
-    this.register = () => serveNamespace(ports)
   }
 }

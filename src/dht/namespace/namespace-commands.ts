@@ -9,12 +9,6 @@ export type CommandType = NamespaceCommand['type']
 /** The commands and their fields are defined and documented in `command-schemas.ts`. */
 export type CommandOf<Type extends CommandType> = Extract<NamespaceCommand, { type: Type }>
 
-export type CommitFile = CommandOf<'commit-file'>
-export type CommitAppend = CommandOf<'commit-append'>
-export type Concat = CommandOf<'concat'>
-export type Truncate = CommandOf<'truncate'>
-export type PutFile = CommandOf<'put-file'>
-
 /** Outside the parts directory, which holds only finished parts. */
 export function attemptDirectory(directory: string, attempt: string): string {
   return `${directory.slice(0, directory.lastIndexOf('/'))}/attempts/${attempt}`

@@ -16,13 +16,7 @@ import {
 import { namesOf } from './tree/quotas.ts'
 import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
 import { isADirectory } from '../../base/path-errors.ts'
-import type {
-  BlockStatus,
-  LeaseStatus,
-  OpenWriteStatus,
-  ReplicaCounts,
-  SlotBlock,
-} from '../namespace-types.ts'
+import type { BlockStatus, OpenWriteStatus, ReplicaCounts, SlotBlock } from '../namespace-types.ts'
 import { unpackHex } from './tree/compact-strings.ts'
 import { joinNames, normalisePath, pathNames } from '../paths.ts'
 import { slotOf } from '../slots/ring.ts'
@@ -163,12 +157,6 @@ export class NamespaceView {
 
   hasLease(fileId: FileId): boolean {
     return this.#state.writes.has(fileId)
-  }
-
-  leaseOf(fileId: FileId): LeaseStatus | undefined {
-    const write = this.#state.writes.get(fileId)
-    if (write === undefined) return undefined
-    return { fileId, path: write.path, expiresAtMs: write.expiresAtMs, blocks: write.blocks.size }
   }
 
   openWrite(fileId: FileId): OpenWriteStatus | undefined {
