@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { isWideEncoding, type TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import { encodeRows } from '../../rows/index.ts'
@@ -201,8 +202,10 @@ export function pathList(operator: string, path: Paths): string[] {
   const paths =
     typeof path === 'string'
       ? (path.match(/https?:\/\/(?:[^,]|,(?!\w+:\/\/))*|(?:\\[^]|\{(?:\\[^]|[^}\\])*\}|[^,\\])+/g) ?? [])
-      : [...path]
+      : Array.from(path ?? [])
   if (paths.length === 0) throw invalid(`${operator}() needs at least one path`)
+  for (const each of paths)
+    if (typeof each !== 'string') throw invalid(`${operator}() takes paths as strings, not ${inspect(each)}`)
   return paths
 }
 

@@ -30,7 +30,9 @@ export type Holder = z.infer<typeof holder>
 /** @throws PLAN_INVALID for an invalid name */
 export function checkpointPath(name: unknown): string {
   if (typeof name === 'string' && /^\w[\w.-]{0,99}$/.test(name)) return `${CHECKPOINTS}/${name}`
-  throw invalid(`checkpoint is a name of up to 100 letters, digits, dots and dashes, such as 'load-events'`)
+  throw invalid(
+    `checkpoint is a name of up to 100 letters, digits, dots, dashes and underscores, such as 'load-events'`,
+  )
 }
 
 /** The numbers of all records, ascending. */

@@ -338,7 +338,9 @@ describe('failures', () => {
     }
     expect(() => mesh.range(0, 10, 0)).toThrow(expect.objectContaining(refused))
     expect(() => mesh.range(0, 1.5)).toThrow(expect.objectContaining(refused))
-    expect(() => mesh.textFile([])).toThrow(expect.objectContaining(refused))
+    for (const paths of [[], undefined, 7, [undefined], [{ path: '/a', sizeBytes: 1 }]])
+      for (const reader of ['textFile', 'jsonLines', 'csv', 'objectFile'])
+        expect(() => mesh[reader](paths)).toThrow(expect.objectContaining(refused))
     await expect(rdd.take(-1)).rejects.toMatchObject(refused)
     await expect(rdd.top(0.5)).rejects.toMatchObject(refused)
     expect(() => rdd.map(Reflect.get({}, 'missing') as () => number)).toThrow(
