@@ -139,3 +139,8 @@ test('createPeer warns about unknown options, including nested ones', async () =
     expect.stringContaining('"raft.heartbeatMs"'),
   ])
 })
+
+test('an unknown option that holds valid options causes a warning that suggests a spread', async () => {
+  await call(mesh.range(3), 'count', { labels: { name: 'three', speculation: false } })
+  expect(warnings).toEqual([expect.stringContaining('as in { ...labels }')])
+})
