@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { zstdDecompressSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Recorded } from '../../../scripts/fixture/record.ts'
 import { complaint } from '../../../scripts/surface/list.ts'
 import { connect, createPeer, viewJob, type Mesh } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
@@ -51,6 +52,99 @@ async function expectChecksums(fixture: string, count: number): Promise<void> {
 }
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n)
+
+describe('a mesh of 0.5.0', () => {
+  const recorded: Recorded = JSON.parse(readFileSync(new URL('mesh-0.5/recorded.json', FIXTURES), 'utf8'))
+  let mesh: Mesh
+  const query = (text: string) => mesh.sql(text, { integers: 'number' }).collect()
+  const valuesOf = async (table: string) => (await query(`from ${table} order by 1`)).flatMap(Object.values)
+
+  beforeAll(async () => {
+    await open('mesh-0.5')
+    mesh = await connect({ from: stored.cwd })
+  })
+  afterAll(async () => {
+    await mesh?.close()
+    await stored[Symbol.asyncDispose]()
+  })
+
+  test('every replica matches its checksum', async () => {
+    await run('fs', 'verify', '/')
+  })
+
+  describe.each(['before', 'after'] as const)('state written %s the Raft snapshot', when => {
+    const { txns, jobId, runId } = recorded[when]
+
+    test('files, saved datasets and an altered table keep their content', async () => {
+      const lines = upTo(3_000).map(n => `line é ${n}\n`)
+      expect((await run('fs', 'cat', `/${when}/long.txt`)).stdout).toBe(`${lines.join('')}appended\n`)
+      for (const format of ['jsonl', 'parquet'])
+        expect(await query(`select n, town from '/${when}/${format}' order by n`), format).toEqual(
+          upTo(30).map(n => ({ n, town: `town${n % 2}` })),
+        )
+      expect(await query(`from ${when}_altered`)).toEqual([{ id: 1, fish: 'pike' }])
+    })
+
+    test('an unfinished batch of files comes again with its txn, and each table takes it once', async () => {
+      const batches = []
+      for await (const { paths, txn } of mesh.newFiles(`/${when}/inbox`, { checkpoint: `${when}-files` })) {
+        const append = (table: string) => mesh.jsonLines(paths).saveAsTable(table, { mode: 'append', ...txn })
+        const saves = [await append(`${when}_events`), await append(`${when}_copies`)]
+        batches.push({ paths, txn, skipped: saves.map(({ skipped }) => skipped) })
+      }
+      const pathOf = (id: number): string => `/${when}/inbox/${id}.jsonl`
+      expect(batches).toEqual([
+        { paths: [pathOf(2), pathOf(3)], txn: txns.files, skipped: [true, false] },
+        { paths: [pathOf(4)], txn: { ...txns.files, txnVersion: 2 }, skipped: [false, false] },
+      ])
+      for (const table of ['events', 'copies'])
+        expect(await valuesOf(`${when}_${table}`), table).toEqual([1, 2, 3, 4])
+    })
+
+    test('an unfinished batch of changes comes again with its txn, and each table takes it once', async () => {
+      const tables = [`${when}_ledger`, `${when}_audit`]
+      const seen = []
+      for await (const { rows, txn } of mesh.tableChanges(`${when}_stock`, {
+        checkpoint: `${when}-changes`,
+      })) {
+        seen.push(txn)
+        for (const table of tables)
+          await mesh.execute(
+            `insert into ${table} select if(_change_type = 'insert', amount, -amount) from changes`,
+            {
+              tables: { changes: rows },
+              ...txn,
+            },
+          )
+      }
+      expect(seen).toEqual([txns.changes])
+      for (const table of tables) expect(await valuesOf(table), table).toEqual([-10, 10, 25])
+    })
+
+    test('an unfinished job with pruned rows and a udf keeps its parts, and computes the last', async () => {
+      await mesh.detachedJob(jobId).wait()
+      expect(JSON.stringify(await mesh.jobHistory(jobId))).toContain('reads only day, id, price')
+      const saved = await query(`from '/${when}/labelled' order by id`)
+      const ids = upTo(60).filter(id => id % 3 !== 2)
+      expect(saved).toMatchObject(
+        ids.map(id => ({ id, price: 2 * id, label: `${when} #${id.toString(16)}` })),
+      )
+      // The part with the id 0 was unfinished.
+      expect(saved[0]).toMatchObject({ isEarly: false })
+      expect(saved.filter(row => row['isEarly'])).toHaveLength(31)
+    })
+
+    test('an interrupted backfill starts again with its due time', async () => {
+      const output = await Array.fromAsync(mesh.runOutput(runId, { follow: true }))
+      expect(output.flatMap(({ stream, text }) => (stream === 'stdout' ? text : []))).toEqual([
+        '2025\n',
+        '2025\n',
+      ])
+      const runs = (await mesh.jobs()).filter(({ name }) => name === `${when}-yearly`)
+      expect(runs.map(({ status }) => status)).toEqual(['done', 'done'])
+    })
+  })
+})
 
 describe('a mesh of 0.4.0', () => {
   /** What `program.mjs` prints after its mode and attempt: from its package, module, variable, file and time zone. */
