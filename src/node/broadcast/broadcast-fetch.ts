@@ -13,7 +13,8 @@ import {
 import { BROADCAST, destroyed, type Requester } from '../../rdd/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 import type { IncomingBroadcast } from './incoming-broadcast.ts'
-import { fetchBroadcast, readBroadcast, reportBroadcast, wantBroadcast } from './messages.ts'
+import { isPushed, untilPushStalls, wantBroadcast } from './legacy-pushes.ts'
+import { fetchBroadcast, readBroadcast, reportBroadcast } from './messages.ts'
 
 export interface BroadcastFetchPorts {
   transport: Transport
@@ -105,7 +106,7 @@ export class BroadcastFetch {
     const holder = await this.#findHolder()
     if (holder !== undefined) return holder
     this.#failed.clear()
-    if (this.incoming.ref.pieceBytes === undefined) await this.#askForPut()
+    if (isPushed(this.incoming.ref)) await this.#askForPush()
     return undefined
   }
 
@@ -164,8 +165,8 @@ export class BroadcastFetch {
 
   async #readPeer(peer: PeerId, signal: AbortSignal): Promise<void> {
     const { incoming } = this
-    const { id, pieceBytes } = incoming.ref
-    const waitMs = pieceBytes === undefined && peer === this.#requester.relay ? BROADCAST.arrivalWaitMs : 0
+    const { id } = incoming.ref
+    const waitMs = isPushed(incoming.ref) && peer === this.#requester.relay ? BROADCAST.arrivalWaitMs : 0
     const request = { id, chunk: incoming.nextPiece, waitMs, isQuestion: false }
     const options = { signal, timeoutMs: waitMs + ANSWER_TIMEOUT_MS }
     const { head, body } = await this.#ports.transport.call(peer, fetchBroadcast, request, options)
@@ -177,8 +178,11 @@ export class BroadcastFetch {
 
   async #readRequester(signal: AbortSignal): Promise<void> {
     const { incoming } = this
-    const { id, pieceBytes } = incoming.ref
-    if (pieceBytes === undefined) return await this.#watchPut()
+    const { id } = incoming.ref
+    if (isPushed(incoming.ref)) {
+      await untilPushStalls(incoming)
+      throw this.#lost()
+    }
     const piece = incoming.nextPiece
     const client = asPeerId(this.#requester.client)
     const { head, body } = await this.#ports.transport.call(client, readBroadcast, { id, piece }, { signal })
@@ -186,17 +190,8 @@ export class BroadcastFetch {
     await incoming.fill(body, piece)
   }
 
-  /** Waits for a 0.2.0 client, which pushes its broadcasts. @throws when the upload stalls */
-  async #watchPut(): Promise<never> {
-    const { incoming } = this
-    for (let before = -1; before < incoming.receivedBytes;) {
-      before = incoming.receivedBytes
-      await sleep(BROADCAST.arrivalWaitMs, { signal: incoming.ended })
-    }
-    throw this.#lost()
-  }
-
-  async #askForPut(): Promise<void> {
+  /** Asks a client of 0.2.0 to push the broadcast again. */
+  async #askForPush(): Promise<void> {
     const { id } = this.incoming.ref
     const reply = await this.#ports.deliver(this.#requester, wantBroadcast, { id }).catch(() => undefined)
     if (reply?.state === 'destroyed') throw destroyed(id)

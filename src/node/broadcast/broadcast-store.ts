@@ -1,7 +1,7 @@
-import { open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { collect } from '../../base/index.ts'
 import { BROADCAST, isPieceGood, pieceCount, pieceRange, type BroadcastRef } from '../../rdd/index.ts'
-import { SpillingStore } from '../disk/spilling-store.ts'
+import { readSpilled, SpillingStore } from '../disk/spilling-store.ts'
 
 export interface StoredBroadcast {
   ref: BroadcastRef
@@ -24,8 +24,6 @@ interface Entry extends StoredBroadcast {
 export class BroadcastStore {
   readonly #store: SpillingStore<Entry>
   readonly #destroyed = new Set<string>()
-  /** Broadcast → listeners that wait for it. */
-  readonly #waiting = new Map<string, Set<() => void>>()
 
   /** @param options.directory The caller empties it at start-up and shutdown. */
   constructor(options: { directory: string; memoryBytesMax: number; peer: string }) {
@@ -53,7 +51,6 @@ export class BroadcastStore {
     if (this.#destroyed.has(id) || (known !== undefined && known.generation >= stored.generation)) return
     if (known !== undefined) await this.#store.delete(id)
     this.#store.set(id, { ...stored, bytes, file: undefined })
-    this.#wake(id)
     await this.#store.enforceBudget()
   }
 
@@ -85,24 +82,6 @@ export class BroadcastStore {
     return bytes
   }
 
-  /** Resolves with true when the broadcast is here or known to be destroyed, with false after `waitMs`. */
-  async arrival(id: string, waitMs: number, signal?: AbortSignal): Promise<boolean> {
-    if (this.state(id) !== undefined) return true
-    const arrived = Promise.withResolvers<void>()
-    const waiters = this.#waiting.get(id) ?? new Set()
-    this.#waiting.set(id, waiters)
-    const wake = (): void => arrived.resolve()
-    waiters.add(wake)
-    const timer = setTimeout(wake, waitMs)
-    signal?.addEventListener('abort', wake, { once: true })
-    await arrived.promise
-    clearTimeout(timer)
-    signal?.removeEventListener('abort', wake)
-    waiters.delete(wake)
-    if (waiters.size === 0) this.#waiting.delete(id)
-    return this.state(id) !== undefined
-  }
-
   /** Drops the broadcast, unless the store has a newer generation. */
   async forget(id: string, generation: number, destroyed: boolean): Promise<void> {
     if (destroyed) this.destroyed(id)
@@ -114,7 +93,6 @@ export class BroadcastStore {
     this.#destroyed.add(id)
     const [oldest] = this.#destroyed
     if (this.#destroyed.size > BROADCAST.destroyedMax && oldest !== undefined) this.#destroyed.delete(oldest)
-    this.#wake(id)
   }
 
   /** @returns the ids of what it dropped */
@@ -135,10 +113,6 @@ export class BroadcastStore {
   async close(): Promise<void> {
     await this.#store.close()
   }
-
-  #wake(id: string): void {
-    for (const wake of this.#waiting.get(id) ?? []) wake()
-  }
 }
 
 /** Sockets and ciphers do not accept shared memory. */
@@ -158,27 +132,8 @@ async function readWhole(entry: Entry): Promise<Uint8Array | undefined> {
 }
 
 async function readPiece({ ref, file }: Entry, piece: number): Promise<Uint8Array | undefined> {
-  const part = await readPart(file, ...pieceRange(ref, piece))
-  return part !== undefined && isPieceGood(ref, piece, [part]) ? part : undefined
-}
-
-async function readPart(
-  file: string | undefined,
-  start: number,
-  end: number,
-): Promise<Uint8Array | undefined> {
   // The file is gone when the broadcast was dropped a moment ago.
-  const handle = file === undefined ? undefined : await open(file, 'r').catch(() => undefined)
-  if (handle === undefined) return undefined
-  try {
-    const part = new Uint8Array(end - start)
-    for (let filled = 0; filled < part.byteLength;) {
-      const { bytesRead } = await handle.read(part, filled, part.byteLength - filled, start + filled)
-      if (bytesRead === 0) return undefined
-      filled += bytesRead
-    }
-    return part
-  } finally {
-    await handle.close()
-  }
+  if (file === undefined) return undefined
+  const bytes = await collect(readSpilled(file, ...pieceRange(ref, piece)), Infinity)
+  return isPieceGood(ref, piece, [bytes]) ? bytes : undefined
 }

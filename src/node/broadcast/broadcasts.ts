@@ -5,7 +5,8 @@ import { IncomingBroadcast } from './incoming-broadcast.ts'
 import { BroadcastFetch, type BroadcastFetchPorts } from './broadcast-fetch.ts'
 import { BroadcastStore } from './broadcast-store.ts'
 import { BroadcastChain } from './chain.machine.ts'
-import { fetchBroadcast, putBroadcast, reportBroadcast } from './messages.ts'
+import { servePushes } from './legacy-pushes.ts'
+import { fetchBroadcast, reportBroadcast } from './messages.ts'
 import { RowFetcher, type RowFetcherPorts } from './row-fetcher.ts'
 
 export interface SharedBroadcast {
@@ -27,6 +28,7 @@ export interface BroadcastsOptions extends BroadcastFetchPorts, RowFetcherPorts 
 
 interface Fetching {
   fetch: BroadcastFetch
+  incoming: IncomingBroadcast
   /** Resolves when the store has the broadcast. */
   done: Promise<void>
 }
@@ -53,27 +55,17 @@ export class Broadcasts {
   start(): void {
     const { transport, signal } = this.#options
     this.rows.start()
+    const pushes = servePushes(transport, (ref, session, requester) => this.#fetch(ref, session, requester))
     transport.handle(reportBroadcast, ({ from, head }) => this.#track(from, head))
     transport.handle(fetchBroadcast, async ({ head, signal: gone }) => {
       const { id, chunk, waitMs, isQuestion } = head
-      if (waitMs > 0 && !this.#fetching.has(id))
-        await this.store.arrival(id, waitMs, AbortSignal.any([signal, gone]))
+      const isKnown = (): boolean => this.#fetching.has(id) || this.store.state(id) !== undefined
+      if (waitMs > 0) await pushes.until(isKnown, waitMs, AbortSignal.any([signal, gone]))
       const known = this.store.stored(id) ?? (isQuestion ? undefined : this.#incoming(id))
       const { session = '', generation = 0 } = known ?? {}
       const state = this.store.state(id) ?? (known === undefined ? ('unknown' as const) : ('here' as const))
       const reply = { state, session, generation, sources: [] }
       return known === undefined || isQuestion ? reply : { head: reply, body: this.#serve(known.ref, chunk) }
-    })
-    transport.handle(putBroadcast, async ({ from, head: { ref, session, generation }, body }) => {
-      const { fetch, done } = this.#fetch(ref, session, () => ({
-        client: from,
-        relay: transport.self,
-        epoch: 0,
-      }))
-      fetch.incoming.generation = generation
-      await fetch.incoming.fill(body, 0)
-      await done
-      return {}
     })
   }
 
@@ -124,13 +116,12 @@ export class Broadcasts {
   }
 
   #abortFetches(matches: (incoming: IncomingBroadcast) => boolean): void {
-    for (const [id, { fetch }] of this.#fetching)
-      if (matches(fetch.incoming))
-        fetch.incoming.end(new ShoalError('CANCELLED', { what: `broadcast ${id}` }))
+    for (const [id, { incoming }] of this.#fetching)
+      if (matches(incoming)) incoming.end(new ShoalError('CANCELLED', { what: `broadcast ${id}` }))
   }
 
   #incoming(id: string): IncomingBroadcast | undefined {
-    return this.#fetching.get(id)?.fetch.incoming
+    return this.#fetching.get(id)?.incoming
   }
 
   /** Starts a fetch, or joins the one in flight. */
@@ -145,8 +136,9 @@ export class Broadcasts {
     done.catch((error: unknown) => {
       this.#options.log.debug({ broadcast: id, error: toWire(error) }, 'a broadcast could not be fetched')
     })
-    this.#fetching.set(id, { fetch, done })
-    return { fetch, done }
+    const fetching = { fetch, incoming: fetch.incoming, done }
+    this.#fetching.set(id, fetching)
+    return fetching
   }
 
   async #fetchAndStore(fetch: BroadcastFetch): Promise<void> {

@@ -43,7 +43,7 @@ export const fetchBroadcast = message({
   request: z.object({
     id: z.string(),
     chunk: count,
-    /** How long the asked peer waits for a 0.2.0 client to upload it. */
+    /** How long the asked peer waits for a client of 0.2.0 to push it (legacy-pushes.ts). */
     waitMs: count.max(BROADCAST.arrivalWaitMs),
     /** True to ask only whether the peer has all of it. */
     isQuestion: z.boolean(),
@@ -57,48 +57,31 @@ export const fetchBroadcast = message({
   }),
 })
 
-/** A requester of 0.2.0 → the peer that it is attached to: the bytes are the body. */
-export const putBroadcast = message({
-  name: 'node.broadcast.put',
-  from: 'everyone',
-  bodyClass: 'ingress',
-  request: z.object({ session: z.string(), generation: count, ref: broadcastRef }),
-  reply: z.object({}),
-})
-
-/** Peer → a requester of 0.2.0: no peer has the broadcast any more, so it is to be put again. */
-export const wantBroadcast = message({
-  name: 'node.broadcast.want',
-  from: 'peers',
-  request: z.object({ id: z.string() }),
-  reply: z.object({ state: z.enum(['coming', 'destroyed', 'unknown']) }),
-})
-
 /** The rows of `parallelize` take the same route, but each partition goes to only one peer. */
 
-const rowPieces = z.array(z.object({ blockId: z.string(), piece: count })).max(ROWS.requestPiecesMax)
+const rowChunkIds = z.array(z.object({ blockId: z.string(), piece: count })).max(ROWS.requestPiecesMax)
 
-/** The pieces follow as the body, one after the other. */
+/** The chunks follow as the body, one after the other. */
 const rowHashes = z.object({ hashes: z.array(z.custom<Uint8Array>(hash => hash instanceof Uint8Array)) })
 
-/** Peer → the peer of `client`, which relays the pieces. Without `client`: peer → a peer that stores them. */
+/** Peer → the peer of `client`, which relays the chunks. Without `client`: peer → a peer that stores them. */
 export const fetchRows = message({
   name: 'node.rows.fetch',
   from: 'peers',
-  request: z.object({ pieces: rowPieces, client: z.string().exactOptional() }),
+  request: z.object({ pieces: rowChunkIds, client: z.string().exactOptional() }),
   reply: rowHashes,
 })
 
-/** Attached peer → requester. `reader` is the peer that will have the pieces. */
+/** Attached peer → requester. `reader` is the peer that will have the chunks. */
 export const readRows = message({
   name: 'node.rows.read',
   from: 'peers',
   bodyClass: 'ingress',
-  request: z.object({ pieces: rowPieces, reader: z.string() }),
+  request: z.object({ pieces: rowChunkIds, reader: z.string() }),
   reply: rowHashes,
 })
 
-export type RowChunkId = z.infer<typeof rowPieces>[number]
+export type RowChunkId = z.infer<typeof rowChunkIds>[number]
 
 export function rowsGone(blockId: string): ShoalError<'NOT_FOUND'> {
   return new ShoalError('NOT_FOUND', { path: blockId }, `the rows ${blockId} are not here`)

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { collect, hasCode, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
+import { collect, ignoring, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
 import { namespaceWatch, type FileClient } from '../../dht/client.ts'
 import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -10,6 +10,8 @@ import { unlessMissing } from '../files/tree.ts'
 const FILE_BYTES_MAX = 256 * 2 ** 20
 /** A peer answers a watch well within `timeoutMs`. Peers of 0.4.0 have no watches, and are polled instead. */
 const WAITS = { timeoutMs: 20_000, fallbackMs: 3_000, sessionPollMs: 250 } as const
+/** Only peers of 0.4.0 lack a message that is sent here. */
+const unlessOld = ignoring('UNKNOWN_MESSAGE')
 
 /**
  * Reads, writes and watches the small metadata files of SQL in the mesh: table logs, the catalog and checkpoints. They
@@ -90,8 +92,4 @@ export class MeshStore implements FileStore {
   async trash(options: AbortOptions = {}): Promise<{ path: string; trashPath: string }[]> {
     return await this.#files.trash(options)
   }
-}
-
-function unlessOld(error: unknown): undefined {
-  if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
 }

@@ -1,9 +1,8 @@
-import { randomBytes } from 'node:crypto'
-import { mkdir, open, readFile, rename, stat } from 'node:fs/promises'
+import { mkdir, readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
-import { asMeshId, parseJson, ShoalError, syncDirectory, type MeshId } from '../../base/index.ts'
-import { isErrno, textOf } from '../../net/security/secret-file.ts'
+import { asMeshId, parseJson, ShoalError, type MeshId } from '../../base/index.ts'
+import { isErrno, replaceSecretFile, textOf } from '../../net/security/secret-file.ts'
 import { ProcessLock } from './process-lock.ts'
 import { VERSION } from '../version.ts'
 
@@ -11,8 +10,6 @@ import { VERSION } from '../version.ts'
 export interface MeshRecord {
   meshId: MeshId
   name: string
-  /** Incremented at each start of the peer on this directory. */
-  generation: number
   /** True until the founder has created its log. A restart that sees this finishes founding the same mesh. */
   founding?: boolean
   /** The mesh id before the recovery from a lost majority. */
@@ -24,21 +21,17 @@ export interface MeshRecord {
 const MESH_FILE = 'mesh.json'
 const RECORD_VERSION = 1
 
+const meshId = z
+  .string()
+  .regex(/^[0-9a-f]{32}$/)
+  .transform(asMeshId)
 const meshRecord = z.object({
   version: z.literal(RECORD_VERSION),
-  meshId: z
-    .string()
-    .regex(/^[0-9a-f]{32}$/)
-    .transform(asMeshId),
+  meshId,
   name: z.string().min(1).max(64),
-  generation: z.int().nonnegative(),
-  release: z.string().optional(),
-  founding: z.boolean().optional(),
-  recoveredFrom: z
-    .string()
-    .regex(/^[0-9a-f]{32}$/)
-    .transform(asMeshId)
-    .optional(),
+  release: z.string().exactOptional(),
+  founding: z.boolean().exactOptional(),
+  recoveredFrom: meshId.exactOptional(),
 })
 
 /**
@@ -94,22 +87,12 @@ export class DataDirectory implements AsyncDisposable {
 
   /** Writes `mesh.json`. The file is durable when this resolves, and never half written. */
   async writeMesh(record: MeshRecord): Promise<void> {
-    const path = join(this.path, MESH_FILE)
-    const draft = `${path}.${randomBytes(6).toString('hex')}`
+    // Releases up to 0.4.0 require `generation`, though they do not use its value.
+    const stored = { version: RECORD_VERSION, ...record, generation: 1, release: VERSION }
     try {
-      const file = await open(draft, 'wx', 0o600)
-      try {
-        await file.writeFile(
-          `${JSON.stringify({ version: RECORD_VERSION, ...record, release: VERSION }, undefined, 2)}\n`,
-        )
-        await file.sync()
-      } finally {
-        await file.close()
-      }
-      await rename(draft, path)
-      await syncDirectory(this.path)
+      await replaceSecretFile(join(this.path, MESH_FILE), JSON.stringify(stored, undefined, 2))
     } catch (error) {
-      throw invalid(this.path, `cannot write ${MESH_FILE}: ${textOf(error)}`, error)
+      throw invalid(this.path, textOf(error), error)
     }
   }
 
@@ -135,15 +118,8 @@ export async function readMeshRecord(directory: string): Promise<MeshRecord | un
   if (!parsed.success) {
     throw invalid(directory, `${MESH_FILE} is damaged: ${z.prettifyError(parsed.error)}`, parsed.error)
   }
-  const { meshId, name, generation, founding, recoveredFrom, release } = parsed.data
-  return {
-    meshId,
-    name,
-    generation,
-    ...(founding === true && { founding }),
-    ...(recoveredFrom !== undefined && { recoveredFrom }),
-    ...(release !== undefined && { release }),
-  }
+  const { version: _version, ...record } = parsed.data
+  return record
 }
 
 /** Avoids recursive `mkdir`, which hangs if the parent exists but allows no subdirectories, as in /proc. */

@@ -1,7 +1,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
-import type { Logger } from '../../base/index.ts'
+import { parseJson, type Logger } from '../../base/index.ts'
 import { textOf } from '../../net/security/secret-file.ts'
 
 const FILE = 'addresses.json'
@@ -29,12 +29,8 @@ export class KnownAddresses implements AsyncDisposable {
   }
 
   async read(): Promise<string[]> {
-    try {
-      const parsed = record.safeParse(JSON.parse(await readFile(this.#path, 'utf8')))
-      return parsed.success ? parsed.data : []
-    } catch {
-      return []
-    }
+    const text = await readFile(this.#path, 'utf8').catch(() => '')
+    return record.safeParse(parseJson(text)).data ?? []
   }
 
   /** Saves each peer's addresses (newest last) in the background. Calls during a write are coalesced. */

@@ -1,4 +1,4 @@
-import { rm, writeFile } from 'node:fs/promises'
+import { open, rm, writeFile } from 'node:fs/promises'
 import { spillFailure } from './spill-failure.ts'
 
 /** An entry's content is in memory, in a file, or both. A deleted entry has neither. */
@@ -18,7 +18,7 @@ export interface SpillingStoreOptions<Entry> {
 
 /**
  * Holds the bytes of `OutputStore` and `BroadcastStore` in memory up to a budget, and spills the oldest entries to one
- * file each. An entry leaves memory only once its file is written. Callers read the files back themselves.
+ * file each. An entry leaves memory only once its file is written. Callers read the files back with `readSpilled`.
  */
 export class SpillingStore<Entry extends Spillable> {
   readonly #options: SpillingStoreOptions<Entry>
@@ -106,5 +106,24 @@ export class SpillingStore<Entry extends Spillable> {
     entry.bytes = undefined
     this.memoryBytes -= bytes.byteLength
     this.#options.onRelease?.(entry, bytes, entry === this.#writing)
+  }
+}
+
+const READ_BYTES = 2 ** 20
+
+/** Reads a range of a file, each megabyte into a new buffer. Ends early if the file is gone or too short. */
+export async function* readSpilled(
+  path: string,
+  start: number,
+  end: number,
+): AsyncGenerator<Uint8Array, void> {
+  await using file = await open(path, 'r').catch(() => undefined)
+  if (file === undefined) return
+  for (let at = start; at < end;) {
+    const chunk = new Uint8Array(Buffer.allocUnsafeSlow(Math.min(READ_BYTES, end - at)).buffer)
+    const { bytesRead } = await file.read(chunk, 0, chunk.byteLength, at)
+    if (bytesRead === 0) return
+    at += bytesRead
+    yield chunk.subarray(0, bytesRead)
   }
 }

@@ -22,9 +22,9 @@ export async function checksumOf(
   options: ReadOptions & { onBytes?: OnBytes } = {},
 ): Promise<FileChecksum> {
   const { onBytes, ...reading } = options
-  const { fileId, sizeBytes, partitions } = await files.locate(path, reading)
-  const [only] = partitions
-  if (only !== undefined && partitions.length === 1) {
+  const { fileId, sizeBytes, partitions: blocks } = await files.locate(path, reading)
+  const [only] = blocks
+  if (only !== undefined && blocks.length === 1) {
     onBytes?.(sizeBytes)
     return { path, algorithm: 'SHA-256', value: only.sha256, sizeBytes }
   }

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { ShoalError, type PeerId } from '../../base/index.ts'
-import { REPLICATION, type FileServicePorts } from '../../dht/index.ts'
+import { REPLICATION, type SlotBlock, type FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
 import type { DrainProgress } from '../messages/placement-messages.ts'
 
@@ -40,11 +40,16 @@ export function findMember(
   throw new ShoalError('CONFIG_INVALID', { option: 'peer', reason }, reason)
 }
 
+/** The members that can take the data of `peer`. */
+function targetsOf(records: readonly MemberRecord[], peer: PeerId): MemberRecord[] {
+  return records.filter(
+    each => each.peerId !== peer && each.state === 'up' && !each.draining && each.weight > 0,
+  )
+}
+
 /** @throws DRAIN_REFUSED if too few peers would remain for the replication factor */
 export function checkDrain(records: readonly MemberRecord[], member: MemberRecord, degraded: boolean): void {
-  const left = records.filter(
-    each => each.peerId !== member.peerId && each.state === 'up' && !each.draining && each.weight > 0,
-  ).length
+  const left = targetsOf(records, member.peerId).length
   if (left >= REPLICATION || (degraded && left > 0)) return
   const reason =
     left === 0
@@ -67,12 +72,37 @@ export async function drainProgress(
   peer: PeerId,
   signal?: AbortSignal,
 ): Promise<DrainProgress> {
-  const scan = scanDrain(parts, peer)
+  return await runSlices(scanDrain(parts, peer), signal)
+}
+
+/** Runs a computation to its end, and yields to the event loop after each of its slices. */
+export async function runSlices<Result>(
+  slices: Iterator<unknown, Result>,
+  signal?: AbortSignal,
+): Promise<Result> {
   for (;;) {
-    const { done, value } = scan.next()
+    const { done, value } = slices.next()
     if (done === true) return value
     await setImmediate()
     signal?.throwIfAborted()
+  }
+}
+
+/** Visits the blocks that a peer holds, in slices. */
+export function* scanBlocksOf(
+  files: DrainParts['files'],
+  peer: PeerId,
+  visit: (block: SlotBlock, slot: number) => void,
+): Generator<void, void, void> {
+  let scanned = 0
+  for (const slot of files.namespace().slotsWithData()) {
+    for (const block of files.namespace().blocksInSlot(slot)) {
+      scanned++
+      if (block.holders.includes(peer)) visit(block, slot)
+    }
+    if (scanned < SLICE_BLOCKS) continue
+    scanned = 0
+    yield
   }
 }
 
@@ -81,31 +111,21 @@ export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, Dra
   const { files } = parts
   const records = parts.records()
   const member = findMember(records, peer)
-  const targets = records.filter(
-    each => each.peerId !== peer && each.state === 'up' && !each.draining && each.weight > 0,
-  )
+  const targets = targetsOf(records, peer)
   const table = files.slots()
   let slots = 0
   for (let slot = 0; slot < table.slotCount; slot++) {
     const { owners, pending, retiring } = table.row(slot)
     if (owners.includes(peer) || pending.includes(peer) || retiring.includes(peer)) slots++
   }
-  let [blocks, bytes, unsafe, scanned] = [0, 0, 0, 0]
-  for (const slot of files.namespace().slotsWithData()) {
-    for (const block of files.namespace().blocksInSlot(slot)) {
-      scanned++
-      if (!block.holders.includes(peer)) continue
-      blocks++
-      bytes += block.sizeBytes
-      const elsewhere = block.holders.filter(
-        holder => targets.some(target => target.peerId === holder) && files.isAlive(holder),
-      ).length
-      if (elsewhere < Math.min(block.replication, targets.length)) unsafe++
-    }
-    if (scanned < SLICE_BLOCKS) continue
-    scanned = 0
-    yield
-  }
+  let [blocks, bytes, unsafe] = [0, 0, 0]
+  const isTarget = (holder: PeerId): boolean =>
+    targets.some(({ peerId }) => peerId === holder) && files.isAlive(holder)
+  yield* scanBlocksOf(files, peer, ({ sizeBytes, holders, replication }) => {
+    blocks++
+    bytes += sizeBytes
+    if (holders.filter(isTarget).length < Math.min(replication, targets.length)) unsafe++
+  })
   // A voter must wait until the log has replaced it, or several that leave together could cost the quorum.
   const votes = parts.voters().includes(peer)
   const moved = member.mayDegrade === true ? unsafe === 0 && targets.length > 0 : slots === 0 && blocks === 0

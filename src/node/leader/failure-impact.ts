@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import type { PeerId } from '../../base/index.ts'
 import {
   FILE_DEFAULTS,
@@ -6,10 +5,10 @@ import {
   REPAIR_DEFAULTS,
   REPLICATION,
   type FileServicePorts,
-  type Plan,
   type RingPeer,
 } from '../../dht/index.ts'
 import type { FailureImpact } from '../messages/placement-messages.ts'
+import { runSlices, scanBlocksOf } from './drain.ts'
 
 export interface FailureImpactParts {
   files: Pick<FileServicePorts, 'namespace' | 'slots' | 'isAlive' | 'nameOf'>
@@ -21,7 +20,6 @@ export interface FailureImpactParts {
 }
 
 const PATHS_MAX = 100
-const SLICE_BLOCKS = 5_000
 
 /**
  * Simulates the repair after a member's failure: the slots that would move, the blocks to copy, and the files at risk.
@@ -34,53 +32,46 @@ export async function failureImpact(
 ): Promise<FailureImpact> {
   const { files } = parts
   const survivors = parts.peers().filter(each => each.peerId !== peer && files.isAlive(each.peerId))
-  const { moves } = await planned(parts, survivors, signal)
+  const { moves } = await runSlices(planSteps(targetOwners(files), survivors, REPLICATION), signal)
   const newOwners = new Map(moves.map(move => [move.slot, move.owners]))
   const alive = (holder: PeerId): boolean => holder !== peer && files.isAlive(holder)
   const pairs = new Map<string, FailureImpact['copies'][number]>()
   const into = new Map<PeerId, number>()
   const lost = new Map<string, number>()
   const single = new Map<string, number>()
-  let [blocks, bytes, copyBlocks, copyBytes, unplaced, scanned] = [0, 0, 0, 0, 0, 0]
-  for (const slot of files.namespace().slotsWithData()) {
+  let [blocks, bytes, copyBlocks, copyBytes, unplaced] = [0, 0, 0, 0, 0]
+  const scan = scanBlocksOf(files, peer, (block, slot) => {
     const owners = newOwners.get(slot) ?? files.slots().row(slot).owners
-    for (const block of files.namespace().blocksInSlot(slot)) {
-      scanned++
-      if (!block.holders.includes(peer)) continue
-      blocks++
-      bytes += block.sizeBytes
-      const sources = block.holders.filter(alive)
-      if (sources.length < 2) {
-        const path = files.namespace().pathOfBlock(block.blockId) ?? '(a file being written)'
-        const counts = sources.length === 0 ? lost : single
-        counts.set(path, (counts.get(path) ?? 0) + 1)
-      }
-      const source = sources[slot % Math.max(1, sources.length)]
-      const wanted = Math.max(0, block.replication - sources.length)
-      const targets = owners.filter(owner => alive(owner) && !sources.includes(owner)).slice(0, wanted)
-      unplaced += wanted - targets.length
-      if (source === undefined) continue
-      for (const target of targets) {
-        const key = `${source}>${target}`
-        const pair = pairs.get(key) ?? {
-          from: files.nameOf(source),
-          to: files.nameOf(target),
-          blocks: 0,
-          bytes: 0,
-        }
-        pair.blocks++
-        pair.bytes += block.sizeBytes
-        pairs.set(key, pair)
-        into.set(target, (into.get(target) ?? 0) + block.sizeBytes)
-        copyBlocks++
-        copyBytes += block.sizeBytes
-      }
+    blocks++
+    bytes += block.sizeBytes
+    const sources = block.holders.filter(alive)
+    if (sources.length < 2) {
+      const path = files.namespace().pathOfBlock(block.blockId) ?? '(a file being written)'
+      const counts = sources.length === 0 ? lost : single
+      counts.set(path, (counts.get(path) ?? 0) + 1)
     }
-    if (scanned < SLICE_BLOCKS) continue
-    scanned = 0
-    await setImmediate()
-    signal?.throwIfAborted()
-  }
+    const source = sources[slot % Math.max(1, sources.length)]
+    const wanted = Math.max(0, block.replication - sources.length)
+    const targets = owners.filter(owner => alive(owner) && !sources.includes(owner)).slice(0, wanted)
+    unplaced += wanted - targets.length
+    if (source === undefined) return
+    for (const target of targets) {
+      const key = `${source}>${target}`
+      const pair = pairs.get(key) ?? {
+        from: files.nameOf(source),
+        to: files.nameOf(target),
+        blocks: 0,
+        bytes: 0,
+      }
+      pair.blocks++
+      pair.bytes += block.sizeBytes
+      pairs.set(key, pair)
+      into.set(target, (into.get(target) ?? 0) + block.sizeBytes)
+      copyBlocks++
+      copyBytes += block.sizeBytes
+    }
+  })
+  await runSlices(scan, signal)
   const bytesPerSecond = parts.bytesPerSecond ?? FILE_DEFAULTS.copyBytesPerSecond
   const worst = (counts: ReadonlyMap<string, number>): { path: string; blocks: number }[] =>
     [...counts]
@@ -107,21 +98,11 @@ export async function failureImpact(
   }
 }
 
-async function planned(
-  { files }: FailureImpactParts,
-  survivors: readonly RingPeer[],
-  signal: AbortSignal | undefined,
-): Promise<Plan> {
+/** The owners of each slot once the moves in progress have ended. */
+function targetOwners(files: FailureImpactParts['files']): (readonly PeerId[])[] {
   const slots = files.slots()
-  const table = Array.from({ length: slots.slotCount }, (_, slot) => {
+  return Array.from({ length: slots.slotCount }, (_, slot) => {
     const { owners, pending } = slots.row(slot)
     return pending.length > 0 ? pending : owners
   })
-  const steps = planSteps(table, survivors, REPLICATION)
-  for (;;) {
-    const { done, value } = steps.next()
-    if (done === true) return value
-    await setImmediate()
-    signal?.throwIfAborted()
-  }
 }

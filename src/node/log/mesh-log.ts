@@ -58,6 +58,8 @@ export interface ProposeOptions extends AbortOptions {
   waitMs?: number
 }
 
+type Listeners = { applied: Set<(command: LogCommand) => void>; restored: Set<() => void> }
+
 const HEAP_BYTES = getHeapStatistics().heap_size_limit
 
 /** A leader has seen the command, and its answer did not arrive. */
@@ -73,18 +75,17 @@ function isRefusal(result: unknown): boolean {
  * leader and, unless it is refused, resolves only when this peer has applied it too.
  */
 export class MeshLog implements AsyncDisposable {
-  readonly state = new ReplicatedState()
+  readonly state: ReplicatedState
   readonly log: ReplicatedLog
   readonly leader: LeaderCaller
   /** With `#seq`, identifies this process's mutations, so that retries are deduplicated. */
   readonly #clientId = randomBytes(9).toString('base64url')
   readonly #directory: string
   #seq = 0
-  readonly #onApplied = new Set<(command: LogCommand) => void>()
-  readonly #onRestored = new Set<() => void>()
+  readonly #listeners: Listeners
 
   static async start(options: MeshLogOptions): Promise<MeshLog> {
-    const listeners: { applied?: (command: LogCommand) => void; restored?: () => void } = {}
+    const listeners: Listeners = { applied: new Set(), restored: new Set() }
     const state = new ReplicatedState()
     const log = await ReplicatedLog.start({
       transport: options.transport,
@@ -97,14 +98,14 @@ export class MeshLog implements AsyncDisposable {
           const command = unpack(bytes) as LogCommand
           const result = state.apply(command, context)
           state.version.requireKnown(VERSION)
-          listeners.applied?.(command)
+          for (const listener of listeners.applied) listener(command)
           return result
         },
         snapshot: () => packParts(state.snapshot()),
         *restore(bytes) {
           yield* state.restoring(unpackParts(bytes))
           state.version.requireKnown(VERSION)
-          listeners.restored?.()
+          for (const listener of listeners.restored) listener()
         },
         replay,
       },
@@ -114,17 +115,16 @@ export class MeshLog implements AsyncDisposable {
       ...(options.voters === undefined ? {} : { voters: options.voters }),
       logger: options.log,
     })
-    const meshLog = new MeshLog(options, state, log)
-    listeners.applied = command => {
-      for (const listener of meshLog.#onApplied) listener(command)
-    }
-    listeners.restored = () => {
-      for (const listener of meshLog.#onRestored) listener()
-    }
-    return meshLog
+    return new MeshLog(options, state, log, listeners)
   }
 
-  private constructor({ transport, directory }: MeshLogOptions, state: ReplicatedState, log: ReplicatedLog) {
+  private constructor(
+    { transport, directory }: MeshLogOptions,
+    state: ReplicatedState,
+    log: ReplicatedLog,
+    listeners: Listeners,
+  ) {
+    this.#listeners = listeners
     this.#directory = directory
     this.state = state
     this.log = log
@@ -155,12 +155,12 @@ export class MeshLog implements AsyncDisposable {
 
   /** Calls the listener after each command that this peer applies. The listener must be quick and must not throw. */
   onApplied(listener: (command: LogCommand) => void): void {
-    this.#onApplied.add(listener)
+    this.#listeners.applied.add(listener)
   }
 
   /** Calls the listener after the leader's snapshot is installed. The listener must be quick and must not throw. */
   onRestored(listener: () => void): void {
-    this.#onRestored.add(listener)
+    this.#listeners.restored.add(listener)
   }
 
   /** The damaged logs that were set aside, and that the operator has not deleted yet. */

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import {
   accessSync,
   constants,
@@ -13,6 +13,7 @@ import { rename, rm, stat, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { makeTemporaryFolder } from '../../base/process/temporary-folder.ts'
+import { sha256Of } from '../files/checksum.ts'
 import { localFailure } from '../files/local-file.ts'
 import { ARCHIVE_CACHE } from './config.ts'
 import { packageFiles, packageVersions, type LocalFile } from './local-files.ts'
@@ -92,17 +93,8 @@ export class ArchiveCache {
 
   /** Whether the archive is here and undamaged. */
   async has(archive: PackedArchive, signal: AbortSignal): Promise<boolean> {
-    const hash = createHash('sha256')
-    try {
-      const chunks: AsyncIterable<Buffer> = createReadStream(this.pathOf(archive), {
-        signal,
-        highWaterMark: 2 ** 20,
-      })
-      for await (const chunk of chunks) hash.update(chunk)
-    } catch {
-      signal.throwIfAborted()
-    }
-    return hash.digest('hex') === archive.hash
+    const chunks = createReadStream(this.pathOf(archive), { signal, highWaterMark: 2 ** 20 })
+    return (await sha256Of(chunks).catch(() => signal.throwIfAborted())) === archive.hash
   }
 
   /** Removes old records, and the oldest archives beyond the limit. */

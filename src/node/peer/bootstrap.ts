@@ -56,8 +56,7 @@ export async function bootstrap(
   const keys = await KeyStore.open(directory.path)
   const name = options.name ?? record?.name ?? identity.id.slice(-6)
   const known = record?.meshId ?? (founding ? asMeshId(randomBytes(16).toString('hex')) : undefined)
-  if (founding && known !== undefined)
-    await directory.writeMesh({ meshId: known, name, generation: 1, founding })
+  if (founding && known !== undefined) await directory.writeMesh({ meshId: known, name, founding })
   const open = (listen: readonly string[]): Promise<PeerTransport> =>
     PeerTransport.open({
       key: identity.key,
@@ -91,8 +90,7 @@ export async function bootstrap(
     }
     const directoryId = await directoryIdOf(directory)
     // The founder clears `founding` only after its log is created: see `openPeerCore`.
-    if (!founding)
-      await directory.writeMesh({ ...record, meshId, name, generation: (record?.generation ?? 0) + 1 })
+    if (!founding) await directory.writeMesh({ ...record, meshId, name })
     return { transport, keys, meshId, name, genesis: founding, directoryId }
   } catch (error) {
     await transport.close()

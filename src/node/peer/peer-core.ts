@@ -46,7 +46,7 @@ export async function openPeerCore(
       log: log.child({ part: 'log' }),
     }),
   )
-  if (base.genesis) await directory.writeMesh({ meshId: base.meshId, name: base.name, generation: 1 })
+  if (base.genesis) await directory.writeMesh({ meshId: base.meshId, name: base.name })
   const { diskReserveBytes } = options
   const chaos = options.allowChaos === true ? stack.use(new FaultInjector()) : undefined
   chaos?.start(base.transport, log)

@@ -32,10 +32,7 @@ export function reporterParts(
     workerUsage: () => executor.workerUsage,
     clock: systemClock,
     runningTasks: () => executor.runningTasks,
-    resourcesInUse: () => executor.resourcesInUse,
-    spilledBytes: () => executor.spilledBytes,
-    shuffleTraffic: () => executor.shuffleTraffic,
-    cacheUsage: () => executor.cacheUsage,
+    executor,
     memoryBytes: options.memoryBytes,
     diskId: () => diskId(options.dataDirectory),
   }

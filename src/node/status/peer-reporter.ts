@@ -1,5 +1,6 @@
-import { asPeerId, hasLabels, type PeerId, type Resources, inParallel, slowdown } from '../../base/index.ts'
+import { asPeerId, hasLabels, inParallel, slowdown, type PeerId } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
+import type { Executor } from '../executor/executor.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { SAMPLING } from './config.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
@@ -19,12 +20,9 @@ import { duckdbVersion } from '../../sql/client.ts'
 export interface ReporterParts extends StatusParts {
   transport: StatusParts['transport'] & LinkSource & { linkedPeers(): PeerId[] }
   runningTasks(): number
-  resourcesInUse(): Resources
-  spilledBytes(): number
-  shuffleTraffic(): PeerVitals['shuffles']
+  executor: Pick<Executor, 'resourcesInUse' | 'spilledBytes' | 'shuffleTraffic' | 'cacheUsage'>
   /** The peer's memory budget; undefined when it was started without one. */
   memoryBytes: number | undefined
-  cacheUsage(): PeerVitals['kept']
   /** The id and size of the block store's disk. */
   diskId(): Promise<{ disk: string; diskBytes: number }>
   /** Where the peer serves HTTP, if it does. */
@@ -118,7 +116,7 @@ export class PeerReporter implements Disposable {
   }
 
   async #vitals(): Promise<PeerVitals> {
-    const { meshLog, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
+    const { meshLog, executor, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
     const { space, forgot, appliedIndex } = meshLog.log.status()
     const damages = meshLog.damagedLogs()
     const http = this.#parts.http()
@@ -138,7 +136,7 @@ export class PeerReporter implements Disposable {
       upMs: clock.nowMs() - startedMs,
       workers,
       runningTasks: this.#parts.runningTasks(),
-      ...(hasLabels(resources) && { resources, resourcesInUse: this.#parts.resourcesInUse() }),
+      ...(hasLabels(resources) && { resources, resourcesInUse: executor.resourcesInUse }),
       cpuCores: this.#cpu.cores(),
       mainThreadUtilization: Math.min(1, this.#mainThread.cores()),
       slowdown: slowdown(),
@@ -147,9 +145,9 @@ export class PeerReporter implements Disposable {
       // The system counts in KiB.
       rssPeakBytes: process.resourceUsage().maxRSS * 1024,
       ...(memoryBytes === undefined ? {} : { memoryBytes }),
-      spilledBytes: this.#parts.spilledBytes(),
-      shuffles: this.#parts.shuffleTraffic(),
-      kept: this.#parts.cacheUsage(),
+      spilledBytes: executor.spilledBytes,
+      shuffles: executor.shuffleTraffic,
+      kept: executor.cacheUsage,
       appliedIndex,
       ...leaderSilence(this.#parts),
       links: this.#degradedLinks(),

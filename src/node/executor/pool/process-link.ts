@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
 import type { Duplex } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import { adaptiveTimeout } from '../../../base/index.ts'
 import { MessagePipe } from '../worker/message-pipe.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
@@ -63,7 +64,7 @@ export class ProcessLink implements WorkerLink {
   #begun: number | undefined
   #answerTimer: ReturnType<typeof adaptiveTimeout> | undefined
   /** Why the peer killed the worker. */
-  #verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
+  #verdict: DeadProcess['verdict']
 
   constructor(options: ProcessLinkOptions, events: WorkerLinkEvents) {
     this.#options = options
@@ -77,8 +78,9 @@ export class ProcessLink implements WorkerLink {
         if (message.type === 'ready') options.onResident(message.residentBytes)
         events.onMessage(message)
       },
-      onBroken: ({ message }) => {
-        this.#verdict = { broken: message }
+      onBroken: ({ message }, unhandled) => {
+        const broken = unhandled && `its peer failed to handle its message '${unhandled.type}': ${message}`
+        this.#verdict = { broken: broken ?? PIPE_MISUSED }
         void this.kill()
       },
     })
@@ -182,12 +184,7 @@ export class ProcessLink implements WorkerLink {
     })
     // Messages sent before the exit must still be processed.
     if (failure === undefined)
-      await Promise.race([
-        allRead,
-        new Promise(resolve => {
-          setTimeout(resolve, LAST_MESSAGES_MS).unref()
-        }),
-      ])
+      await Promise.race([allRead, delay(LAST_MESSAGES_MS, undefined, { ref: false })])
     this.#answerTimer?.clear()
     this.#events.onExit({
       begun: this.#begun,
@@ -212,13 +209,14 @@ export interface DeadProcess {
   failure: Error | undefined
   /** The tail of its stdout and stderr. */
   outputTail: string
-  /** Why the peer killed it: it used too much memory, or sent a malformed message. */
+  /** Why the peer killed it: it used too much memory, or sent a message that could not be read or handled. */
   verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
   /** Set when its peer sent it SIGKILL. */
   killReason?: string | undefined
   heapBytes: number
 }
 
+const PIPE_MISUSED = 'a function closed or wrote to file descriptor 3, the pipe from the worker to its peer'
 const HEAP_FULL = /heap out of memory|Reached heap limit/i
 const TOO_LARGE = /invalid (array|size|string length|table size)/i
 
@@ -227,8 +225,8 @@ export function workerDeath(dead: DeadProcess): WorkerEnd['cause'] {
   const { exitCode, signal, failure, outputTail, verdict, killReason, heapBytes } = dead
   if (failure !== undefined) return crash(`it could not start: ${failure.message}`)
   if (verdict !== undefined && 'heldBytes' in verdict) return { type: 'memory', ...verdict }
-  if (verdict !== undefined || exitCode === PIPE_LOST_CODE)
-    return crash('a function closed or wrote to file descriptor 3, the pipe from the worker to its peer')
+  if (verdict !== undefined) return crash(verdict.broken)
+  if (exitCode === PIPE_LOST_CODE) return crash(PIPE_MISUSED)
   if (TOO_LARGE.test(outputTail))
     return crash('V8 cannot make an array, map or text as large as it asked for')
   if (HEAP_FULL.test(outputTail)) return { type: 'memory', limitBytes: heapBytes }

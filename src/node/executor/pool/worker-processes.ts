@@ -9,7 +9,7 @@ import type { WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import { WorkerMemoryMachine } from './worker-memory.machine.ts'
 import { killProcess, startWorkerProcess } from './worker-process.ts'
 import type { WorkerThreadsOptions } from './worker-threads.ts'
-import { slowdown } from '../../../base/index.ts'
+import { sleep, slowdown } from '../../../base/index.ts'
 
 const MIB = 2 ** 20
 /** The interval of memory checks while tasks run. It matches that of the workers' reports. */
@@ -283,24 +283,16 @@ export class WorkerProcesses implements TaskHosts {
 /** Stands in for a worker that could not be spawned. It exits after a backoff, which delays the next try. */
 export class FailedStart implements WorkerLink {
   readonly filePrefix = 'no-process-'
-  readonly #end: () => void
+  readonly #killed = new AbortController()
   readonly #gone: Promise<void>
 
   constructor(reason: string, pauseMs: number, events: WorkerLinkEvents) {
-    const gone = Promise.withResolvers<void>()
-    this.#gone = gone.promise
-    const timer = setTimeout(gone.resolve, pauseMs)
-    this.#end = () => {
-      clearTimeout(timer)
-      gone.resolve()
-    }
-    void this.#gone.then(() =>
-      events.onExit({ begun: 0, unreportedLines: 0, cause: { type: 'crash', reason } }),
-    )
+    const exit = (): void => events.onExit({ begun: 0, unreportedLines: 0, cause: { type: 'crash', reason } })
+    this.#gone = sleep(pauseMs, { signal: this.#killed.signal }).then(exit, exit)
   }
 
   async kill(): Promise<void> {
-    this.#end()
+    this.#killed.abort()
     await this.#gone
   }
 

@@ -1,5 +1,6 @@
 import type { DraftPlace } from '../../../dht/index.ts'
 import type { CacheContent, CacheKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
+import type { ExecutorPorts } from '../executor-options.ts'
 import type { ProfileStore } from '../profile-store.ts'
 import type { PartChunk, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
@@ -14,12 +15,7 @@ export interface WorkerServices {
     signal: AbortSignal,
     onRemote: (peer: string) => void,
   ): AsyncIterable<Uint8Array>
-  /** Reads a non-empty prefix of these blocks. Null marks a block that needs `readBlock`. */
-  readSmallBlocks(
-    blockIds: readonly string[],
-    signal: AbortSignal,
-    onRemote: (peer: string) => void,
-  ): Promise<(Uint8Array | null)[]>
+  readSmallBlocks: ExecutorPorts['readSmallBlocks']
   /** The reduce partition's bucket of each map output, in map order. */
   fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<StreamChunk>
   reserveCache(task: RunningTask, place: 'memory' | 'disk', key: CacheKey, bytes: number): Promise<boolean>
@@ -32,7 +28,7 @@ export interface WorkerServices {
   /** Where the task may write drafts (block files that the peer then adopts), if anywhere. Never rejects. */
   openDrafts(task: RunningTask): Promise<DraftPlace | undefined>
   /** The next bytes of the file that the task saves. */
-  writeOutput(task: RunningTask, piece: PartChunk): Promise<void>
+  writeOutput(task: RunningTask, chunk: PartChunk): Promise<void>
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
   /** An uncaught error that belongs to a finished attempt, or to none. */

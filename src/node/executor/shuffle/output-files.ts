@@ -1,38 +1,14 @@
 import { close, open, read } from 'node:fs'
 import { promisify } from 'node:util'
-import type { FilePart } from '../worker/file-part.ts'
 import { viewOf } from './bucket-stream.ts'
 import { SHUFFLE } from './config.ts'
 
 /** Descriptors, because a FileHandle costs more than reading a small bucket. */
 const [openFile, readFile, closeFile] = [promisify(open), promisify(read), promisify(close)]
 
-/** The size of one disk read. */
-const PIECE_BYTES = 1 << 20
 const PAGE_BYTES = 4096
 /** Buckets up to this size are read through the page cache. Pages overlap by this much, so that no bucket spans two. */
 export const PAGED_BYTES_MAX = 1024
-
-/** Reads a range of a file, each megabyte into a new buffer. Ends early if the file is gone or too short. */
-export async function* readPieces({
-  path,
-  start,
-  end,
-}: FilePart): AsyncGenerator<Uint8Array, void, undefined> {
-  const descriptor = await openFile(path, 'r').catch(() => undefined)
-  if (descriptor === undefined) return
-  try {
-    for (let at = start; at < end;) {
-      const piece = new Uint8Array(Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, end - at)).buffer)
-      const { bytesRead } = await readFile(descriptor, piece, 0, piece.byteLength, at)
-      if (bytesRead === 0) return
-      at += bytesRead
-      yield piece.subarray(0, bytesRead)
-    }
-  } finally {
-    await closeFile(descriptor)
-  }
-}
 
 interface OpenFile {
   descriptor: Promise<number>

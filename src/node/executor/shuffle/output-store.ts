@@ -5,9 +5,9 @@ import type { TaskId } from '../../../rdd/index.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
 import { EXECUTOR } from '../../config.ts'
 import { BucketIndex } from './bucket-index.ts'
-import { OpenFiles, PageCache, readPieces } from './output-files.ts'
+import { OpenFiles, PageCache } from './output-files.ts'
 import { StoredBuckets, type StoredOutput } from './stored-buckets.ts'
-import { SpillingStore } from '../../disk/spilling-store.ts'
+import { readSpilled, SpillingStore } from '../../disk/spilling-store.ts'
 
 /** A sealed (complete and fetchable) output: a map task's buckets, one per reduce partition, or a result. */
 interface Sealed extends StoredOutput {
@@ -350,5 +350,5 @@ async function* piecesOf(sealed: Sealed): AsyncGenerator<Uint8Array, void, undef
   if (bytes !== undefined) {
     sealed.isShared = true
     yield bytes
-  } else if (file !== undefined) yield* readPieces({ path: file, start: 0, end: sizeBytes })
+  } else if (file !== undefined) yield* readSpilled(file, 0, sizeBytes)
 }

@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../base/index.ts'
 import { BatchCutter } from '../../../rdd/worker.ts'
 import { readFilePart } from './file-part.ts'
+import { freeIfWhole } from './message-pipe.ts'
 import type { BucketFile, StreamChunk } from './worker-protocol.ts'
 
 /** Names the shuffle and this worker's peer in errors. */
@@ -23,7 +24,7 @@ export async function* readBuckets(
       const isView = batches?.buffer === bytes.buffer
       const isPassedOn = isView && batches.length === bytes.length
       // Left to the garbage collector, copied chunks would trigger full collections.
-      if (batches !== undefined) for (const chunk of held.splice(0)) free(chunk)
+      if (batches !== undefined) for (const chunk of held.splice(0)) freeIfWhole(chunk)
       if (!isPassedOn) held.push(bytes)
       if (batches !== undefined) yield isView && !isPassedOn ? new Uint8Array(batches) : batches
       if (continues) continue
@@ -42,10 +43,6 @@ export async function* readBuckets(
       if (from < bytes.length) yield new Uint8Array(bytes.subarray(from))
     }
   }
-}
-
-function free({ buffer, byteLength }: Uint8Array): void {
-  if (buffer instanceof ArrayBuffer && buffer.byteLength === byteLength) buffer.transfer(0)
 }
 
 /** Reads a bucket of a local map output. A missing file is a fetch failure. */

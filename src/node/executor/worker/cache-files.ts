@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { closeSync, openSync, readSync } from 'node:fs'
-import { mkdir, open, readdir, rm, statfs } from 'node:fs/promises'
+import { closeSync, createReadStream, openSync } from 'node:fs'
+import { mkdir, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freeBytesOf, orUndefined, ShoalError } from '../../../base/index.ts'
 import {
@@ -12,6 +12,7 @@ import {
   readFrameHead,
 } from '../../../rdd/worker.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
+import { readFully } from './file-part.ts'
 
 /**
  * The files of cached partitions, in which each chunk is a frame with a checksum. `CacheManager` writes evicted
@@ -40,24 +41,16 @@ export class CacheFiles {
     chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   ): Promise<{ path: string; sizeBytes: number }> {
     const path = join(this.directory, `${partition}-${randomUUID()}.rows`)
-    let sizeBytes = 0
     try {
       const freeBytes = freeBytesOf(await statfs(this.directory))
       if (freeBytes < this.#reserveBytes) throw new ShoalError('DISK_FULL', { peer: this.#peer, freeBytes })
-      const file = await open(path, 'w')
-      try {
-        for await (const chunk of chunks) {
-          await file.writev([frameHead(chunk), chunk])
-          sizeBytes += FRAME_HEAD_BYTES + chunk.length
-        }
-      } finally {
-        await file.close()
-      }
+      // Unlike `write` and `writev`, this fails if the disk takes only a part of a chunk.
+      await writeFile(path, framed(chunks))
+      return { path, sizeBytes: (await stat(path)).size }
     } catch (error) {
       await rm(path, { force: true })
       throw error instanceof ShoalError ? error : spillFailure(this.#peer, 'write', error)
     }
-    return { path, sizeBytes }
   }
 
   /** Readers that have the file open are not affected. */
@@ -77,25 +70,17 @@ export class CacheFiles {
   }
 
   /** Reads the raw bytes of a file. The consumer verifies the frames. */
-  async *frames(path: string): AsyncGenerator<Uint8Array, void, undefined> {
-    const file = await open(path, 'r')
-    try {
-      for (;;) {
-        const piece = new Uint8Array(PIECE_BYTES)
-        const { bytesRead } = await file.read(piece, 0, piece.length, null)
-        if (bytesRead === 0) return
-        yield piece.subarray(0, bytesRead)
-      }
-    } finally {
-      await file.close()
-    }
+  frames(path: string): AsyncIterable<Uint8Array> {
+    return createReadStream(path, { highWaterMark: READ_BYTES })
   }
 }
 
-const PIECE_BYTES = 256 * 1024
+const READ_BYTES = 256 * 1024
 
-export async function* framed(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-  for (const chunk of chunks) {
+export async function* framed(
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const chunk of chunks) {
     yield frameHead(chunk)
     yield chunk
   }
@@ -137,11 +122,7 @@ function* chunksOf(descriptor: number, sizeBytes: number): Generator<Uint8Array,
   try {
     yield* framedChunks((start, end) => {
       const bytes = new Uint8Array(end - start)
-      for (let at = 0; at < bytes.length;) {
-        const read = readSync(descriptor, bytes, at, bytes.length - at, start + at)
-        if (read === 0) throw corruptPartition('it is cut off')
-        at += read
-      }
+      if (!readFully(descriptor, bytes, start)) throw corruptPartition('it is cut off')
       return bytes
     }, sizeBytes)
   } finally {

@@ -20,11 +20,7 @@ export function* readFilePart({ path, start, end }: FilePart): Generator<Uint8Ar
   try {
     for (let at = start, neededBytes = 0; at < end;) {
       const piece = Buffer.allocUnsafeSlow(Math.min(neededBytes + AHEAD_BYTES, end - at))
-      for (let filled = 0; filled < piece.length;) {
-        const read = readSync(descriptor, piece, filled, piece.length - filled, at + filled)
-        if (read === 0) throw new Error(`${path} ends before byte ${end}`)
-        filled += read
-      }
+      if (!readFully(descriptor, piece, at)) throw new Error(`${path} ends before byte ${end}`)
       const { whole, nextBytes } = wholeBatchBytes(piece)
       const taken = at + piece.length === end ? piece.length : whole
       at += taken
@@ -34,4 +30,14 @@ export function* readFilePart({ path, start, end }: FilePart): Generator<Uint8Ar
   } finally {
     closeSync(descriptor)
   }
+}
+
+/** Fills `target` from an offset of a file. @returns false if the file is too short */
+export function readFully(descriptor: number, target: Uint8Array, start: number): boolean {
+  for (let at = 0; at < target.length;) {
+    const read = readSync(descriptor, target, at, target.length - at, start + at)
+    if (read === 0) return false
+    at += read
+  }
+  return true
 }

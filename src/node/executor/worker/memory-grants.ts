@@ -22,20 +22,11 @@ export class MemoryGrants {
     return new MemoryGrants(new Int32Array(new SharedArrayBuffer(4 * WORKERS_PER_SLOT * workers)), bytesMax)
   }
 
-  get bytesMax(): number {
-    return this.#pagesMax * PAGE_BYTES
-  }
-
-  get grantedBytes(): number {
-    return this.#pages(0) * PAGE_BYTES
-  }
-
   /** Sets a worker's total grant, or returns false and changes nothing. */
   resize(worker: number, totalBytes: number): boolean {
     const pages = Math.ceil(totalBytes / PAGE_BYTES)
     const before = Atomics.exchange(this.cells, worker, pages)
-    const share = this.#share
-    if (pages <= before || pages <= share || this.#pages(share) <= this.#pagesMax) return true
+    if (pages <= before || pages <= this.#share || this.#pages <= this.#pagesMax) return true
     Atomics.store(this.cells, worker, before)
     return false
   }
@@ -53,8 +44,9 @@ export class MemoryGrants {
     return this.cells.length / WORKERS_PER_SLOT
   }
 
-  /** @param least The minimum counted for each slot. Idle workers hold nothing. */
-  #pages(least: number): number {
+  /** The granted pages, with at least its share for each slot. Idle workers hold nothing. */
+  get #pages(): number {
+    const least = this.#share
     let pages = least * this.#slots
     for (let i = 0; i < this.cells.length; i++) pages += Math.max(0, Atomics.load(this.cells, i) - least)
     return pages

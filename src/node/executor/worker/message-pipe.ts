@@ -4,6 +4,8 @@ import { pack, ShoalError, unpack, writeAndFree } from '../../../base/index.ts'
 import type { FirstMessage, FromWorker, ToWorker } from './worker-protocol.ts'
 
 type Message = FirstMessage | ToWorker | FromWorker
+/** Called on a malformed frame, or with the message for which `onMessage` has thrown. Reading then stops. */
+type OnBroken<Received> = (error: Error, unhandled: Received | undefined) => void
 
 const PREFIX_BYTES = 4
 /** Heads exclude plans, rows and chunks, so a larger length indicates corruption. */
@@ -18,7 +20,7 @@ const COPIED_BYTES_MAX = 16 * 2 ** 10
 export class MessagePipe<Sent extends Message, Received extends Message> {
   readonly #pipe: Duplex
   readonly #onMessage: (message: Received) => void
-  readonly #onBroken: (error: Error) => void
+  readonly #onBroken: OnBroken<Received>
   /** The part of the frame that is being read. */
   #part: 'prefix' | 'head' | 'bodies' = 'prefix'
   #needed = PREFIX_BYTES
@@ -26,11 +28,11 @@ export class MessagePipe<Sent extends Message, Received extends Message> {
   #pieces: Buffer | undefined
   #have = 0
   #head: { message: Received; sizes: readonly number[] } | undefined
+  #handling: Received | undefined
 
-  /** @param events.onBroken Called on a malformed message. Reading then stops. */
   constructor(
     pipe: Duplex,
-    events: { onMessage: (message: Received) => void; onBroken: (error: Error) => void },
+    events: { onMessage: (message: Received) => void; onBroken: OnBroken<Received> },
   ) {
     this.#pipe = pipe
     this.#onMessage = events.onMessage
@@ -90,7 +92,7 @@ export class MessagePipe<Sent extends Message, Received extends Message> {
       for (let at = 0; at < chunk.length || this.#needed === 0;) at += this.#take(chunk, at, isReused)
     } catch (error) {
       this.#pipe.off('data', this.#onData)
-      this.#onBroken(error instanceof Error ? error : new Error(String(error)))
+      this.#onBroken(error instanceof Error ? error : new Error(String(error)), this.#handling)
     }
   }
 
@@ -134,7 +136,9 @@ export class MessagePipe<Sent extends Message, Received extends Message> {
     const { message, sizes } = this.#head!
     this.#head = undefined
     this.#expect('prefix', PREFIX_BYTES)
-    this.#onMessage(sizes.length === 0 ? message : withBodies(message, cut(bytes, sizes, isOwn)))
+    this.#handling = sizes.length === 0 ? message : withBodies(message, cut(bytes, sizes, isOwn))
+    this.#onMessage(this.#handling)
+    this.#handling = undefined
   }
 
   #expect(part: 'prefix' | 'head' | 'bodies', bytes: number): void {
@@ -143,7 +147,8 @@ export class MessagePipe<Sent extends Message, Received extends Message> {
   }
 }
 
-function freeIfWhole({ buffer, byteLength }: Buffer): void {
+/** Frees the buffer at once, unless it holds other bytes too. */
+export function freeIfWhole({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === byteLength) buffer.transfer(0)
 }
 

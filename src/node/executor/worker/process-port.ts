@@ -67,7 +67,12 @@ export async function processPort(): Promise<WorkerPort> {
       else if (onMessage === undefined) waiting.push(message)
       else onMessage(message)
     },
-    onBroken: end,
+    onBroken(error, unhandled) {
+      if (unhandled === undefined) return end()
+      // The peer logs what a worker writes here.
+      process.stderr.write(`a worker failed to handle the message '${unhandled.type}': ${error.stack}\n`)
+      exit(1)
+    },
   })
   // Node writes the cache on a normal exit, which a worker never has. It cuts the next worker's start-up to a third.
   flushCompileCache()
@@ -98,7 +103,6 @@ function requestedMemory(shareBytes: number, cells: WorkerCells, watchdog: Worke
     return requests
   }
   return {
-    shareBytes,
     resize(totalBytes, isNeeded = false) {
       if (totalBytes <= shareBytes) {
         if (grantedBytes > shareBytes) ask(0)

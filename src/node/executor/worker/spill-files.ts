@@ -1,8 +1,9 @@
-import { closeSync, mkdirSync, openSync, readSync, rmSync, statfsSync, writeSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { freeBytesOf, succeeds } from '../../../base/index.ts'
 import type { SpillFile } from '../../../rdd/index.ts'
 import { diskFull, spillFailure } from '../../disk/spill-failure.ts'
+import { readFully } from './file-part.ts'
 
 /** Free disk space is checked each time this much has been written. */
 const SPACE_CHECK_BYTES = 64 * 1024 * 1024
@@ -67,11 +68,7 @@ export class SpillFiles {
       read: (start, end) =>
         this.#try('read', () => {
           const bytes = new Uint8Array(end - start)
-          for (let at = 0; at < bytes.length;) {
-            const read = readSync(descriptor, bytes, at, bytes.length - at, start + at)
-            if (read === 0) throw new Error(`${path} ends before byte ${end}`)
-            at += read
-          }
+          if (!readFully(descriptor, bytes, start)) throw new Error(`${path} ends before byte ${end}`)
           return bytes
         }),
       seal: () => {

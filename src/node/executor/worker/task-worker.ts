@@ -56,12 +56,8 @@ const RESULT_FILE_BYTES_MIN = 2 ** 20
 const port = isMainThread ? await processPort() : threadPort()
 const { settings, cells, memory, filePrefix } = port
 usePackagesOf(settings.packages)
-const spills = new SpillFiles({
-  directory: settings.spillDirectory,
-  prefix: filePrefix,
-  reserveBytes: settings.diskReserveBytes,
-  peer: settings.self,
-})
+const disk = { prefix: filePrefix, reserveBytes: settings.diskReserveBytes, peer: settings.self }
+const spills = new SpillFiles({ ...disk, directory: settings.spillDirectory })
 const runner = new TaskRunner({ fragmentSource })
 /** Decoded lazily, because the tasks that came with a plan may be recalled. */
 const plans = new Map<string, { bytes: Uint8Array } | { plan: Plan }>()
@@ -79,12 +75,7 @@ const cache = new WorkerCache({
   post,
   fetch: fetchCached,
 })
-const cacheFiles = new SpillFiles({
-  directory: settings.cacheDirectory,
-  prefix: '',
-  reserveBytes: settings.diskReserveBytes,
-  peer: settings.self,
-})
+const cacheFiles = new SpillFiles({ ...disk, directory: settings.cacheDirectory })
 let filesMade = 0
 /** Pending cache reservations, by request number. */
 const reservations = new Map<number, (granted: boolean) => void>()

@@ -6,8 +6,6 @@ import type { FromWorker, ThreadSettings, ToWorker, WorkerSettings } from './wor
 
 /** A worker's part of the peer's task memory. */
 export interface WorkerMemory {
-  /** The guaranteed share of each worker. */
-  readonly shareBytes: number
   /** Sets the total grant, or returns false and changes nothing. Does not wait for others to release memory. */
   resize(totalBytes: number, isNeeded?: boolean): boolean
 }
@@ -35,7 +33,7 @@ export function threadPort(): WorkerPort {
   return {
     settings,
     cells,
-    memory: { shareBytes: grants.shareBytes, resize: totalBytes => grants.resize(worker, totalBytes) },
+    memory: { resize: totalBytes => grants.resize(worker, totalBytes) },
     copiedBytesMax: 0,
     fileBytesMin: Infinity,
     filePrefix: `thread-${threadId}-`,

@@ -223,11 +223,9 @@ export class DetachedClient implements Detacher {
     try {
       for (let partition = 0; partition < partitions; partition++) {
         const path = `${partsDirectory({ jobId })}/${partName(partition, detached.suffix)}`
-        const chunks: Uint8Array[] = []
-        for await (const chunk of this.#files.get(path, options)) chunks.push(chunk)
+        const bytes = await collect(this.#files.get(path, options), Infinity)
         // Copy for alignment: a batch's numeric columns are views that must start at multiples of 8 bytes.
-        if (chunks.length > 0)
-          for (const row of decodeRows(new Uint8Array(Buffer.concat(chunks)))) rows.push(row)
+        if (bytes.length > 0) for (const row of decodeRows(new Uint8Array(bytes))) rows.push(row)
       }
     } catch (error) {
       if (hasCode(error, 'NOT_FOUND')) throw gone(jobId)

@@ -1,4 +1,4 @@
-import { ShoalError, sleep, type Transport } from '../../../base/index.ts'
+import { ShoalError, Waiters, type Transport } from '../../../base/index.ts'
 import { detachedStatus, finishedParts, partsDirectory, type JobRecord } from '../../../rdd/index.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
 
@@ -10,37 +10,15 @@ export function serveDetachedStatus(parts: {
   const { transport, meshLog } = parts
   const { state } = meshLog
   /** Requests that wait for the end of a job. */
-  const waiting = new Set<() => void>()
-  const wake = (): void => {
-    for (const each of waiting) each()
-  }
+  const waiters = new Waiters()
   meshLog.onApplied(({ part }) => {
-    if (part === 'rdd') wake()
+    if (part === 'rdd') waiters.wake()
   })
-  meshLog.onRestored(wake)
-
-  const ended = async (jobId: string, waitMs: number, signal: AbortSignal): Promise<void> => {
-    const over = new AbortController()
-    const change = Promise.withResolvers<void>()
-    const check = (): void => {
-      if (state.jobs.get(jobId)?.status !== 'running') change.resolve()
-    }
-    waiting.add(check)
-    try {
-      check()
-      await Promise.race([
-        change.promise,
-        sleep(waitMs, { signal: AbortSignal.any([signal, over.signal]) }).catch(() => undefined),
-      ])
-    } finally {
-      waiting.delete(check)
-      over.abort()
-    }
-  }
+  meshLog.onRestored(() => waiters.wake())
 
   transport.handle(detachedStatus, async ({ head: { jobId, waitMs }, signal }) => {
     await meshLog.readBarrier({ signal })
-    if (waitMs > 0) await ended(jobId, waitMs, signal)
+    if (waitMs > 0) await waiters.until(() => state.jobs.get(jobId)?.status !== 'running', waitMs, signal)
     const job = state.jobs.get(jobId)
     if (job?.detached === undefined) {
       const text = `${jobId} is not a known detached job`

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
-import { appendFile, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { zstdCompress, zstdDecompress } from 'node:zlib'
-import { toWire, type Logger } from '../../../base/index.ts'
+import { toWire, Waiters, type Logger } from '../../../base/index.ts'
 import type { JobEvent } from '../../../rdd/index.ts'
 import { EVENT_LOG } from '../../config.ts'
 
@@ -28,6 +28,8 @@ interface OpenJob {
 
 interface StoredFile {
   bytes: number
+  /** False unless this process has finished the last write. The file may then end in half a line. */
+  isWhole: boolean
 }
 
 /** Prefix of files that short jobs share. No job id contains a dot. */
@@ -51,7 +53,7 @@ export class EventLog implements AsyncDisposable {
   readonly #open = new Map<string, OpenJob>()
   /** File name → file, the oldest first. */
   readonly #files = new Map<string, StoredFile>()
-  readonly #listeners = new Map<string, Set<() => void>>()
+  readonly #readers = new Waiters()
   #flushing: Promise<void> = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
   #failing = false
@@ -82,7 +84,7 @@ export class EventLog implements AsyncDisposable {
       found.push({ name, bytes: size, mtimeMs })
     }
     found.sort((a, b) => a.mtimeMs - b.mtimeMs)
-    for (const { name, bytes } of found) this.#files.set(name, { bytes })
+    for (const { name, bytes } of found) this.#files.set(name, { bytes, isWhole: false })
     await this.#enforceRetention()
   }
 
@@ -95,8 +97,7 @@ export class EventLog implements AsyncDisposable {
       job.isLed = true
       job.ended = event.type === 'job-ended'
     }
-    for (const jobId of this.#listeners.size === 0 ? [] : new Set(events.map(event => event.jobId)))
-      for (const listener of this.#listeners.get(jobId) ?? []) listener()
+    this.#readers.wake()
     this.#writeSoon()
   }
 
@@ -154,18 +155,11 @@ export class EventLog implements AsyncDisposable {
     after: EventCursor | undefined,
     { waitMs, signal }: { waitMs: number; signal: AbortSignal },
   ): Promise<void> {
-    const last = this.#open.get(jobId)?.events.at(-1)
-    if (last !== undefined && (after === undefined || isAfter(last, after))) return
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const timer = setTimeout(resolve, waitMs)
-    const listeners = this.#listeners.get(jobId) ?? new Set()
-    this.#listeners.set(jobId, listeners.add(resolve))
-    signal.addEventListener('abort', () => resolve(), { once: true })
-    if (signal.aborted) resolve()
-    await promise
-    clearTimeout(timer)
-    listeners.delete(resolve)
-    if (listeners.size === 0) this.#listeners.delete(jobId)
+    const hasChanged = (): boolean => {
+      const last = this.#open.get(jobId)?.events.at(-1)
+      return this.#closing || (last !== undefined && (after === undefined || isAfter(last, after)))
+    }
+    await this.#readers.until(hasChanged, waitMs, signal)
   }
 
   /** Resolves when all events so far are in files, unless the disk fails. */
@@ -213,18 +207,15 @@ export class EventLog implements AsyncDisposable {
   }
 
   async #writeShort(): Promise<void> {
-    let some: JobEvent[] = []
+    const some: JobEvent[] = []
     const write = async (): Promise<void> => {
       if (some.length === 0) return
-      const text = textOf(some)
-      some = []
       const shared = [...this.#files.keys()].filter(name => name.startsWith(SHARED))
       const last = shared.at(-1)
       const isFull = last === undefined || this.#files.get(last)!.bytes >= EVENT_LOG.sharedBytes
       const name = isFull ? `${SHARED}${Date.now()}${LINES}` : last
       try {
-        await appendFile(join(this.#directory, name), text)
-        this.#count(name, (this.#files.get(name)?.bytes ?? 0) + Buffer.byteLength(text))
+        await this.#appendTo(name, some.splice(0))
         if (isFull && shared.length >= EVENT_LOG.sharedFilesMax) await this.#remove(shared[0]!)
         this.#failing = false
       } catch (error) {
@@ -243,11 +234,23 @@ export class EventLog implements AsyncDisposable {
   /** Writes one batch. Serializing a long list at once would delay heartbeats. */
   async #writeSome(jobId: string, job: OpenJob): Promise<void> {
     const some = job.events.slice(job.written, job.written + EVENT_LOG.writeEventsMax)
-    const text = textOf(some)
-    const name = fileName(jobId) + LINES
-    await appendFile(join(this.#directory, name), text)
+    await this.#appendTo(fileName(jobId) + LINES, some)
     job.written += some.length
-    this.#count(name, (this.#files.get(name)?.bytes ?? 0) + Buffer.byteLength(text))
+  }
+
+  /** First removes half a line that a crash or a full disk has left, because the next event would be joined to it. */
+  async #appendTo(name: string, events: readonly JobEvent[]): Promise<void> {
+    const path = join(this.#directory, name)
+    const file = this.#files.get(name) ?? { bytes: 0, isWhole: false }
+    const stored = file.isWhole ? undefined : await readFile(path).catch(() => undefined)
+    if (stored !== undefined) {
+      file.bytes = stored.lastIndexOf('\n') + 1
+      await truncate(path, file.bytes)
+    }
+    const text = events.map(event => `${JSON.stringify(event)}\n`).join('')
+    file.isWhole = false
+    await appendFile(path, text)
+    this.#count(name, file.bytes + Buffer.byteLength(text))
   }
 
   /** Warns once, not for every job, while the disk fails. */
@@ -260,7 +263,7 @@ export class EventLog implements AsyncDisposable {
   /** Records a file's size, and marks it as the newest. */
   #count(name: string, bytes: number): void {
     this.#files.delete(name)
-    this.#files.set(name, { bytes })
+    this.#files.set(name, { bytes, isWhole: true })
   }
 
   async #compress(jobId: string): Promise<void> {
@@ -327,12 +330,8 @@ export class EventLog implements AsyncDisposable {
     clearTimeout(this.#timer)
     this.#closing = true
     await this.flush()
-    for (const listeners of this.#listeners.values()) for (const listener of listeners) listener()
+    this.#readers.wake()
   }
-}
-
-function textOf(events: readonly JobEvent[]): string {
-  return `${events.map(event => JSON.stringify(event)).join('\n')}\n`
 }
 
 /** The file name for a job id. Ids come from clients, so one of unusual form is hashed. */

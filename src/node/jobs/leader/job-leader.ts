@@ -18,6 +18,7 @@ import {
   type SchedulerEffect,
   type SchedulerEvent,
 } from '../../../rdd/index.ts'
+import { isPushed } from '../../broadcast/legacy-pushes.ts'
 import { JOB_LEADER } from '../../config.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { DetachedPorts } from '../detached/detached-ports.ts'
@@ -181,7 +182,7 @@ export class JobLeader {
     if (hasMoved)
       this.backend.send(moveRequester, { term: this.term, jobId, requester }, this.#scheduler.peersOf(jobId))
     // A requester of 0.2.0 sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
-    const sendsLater = job.plan.broadcasts?.some(({ pieceBytes }) => pieceBytes === undefined) === true
+    const sendsLater = job.plan.broadcasts?.some(isPushed) === true
     if (!this.#scheduler.isLeaderLocal(jobId) || sendsLater) return []
     const received = new Set(accepted)
     const wanted = job.spec.stages.at(-1)!.partitions.filter(partition => !received.has(partition))

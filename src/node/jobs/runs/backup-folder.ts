@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { bodyOf, collect } from '../../../base/index.ts'
+import { sha256Of } from '../../files/checksum.ts'
 import { localFailure, readLocal, writeLocal } from '../../files/local-file.ts'
 import { program, runName, timetable } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
@@ -74,9 +74,8 @@ export async function writeIndex(folder: string, schedules: readonly ExportedSch
 /** @throws LOCAL_FILE or BAD_CONTENT, unless all packages of these schedules are intact */
 export async function verifyPackages(folder: string, schedules: readonly ExportedSchedule[]): Promise<void> {
   for (const expected of hashesOf(schedules)) {
-    const [path, hash] = [packagePath(folder, expected), createHash('sha256')]
-    for await (const chunk of (await readLocal(path)).bytes) hash.update(chunk)
-    if (hash.digest('hex') !== expected)
+    const path = packagePath(folder, expected)
+    if ((await sha256Of((await readLocal(path)).bytes)) !== expected)
       throw badContent(path, 'it is damaged: use another copy of the export')
   }
 }

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -112,14 +112,24 @@ describe('data directory', () => {
     }
   })
 
+  test('leaves no draft behind if its mesh record cannot be written', async () => {
+    await using directory = await DataDirectory.open(path)
+    await mkdir(join(path, 'mesh.json'))
+    const writing = directory.writeMesh({ meshId: asMeshId('ab'.repeat(16)), name: 'anchovy' })
+    await expect(writing).rejects.toMatchObject({ code: 'DATA_DIR_INVALID' })
+    expect((await readdir(path)).filter(name => name.includes('mesh.json'))).toEqual(['mesh.json'])
+  })
+
   test('persists its mesh record, and rejects a corrupt one', async () => {
     await using directory = await DataDirectory.open(path)
     expect(await directory.readMesh()).toBeUndefined()
-    const record = { meshId: asMeshId('ab'.repeat(16)), name: 'anchovy', generation: 3 }
-    await directory.writeMesh({ ...record, generation: 2 })
+    const record = { meshId: asMeshId('ab'.repeat(16)), name: 'anchovy' }
+    await directory.writeMesh({ ...record, name: 'herring' })
     await directory.writeMesh(record)
     expect(await directory.readMesh()).toEqual({ ...record, release: VERSION })
     expect((await readdir(path)).filter(name => name.startsWith('mesh.json'))).toEqual(['mesh.json'])
+    // Earlier releases refuse a record without this field.
+    expect(JSON.parse(await readFile(join(path, 'mesh.json'), 'utf8'))).toMatchObject({ generation: 1 })
     for (const damage of ['', '{', '{"version":1,"meshId":"xyz","name":"a","generation":1}', 'null']) {
       await writeFile(join(path, 'mesh.json'), damage)
       await expect(directory.readMesh()).rejects.toMatchObject({ code: 'DATA_DIR_INVALID' })

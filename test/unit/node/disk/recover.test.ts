@@ -17,7 +17,7 @@ const OTHERS = ['lost-1', 'lost-2'].map(asPeerId)
 async function survivor(directory: string): Promise<RaftEntry[]> {
   {
     await using held = await DataDirectory.open(directory)
-    await held.writeMesh({ meshId: MESH, name: 'p3', generation: 4 })
+    await held.writeMesh({ meshId: MESH, name: 'p3' })
   }
   const { id } = await loadIdentity(directory)
   const entries: RaftEntry[] = [
@@ -98,7 +98,7 @@ describe('recover', () => {
       timeMs: 2_049,
       voters: [id],
     })
-    expect(await readMeshRecord(directory)).toMatchObject({ meshId, recoveredFrom: MESH, generation: 4 })
+    expect(await readMeshRecord(directory)).toMatchObject({ meshId, recoveredFrom: MESH })
   })
 
   test('keeps the entries before the corruption in a log, and sets the corrupt files aside', async () => {

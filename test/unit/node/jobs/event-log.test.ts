@@ -188,3 +188,28 @@ test('a job that another peer leads now is flushed and released', async () => {
   log.append([started('abc/1', 0, { term: 7 })])
   expect(await seqsOf(log, 'abc/1')).toEqual([0, 0])
 })
+
+test.each([
+  ['its own file', [started('abc/1', 0)], [started('abc/1', 1)], 'abc/1', [0, 1]],
+  [
+    'a shared file',
+    [started('abc/1', 0), ended('abc/1', 1)],
+    [started('abc/2', 0), ended('abc/2', 1)],
+    'abc/2',
+    [0, 1],
+  ],
+])(
+  'no event is lost after a killed peer has left half a line in %s',
+  async (_where, before, after, jobId, seqs) => {
+    const write = async (events: JobEvent[]): Promise<void> => {
+      await using log = await openLog()
+      log.append(events)
+    }
+    await write(before)
+    const [name] = await readdir(join(directory, 'events'))
+    await appendFile(join(directory, 'events', name!), '{"v":1,"jobId":"ab')
+    await write(after)
+    await using log = await openLog()
+    expect(await seqsOf(log, jobId)).toEqual(seqs)
+  },
+)

@@ -17,7 +17,7 @@ test.each<[string, Partial<DeadProcess>, unknown]>([
     { reason: expect.stringContaining('V8 cannot make') },
   ],
   ['a crash', { signal: 'SIGSEGV' }, { reason: 'its process was killed by SIGSEGV' }],
-  ['a malformed message', { verdict: { broken: '?' } }, { reason: expect.stringContaining('descriptor 3') }],
+  ['a broken pipe', { verdict: { broken: 'a handler threw' } }, { reason: 'a handler threw' }],
   ['a spawn failure', { failure: new Error('spawn EAGAIN') }, { reason: 'it could not start: spawn EAGAIN' }],
 ])('a worker death from %s is reported with its cause', (_, known, cause) => {
   const dead = { exitCode: null, signal: null, failure: undefined, outputTail: '', verdict: undefined }

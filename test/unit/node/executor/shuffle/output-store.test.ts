@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { HEADER_BYTES } from '../../../../../src/node/executor/shuffle/bucket-stream.ts'
-import { readPieces } from '../../../../../src/node/executor/shuffle/output-files.ts'
+import { readSpilled } from '../../../../../src/node/disk/spilling-store.ts'
 import type { StoredBuckets } from '../../../../../src/node/executor/shuffle/stored-buckets.ts'
 import { OutputStore } from '../../../../../src/node/executor/shuffle/output-store.ts'
 import { gather } from '../../../../support/gather.ts'
@@ -218,7 +218,7 @@ test('a map output file is served in pieces, and deleted with its session', asyn
   const found = store.buckets({ shuffle: 's/f', reduce: 1, maps: [4] }, () => new Error('lost'))
   const part = { path: file, start: 10, end: bytes.length }
   expect(await gather(found.read())).toMatchObject([[part]])
-  const sizes = (await gather(readPieces(part))).map(piece => piece.length)
+  const sizes = (await gather(readSpilled(part.path, part.start, part.end))).map(piece => piece.length)
   expect(Math.max(...sizes)).toBeLessThanOrEqual(1 << 20)
   expect(await bucketOf(store, 's/f', 4, 1)).toEqual(bytes.subarray(10))
   await store.dropSession('s')

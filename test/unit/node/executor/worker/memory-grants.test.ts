@@ -14,7 +14,7 @@ test('grants never exceed the total, and each worker can always get its guarante
         // Half of the total is divided into guaranteed shares.
         if (total <= Math.floor(pages / 8)) expect(granted).toBe(true)
         const sum = has.reduce((left, right) => left + right, 0)
-        expect(grants.grantedBytes).toBe(sum * PAGE_BYTES)
+        expect([...grants.cells.subarray(0, 4)]).toEqual(has)
         expect(sum).toBeLessThanOrEqual(pages)
       }
     }),

@@ -35,3 +35,22 @@ test.each([1, 5, 100, 100_000])('messages survive the reuse of a %i-byte read bu
   }
   expect(received.map(textOf)).toEqual(sent.map(textOf))
 })
+
+test('an error of the handler names its message, and a malformed frame names none', () => {
+  const failures: unknown[] = []
+  const read = (bytes: Buffer): void =>
+    new MessagePipe<FromWorker, FromWorker>(new PassThrough(), {
+      onMessage: ({ type }) => expect(type).toBe('ready'),
+      onBroken: (_error, unhandled) => failures.push(unhandled?.type),
+    }).readFrom(bytes)
+  const frameOf = (message: FromWorker): Buffer => {
+    const pipe = new PassThrough()
+    const sender = new MessagePipe<FromWorker, FromWorker>(pipe, { onMessage() {}, onBroken() {} })
+    pipe.pause().removeAllListeners('data')
+    sender.send(message)
+    return pipe.read()
+  }
+  read(frameOf({ type: 'retiring' }))
+  read(Buffer.concat([frameOf({ type: 'ready', residentBytes: 1 }), Buffer.from('text')]))
+  expect(failures).toEqual(['retiring', undefined])
+})
