@@ -38,12 +38,12 @@ interface Request {
 /**
  * Reads the rows of `parallelize` that were not sent inside the plan, for tasks that ask for them by a block id. It
  * tries the broadcast store, then holders (peers that got them for an earlier job), then the requester (the program).
- * Each piece is verified against its checksum, and stored for later jobs.
+ * Each chunk is verified against its checksum, and stored for later jobs.
  */
 export class RowFetcher {
   readonly #ports: RowFetcherPorts
   readonly #store: BroadcastStore
-  /** By the id of the piece. */
+  /** By the id of the chunk. */
   readonly #inFlight = new Map<string, Promise<Uint8Array>>()
   readonly #requests = new Set<Request>()
 
@@ -54,20 +54,20 @@ export class RowFetcher {
 
   start(): void {
     const { transport } = this.#ports
-    transport.handle(fetchRows, async ({ from, head: { pieces, client }, signal, onProgress }) => {
+    transport.handle(fetchRows, async ({ from, head: { pieces: chunks, client }, signal, onProgress }) => {
       if (client !== undefined)
         return await transport.call(
           asPeerId(client),
           readRows,
-          { pieces, reader: from },
+          { pieces: chunks, reader: from },
           { signal, onProgress },
         )
-      const hashes = pieces.map(piece => {
-        const stored = this.#store.stored(idOf(piece))
-        if (stored === undefined) throw rowsGone(piece.blockId)
+      const hashes = chunks.map(chunk => {
+        const stored = this.#store.stored(idOf(chunk))
+        if (stored === undefined) throw rowsGone(chunk.blockId)
         return stored.ref.chunks
       })
-      return { head: { hashes }, body: this.#serve(pieces) }
+      return { head: { hashes }, body: this.#serve(chunks) }
     })
   }
 
@@ -78,10 +78,10 @@ export class RowFetcher {
     const ahead: Promise<Uint8Array>[] = []
     for (let next = 0; next < count || ahead.length > 0;) {
       while (next < count && ahead.length < ROWS.piecesAtOnce) {
-        const piece = this.#piece({ blockId, piece: next++ }, untried, signal)
-        // The task may end before it reads this piece.
-        piece.catch(() => {})
-        ahead.push(piece)
+        const chunk = this.#chunk({ blockId, piece: next++ }, untried, signal)
+        // The task may end before it reads this chunk.
+        chunk.catch(() => {})
+        ahead.push(chunk)
       }
       yield await ahead.shift()!
     }
@@ -89,24 +89,24 @@ export class RowFetcher {
 
   /** Prefetches the small partitions of new tasks, in one request per source. That saves each task a round trip. */
   readAhead(tasks: readonly { holders: Readonly<Record<string, string[]>> }[]): void {
-    const wanted = new Map<string, { piece: RowChunkId; holder: PeerId | undefined }>()
+    const wanted = new Map<string, { chunk: RowChunkId; holder: PeerId | undefined }>()
     let leftBytes: number = ROWS.readAheadBytes
     for (const { holders } of tasks) {
       const blockIds = Object.keys(holders)
       // A task that finds its partition cached reads no rows.
       if (blockIds.some(id => id.startsWith(CACHED_BLOCK))) continue
       for (const blockId of blockIds.filter(isProgramBlock)) {
-        const piece = { blockId, piece: 0 }
-        const id = idOf(piece)
+        const chunk = { blockId, piece: 0 }
+        const id = idOf(chunk)
         if (wanted.has(id) || this.#inFlight.has(id) || this.#store.state(id) === 'here') continue
         leftBytes -= parseProgramBlock(blockId).sizeBytes
         if (leftBytes >= 0 && wanted.size < ROWS.requestPiecesMax)
-          wanted.set(id, { piece, holder: this.#liveHolders(holders[blockId] ?? [])[0] })
+          wanted.set(id, { chunk, holder: this.#liveHolders(holders[blockId] ?? [])[0] })
       }
     }
     for (const [holder, group] of Map.groupBy(wanted.values(), each => each.holder))
       this.#request(
-        group.map(({ piece }) => piece),
+        group.map(({ chunk }) => chunk),
         holder,
       )
   }
@@ -124,8 +124,8 @@ export class RowFetcher {
     return this.#ports.peers().filter(peer => peer !== transport.self && holders.includes(peer))
   }
 
-  async #piece(piece: RowChunkId, holders: Set<PeerId>, signal: AbortSignal): Promise<Uint8Array> {
-    const id = idOf(piece)
+  async #chunk(chunk: RowChunkId, holders: Set<PeerId>, signal: AbortSignal): Promise<Uint8Array> {
+    const id = idOf(chunk)
     for (let failedMs: number | undefined; ;) {
       const stored = await this.#store.piece(id, 0)
       if (stored !== undefined) return stored
@@ -134,7 +134,7 @@ export class RowFetcher {
       if (!this.#inFlight.has(id)) {
         // It may have arrived just now.
         if (this.#store.state(id) === 'here') continue
-        this.#request([piece], holder)
+        this.#request([chunk], holder)
       }
       try {
         return await raceAbort(this.#inFlight.get(id)!, signal)
@@ -148,34 +148,39 @@ export class RowFetcher {
   }
 
   /** Asks a holder, or else the requester. */
-  #request(pieces: readonly RowChunkId[], holder: PeerId | undefined): void {
-    const { session } = parseProgramBlock(pieces[0]!.blockId)
+  #request(chunks: readonly RowChunkId[], holder: PeerId | undefined): void {
+    const { session } = parseProgramBlock(chunks[0]!.blockId)
     const request = { session, stop: new AbortController() }
-    const received = this.#receive(pieces, holder, request)
+    const received = this.#receive(chunks, holder, request)
     this.#requests.add(request)
-    for (const [i, piece] of pieces.entries()) {
+    for (const [i, chunk] of chunks.entries()) {
       const arriving = received.then(all => all[i]!)
       arriving.catch(() => {})
-      this.#inFlight.set(idOf(piece), arriving)
+      this.#inFlight.set(idOf(chunk), arriving)
     }
   }
 
   async #receive(
-    pieces: readonly RowChunkId[],
+    chunks: readonly RowChunkId[],
     holder: PeerId | undefined,
     request: Request,
   ): Promise<Uint8Array[]> {
     const { session } = request
     const { signal } = request.stop
     try {
-      const { head, body } = await this.#call([...pieces], holder, request)
-      const all = await cut(body, pieces.map(sizeOf))
+      const { head, body } = await this.#call([...chunks], holder, request)
+      const all = await cut(body, chunks.map(sizeOf))
       for (const [i, bytes] of all.entries()) {
-        const chunks = new Uint8Array(head.hashes[i] ?? [])
-        const ref = { id: idOf(pieces[i]!), sizeBytes: bytes.byteLength, chunks, pieceBytes: ROWS.pieceBytes }
+        const hash = new Uint8Array(head.hashes[i] ?? [])
+        const ref = {
+          id: idOf(chunks[i]!),
+          sizeBytes: bytes.byteLength,
+          chunks: hash,
+          pieceBytes: ROWS.pieceBytes,
+        }
         if (!isPieceGood(ref, 0, [bytes])) throw badMessage('rows that differ from their checksum')
         signal.throwIfAborted()
-        // With a full disk the task still gets the piece, and a later one fetches it again.
+        // With a full disk the task still gets the chunk, and a later one fetches it again.
         await this.#store
           .put({ ref, session, generation: 0 }, bytes)
           .catch(() => this.#store.forget(ref.id, 0, false))
@@ -189,29 +194,29 @@ export class RowFetcher {
       throw error
     } finally {
       this.#requests.delete(request)
-      for (const piece of pieces) this.#inFlight.delete(idOf(piece))
+      for (const chunk of chunks) this.#inFlight.delete(idOf(chunk))
     }
   }
 
   async #call(
-    pieces: RowChunkId[],
+    chunks: RowChunkId[],
     holder: PeerId | undefined,
     { session, stop: { signal } }: Request,
   ): Promise<{ head: { hashes: Uint8Array[] }; body: AsyncIterable<Uint8Array> }> {
     const { transport } = this.#ports
-    if (holder !== undefined) return await transport.call(holder, fetchRows, { pieces }, { signal })
+    if (holder !== undefined) return await transport.call(holder, fetchRows, { pieces: chunks }, { signal })
     const requester = this.#ports.requesterOf(session)
     if (requester === undefined) throw new ShoalError('CANCELLED', { what: `the jobs of session ${session}` })
     const { client, relay } = requester
     return relay === transport.self
-      ? await transport.call(asPeerId(client), readRows, { pieces, reader: relay }, { signal })
-      : await transport.call(asPeerId(relay), fetchRows, { pieces, client }, { signal })
+      ? await transport.call(asPeerId(client), readRows, { pieces: chunks, reader: relay }, { signal })
+      : await transport.call(asPeerId(relay), fetchRows, { pieces: chunks, client }, { signal })
   }
 
-  async *#serve(pieces: readonly RowChunkId[]): AsyncGenerator<Uint8Array, void, undefined> {
-    for (const piece of pieces) {
-      const bytes = await this.#store.piece(idOf(piece), 0)
-      if (bytes === undefined) throw rowsGone(piece.blockId)
+  async *#serve(chunks: readonly RowChunkId[]): AsyncGenerator<Uint8Array, void, undefined> {
+    for (const chunk of chunks) {
+      const bytes = await this.#store.piece(idOf(chunk), 0)
+      if (bytes === undefined) throw rowsGone(chunk.blockId)
       yield bytes
     }
   }

@@ -109,8 +109,8 @@ export class TaskRequestHandler {
         break
       case 'output':
       case 'drafted': {
-        const piece = message.type === 'output' ? message.bytes : message.piece
-        this.#written = this.#written.then(() => this.#writeOutput(message.task, piece))
+        const chunk = message.type === 'output' ? message.bytes : message.piece
+        this.#written = this.#written.then(() => this.#writeOutput(message.task, chunk))
         break
       }
     }
@@ -142,12 +142,12 @@ export class TaskRequestHandler {
     this.#post({ type: 'drafts-opened', task, place: await this.#services.openDrafts(this.task) })
   }
 
-  async #writeOutput(task: number, piece: PartChunk): Promise<void> {
-    const taken = { type: 'output-taken', task, bytes: bytesOfChunk(piece) } as const
+  async #writeOutput(task: number, chunk: PartChunk): Promise<void> {
+    const taken = { type: 'output-taken', task, bytes: bytesOfChunk(chunk) } as const
     // A write after the attempt's end would open a part file that is never closed.
     if (this.#isOver) return
     try {
-      await this.#services.writeOutput(this.task, piece)
+      await this.#services.writeOutput(this.task, chunk)
       this.#post(taken)
     } catch (error) {
       this.#post({ ...taken, error: toWire(error) })

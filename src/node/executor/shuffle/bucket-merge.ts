@@ -95,8 +95,8 @@ export async function* mergeInMapOrder(
 }
 
 class HolderStream {
-  pieces: readonly BucketSegment[] = []
-  /** The index of the first unmerged piece. */
+  segments: readonly BucketSegment[] = []
+  /** The index of the first unmerged segment. */
   next = 0
   readonly #iterator: AsyncIterator<readonly BucketSegment[]>
   #ahead: Promise<IteratorResult<readonly BucketSegment[]>>
@@ -110,7 +110,7 @@ class HolderStream {
   async refill(): Promise<boolean> {
     const result = await this.#ahead
     if (result.done === true) return false
-    this.pieces = result.value
+    this.segments = result.value
     this.next = 0
     this.#ahead = this.#readAhead()
     return true
@@ -128,13 +128,13 @@ class HolderStream {
   }
 }
 
-/** Gathers the pieces that have arrived into the next chunk, without waiting. */
+/** Gathers the segments that have arrived into the next chunk, without waiting. */
 class BucketMerge {
   /** The first map whose bucket is not complete. */
   map = 0
   readonly #streams: readonly (HolderStream | undefined)[]
   readonly #places: readonly number[]
-  #pieces: BucketSegment[] = []
+  #segments: BucketSegment[] = []
   #files: BucketFile[] = []
   #sizeBytes = 0
   #isInsideBucket = false
@@ -145,7 +145,7 @@ class BucketMerge {
   }
 
   get isEmpty(): boolean {
-    return this.#pieces.length + this.#files.length === 0
+    return this.#segments.length + this.#files.length === 0
   }
 
   /** @returns why it has stopped. `starved`: the holder of `map` has more to send. `wrong`: it has sent another map. */
@@ -154,9 +154,9 @@ class BucketMerge {
     while (this.map < places.length) {
       const place = places[this.map]!
       const stream = this.#streams[place]
-      if (stream === undefined || stream.next === stream.pieces.length) return 'starved'
-      const piece = stream.pieces[stream.next]!
-      const { map, view, path, start, end, isLast } = piece
+      if (stream === undefined || stream.next === stream.segments.length) return 'starved'
+      const segment = stream.segments[stream.next]!
+      const { map, view, path, start, end, isLast } = segment
       if (map !== this.map) {
         if (map < this.map || places[map] !== place || this.#isInsideBucket) return 'wrong'
         // Buckets that a stream omits are empty.
@@ -166,11 +166,12 @@ class BucketMerge {
       }
       const isWhole = isLast && !this.#isInsideBucket
       // A damaged bucket must not be completed by the bytes of the next one.
-      const isAlone = path === undefined && !(isWhole && isSmall(piece) && areWholeBatches(view, start, end))
+      const isAlone =
+        path === undefined && !(isWhole && isSmall(segment) && areWholeBatches(view, start, end))
       if (isAlone && !this.isEmpty) return 'full'
       if (path !== undefined) this.#files.push({ map, at: this.#sizeBytes, file: { path, start, end } })
       else if (end > start) {
-        this.#pieces.push(piece)
+        this.#segments.push(segment)
         this.#sizeBytes += end - start
       }
       stream.next += 1
@@ -182,12 +183,12 @@ class BucketMerge {
   }
 
   take(): StreamChunk {
-    const [pieces, files] = [this.#pieces, this.#files]
-    this.#pieces = []
+    const [segments, files] = [this.#segments, this.#files]
+    this.#segments = []
     this.#files = []
     this.#sizeBytes = 0
-    const only = pieces.length === 1 ? pieces[0] : undefined
-    const bytes = only === undefined ? joinSegments(pieces) : bytesOf(only)
+    const only = segments.length === 1 ? segments[0] : undefined
+    const bytes = only === undefined ? joinSegments(segments) : bytesOf(only)
     if (this.#isInsideBucket) return { bytes, continues: true }
     return files.length === 0 ? { bytes } : { bytes, files }
   }

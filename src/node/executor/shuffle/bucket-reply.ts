@@ -2,7 +2,7 @@ import { bodyOf, collect, markSingleWrite, ShoalError } from '../../../base/inde
 import { EXECUTOR } from '../../config.ts'
 import {
   BUCKET_BYTES_MAX,
-  copyPiece,
+  copySegment,
   HEADER_BYTES,
   viewOf,
   writeHeader,
@@ -68,9 +68,9 @@ async function* framed(
   const startMs = performance.now()
   const buffer = new ReplyBuffer(framedBytes)
   for (const buckets of partitions) {
-    for await (const pieces of buckets.read()) {
-      for (let next = 0; next < pieces.length;) {
-        next = buffer.fill(buckets, pieces, next)
+    for await (const segments of buckets.read()) {
+      for (let next = 0; next < segments.length;) {
+        next = buffer.fill(buckets, segments, next)
         if (buffer.reads.length > 0) await Promise.all(buffer.reads.splice(0))
         // A report is a message, which a quick reply can do without.
         if (performance.now() - startMs > SHUFFLE.progressAfterMs) onProgress?.()
@@ -96,17 +96,17 @@ class ReplyBuffer {
     return this.#at === this.#leftBytes || this.#at + HEADER_BYTES > SHUFFLE.replyBufferBytes
   }
 
-  /** Consumes pieces until it is full or has to wait for the disk. @returns the index of the first unfinished one */
-  fill(buckets: StoredBuckets, pieces: readonly BucketSegment[], first: number): number {
+  /** Consumes segments until it is full or has to wait for the disk. @returns the index of the first unfinished one */
+  fill(buckets: StoredBuckets, segments: readonly BucketSegment[], first: number): number {
     this.#bytes ??= Buffer.allocUnsafeSlow(Math.min(this.#leftBytes, SHUFFLE.replyBufferBytes))
     const bytes = this.#bytes
     const view = viewOf(bytes)
     let next = first
-    while (next < pieces.length && !this.isFull && this.reads.length < SHUFFLE.readsMax) {
-      const piece = pieces[next]!
-      const { map, path, start, end } = piece
+    while (next < segments.length && !this.isFull && this.reads.length < SHUFFLE.readsMax) {
+      const segment = segments[next]!
+      const { map, path, start, end } = segment
       if (end - start > BUCKET_BYTES_MAX) {
-        this.reads.push(Promise.reject(tooLarge(piece)))
+        this.reads.push(Promise.reject(tooLarge(segment)))
         break
       }
       if (!this.#isInsideBucket) {
@@ -114,12 +114,12 @@ class ReplyBuffer {
         this.#at += HEADER_BYTES
       }
       const length = Math.min(end - start, bytes.length - this.#at)
-      if (path === undefined) copyPiece(piece, length, view, this.#at)
+      if (path === undefined) copySegment(segment, length, view, this.#at)
       else
         this.reads.push(buckets.readInto(bytes.subarray(this.#at, this.#at + length), { map, path, start }))
       this.#at += length
-      piece.start += length
-      this.#isInsideBucket = piece.start < end
+      segment.start += length
+      this.#isInsideBucket = segment.start < end
       if (!this.#isInsideBucket) next += 1
     }
     return next

@@ -16,7 +16,7 @@ export const HEADER_BYTES = 8
 export const BUCKET_BYTES_MAX = 0xffff_ffff
 
 /**
- * A bucket, or a part of it: [start, end) of `view`, or of a file of this peer. Pieces are passed on in arrays,
+ * A bucket, or a part of it: [start, end) of `view`, or of a file of this peer. Segments are passed on in arrays,
  * because an await costs more than a bucket of a few rows.
  */
 export interface BucketSegment {
@@ -36,7 +36,7 @@ export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView
   return new DataView(buffer, byteOffset, byteLength)
 }
 
-/** The piece must be in memory. */
+/** The segment must be in memory. */
 export function bytesOf({ view, start, end }: BucketSegment): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + start, end - start)
 }
@@ -46,27 +46,27 @@ export function writeHeader(target: DataView, at: number, map: number, length: n
   target.setUint32(at + 4, length, true)
 }
 
-/** Larger pieces are passed on by themselves: a copy would cost more than a message. */
+/** Larger segments are passed on by themselves: a copy would cost more than a message. */
 export function isSmall({ path, start, end }: BucketSegment): boolean {
   return path === undefined && end - start < EXECUTOR.joinedBucketBytesMax
 }
 
-/** Copies pieces that are in memory into one buffer. */
-export function joinSegments(pieces: readonly BucketSegment[]): Uint8Array {
+/** Copies segments that are in memory into one buffer. */
+export function joinSegments(segments: readonly BucketSegment[]): Uint8Array {
   let sizeBytes = 0
-  for (const { start, end } of pieces) sizeBytes += end - start
+  for (const { start, end } of segments) sizeBytes += end - start
   const joined = new Uint8Array(sizeBytes)
   const target = viewOf(joined)
   let at = 0
-  for (const piece of pieces) {
-    copyPiece(piece, piece.end - piece.start, target, at)
-    at += piece.end - piece.start
+  for (const segment of segments) {
+    copySegment(segment, segment.end - segment.start, target, at)
+    at += segment.end - segment.start
   }
   return joined
 }
 
-/** Copies the first `length` bytes of a piece that is in memory. */
-export function copyPiece(
+/** Copies the first `length` bytes of a segment that is in memory. */
+export function copySegment(
   { view, start }: BucketSegment,
   length: number,
   target: DataView,
@@ -80,7 +80,7 @@ export function copyPiece(
   }
 }
 
-/** Reads buckets off a body without copying them: one that spans chunks comes in several pieces. */
+/** Reads buckets off a body without copying them: one that spans chunks comes in several segments. */
 export class BucketParser {
   readonly #header = new DataView(new ArrayBuffer(HEADER_BYTES))
   #headerBytes = 0
@@ -93,16 +93,16 @@ export class BucketParser {
     throw badReply('the body ended inside a bucket')
   }
 
-  /** @returns the pieces in the chunk */
+  /** @returns the segments in the chunk */
   push(bytes: Uint8Array): BucketSegment[] {
-    const pieces: BucketSegment[] = []
+    const segments: BucketSegment[] = []
     const view = viewOf(bytes)
     for (let at = 0; at < bytes.length;) {
       if (this.#open !== undefined) {
         const { map, leftBytes } = this.#open
         const length = Math.min(leftBytes, bytes.length - at)
         const isLast = length === leftBytes
-        pieces.push({ map, view, path: undefined, start: at, end: (at += length), isLast })
+        segments.push({ map, view, path: undefined, start: at, end: (at += length), isLast })
         this.#open = isLast ? undefined : { map, leftBytes: leftBytes - length }
         continue
       }
@@ -118,9 +118,9 @@ export class BucketParser {
       const map = header.getUint32(headerAt, true)
       const length = header.getUint32(headerAt + 4, true)
       if (length > bytes.length - at) this.#open = { map, leftBytes: length }
-      else pieces.push({ map, view, path: undefined, start: at, end: (at += length), isLast: true })
+      else segments.push({ map, view, path: undefined, start: at, end: (at += length), isLast: true })
     }
-    return pieces
+    return segments
   }
 }
 

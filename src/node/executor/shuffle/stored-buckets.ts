@@ -48,7 +48,7 @@ export class StoredBuckets {
     return sum >>> 0
   }
 
-  /** Reads from the file that a piece names. */
+  /** Reads from the file that a segment names. */
   async readInto(
     target: Uint8Array,
     { map, path, start }: { map: number; path: string; start: number },
@@ -60,50 +60,50 @@ export class StoredBuckets {
   async *read(): AsyncGenerator<BucketSegment[]> {
     for (let next = 0; next < this.#found.length;) {
       const reads: Promise<void>[] = []
-      const pieces = this.#gather(next, reads)
+      const segments = this.#gather(next, reads)
       if (reads.length > 0) await Promise.all(reads)
-      const lost = pieces.find(
+      const lost = segments.find(
         ({ path, view, start, end }) => view === NO_BYTES && path === undefined && end > start,
       )
       if (lost !== undefined) throw this.#lost(lost.map)
-      next += pieces.length
-      yield pieces
+      next += segments.length
+      yield segments
     }
   }
 
-  /** A piece that cannot be read is left without its bytes. */
+  /** A segment that cannot be read is left without its bytes. */
   #gather(first: number, reads: Promise<void>[]): BucketSegment[] {
-    const pieces: BucketSegment[] = []
+    const segments: BucketSegment[] = []
     for (let at = first, heldBytes = 0; at < this.#found.length; at++) {
       const { output, map, start, end } = this.#found[at]!
       const { bytes, file } = output
       const view = bytes === undefined || end === start ? NO_BYTES : (output.view ??= viewOf(bytes))
-      const piece: BucketSegment = { map, view, path: undefined, start, end, isLast: true }
-      pieces.push(piece)
+      const segment: BucketSegment = { map, view, path: undefined, start, end, isLast: true }
+      segments.push(segment)
       if (view !== NO_BYTES) output.isShared = true
       else if (file !== undefined && end > start) {
         if (end - start > PAGED_BYTES_MAX) {
-          piece.path = file
+          segment.path = file
           continue
         }
         const page = this.#disk.pages.get(file, start)
-        if (page === undefined) reads.push(this.#fill(piece, file, output.sizeBytes))
-        else pointInto(piece, page)
+        if (page === undefined) reads.push(this.#fill(segment, file, output.sizeBytes))
+        else pointInto(segment, page)
       }
       heldBytes += end - start
       if (heldBytes >= EXECUTOR.chunkBytes || reads.length === SHUFFLE.readsMax) break
     }
-    return pieces
+    return segments
   }
 
-  async #fill(piece: BucketSegment, path: string, sizeBytes: number): Promise<void> {
-    const page = await this.#disk.pages.load(path, piece.start, sizeBytes)
-    if (page !== undefined && page.start + page.view.byteLength >= piece.end) pointInto(piece, page)
+  async #fill(segment: BucketSegment, path: string, sizeBytes: number): Promise<void> {
+    const page = await this.#disk.pages.load(path, segment.start, sizeBytes)
+    if (page !== undefined && page.start + page.view.byteLength >= segment.end) pointInto(segment, page)
   }
 }
 
-function pointInto(piece: BucketSegment, { start, view }: Page): void {
-  piece.view = view
-  piece.start -= start
-  piece.end -= start
+function pointInto(segment: BucketSegment, { start, view }: Page): void {
+  segment.view = view
+  segment.start -= start
+  segment.end -= start
 }

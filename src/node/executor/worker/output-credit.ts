@@ -7,8 +7,8 @@ export class OutputCredit {
   /** Tags messages, so that late acknowledgements for an earlier task are ignored. */
   #task = 0
   #aheadBytes = 0
-  /** A piece that only ends a draft has no bytes. */
-  #aheadPieces = 0
+  /** A chunk that only ends a draft has no bytes. */
+  #aheadChunks = 0
   #failure: Error | undefined
   #wake: (() => void) | undefined
 
@@ -25,7 +25,7 @@ export class OutputCredit {
   begin(): void {
     this.#task++
     this.#aheadBytes = 0
-    this.#aheadPieces = 0
+    this.#aheadChunks = 0
     this.#failure = undefined
   }
 
@@ -33,20 +33,20 @@ export class OutputCredit {
   async take(bytes: number): Promise<void> {
     await this.#until(() => this.#aheadBytes < this.#bytesMax)
     this.#aheadBytes += bytes
-    this.#aheadPieces++
+    this.#aheadChunks++
   }
 
   /** Handles the peer's acknowledgement or rejection of a chunk. */
   taken(task: number, bytes: number, failure?: Error): void {
     if (task !== this.#task) return
     this.#aheadBytes -= bytes
-    this.#aheadPieces--
+    this.#aheadChunks--
     this.#failure ??= failure
     this.#wake?.()
   }
 
   async drained(): Promise<void> {
-    await this.#until(() => this.#aheadPieces === 0)
+    await this.#until(() => this.#aheadChunks === 0)
   }
 
   async #until(isSo: () => boolean): Promise<void> {

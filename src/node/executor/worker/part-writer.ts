@@ -13,7 +13,7 @@ export interface PartWriterPorts {
   /** Undefined when the peer stores no blocks. */
   openDrafts(): Promise<DraftPlace | undefined>
   /** Takes ownership of the bytes. Resolves when more may be sent. */
-  send(piece: PartChunk): Promise<void>
+  send(chunk: PartChunk): Promise<void>
 }
 
 /**
@@ -28,27 +28,27 @@ export class PartWriter {
   /** The beginning of the current file, until it is known to be large. */
   #held: Uint8Array[] | undefined = []
   #heldBytes = 0
-  /** To be sent, in order. Neighbouring pieces with bytes share a message. */
+  /** To be sent, in order. Neighbouring chunks with bytes share a message. */
   #outbox: (SinkChunk[] | DraftAppend)[] = []
 
   constructor(ports: PartWriterPorts) {
     this.#ports = ports
   }
 
-  /** The caller may reuse the chunk afterwards. */
-  async write(chunk: Uint8Array): Promise<void> {
-    for (const piece of this.#ports.isNamed ? decodeSinkChunks(chunk) : [chunk]) {
-      if (!(piece instanceof Uint8Array)) {
+  /** The caller may reuse the bytes afterwards. */
+  async write(written: Uint8Array): Promise<void> {
+    for (const chunk of this.#ports.isNamed ? decodeSinkChunks(written) : [written]) {
+      if (!(chunk instanceof Uint8Array)) {
         this.#endFile()
-        this.#queue(piece)
+        this.#queue(chunk)
       } else if (this.#held === undefined) {
-        this.#pass(piece)
-      } else if (this.#heldBytes + piece.length <= HELD_BYTES_MAX) {
-        this.#held.push(new Uint8Array(piece))
-        this.#heldBytes += piece.length
+        this.#pass(chunk)
+      } else if (this.#heldBytes + chunk.length <= HELD_BYTES_MAX) {
+        this.#held.push(new Uint8Array(chunk))
+        this.#heldBytes += chunk.length
       } else {
         if (this.#drafts === undefined) await this.#openDrafts()
-        for (const bytes of [...this.#held, piece]) this.#pass(bytes)
+        for (const bytes of [...this.#held, chunk]) this.#pass(bytes)
         this.#held = undefined
       }
     }
@@ -70,7 +70,7 @@ export class PartWriter {
     this.#drafts =
       place === undefined
         ? null
-        : new DraftWriter(place, this.#ports.reserveBytes, piece => this.#outbox.push(piece))
+        : new DraftWriter(place, this.#ports.reserveBytes, append => this.#outbox.push(append))
   }
 
   #pass(bytes: Uint8Array): void {
@@ -87,10 +87,10 @@ export class PartWriter {
     this.#heldBytes = 0
   }
 
-  #queue(piece: SinkChunk): void {
+  #queue(chunk: SinkChunk): void {
     const last = this.#outbox.at(-1)
-    if (Array.isArray(last)) last.push(piece)
-    else this.#outbox.push([piece])
+    if (Array.isArray(last)) last.push(chunk)
+    else this.#outbox.push([chunk])
   }
 
   async #flush(): Promise<void> {
@@ -98,8 +98,8 @@ export class PartWriter {
       await this.#ports.send(Array.isArray(entry) ? this.#joined(entry) : entry)
   }
 
-  #joined(pieces: readonly SinkChunk[]): Uint8Array {
-    if (this.#ports.isNamed) return encodeSinkChunks(pieces)
-    return Buffer.concat(pieces.filter(piece => piece instanceof Uint8Array))
+  #joined(chunks: readonly SinkChunk[]): Uint8Array {
+    if (this.#ports.isNamed) return encodeSinkChunks(chunks)
+    return Buffer.concat(chunks.filter(chunk => chunk instanceof Uint8Array))
   }
 }

@@ -181,12 +181,12 @@ function openPart(isNamed: boolean): PartWriter {
         onDraftsOpened = resolve
         post({ type: 'open-drafts', task })
       }),
-    async send(piece) {
-      await output.take(bytesOfChunk(piece))
-      if (piece instanceof Uint8Array) {
-        const message = { type: 'output', task, bytes: piece } as const
+    async send(chunk) {
+      await output.take(bytesOfChunk(chunk))
+      if (chunk instanceof Uint8Array) {
+        const message = { type: 'output', task, bytes: chunk } as const
         post(message, transferable(message))
-      } else post({ type: 'drafted', task, piece })
+      } else post({ type: 'drafted', task, piece: chunk })
     },
   })
 }

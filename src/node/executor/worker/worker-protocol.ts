@@ -29,8 +29,8 @@ export const OUTPUT_CREDIT_BYTES = 4 * 1024 * 1024
 /** Saved output for the peer: bytes, or a note of bytes appended to a draft (a block file that the worker writes). */
 export type PartChunk = Uint8Array | DraftAppend
 
-export function bytesOfChunk(piece: PartChunk): number {
-  return piece instanceof Uint8Array ? piece.length : piece.addedBytes
+export function bytesOfChunk(chunk: PartChunk): number {
+  return chunk instanceof Uint8Array ? chunk.length : chunk.addedBytes
 }
 
 /** The exit code of a worker process whose pipe to the peer broke. */

@@ -57,10 +57,10 @@ export class ProgramRows {
 
   /** @throws NOT_FOUND when no running job has these rows */
   read(
-    pieces: readonly RowChunkId[],
+    ids: readonly RowChunkId[],
     reader: string,
   ): { head: { hashes: Uint8Array[] }; body: AsyncIterable<Uint8Array> } {
-    const chunks = pieces.map(({ blockId, piece }) => {
+    const chunks = ids.map(({ blockId, piece }) => {
       const { rowsId, partition } = parseProgramBlock(blockId)
       const rows = this.#rows.get(rowsId)
       const slice = rows?.slices[partition]

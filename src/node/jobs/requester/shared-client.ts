@@ -32,7 +32,7 @@ export class SharedClient {
   #variables: SharedAtRequester | undefined
   /** Broadcasts of which peers may have copies. */
   readonly #sent = new Set<string>()
-  readonly #pieces = new Map<string, PartialUpdate>()
+  readonly #partials = new Map<string, PartialUpdate>()
 
   constructor(access: MeshAccess, session: string, log: Logger) {
     this.#access = access
@@ -80,7 +80,7 @@ export class SharedClient {
       })
   }
 
-  /** Adds a piece. @returns the whole update after its last piece. @throws BAD_MESSAGE for pieces that do not fit */
+  /** Adds a chunk. @returns the whole update after its last chunk. @throws BAD_MESSAGE for chunks that do not fit */
   #assembled(head: {
     shuffle: string
     map: number
@@ -89,28 +89,28 @@ export class SharedClient {
     sizeBytes: number
     piece: Uint8Array
   }): Uint8Array | undefined {
-    const { at, sizeBytes, piece } = head
+    const { at, sizeBytes, piece: chunk } = head
     const limit = ACCUMULATOR.updateBytesMax + 1
-    if (at === 0 && piece.byteLength === sizeBytes) return piece
+    if (at === 0 && chunk.byteLength === sizeBytes) return chunk
     const key = `${head.shuffle} ${head.map} ${head.attempt}`
     if (at === 0 && sizeBytes <= limit) this.#begin(key, sizeBytes)
-    const pieces = this.#pieces.get(key)
-    // A piece may come again when its answer was lost. It must not leave a gap.
-    if (pieces === undefined || at > pieces.filled || at + piece.byteLength > pieces.bytes.byteLength) {
+    const partial = this.#partials.get(key)
+    // A chunk may come again when its answer was lost. It must not leave a gap.
+    if (partial === undefined || at > partial.filled || at + chunk.byteLength > partial.bytes.byteLength) {
       const reason = `a piece at ${at} of ${sizeBytes} bytes`
       throw new ShoalError('BAD_MESSAGE', { type: accumulatorUpdates.name, reason })
     }
-    pieces.bytes.set(piece, at)
-    pieces.filled = Math.max(pieces.filled, at + piece.byteLength)
-    if (pieces.filled < sizeBytes) return undefined
-    this.#pieces.delete(key)
-    return pieces.bytes
+    partial.bytes.set(chunk, at)
+    partial.filled = Math.max(partial.filled, at + chunk.byteLength)
+    if (partial.filled < sizeBytes) return undefined
+    this.#partials.delete(key)
+    return partial.bytes
   }
 
   #begin(key: string, sizeBytes: number): void {
-    this.#pieces.delete(key)
-    this.#pieces.set(key, { bytes: new Uint8Array(sizeBytes), filled: 0 })
-    const [oldest] = this.#pieces.keys()
-    if (this.#pieces.size > ASSEMBLED_MAX && oldest !== undefined) this.#pieces.delete(oldest)
+    this.#partials.delete(key)
+    this.#partials.set(key, { bytes: new Uint8Array(sizeBytes), filled: 0 })
+    const [oldest] = this.#partials.keys()
+    if (this.#partials.size > ASSEMBLED_MAX && oldest !== undefined) this.#partials.delete(oldest)
   }
 }

@@ -1,1 +1,0 @@
-export { withFailover } from '../../base/index.ts'
