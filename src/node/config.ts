@@ -347,8 +347,6 @@ export const PEER = {
   heapPerTaskByte: 1.25,
   /** Additional worker heap for user code. */
   heapFreeMb: 96,
-  /** How long a saved part file waits for the rest of its dataset. */
-  partLeaseMs: 600_000,
   /** How long a peer keeps running after it leaves, so that gossip can spread the news. */
   leaveLingerMs: 500,
   /** How long it then waits for the log to record that it has left. */

@@ -171,13 +171,8 @@ export class RowFetcher {
       const { head, body } = await this.#call([...chunks], holder, request)
       const all = await cut(body, chunks.map(sizeOf))
       for (const [i, bytes] of all.entries()) {
-        const hash = new Uint8Array(head.hashes[i] ?? [])
-        const ref = {
-          id: idOf(chunks[i]!),
-          sizeBytes: bytes.byteLength,
-          chunks: hash,
-          pieceBytes: ROWS.pieceBytes,
-        }
+        const [id, hash] = [idOf(chunks[i]!), new Uint8Array(head.hashes[i] ?? [])]
+        const ref = { id, sizeBytes: bytes.byteLength, chunks: hash, pieceBytes: ROWS.pieceBytes }
         if (!isPieceGood(ref, 0, [bytes])) throw badMessage('rows that differ from their checksum')
         signal.throwIfAborted()
         // With a full disk the task still gets the chunk, and a later one fetches it again.
