@@ -1,1 +1,2 @@
 export { Broadcasts, type SharedBroadcast } from './broadcasts.ts'
+export { isPushed, wantBroadcast } from './legacy-pushes.ts'

@@ -11,7 +11,6 @@ import {
 } from '../../base/index.ts'
 import type { FileFormat } from '../../dht/index.ts'
 import { SESSION_FILES } from '../config.ts'
-import { inChunks } from '../executor/shuffle/chunks.ts'
 import type { FileSystem } from './file-system.ts'
 import { readLocal, type LocalSource } from './local-file.ts'
 import { localFiles, localVersion, type LocalVersion } from './local-paths.ts'
@@ -254,8 +253,13 @@ function quotaExceeded(path: string): ShoalError {
 }
 
 const NAME_MAX = 64
+const CHUNK_BYTES = 256 * 1024
 
 function sourceOf(label: string, content: Uint8Array): LocalSource {
   const openAt = (start: number): AsyncIterable<Uint8Array> => inChunks(content.subarray(start))
   return { label, sizeBytes: content.byteLength, openAt, bytes: openAt(0) }
+}
+
+async function* inChunks(content: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  for (let at = 0; at < content.byteLength; at += CHUNK_BYTES) yield content.subarray(at, at + CHUNK_BYTES)
 }

@@ -29,7 +29,7 @@ import {
   takeResult,
   unpersist,
 } from '../../rdd/client.ts'
-import { wantBroadcast } from '../broadcast/legacy-pushes.ts'
+import { wantBroadcast } from '../broadcast/index.ts'
 import type { LeaderCaller } from '../log/leader-caller.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 import { keyRound, keyStep } from '../messages/key-messages.ts'

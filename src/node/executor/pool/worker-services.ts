@@ -1,6 +1,5 @@
 import type { DraftPlace } from '../../../dht/index.ts'
 import type { CacheContent, CacheKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
-import type { ExecutorPorts } from '../executor-options.ts'
 import type { ProfileStore } from '../profile-store.ts'
 import type { PartChunk, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
@@ -15,7 +14,12 @@ export interface WorkerServices {
     signal: AbortSignal,
     onRemote: (peer: string) => void,
   ): AsyncIterable<Uint8Array>
-  readSmallBlocks: ExecutorPorts['readSmallBlocks']
+  /** Reads a non-empty prefix of these blocks. Null marks a block that needs `readBlock`. */
+  readSmallBlocks(
+    blockIds: readonly string[],
+    signal: AbortSignal,
+    onRemote: (peer: string) => void,
+  ): Promise<(Uint8Array | null)[]>
   /** The reduce partition's bucket of each map output, in map order. */
   fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<StreamChunk>
   reserveCache(task: RunningTask, place: 'memory' | 'disk', key: CacheKey, bytes: number): Promise<boolean>

@@ -18,7 +18,7 @@ import {
   type SchedulerEffect,
   type SchedulerEvent,
 } from '../../../rdd/index.ts'
-import { isPushed } from '../../broadcast/legacy-pushes.ts'
+import { isPushed } from '../../broadcast/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { DetachedPorts } from '../detached/detached-ports.ts'
