@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { pipe } from 'it-pipe'
 import type { z } from 'zod'
 import {
+  markSingleWrite,
   raceAbort,
   ShoalError,
   withStallTimeout,
@@ -14,7 +15,7 @@ import {
 import { parseBlockId } from '../block-id.ts'
 import { IdleTimeout } from './idle-timeout.ts'
 import type { StoredBlock } from '../store/block-store.ts'
-import { copyDeadlineMs, type FileOptions } from '../config.ts'
+import { copyDeadlineMs, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { CopyThrottle } from './copy-throttle.ts'
 import { ignoreRejection, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { blockCopy, blockDelete, blockRead } from '../messages/block-messages.ts'
@@ -185,7 +186,7 @@ export class BlockService implements Disposable {
     }
     const end = Math.min(head.end ?? stored.sizeBytes, stored.sizeBytes)
     const start = Math.min(head.start ?? 0, end)
-    const body = this.#ports.store.read(blockId, { start, end, signal, isCopy })
+    const body = freedOnceSent(this.#ports.store.read(blockId, { start, end, signal, isCopy }))
     return { head: { bytes: end - start, ...(isCopy && { isIdle: this.#isIdle() }) }, body }
   }
 
@@ -275,6 +276,14 @@ export class BlockService implements Disposable {
       // A full disk fails before reading, and an unread body would hold its share of the flow-control budget.
       ignoreRejection(reply.body[Symbol.asyncIterator]().return?.())
     }
+  }
+}
+
+/** Spares the garbage collector the chunks of a large read. A small block may share its buffer with others. */
+async function* freedOnceSent(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of chunks) {
+    if (chunk.length > SMALL_BLOCK_BYTES) markSingleWrite(chunk)
+    yield chunk
   }
 }
 
