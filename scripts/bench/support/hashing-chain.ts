@@ -16,18 +16,21 @@ const CHUNK_BYTES = 2 ** 20
 
 /** The time from the first byte until the last replica has hashed the last one, in ms. Starting the processes does not count. */
 export async function hashingChainMs(replicas: number, bytes: number): Promise<number> {
-  using processes = new DisposableStack()
+  await using processes = new AsyncDisposableStack()
   const start = (...args: number[]) =>
     processes.adopt(
       spawn(process.execPath, [SCRIPT, ...args.map(String)], { stdio: ['ignore', 'pipe', 'inherit'] }),
-      child => void child.kill(),
+      async child => {
+        // Its processor time counts only once it has ended.
+        if (child.kill()) await once(child, 'exit')
+      },
     )
   const nextNumber = async ({ stdout }: ReturnType<typeof start>): Promise<number> =>
     Number(await once(stdout, 'data', { signal: AbortSignal.timeout(120_000) }))
   let port = 0
   for (let replica = 0; replica < replicas; replica++) port = await nextNumber(start(bytes, port))
   const next = await dial(port)
-  processes.defer(() => next.destroy())
+  processes.defer(() => void next.destroy())
   const startMs = performance.now()
   const chunk = Buffer.alloc(CHUNK_BYTES, 'a')
   for (let left = bytes; left > 0; left -= CHUNK_BYTES)
