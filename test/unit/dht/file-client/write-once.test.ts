@@ -154,7 +154,7 @@ test('an append of a 0.2.0 client is not acknowledged if its lease ended just be
   const { ports } = mesh.peer('ada')
   const propose = ports.propose.bind(ports)
   ports.propose = (command, options) => {
-    if (command.type === 'commit-file')
+    if (command.type === 'commit-append')
       mesh.apply({ type: 'abandon-file', fileId: command.fileId, lease: command.lease })
     return propose(command, options)
   }
