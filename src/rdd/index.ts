@@ -21,7 +21,7 @@ export {
 export { JobTracer } from './events/job-tracer.machine.ts'
 export { LocalFiles } from './local/local-files.ts'
 export type { LocalStore } from './local/local-store.ts'
-export { decodeSinkChunks, type SinkChunk } from './plan/inputs/sink-chunks.ts'
+export { decodeSinkChunks } from './plan/inputs/sink-chunks.ts'
 export { LocationCache, packLocations, type PackedLocations } from './plan/packed-locations.ts'
 export * from './plan/inputs/partition-inputs.ts'
 export { narrowInputs, type PartitionOf } from './plan/plan-graph.ts'
