@@ -1,7 +1,7 @@
 import type { Extent } from './parquet-footer.ts'
 import { integerBytes, TYPE, type ThriftReader } from './thrift-reader.ts'
 
-/** Thrift field ids of PageHeader, and of the headers of its data pages. V1 has only `values` of these. */
+/** Thrift field ids of PageHeader and DataPageHeaderV2. V1 shares only `values`: its field 5 is statistics. */
 const PAGE = { uncompressedBytes: 2, bytes: 3, v1: 5, v2: 8 } as const
 const DATA_PAGE = { values: 1, definitionBytes: 5, repetitionBytes: 6, isCompressed: 7 } as const
 
@@ -25,16 +25,20 @@ export function pageHeader(reader: ThriftReader, stored: Buffer): PageHeader {
   let values = 0
   let levelBytes = 0
   let isCompressed = true
-  const visitDataPage = (field: number, type: number): void => {
+  const visitV1 = (field: number): void => {
     if (field === DATA_PAGE.values) values = reader.integer()
-    else if (field === DATA_PAGE.definitionBytes || field === DATA_PAGE.repetitionBytes)
+  }
+  const visitV2 = (field: number, type: number): void => {
+    if (field === DATA_PAGE.definitionBytes || field === DATA_PAGE.repetitionBytes)
       levelBytes += reader.integer()
     else if (field === DATA_PAGE.isCompressed) isCompressed = type === TYPE.true
+    else visitV1(field)
   }
   reader.struct(field => {
     const start = reader.at
     if (field === PAGE.uncompressedBytes) uncompressedBytes = reader.integer()
-    else if (field === PAGE.v1 || field === PAGE.v2) reader.struct(visitDataPage)
+    else if (field === PAGE.v1) reader.struct(visitV1)
+    else if (field === PAGE.v2) reader.struct(visitV2)
     else if (field === PAGE.bytes) {
       bytes = reader.integer()
       bytesAt = { start, end: reader.at }
