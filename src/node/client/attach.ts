@@ -1,5 +1,5 @@
 import { silentLogger } from '../../base/index.ts'
-import { checkedRuntimeEnv } from '../../rdd/client.ts'
+import { checkedRuntimeEnv, checkOptimize } from '../../rdd/client.ts'
 import { openAccess, type ClientOptions } from './client-access.ts'
 import { Mesh, type MeshOptions } from './mesh.ts'
 
@@ -13,6 +13,7 @@ export interface AttachOptions extends ClientOptions, MeshOptions {}
 export async function attach(options: AttachOptions & { isRestricted?: boolean }): Promise<Mesh> {
   // Validate before connecting, so that an error leaks no connection.
   checkedRuntimeEnv(options.runtimeEnv)
+  checkOptimize(options.optimize)
   const { access, close } = await openAccess(options)
   const mesh = new Mesh(access, options.log ?? silentLogger, { ...options, onClose: close })
   mesh.start()

@@ -4,6 +4,7 @@ import { actionSite } from '../call-site.ts'
 import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
+import { checkOptimize } from '../lineage/arguments.ts'
 import { resultPartitions } from '../lineage/requester.ts'
 import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
@@ -37,6 +38,7 @@ export class JobGroups implements JobRunner {
 
   /** @param defaults For actions that do not have these options. */
   constructor(runner: JobRunner, variables: SharedVariables, defaults: JobDefaults, files: RemoteFiles) {
+    checkOptimize(defaults.optimize)
     this.#files = files
     this.#defaults = defaults
     this.#runner = runner
@@ -59,6 +61,7 @@ export class JobGroups implements JobRunner {
     speculation = this.#defaults.speculation,
     optimize,
   }: Partial<JobLabels> = {}): JobLabels {
+    checkOptimize(optimize)
     const { id, description } = this.#group ?? {}
     const callSite = actionSite()
     return {
@@ -73,6 +76,7 @@ export class JobGroups implements JobRunner {
 
   /** The context's optimizer, unless the options turn it off. It is loaded on demand, because peers never need it. */
   async optimizer({ optimize }: Partial<JobDefaults>): Promise<Optimizer | undefined> {
+    checkOptimize(optimize)
     if (!(optimize ?? this.#defaults.optimize)) return undefined
     this.#optimizer ??= import('../optimizer/optimizer.ts').then(({ Optimizer }) => new Optimizer())
     return await this.#optimizer

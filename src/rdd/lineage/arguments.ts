@@ -1,4 +1,4 @@
-import { types } from 'node:util'
+import { inspect, types } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import { notAwaited } from '../../rows/values/awaited.ts'
 
@@ -43,6 +43,11 @@ const TAKE_PROMISES: ReadonlySet<string> = new Set(
 export function checkFunction(fn: unknown, operator: string, purpose = ''): void {
   if (typeof fn !== 'function') throw invalid(`${operator}() needs a function${purpose}, not ${typeof fn}`)
   if (types.isAsyncFunction(fn) && !TAKE_PROMISES.has(operator)) throw notAwaited(`${operator}()`)
+}
+
+export function checkOptimize(optimize: unknown): void {
+  if (optimize !== undefined && typeof optimize !== 'boolean')
+    throw invalid(`optimize is true or false, not ${inspect(optimize)}`)
 }
 
 export function invalid(reason: string): ShoalError<'PLAN_INVALID'> {

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { attach } from '../../../../src/node/client/attach.ts'
 import { Optimizer } from '../../../../src/rdd/optimizer/optimizer.ts'
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 import { createLocal, type LocalDatasets } from '../../../../src/sql/index.ts'
@@ -7,6 +8,9 @@ import { createLocal, type LocalDatasets } from '../../../../src/sql/index.ts'
 interface Options {
   optimize?: boolean
 }
+
+const NOT_BOOLEAN: Options = JSON.parse('{ "optimize": "no" }')
+const REFUSAL = { code: 'PLAN_INVALID', message: "optimize is true or false, not 'no'" }
 
 const unknown = (): Promise<never> => Promise.reject(new ShoalError('JOB_UNKNOWN', { job: 'a/1' }))
 const JOB = {
@@ -45,6 +49,25 @@ describe.each<[string, (local: LocalDatasets, options: Options) => Promise<unkno
     await action(local, options)
     expect(optimize.mock.calls.length + preview.mock.calls.length > 0).toBe(expected)
   })
+
+  test('refuses a value that is not a boolean', async () => {
+    await using local = contextOf({})
+    await expect(async () => action(local, NOT_BOOLEAN)).rejects.toMatchObject(REFUSAL)
+  })
+})
+
+test('a query refuses a value that is not a boolean', async () => {
+  await using local = contextOf({})
+  const table = local.sql('select 1')
+  await expect(table.columns(NOT_BOOLEAN)).rejects.toMatchObject(REFUSAL)
+  await expect(table.explain(NOT_BOOLEAN)).rejects.toMatchObject(REFUSAL)
+  await expect(local.execute('create table t as select 1 a', NOT_BOOLEAN)).rejects.toMatchObject(REFUSAL)
+})
+
+test('a default that is not a boolean is refused, before connecting', async () => {
+  expect(() => contextOf(NOT_BOOLEAN)).toThrow(REFUSAL.message)
+  const attaching = attach({ ...NOT_BOOLEAN, peers: [], meshKey: new Uint8Array(32) })
+  await expect(attaching).rejects.toMatchObject(REFUSAL)
 })
 
 test('the jobs of execute() follow its option', async () => {
