@@ -14,11 +14,11 @@ import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 export interface OpenFile {
   fileId: FileId
   bytes: number
-  /** Number of partitions. */
+  /** Number of blocks. */
   blockCount: number
-  /** The number of under-replicated partitions. */
+  /** The number of under-replicated blocks. */
   degraded: number
-  /** Names of the peers whose disks were too full for those partitions. */
+  /** Names of the peers whose disks were too full for those blocks. */
   fullDisks: string[]
   /** With `commitsBlocks`: the blocks that the commit has to record. */
   unrecorded?: BlockReport[]
@@ -33,7 +33,7 @@ const SHORT_BLOCKS_FACTOR = 3
 /** How long a failed resumable write may spend recording its blocks before it throws. */
 const SALVAGE_TIMEOUT_MS = 3_000
 
-/** Streams a file's partitions to their owners, sending one while the previous ones sync. */
+/** Streams a file's blocks to their owners, sending one while the previous ones sync. */
 export class BlockStream {
   readonly #file: StreamedFile
   readonly #ports: FileServicePorts
@@ -64,8 +64,8 @@ export class BlockStream {
     this.#recordedMs = ports.clock.nowMs()
   }
 
-  async write(pieces: BlockSlice[], signal: AbortSignal): Promise<void> {
-    for (const { bytes, cut, midLine } of pieces) {
+  async write(slices: BlockSlice[], signal: AbortSignal): Promise<void> {
+    for (const { bytes, cut, midLine } of slices) {
       signal.throwIfAborted()
       const block = (this.#current ??= new PausableBlock(this.#plan(), this.#parts))
       invariant(block instanceof PausableBlock, 'a draft is dissolved before bytes follow it')
@@ -74,13 +74,13 @@ export class BlockStream {
     }
   }
 
-  async writeDraft(piece: DraftAppend, signal: AbortSignal): Promise<void> {
+  async writeDraft(appended: DraftAppend, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted()
-    this.#current ??= new DraftedBlock(piece.draft, this.#plan(), this.#parts)
+    this.#current ??= new DraftedBlock(appended.draft, this.#plan(), this.#parts)
     const block = this.#current
     invariant(block instanceof DraftedBlock, 'a draft begins a block')
-    await raceAbort(block.write(piece), signal)
-    if (piece.end !== undefined) await this.#close(block, piece.end.midLine, signal)
+    await raceAbort(block.write(appended), signal)
+    if (appended.end !== undefined) await this.#close(block, appended.end.midLine, signal)
   }
 
   /** Abandons a draft that its worker could not complete, if any, and returns its bytes for rewriting. */
@@ -95,7 +95,7 @@ export class BlockStream {
     return block.dissolve(reason)
   }
 
-  /** Waits until all partitions are durable and recorded under the lease. */
+  /** Waits until all blocks are durable and recorded under the lease. */
   async end(signal: AbortSignal): Promise<OpenFile> {
     invariant(this.#current === undefined, 'a file ends with a complete block')
     await this.#endPause(signal)

@@ -39,14 +39,14 @@ interface Draft {
 export class DraftWriter {
   readonly #place: DraftPlace
   readonly #reserveBytes: number
-  readonly #report: (piece: DraftAppend) => void
+  readonly #report: (appended: DraftAppend) => void
   #splitter: Splitter
   #draft: Draft | undefined
   #made = 0
   #uncheckedBytes = SPACE_CHECK_BYTES
   #reportedMs = performance.now()
 
-  constructor(place: DraftPlace, reserveBytes: number, report: (piece: DraftAppend) => void) {
+  constructor(place: DraftPlace, reserveBytes: number, report: (appended: DraftAppend) => void) {
     this.#place = place
     this.#reserveBytes = reserveBytes
     this.#report = report

@@ -16,13 +16,13 @@ export interface PausableBlockParts {
 
 /**
  * Writes one block whose source may pause. An open pipeline holds memory and scarce request capacity at each peer, so a
- * pause closes it and stores the bytes so far as a piece: a temporary block, protected by the lease but never logged.
- * At the end the pieces are read back and written as one block, so no byte is written more than twice.
+ * pause closes it and stores the bytes so far as a slice: a temporary block, protected by the lease but never logged.
+ * At the end the slices are read back and written as one block, so no byte is written more than twice.
  */
 export class PausableBlock {
   readonly #plan: BlockPlan
   readonly #parts: PausableBlockParts
-  readonly #pieces: Promise<WrittenBlock>[] = []
+  readonly #slices: Promise<WrittenBlock>[] = []
   readonly #aborted = new AbortController()
   #writer: BlockWriter | undefined
   #writerBytes = 0
@@ -38,7 +38,7 @@ export class PausableBlock {
   /** Resolves when every owner can accept more (backpressure). The chunk must not be modified afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
     this.#isWriting = true
-    if (this.#writer === undefined) await this.#pieces.at(-1)
+    if (this.#writer === undefined) await this.#slices.at(-1)
     this.#aborted.signal.throwIfAborted()
     this.#writer ??= this.#newWriter()
     this.#writerBytes += chunk.length
@@ -50,15 +50,15 @@ export class PausableBlock {
     this.#pause.refresh()
   }
 
-  /** Ends the block. Its id differs from the plan's if it was assembled from pieces. */
+  /** Ends the block. Its id differs from the plan's if it was assembled from slices. */
   async finish(signal: AbortSignal): Promise<WrittenBlock> {
     clearTimeout(this.#pause)
     using _ = addAbortListener(signal, () => this.abort(this.#cancelled()))
-    // Even a single piece is written again: its holders may have left during the pause.
-    const hasPaused = this.#pieces.length > 0
-    this.#storePiece()
-    const pieces = await Promise.all(this.#pieces)
-    return hasPaused ? await this.#join(pieces, signal) : pieces[0]!
+    // Even a single slice is written again: its holders may have left during the pause.
+    const hasPaused = this.#slices.length > 0
+    this.#storeSlice()
+    const slices = await Promise.all(this.#slices)
+    return hasPaused ? await this.#join(slices, signal) : slices[0]!
   }
 
   abort(error: Error): void {
@@ -68,19 +68,19 @@ export class PausableBlock {
   }
 
   #onPause(): void {
-    if (!this.#isWriting && this.#writerBytes > SMALL_BLOCK_BYTES) this.#storePiece()
+    if (!this.#isWriting && this.#writerBytes > SMALL_BLOCK_BYTES) this.#storeSlice()
   }
 
-  #storePiece(): void {
+  #storeSlice(): void {
     if (this.#writer === undefined) return
-    const piece = this.#writer.finish(this.#aborted.signal)
-    ignoreRejection(piece)
-    this.#pieces.push(piece)
+    const slice = this.#writer.finish(this.#aborted.signal)
+    ignoreRejection(slice)
+    this.#slices.push(slice)
     this.#writer = undefined
     this.#writerBytes = 0
   }
 
-  async #join(pieces: readonly WrittenBlock[], signal: AbortSignal): Promise<WrittenBlock> {
+  async #join(slices: readonly WrittenBlock[], signal: AbortSignal): Promise<WrittenBlock> {
     const { path, fileId, index, replication } = this.#plan
     const slot = slotOf(fileId, index, this.#parts.ports.slots().slotCount)
     // The id of an append's block must name its lease.
@@ -90,9 +90,9 @@ export class PausableBlock {
     )
     this.#writer = writer
     try {
-      for (const { blockId, sizeBytes, sha256, holders } of pieces) {
-        const piece = { blockId, index, slot, sizeBytes, offset: 0, sha256, holders, replication }
-        for await (const chunk of this.#parts.readBlock(path, piece, { signal })) await writer.write(chunk)
+      for (const { blockId, sizeBytes, sha256, holders } of slices) {
+        const slice = { blockId, index, slot, sizeBytes, offset: 0, sha256, holders, replication }
+        for await (const chunk of this.#parts.readBlock(path, slice, { signal })) await writer.write(chunk)
       }
     } catch (error) {
       writer.abort(this.#cancelled())

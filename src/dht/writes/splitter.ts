@@ -6,7 +6,7 @@ export interface SplitterOptions {
   format: FileFormat
   /** Where in a record the input begins. @default at its start */
   seam?: Seam | undefined
-  /** The target partition size. @default 33_554_432 */
+  /** The target block size. @default 33_554_432 */
   partitionBytes?: number
   /**
    * The hard limit, at which even a line is split. A V8 string has at most 536,870,888 characters, so no line beyond 1
@@ -15,10 +15,10 @@ export interface SplitterOptions {
   blockBytesMax?: number
 }
 
-/** A piece of the input, uncopied, and what to do after it. */
+/** A slice of the input, uncopied, and what to do after it. */
 export interface BlockSlice {
   bytes: Uint8Array
-  /** The partition ends after these bytes. */
+  /** The block ends after these bytes. */
   cut: boolean
   /** The cut is inside a line that is longer than the hard limit; records of this file cannot be read as text. */
   midLine: boolean
@@ -30,23 +30,23 @@ export const BLOCK_BYTES_MAX = 2 ** 30
 const NEWLINE = 0x0a
 
 /**
- * Splits a byte stream into partitions without buffering: each pushed chunk is returned at once as marked slices.
+ * Splits a byte stream into blocks without buffering: each pushed chunk is returned at once as marked slices.
  *
- * - `lines`: a partition ends after the first newline at or beyond its target size. No record spans two partitions, so
- *   a reader needs only one. (HDFS splits at fixed sizes and readers continue into the next block, so no task is fully
- *   local.) A long line grows its partition up to the hard limit, where it is split and marked `midLine`. Any file can
+ * - `lines`: a block ends after the first newline at or beyond its target size. No record spans two blocks, so
+ *   a reader needs only one. (HDFS splits at fixed sizes and readers continue into the next one, so no task is fully
+ *   local.) A long line grows its block up to the hard limit, where it is split and marked `midLine`. Any file can
  *   thus be stored, and text readers refuse a marked block instead of returning half a line.
  * - `csv`: the same, but a newline in a quoted value does not count (csv-quotes.ts).
  * - `binary`: exactly the target size.
  *
- * The boundaries depend only on the bytes, not on their chunking. The last partition has the remainder, and an empty
- * input has no partitions.
+ * The boundaries depend only on the bytes, not on their chunking. The last block has the remainder, and an empty
+ * input has no blocks.
  */
 export class Splitter {
   readonly #format: FileFormat
   readonly #target: number
   readonly #max: number
-  /** Bytes of the open partition. */
+  /** Bytes of the open block. */
   #size = 0
   readonly #quotes: CsvQuotes
   /** The current run of the pushed chunk: up to `end`, it is entirely inside or outside a quoted value. */
@@ -65,7 +65,7 @@ export class Splitter {
   }
 
   push(chunk: Uint8Array): BlockSlice[] {
-    const pieces: BlockSlice[] = []
+    const slices: BlockSlice[] = []
     this.#stretch = { end: 0, isQuoted: false }
     let start = 0
     while (start < chunk.length) {
@@ -76,24 +76,24 @@ export class Splitter {
         end !== undefined &&
         this.#format !== 'binary' &&
         (this.#stretch.isQuoted || chunk[end - 1] !== NEWLINE)
-      pieces.push({ bytes, cut: end !== undefined, midLine })
+      slices.push({ bytes, cut: end !== undefined, midLine })
       if (end === undefined) break
       this.#size = 0
       start = end
     }
-    return pieces
+    return slices
   }
 
-  /** Call once at the end of the input: closes the last partition, if one is open. */
+  /** Call once at the end of the input: closes the last block, if one is open. */
   finish(): BlockSlice[] {
     if (this.#size === 0) return []
     this.#size = 0
     return [{ bytes: new Uint8Array(0), cut: true, midLine: false }]
   }
 
-  /** One past the last byte of the open partition, when it ends in this chunk. */
+  /** One past the last byte of the open block, when it ends in this chunk. */
   #cutIn(chunk: Uint8Array, start: number): number | undefined {
-    // The last byte that may not yet end the partition is at `earliest - 1`.
+    // The last byte that may not yet end the block is at `earliest - 1`.
     const earliest = start + this.#target - this.#size - 1
     const latest = start + this.#max - this.#size
     if (this.#format === 'binary') return earliest < chunk.length ? earliest + 1 : undefined
