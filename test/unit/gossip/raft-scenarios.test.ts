@@ -36,7 +36,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'commits entries of earlier terms by counting': {
     scenario: 'figure-8-an-old-entry-is-not-committed-by-counting',
     mutant: class extends RaftMachine {
-      protected override mayCommit(): boolean {
+      override mayCommit(): boolean {
         return true
       }
     },
@@ -44,7 +44,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'changes voters before its no-op': {
     scenario: 'voters-do-not-change-before-the-no-op-is-committed',
     mutant: class extends RaftMachine {
-      protected override mayChangeConfig(): boolean {
+      override mayChangeConfig(): boolean {
         return true
       }
     },
@@ -52,7 +52,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'votes twice in a term': {
     scenario: 'a-restart-keeps-the-vote',
     mutant: class extends RaftMachine {
-      protected override mayVoteFor(): boolean {
+      override mayVoteFor(): boolean {
         return true
       }
     },
@@ -60,7 +60,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'answers reads without confirming a quorum': {
     scenario: 'a-read-waits-until-a-majority-confirms-the-leader',
     mutant: class extends RaftMachine {
-      protected override mayAnswerRead(): boolean {
+      override mayAnswerRead(): boolean {
         return true
       }
     },
@@ -68,7 +68,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'counts its own entries before they are durable': {
     scenario: 'no-message-is-sent-before-its-state-is-durable',
     mutant: class extends RaftMachine {
-      protected override ownMatch(): number {
+      override ownMatch(): number {
         return this.log.lastIndex
       }
     },
@@ -76,7 +76,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'lets any candidate depose a live leader': {
     scenario: 'a-peer-that-recently-heard-a-leader-refuses-votes',
     mutant: class extends RaftMachine {
-      protected override mayDisturbLeader(): boolean {
+      override mayDisturbLeader(): boolean {
         return true
       }
     },
@@ -84,7 +84,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
   'campaigns as a joiner': {
     scenario: 'a-new-peer-is-a-learner-and-never-campaigns',
     mutant: class extends RaftMachine {
-      protected override mayCampaign(): boolean {
+      override mayCampaign(): boolean {
         return true
       }
     },

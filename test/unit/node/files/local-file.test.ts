@@ -56,7 +56,7 @@ test('targetIn appends the file name if the target is a folder', async () => {
 test('readLocal fails if the file is rewritten during the read, and ignores appended bytes', async () => {
   await using folder = await tempFolder('local')
   const path = join(folder.path, 'log')
-  const text = 'x'.repeat(600_000)
+  const text = 'x'.repeat(2_500_000)
   const read = async (change: () => Promise<void>) => {
     await writeFile(path, text)
     let bytes = 0
