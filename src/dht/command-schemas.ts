@@ -343,6 +343,8 @@ const namespaceCommand = z.discriminatedUnion('type', [
     /** How many parts it must have. */
     parts: count,
     merge: outputMerge,
+    /** The files that move directly into `path` get the time of this entry. Otherwise they keep that of their task. */
+    setsTimes: z.boolean().exactOptional(),
     /** Id of the empty file `_SUCCESS`, if there is none yet. */
     marker: fileId,
     writer,

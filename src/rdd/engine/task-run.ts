@@ -175,6 +175,7 @@ export class TaskRun {
     await this.#write(state)
     this.#task.metrics.bytesWritten += state.bytes
     this.#task.metrics.recordsWritten ??= state.lines
+    // Clients of 0.4.0 count these rows to find the number of staged parts.
     return { file: partName(this.#task.partition, ''), bytes: state.bytes }
   }
 

@@ -75,6 +75,10 @@ export const mergeOutput: Apply<'merge-output'> = (context, command) => {
   const directory = tree.makeDirectories(names, timeMs)
   if (old === undefined) directory.winner = winner
   moveInto(context, nodes, directory)
+  for (const { name } of command.setsTimes === true ? nodes : []) {
+    const moved = directory.entries.get(name)
+    if (moved?.kind === 'file') state.changeFile(moved, { modifiedMs: timeMs })
+  }
   if (!hasMarker) addSuccessMarker(context, marker, directory)
   state.remove(from, timeMs)
   job.winner = winner

@@ -34,6 +34,15 @@ test.each([1, 100_000])('a save can have more parts of %i bytes than the mesh ha
   await expectNothingStaged()
 })
 
+test('all parts have the modification time of the commit', async () => {
+  await mesh
+    .parallelize([0, 1, 100_000], 3)
+    .map(length => 'x'.repeat(length))
+    .saveAsTextFile('/timed')
+  const { modifiedMs } = await mesh.fs.stat('/timed/_SUCCESS')
+  expect((await mesh.fs.ls('/timed')).map(file => file.modifiedMs - modifiedMs)).toEqual([0, 0, 0, 0])
+})
+
 test('of racing saves to one path, one wins and the others fail or are ignored', async () => {
   const save = (word: string, mode: 'errorIfExists' | 'ignore') =>
     mesh.parallelize([word, word], 2).saveAsTextFile(`/${mode}`, { mode })
