@@ -252,11 +252,25 @@ export class MeshFiles implements FileResolver {
       merge: async (path, parts, merge, options = {}) => {
         // The id makes the commit idempotent, so that it can be retried through another peer.
         const head = { path, winner: `${this.#session}/${++this.#commits}`, directory, parts, merge }
-        await withFailover(() => this.#access.callAttached(mergeOutput, head, options), options)
+        try {
+          await withFailover(() => this.#access.callAttached(mergeOutput, head, options), options)
+        } catch (error) {
+          const isSwept = hasCode(error, 'NOT_FOUND') && error.details.path === directory
+          throw isSwept ? stagedPartsGone(path, directory) : error
+        }
       },
       [Symbol.dispose]: () => this.#sessionStore.discard(own),
     }
   }
+}
+
+function stagedPartsGone(path: string, directory: string): ShoalError {
+  return new ShoalError(
+    'NOT_FOUND',
+    { path: directory },
+    `${path} was not saved: the mesh removes the staged parts of a program that it cannot reach for over a minute. ` +
+      `Save again, or use detached() if the program may be suspended`,
+  )
 }
 
 function lineTooLong(path: string, index: number): ShoalError {

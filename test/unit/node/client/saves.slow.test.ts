@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { NAMESPACE_DEFAULTS } from '../../../../src/dht/index.ts'
+import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 
@@ -74,5 +75,22 @@ test('an overwrite of an invalid path fails before any task runs', async () => {
   const failing = mesh.range(1).map(() => JSON.parse('{'))
   await expect(failing.saveAsTextFile('out', { mode: 'overwrite' })).rejects.toMatchObject({
     code: 'INVALID_PATH',
+  })
+})
+
+test('a save whose staged parts were removed says why, and what to do', async () => {
+  const { stageOutput } = MeshFiles.prototype
+  const spy = vi.spyOn(MeshFiles.prototype, 'stageOutput').mockImplementation(async function (options) {
+    const staged = await stageOutput.call(this, options)
+    const merge = async (...args) => {
+      await mesh.fs.rm(staged.directory, { recursive: true })
+      await staged.merge(...args)
+    }
+    return { ...staged, merge }
+  })
+  onTestFinished(() => spy.mockRestore())
+  await expect(mesh.range(2).saveAsTextFile('/suspended')).rejects.toMatchObject({
+    code: 'NOT_FOUND',
+    message: expect.stringMatching(/^\/suspended was not saved: .*detached\(\)/),
   })
 })
