@@ -1,5 +1,6 @@
 import { asPeerId, type PeerId } from '../../src/base/index.ts'
-import { planSteps, type Plan, type RingPeer } from '../../src/dht/index.ts'
+import { planSteps, type RingPeer } from '../../src/dht/index.ts'
+import type { Plan } from '../../src/dht/slots/placement.ts'
 import type { Figures } from './figures.ts'
 
 const COPIES = 3
