@@ -79,9 +79,8 @@ test('an overwrite of an invalid path fails before any task runs', async () => {
 })
 
 test('a save whose staged parts were removed says why, and what to do', async () => {
-  const { stageOutput } = MeshFiles.prototype
-  const spy = vi.spyOn(MeshFiles.prototype, 'stageOutput').mockImplementation(async function (options) {
-    const staged = await stageOutput.call(this, options)
+  const spy = vi.spyOn(MeshFiles.prototype, 'stageOutput').mockImplementationOnce(async function (options) {
+    const staged = await this.stageOutput(options)
     const merge = async (...args) => {
       await mesh.fs.rm(staged.directory, { recursive: true })
       await staged.merge(...args)
