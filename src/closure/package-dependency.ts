@@ -1,5 +1,6 @@
 /** A package that closures depend on. */
 export interface PackageDependency {
+  /** The name of the package. */
   name: string
   /** Its version in the program that captured the closure; undefined if it is not installed there. */
   version?: string
