@@ -147,8 +147,8 @@ export const SESSION_FILES = {
   closeTimeoutMs: 2_000,
   /** How often the leader scans for directories of unknown sessions. */
   sweepEveryMs: 30_000,
-  /** Consecutive scans before such a directory is removed, so that its session can reach a new leader first. */
-  sweepsMin: 3,
+  /** Consecutive scans before it removes one: ten minutes, so that a suspended program can still finish its save. */
+  sweepsMin: 21,
 } as const
 
 /** The snapshots that `shoal fs sync` reads from. */

@@ -268,7 +268,7 @@ function stagedPartsGone(path: string, directory: string): ShoalError {
   return new ShoalError(
     'NOT_FOUND',
     { path: directory },
-    `${path} was not saved: the mesh removes the staged parts of a program that it cannot reach for over a minute. ` +
+    `${path} was not saved: the mesh removes the staged parts of a program that it cannot reach for over ten minutes. ` +
       `Save again, or use detached() if the program may be suspended`,
   )
 }

@@ -10,6 +10,8 @@ import { unlessMissing } from '../files/tree.ts'
 const FILE_BYTES_MAX = 256 * 2 ** 20
 /** A peer answers a watch well within `timeoutMs`. Peers of 0.4.0 have no watches, and are polled instead. */
 const WAITS = { timeoutMs: 20_000, fallbackMs: 3_000, sessionPollMs: 250 } as const
+/** A leader of 0.4.0 shows that a session has ended only by removing its directory, which it does within this time. */
+const OLD_SWEEP_MS = 120_000
 /** Only peers of 0.4.0 lack a message that is sent here. */
 const unlessOld = ignoring('UNKNOWN_MESSAGE')
 
@@ -73,11 +75,10 @@ export class MeshStore implements FileStore {
   }
 
   async hasSessionEnded(path: string, { signal }: AbortOptions = {}): Promise<boolean> {
-    const { folder, sweepsMin, sweepEveryMs } = SESSION_FILES
+    const { folder } = SESSION_FILES
     const [session = ''] = posix.relative(folder, path).split('/')
     if (session === this.#session) return false
-    // With a leader of 0.4.0, the only sign is that the sweeper removes the session's directory by then.
-    const untilMs = performance.now() + (sweepsMin + 1) * sweepEveryMs
+    const untilMs = performance.now() + OLD_SWEEP_MS
     const ask = () => this.#access.callLeader(checkSession, { session }, { signal }).catch(unlessOld)
     const first = await ask()
     for (let status = first; status?.hasEnded !== true; status = await ask()) {

@@ -16,7 +16,7 @@ export interface SessionSweeperParts {
 
 /**
  * Removes the temporary files of sessions (connected programs) that died, and snapshots whose leases expired. `Peer`
- * runs it while it leads. It waits several sweeps, so that a live session can renew its lease with a new leader.
+ * runs it while it leads. It waits many sweeps, so that a program that was cut off or suspended can come back.
  */
 export class SessionSweeper {
   readonly #parts: SessionSweeperParts

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { SESSION_FILES } from '../../../../src/node/config.ts'
 import { SessionSweeper } from '../../../../src/node/leader/session-sweeper.ts'
@@ -40,5 +40,16 @@ test('the sweep count restarts when leadership is lost or the session is seen ag
   for (let i = 1; i < SESSION_FILES.sweepsMin; i++) await sweeper.sweep()
   expect([...folders]).toEqual(['slow'])
   await sweeper.sweep()
+  expect([...folders]).toEqual([])
+})
+
+test('the staged files of a suspended program outlast ten minutes', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => vi.useRealTimers())
+  const folders = new Set(['suspended'])
+  sweeperOf(folders, new Set(), () => true).start()
+  await vi.advanceTimersByTimeAsync(600_000)
+  expect([...folders]).toEqual(['suspended'])
+  await vi.advanceTimersByTimeAsync(60_000)
   expect([...folders]).toEqual([])
 })
