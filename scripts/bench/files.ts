@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises'
+import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BenchMesh, residentBytes } from './bench-mesh.ts'
 import { BenchText } from './support/bench-text.ts'
@@ -33,7 +33,7 @@ export async function files(figures: Figures): Promise<void> {
         if (bytes !== sizeBytes) throw new Error(`${bytes} bytes came back of ${sizeBytes}`)
         await fs.rm(`/text-${round}.txt`, { skipTrash: true })
       }),
-    disks: () => timeMs(() => durableWrites(bench.directory, COPIES, sizeBytes)),
+    disks: () => durableWritesMs(bench.directory, COPIES, sizeBytes),
     floor: () => hashingChainMs(COPIES, sizeBytes),
     stream: () => encryptedStreamMs(sizeBytes),
   })
@@ -57,10 +57,15 @@ export async function files(figures: Figures): Promise<void> {
   figures.add({ name: 'memory of a peer after that, worst of 3', value: `${worst.toFixed(0)} MB` })
 }
 
-/** The peers of the mesh share one disk, and write their copies to it at the same time. */
-async function durableWrites(directory: string, copies: number, bytes: number): Promise<void> {
+/**
+ * The peers of the mesh share one disk, and write their copies to it at the same time. The files are new, as theirs are:
+ * overwriting a file reuses its page cache, which can be several times faster in a virtual machine.
+ */
+async function durableWritesMs(directory: string, copies: number, bytes: number): Promise<number> {
   const paths = Array.from({ length: copies }, (_, copy) => join(directory, `raw-${copy}`))
-  await Promise.all(paths.map(path => durableWrite(path, bytes)))
+  const tookMs = await timeMs(() => Promise.all(paths.map(path => durableWrite(path, bytes))))
+  await Promise.all(paths.map(path => rm(path)))
+  return tookMs
 }
 
 async function durableWrite(path: string, bytes: number): Promise<void> {

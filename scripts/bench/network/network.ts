@@ -61,7 +61,7 @@ class LabBench {
     const name = `${step} of ${bytes / MB} MB, ${this.#lab.peers} peers`
     const against = `T = ${ms(tcpMs)}`
     this.#figures.add({ name, value: ms(tookMs), against, score: tookMs / tcpMs, target: { atMost } })
-    this.#addBytes('  sent by the busiest host', Math.max(...sentBytes), bytes, 1.5)
+    this.#addBytes(`${name}: sent by the busiest host`, Math.max(...sentBytes), bytes, 1.5)
   }
 
   async join(): Promise<void> {
