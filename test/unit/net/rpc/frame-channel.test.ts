@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import * as fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { bodyOf, ShoalError } from '../../../../src/base/index.ts'
 import { BodyBudget } from '../../../../src/net/rpc/bodies/body-budget.ts'
 import { BODY_WINDOW_BYTES, CHANNEL_LIMITS } from '../../../../src/net/config.ts'
@@ -67,6 +67,8 @@ function end(
     onClose: reason => closed.resolve(reason),
     ...overrides,
   })
+  // An open channel renews its keep-alive timer forever, even on the fake clock of a later file in this process.
+  onTestFinished(() => channel.close())
   return { channel, port, budgets: own, notes, closed: closed.promise }
 }
 
