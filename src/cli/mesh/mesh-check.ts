@@ -18,7 +18,10 @@ export interface Check {
 /** `shoal status --check`: prints only problems. */
 export async function showCheck(settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    const check = checkOf(await mesh.report({ signal }))
+    const report = await mesh.report({ signal })
+    // A peer stops reporting a lost log when it is removed from the voters, which can happen during the report.
+    const { voters } = await mesh.status({ signal })
+    const check = checkOf({ ...report, status: { ...report.status, voters } })
     process.exitCode = EXITS[check.state]
     if (settings.json) printJson(check)
     else print([check.state, ...check.reasons, ...(check.notes ?? [])].join('\n'))
@@ -30,13 +33,13 @@ export async function showCheck(settings: Settings): Promise<void> {
  * everything works, but something needs repair or attention.
  */
 export function checkOf(report: MeshReport): Check {
-  const { members, leader, voters, files } = report.status
+  const { members, leader, voters, votersTarget, files } = report.status
   const critical: string[] = []
   const degraded: string[] = []
   const [leads, safety] = describeLeader(report)
   const spare = voters.length - (Math.floor(voters.length / 2) + 1)
   if (leader === undefined) critical.push(leads!, safety!)
-  else if (connectivityOf(report).mayBeLost < spare) degraded.push(safety!)
+  else if (voters.length < votersTarget || connectivityOf(report).mayBeLost < spare) degraded.push(safety!)
   for (const member of members) {
     const isHealthy = member.state === 'left' || (member.state === 'up' && member.liveness === 'alive')
     if (!isHealthy || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)

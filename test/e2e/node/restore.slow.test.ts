@@ -111,6 +111,30 @@ test(
 )
 
 test(
+  'the leader may be lost as soon as status --check reports "well" after a restore',
+  async () => {
+    await using mesh = new CliMesh('restore-well')
+    const operator = new Operator(mesh)
+    await operator.run(...UP, '--peers', '3')
+    const peer = await withRole(mesh, 'voter')
+    await operator.backUp(peer)
+    await write(mesh, peer, '/monday')
+    await operator.putBack(peer)
+    await operator.run('recover', '--restored', directoryOf(mesh, peer))
+    const leader = await withRole(mesh, 'leader')
+    await operator.run('start', peer)
+    // The peer is removed from the voters and promoted again. A slower poll would miss the time in between.
+    await expect
+      .poll(async () => (await check(mesh)).state, { interval: 10, timeout: PROMISED_MS })
+      .toBe('well')
+    mesh.kill(leader)
+    await write(mesh, peer, '/tuesday')
+    expect((await mesh.run('fs', 'cat', '/monday', '--peer', peer)).stdout).toBe('/monday')
+  },
+  TEST_MS,
+)
+
+test(
   'recover --restored makes a leader start without a vote, and a restored learner catches up too',
   async () => {
     await using mesh = new CliMesh('restore-marked')

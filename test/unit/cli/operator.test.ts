@@ -475,6 +475,12 @@ describe('shoal status --check', () => {
       'degraded',
       /^replicas: 2 partitions under-replicated/m,
     ],
+    [
+      'a voter that is still to be added',
+      { ...REPORT, status: { ...STATUS, voters: ['id-1', 'id-2'] } },
+      'degraded',
+      /2 of 3 voters, more are being added; none may be lost$/m,
+    ],
     ['a full disk', withPeer(vitals({ space: 'full' })), 'degraded', /^p1: its disk is full/m],
     [
       'a file without a live replica',
