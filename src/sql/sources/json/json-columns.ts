@@ -1,22 +1,24 @@
-import type { Database } from '../../duckdb/database.ts'
+import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { noRows } from '../../duckdb/sql-text.ts'
-import { CHANGED, leafVerdict, matches, parsed } from '../inference/value-checks.ts'
-import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { InferenceWarnings } from '../inference/inference-warnings.ts'
-import {
-  CHECKED_TYPE,
-  checkOf,
-  classesOf,
-  type InferredColumn,
-  type TextSample,
-} from '../inference/inferred-column.ts'
-import { longFractionWarnings } from '../inference/long-fractions.ts'
-import { nestedColumns, type Leaf } from '../inference/nested-types.ts'
-import { verifyTypes } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
+import type { ReaderOptions } from '../files/reader-options.ts'
+import { CHECKED_TYPE, checkOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
+import { longFractionWarnings } from '../inference/long-fractions.ts'
+import { nestedColumns, type Leaf, type NestedColumns } from '../inference/nested-types.ts'
+import { verifyTypes } from '../inference/verify-types.ts'
+import { formatChecks, nestedFormatWarnings } from './json-dates.ts'
 import { inferInstants } from './json-instants.ts'
+import { inferMixedText } from './mixed-text.ts'
+
+/** The first records of JSON files. */
+export interface JsonSample extends Omit<TextSample, 'rows'> {
+  /** Returns a FROM item that reads the records with these columns. */
+  rowsAs: (columns: Column[]) => string
+  /** A FROM item that reads the text of each record as `json`. */
+  records: string
+}
 
 export interface JsonColumns {
   columns: SourceColumn[]
@@ -27,61 +29,93 @@ export interface JsonColumns {
 }
 
 /**
- * Verifies the types that DuckDB has found at any depth.
- * @param rowsAs Gives the call that reads the sample with such columns.
- * @param records The call that reads the text of its records.
+ * Corrects the types that DuckDB has detected in a sample. The passes work on leaves, which are the scalar types at any
+ * depth of a column, and change their types in place.
  */
 export async function jsonColumns(
   detected: readonly Column[],
-  sampled: Omit<TextSample, 'rows'>,
-  rowsAs: (columns: Column[]) => string,
-  records: string,
-  { database, options, isZoned }: InspectionContext,
+  { rowsAs, records, ...origin }: JsonSample,
+  context: InspectionContext,
 ): Promise<JsonColumns> {
-  const { passed, isLenient, sampleRows } = options
-  const { leaves, mapped } = nestedColumns(detected)
-  const sample = { ...sampled, rows: rowsAs(mapped(() => 'VARCHAR')) }
-  const hasTimeFormat = TIMESTAMP_OPTIONS.some(name => passed.has(name))
-  const hasFormat = hasTimeFormat || DATE_OPTIONS.some(name => passed.has(name))
-  const isOpen = ({ type }: Leaf): boolean =>
-    /^(?:DATE|TIMESTAMP)/.test(type)
-      ? !(type === 'DATE' ? hasFormat : hasTimeFormat)
-      : CHECKED_TYPE.test(type) || type === 'VARCHAR' || (type === 'JSON' && !passed.has('maximum_depth'))
-  const inferredColumns = new Map<string, InferredColumn>(
-    leaves.filter(isOpen).map(leaf => [keyOf(leaf), { ...leaf, sample }]),
-  )
-  const days = hasTimeFormat ? [] : await inferInstants([...inferredColumns.values()], database)
-  // JSON has one spelling for each of these, so the sample cannot contradict them.
-  const isProved = ({ type }: InferredColumn): boolean =>
-    type === 'BOOLEAN' || (type === 'BIGINT' && !passed.has('convert_strings_to_integers'))
-  const numbers = [...inferredColumns.values()].filter(({ type }) => type === 'DOUBLE' || type === 'JSON')
-  const warnings = await verifyTypes(
-    [...inferredColumns.values()].filter(inferred => !isProved(inferred)),
-    { format: 'json', database, isLenient, sampleRows },
-  )
-  warnings.push(...(await longFractionWarnings(numbers, records, database)))
-  const formatted = await formatChecks(leaves, passed, database)
-  // Tasks parse by a format only whole columns, so nested values are checked in the sample.
-  const nested = formatted.filter(({ path }) => path.length > 0).map(check => ({ ...check, sample }))
-  warnings.push(...(await nestedFormatWarnings(nested, isZoned, database)))
-  const whole = formatted.filter(({ path }) => path.length === 0)
-  const checks = [
-    ...[...inferredColumns.values()].flatMap(inferred => checkOf(inferred, 'json') ?? []),
-    ...whole,
-  ]
-  const types = new Map([...inferredColumns.values(), ...whole].map(leaf => [keyOf(leaf), leaf.type]))
-  const verified = (leaf: Leaf): string => types.get(keyOf(leaf)) ?? leaf.type
-  // In DuckDB's own spelling.
-  const columns = await database.describe(noRows(mapped(verified)))
+  const { database, options, isZoned } = context
+  const shape = nestedColumns(detected)
+  const sample = { ...origin, rows: rowsAs(shape.mapped(() => 'VARCHAR')) }
+  const quotedSample = { ...origin, rows: rowsAs(shape.mapped(() => 'JSON')) }
+  const inferred = shape.leaves.filter(leaf => isInferred(leaf, options)).map(leaf => ({ ...leaf, sample }))
+  const withFractions = inferred.filter(({ type }) => type === 'DOUBLE' || type === 'JSON')
+
+  const days = hasAny(options, TIMESTAMP_OPTIONS) ? [] : await inferInstants(inferred, database)
+  const mixedWarnings = await inferMixedText(inferred, quotedSample, database)
+  const typeWarnings = await verifyLeaves(inferred, context)
+  const fractionWarnings = await longFractionWarnings(withFractions, records, database)
+  const formatted = await applyFormats(shape.leaves, sample, context)
+
+  const corrected = [...inferred, ...formatted.checks]
+  // DESCRIBE gives the types in DuckDB's own spelling.
+  const columns = await database.describe(noRows(retyped(shape, corrected)))
   return {
     columns: columns.map(column => typedLikeDates(column, days, isZoned)),
-    readFor: wanted => {
-      const asText = new Set(wanted.filter(({ kind }) => kind === 'parsed').map(keyOf))
-      return mapped(leaf => (asText.has(keyOf(leaf)) ? 'VARCHAR' : verified(leaf)))
-    },
-    checks,
-    warnings,
+    readFor: checks => retyped(shape, [...corrected, ...parsedFromText(checks)]),
+    checks: [...inferred.flatMap(leaf => checkOf(leaf, 'json') ?? []), ...formatted.checks],
+    warnings: [...mixedWarnings, ...typeWarnings, ...fractionWarnings, ...formatted.warnings],
   }
+}
+
+/** Whether the values decide the type of a leaf, rather than an option of the reader. */
+function isInferred({ type }: Leaf, options: ReaderOptions): boolean {
+  switch (type) {
+    case 'DATE':
+      return !hasAny(options, [...DATE_OPTIONS, ...TIMESTAMP_OPTIONS])
+    case 'TIMESTAMP':
+    case TIMESTAMPTZ:
+      return !hasAny(options, TIMESTAMP_OPTIONS)
+    case 'JSON':
+      return !options.passed.has('maximum_depth')
+    default:
+      return type === 'VARCHAR' || CHECKED_TYPE.test(type)
+  }
+}
+
+function hasAny({ passed }: ReaderOptions, names: readonly string[]): boolean {
+  return names.some(name => passed.has(name))
+}
+
+/** Widens each type that would change a value of the sample. @returns warnings */
+function verifyLeaves(
+  inferred: readonly InferredColumn[],
+  { database, options: { passed, isLenient, sampleRows } }: InspectionContext,
+): Promise<string[]> {
+  // JSON has one spelling for each of these, so the sample cannot contradict them.
+  const isCertain = ({ type }: InferredColumn): boolean =>
+    type === 'BOOLEAN' || (type === 'BIGINT' && !passed.has('convert_strings_to_integers'))
+  const uncertain = inferred.filter(leaf => !isCertain(leaf))
+  return verifyTypes(uncertain, { format: 'json', database, isLenient, sampleRows })
+}
+
+/** Under `dateformat` and `timestampformat`, columns get checks, and nested leaves get warnings. */
+async function applyFormats(
+  leaves: readonly Leaf[],
+  sample: TextSample,
+  { database, options, isZoned }: InspectionContext,
+): Promise<Pick<JsonColumns, 'checks' | 'warnings'>> {
+  const checks = await formatChecks(leaves, options.passed, database)
+  const nested = checks.filter(({ path }) => path.length > 0).map(check => ({ ...check, sample }))
+  return {
+    checks: checks.filter(({ path }) => path.length === 0),
+    warnings: await nestedFormatWarnings(nested, isZoned, database),
+  }
+}
+
+/** The leaves that tasks read as text, to parse and check them. */
+function parsedFromText(checks: readonly ValueCheck[]): Leaf[] {
+  return checks.filter(({ kind }) => kind === 'parsed').map(check => ({ ...check, type: 'VARCHAR' }))
+}
+
+/** The columns with the types of these leaves. Of several for one place, the last counts. */
+function retyped(shape: NestedColumns, leaves: readonly Leaf[]): Column[] {
+  const keyOf = ({ column, path }: Leaf): string => JSON.stringify([column, path])
+  const types = new Map(leaves.map(leaf => [keyOf(leaf), leaf.type]))
+  return shape.mapped(leaf => types.get(keyOf(leaf)) ?? leaf.type)
 }
 
 /** A column of instants is a TIMESTAMP in UTC and a TIMESTAMPTZ elsewhere. Nested instants are always TIMESTAMPTZ. */
@@ -94,77 +128,4 @@ function typedLikeDates(
   if (!type.includes(TIMESTAMPTZ)) return { name, type }
   const hasTimes = !days.some(({ column }) => column === name)
   return { ...marked({ name, type }, true), hasTimes, formerType: type.replaceAll(TIMESTAMPTZ, 'TIMESTAMP') }
-}
-
-/** With %Y in a user's format, DuckDB's reader takes 25/03/24 for the year 24. With %z, it returns the time in UTC. */
-async function formatChecks(
-  leaves: readonly Leaf[],
-  passed: ReadonlyMap<string, string>,
-  database: Database,
-): Promise<ValueCheck[]> {
-  const checks: ValueCheck[] = []
-  for (const [type, names] of Object.entries({ DATE: DATE_OPTIONS, TIMESTAMP: TIMESTAMP_OPTIONS })) {
-    const sql = names.map(name => passed.get(name)).find(Boolean)
-    if (sql === undefined) continue
-    const [[format] = ['']] = await database.rows<[string]>(`SELECT coalesce((${sql})::VARCHAR, '')`)
-    const hasZone = /%z/i.test(format)
-    if (hasZone ? type === 'DATE' : !format.includes('%Y')) continue
-    for (const leaf of leaves)
-      if (leaf.type === type)
-        checks.push({ ...leaf, kind: 'parsed', type: hasZone ? TIMESTAMPTZ : type, format })
-  }
-  return checks
-}
-
-async function nestedFormatWarnings(
-  dates: readonly InferredColumn[],
-  isZoned: boolean,
-  database: Database,
-): Promise<string[]> {
-  const classify = (inferred: InferredColumn, text: string): string =>
-    `coalesce((${leafVerdict({ ...inferred, kind: 'parsed' }, text, parsed(inferred, text), true)})::VARCHAR, '')`
-  const warnings = new InferenceWarnings()
-  for (const [inferred, classes] of await classesOf(dates, classify, database)) {
-    const [time] = classes.get('')?.examples ?? []
-    if (isZoned && inferred.type === TIMESTAMPTZ && time !== undefined)
-      warnings.add(
-        inferred,
-        time,
-        `under %z, nested times are read as TIMESTAMP in UTC; AT TIME ZONE 'UTC' makes them instants`,
-      )
-    for (const example of classes.get(`${CHANGED}`)?.examples ?? [])
-      warnings.add(
-        inferred,
-        example,
-        `the %Y of ${inferred.format} reads a short year as one before 1000; name %y in ` +
-          `${inferred.type === 'DATE' ? 'dateformat' : 'timestampformat'}, or keep the text with read_json(path, columns = {…})`,
-      )
-  }
-  return warnings.messages()
-}
-
-function keyOf({ column, path }: Omit<Leaf, 'type'>): string {
-  return JSON.stringify([column, path])
-}
-
-/** Whether all dates of a sample are in ISO 8601 without an offset, and all its timestamps are spelled alike. */
-export async function hasPlainDates(
-  detected: readonly Column[],
-  rowsAs: (columns: Column[]) => string,
-  database: Database,
-): Promise<boolean> {
-  const { leaves, mapped } = nestedColumns(detected)
-  const sample = { path: '', isComplete: true, rows: rowsAs(mapped(() => 'VARCHAR')) }
-  const day = String.raw`[1-9]\d{3}-\d\d-\d\d`
-  const classify = ({ type }: InferredColumn, text: string): string =>
-    type === 'DATE'
-      ? `CASE WHEN ${matches(text, day)} THEN 'date' ELSE 'odd' END`
-      : `CASE WHEN NOT ${matches(text, String.raw`${day}[ T]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z?`)} THEN 'odd' ` +
-        `ELSE concat(contains(${text}, 'T'), contains(${text}, '.'), suffix(${text}, 'Z')) END`
-  const dates = leaves.filter(({ type }) => /DATE|TIMESTAMP/.test(type)).map(leaf => ({ ...leaf, sample }))
-  const spellings = new Set(
-    (await classesOf(dates, classify, database)).values().flatMap(classes => classes.keys()),
-  )
-  spellings.delete('date')
-  return !spellings.has('odd') && spellings.size <= 1
 }

@@ -4,7 +4,8 @@ import { unknownKey } from './json-keys.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { hasPlainDates, jsonColumns } from './json-columns.ts'
+import { jsonColumns } from './json-columns.ts'
+import { hasPlainDates } from './json-dates.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import {
   blockSplits,
@@ -65,9 +66,12 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
     ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
     : await jsonColumns(
         detected.columns,
-        { path: files[filled[0]!]!.path, isComplete: isSure },
-        named => reader('json', paths, [...common, columnsOption(named)]),
-        recordsOf(paths, context),
+        {
+          path: files[filled[0]!]!.path,
+          isComplete: isSure,
+          rowsAs: named => reader('json', paths, [...common, columnsOption(named)]),
+          records: recordsOf(paths, context),
+        },
         context,
       )
   const readingsOf = (wanted: ValueCheck[]): Reading[] =>
