@@ -173,7 +173,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'deleted-rows file-types parquet-bytes parquet-reader parquet-values stored-names table-rows typed-folder writer/*',
+        'deleted-rows file-types footer-fields parquet-bytes parquet-reader parquet-values stored-names table-rows thrift-reader typed-folder undefined-bounds writer/*',
     },
     { schema: '*' },
   ],
@@ -215,8 +215,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/duckdb': [
     {
-      parquet:
-        'decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer thrift-reader',
+      parquet: 'decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer',
     },
   ],
   'src/sql/frame': [{ columns: '*' }, { compiler: '*' }],

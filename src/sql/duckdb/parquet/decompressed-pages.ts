@@ -2,7 +2,7 @@ import { gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { compressors } from 'hyparquet-compressors'
 import { CODEC } from './decompressed-layout.ts'
 import type { ColumnChunk } from './parquet-footer.ts'
-import { ThriftReader } from './thrift-reader.ts'
+import { ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
 import { pageHeader } from './page-header.ts'
 
 /** Rewrites column chunks without their compression. Encodings, pages and statistics stay, so DuckDB reads the same vectors. */

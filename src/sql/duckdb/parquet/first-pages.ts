@@ -1,6 +1,6 @@
 import { collect } from '../../../base/body.ts'
 import type { ByteSource, ColumnChunk, RowGroup } from './parquet-footer.ts'
-import { ThriftReader } from './thrift-reader.ts'
+import { ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
 import { pageHeader } from './page-header.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
 

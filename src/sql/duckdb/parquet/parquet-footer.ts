@@ -2,7 +2,16 @@ import { createReadStream, statSync } from 'node:fs'
 import { collect } from '../../../base/body.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
-import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
+import {
+  CHUNK_METADATA,
+  ELEMENT,
+  FILE,
+  GROUP,
+  METADATA,
+  STATISTICS,
+} from '../../../rdd/io/formats/parquet/footer-fields.ts'
+import { integerBytes, structListHead, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import { withoutUndefinedBounds } from '../../../rdd/io/formats/parquet/undefined-bounds.ts'
 
 /** Bytes [start, end). */
 export interface Extent {
@@ -66,27 +75,9 @@ const FOOTER_BYTES_MAX = 256 * 2 ** 20
 /** Older writers omit the length of a Bloom filter. Theirs take at most 1 MiB plus a header. */
 const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
-/** Field ids from parquet.thrift. */
-const FILE = { schema: 2, rows: 3, rowGroups: 4, metadata: 5 } as const
-const ELEMENT = { name: 4, children: 5, convertedType: 6, id: 9, logicalType: 10 } as const
+/** The id of a key in the key-value metadata, and a converted type. */
 const KEY = 1
 const TIMESTAMP_MILLIS = 9
-export const GROUP = { chunks: 1, rows: 3 } as const
-export const CHUNK_METADATA = 3
-export const METADATA = {
-  type: 1,
-  path: 3,
-  codec: 4,
-  values: 5,
-  uncompressedBytes: 6,
-  bytes: 7,
-  data: 9,
-  dictionary: 11,
-  statistics: 12,
-  bloom: 14,
-  bloomBytes: 15,
-} as const
-const STATISTICS = { nulls: 3, max: 5, min: 6 } as const
 /** Bytes of a value, by physical type: INT32 and INT64. */
 const INTEGER_BYTES: Record<number, number> = { 1: 4, 2: 8 }
 
@@ -95,15 +86,19 @@ export class ParquetFooter {
   /** Equal for files with equal columns. */
   schema = ''
   groups: RowGroup[] = []
-  /** The raw footer, without the trailing length and magic. */
+  /** The encoded footer, without undefined bounds, and without the trailing length and magic. */
   readonly bytes: Buffer
+  /** The stored footer has bounds that Parquet does not define, so DuckDB must get `tailFor` instead of it. */
+  readonly hasUndefinedBounds: boolean
   /** The columns that its key-value metadata marks as instants. */
   marked: string[] = []
   #rowsAt: Extent = { start: 0, end: 0 }
   #groupsAt: Extent = { start: 0, end: 0 }
 
-  private constructor(bytes: Buffer, keepsBloomFilters = true) {
+  private constructor(stored: Buffer, keepsBloomFilters = true) {
+    const bytes = withoutUndefinedBounds(stored)
     this.bytes = bytes
+    this.hasUndefinedBounds = bytes !== stored
     const reader = new ThriftReader(bytes)
     reader.struct(field => {
       const start = reader.at

@@ -72,7 +72,8 @@ export async function stageParquet(
     chunks.push(...all.filter(({ column }) => columns.has(column)))
   }
   const [only, other] = file.blocks
-  if (other === undefined && groups.length === footer.groups.length && (await linked(staging, only))) {
+  const mayLink = other === undefined && groups.length === footer.groups.length && !footer.hasUndefinedBounds
+  if (mayLink && (await linked(staging, only))) {
     host.countRead(bytesOf(chunks))
     return
   }

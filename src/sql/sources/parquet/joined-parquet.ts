@@ -1,7 +1,8 @@
 import { bodyOf } from '../../../base/body.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
-import { CHUNK_METADATA, GROUP, ParquetFooter, type RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
-import { integerBytes, ThriftReader } from '../../duckdb/parquet/thrift-reader.ts'
+import { CHUNK_METADATA, GROUP } from '../../../rdd/io/formats/parquet/footer-fields.ts'
+import { ParquetFooter, type RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
+import { integerBytes, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
 
 /** Concatenates Parquet files unchanged, and appends a footer that lists all their row groups. */
@@ -28,7 +29,9 @@ export function parquetJoiner({ options }: Reading): Joiner<ParquetPart> {
       })
       if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
       // Besides the schema, created_by and the key-value metadata affect how DuckDB reads values and statistics.
-      return { content, footer, common: mayJoin ? footer.tailFor([]) : undefined }
+      const common = mayJoin ? footer.tailFor([]) : undefined
+      if (!footer.hasUndefinedBounds) return { content, footer, common }
+      return { content: Buffer.concat([content, footer.tailFor(footer.groups)]), footer, common }
     },
     join(parts) {
       let at = 0

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import {
-  parquetMetadataAsync,
+  parquetMetadata,
   type AsyncBuffer,
   type FileMetaData,
   type MetadataOptions,
@@ -10,11 +10,24 @@ import { decompressPage } from 'hyparquet/src/datapage.js'
 import { markGeoColumns } from 'hyparquet/src/geoparquet.js'
 import { readVarInt } from 'hyparquet/src/thrift.js'
 import { snappyUncompressor } from 'hysnappy'
+import { withoutUndefinedBounds } from './undefined-bounds.ts'
+
+const MAGIC = Buffer.from('PAR1')
+/** A file ends with its footer's length and the magic. */
+const TAIL_BYTES = 8
+/** Large enough to fetch nearly all footers in one read. */
+const FIRST_READ_BYTES = 512 * 1024
 
 /** Reads the footer, and checks the counts that the library trusts. @throws Error for damage */
-export async function checkedMetadata(file: AsyncBuffer, options: MetadataOptions): Promise<FileMetaData> {
+export async function checkedMetadata(
+  file: AsyncBuffer,
+  { initialFetchSize = FIRST_READ_BYTES, ...options }: MetadataOptions & { initialFetchSize?: number },
+): Promise<FileMetaData> {
+  const footer = withoutUndefinedBounds(await readFooter(file, initialFetchSize))
+  const tail = Buffer.concat([footer, Buffer.alloc(TAIL_BYTES - MAGIC.length), MAGIC])
+  tail.writeUInt32LE(footer.length, footer.length)
   // Its search for geometry columns loops forever over a negative count, so that comes after the check.
-  const metadata = await parquetMetadataAsync(file, { ...options, geoparquet: false })
+  const metadata = parquetMetadata(tail, { ...options, geoparquet: false })
   const { schema, row_groups: groups } = metadata
   if (schema.some(({ num_children: count = 0 }) => !(Number.isInteger(count) && count >= 0)))
     throw new Error('its schema is damaged')
@@ -29,6 +42,18 @@ export async function checkedMetadata(file: AsyncBuffer, options: MetadataOption
     if (values !== rows) throw new Error(`a row group claims ${rows} rows, but has ${values}`)
   }
   return metadata
+}
+
+async function readFooter(file: AsyncBuffer, firstReadBytes: number): Promise<Buffer> {
+  const lastAt = Math.max(0, file.byteLength - firstReadBytes)
+  const last = Buffer.from(await file.slice(lastAt, file.byteLength))
+  if (last.length < TAIL_BYTES || !last.subarray(-MAGIC.length).equals(MAGIC))
+    throw new Error('it does not end with PAR1')
+  const length = last.readUInt32LE(last.length - TAIL_BYTES)
+  const start = file.byteLength - TAIL_BYTES - length
+  if (start < 0) throw new Error(`its footer claims to have ${length} bytes`)
+  if (start >= lastAt) return last.subarray(start - lastAt, -TAIL_BYTES)
+  return Buffer.concat([Buffer.from(await file.slice(start, lastAt)), last], length)
 }
 
 /** Describes the damage of a page, if any. @param checksums Also verifies its checksum, which reads every byte. */

@@ -35,6 +35,15 @@ export class ThriftReader {
     }
   }
 
+  /** Consumes a struct, and returns what `read` makes of one of its fields. */
+  field<T>(id: number, read: () => T): T | undefined {
+    let value: T | undefined
+    this.struct(field => {
+      if (field === id) value = read()
+    })
+    return value
+  }
+
   list<T>(item: (type: number) => T): T[] {
     const head = this.#byte()
     const length = head >> 4 === 15 ? this.unsigned() : head >> 4
@@ -84,7 +93,7 @@ export class ThriftReader {
       case TYPE.i64:
         return void this.unsigned()
       case TYPE.binary:
-        return void this.binary()
+        return this.#skipBinary()
       case TYPE.list:
       case TYPE.set:
         // In a list, a boolean has a byte of its own.
@@ -94,6 +103,11 @@ export class ThriftReader {
       default:
         throw new RangeError(`a value has the unknown type ${type}`)
     }
+  }
+
+  #skipBinary(): void {
+    const length = this.unsigned()
+    this.at += length
   }
 
   #byte(): number {
