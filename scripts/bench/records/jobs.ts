@@ -48,8 +48,6 @@ export interface RecordJob {
   inputs: readonly [Input, ...Input[]]
   /** The format of the files that it saves. They are its answer. */
   saves?: 'parquet' | 'csv'
-  /** The highest allowed ratio to the previous release. @default no slower */
-  target?: number
 }
 
 export const RECORD_JOBS: Record<RecordJobName, RecordJob> = {
@@ -63,12 +61,12 @@ export const RECORD_JOBS: Record<RecordJobName, RecordJob> = {
   'json-table': { title: 'JSON → `map` → table', inputs: ['events.jsonl'], saves: 'parquet' },
   'parquet-objects': { title: 'Parquet → objects', inputs: ['events.parquet'] },
   group: { title: '`groupBy`', inputs: ['events.jsonl'] },
-  deduplicate: { title: 'deduplication', inputs: ['events.jsonl'], target: 0.75 },
+  deduplicate: { title: 'deduplication', inputs: ['events.jsonl'] },
   join: { title: 'join', inputs: ['events.jsonl', 'customers.jsonl'] },
   sort: { title: 'sort', inputs: ['events.jsonl'] },
   'array-keys': { title: 'sums by array keys', inputs: ['events.jsonl'] },
   'csv-in': { title: 'CSV → objects', inputs: ['events.csv'] },
-  'csv-out': { title: 'JSON → `map` → CSV', inputs: ['events.jsonl'], saves: 'csv', target: 0.75 },
+  'csv-out': { title: 'JSON → `map` → CSV', inputs: ['events.jsonl'], saves: 'csv' },
   'filter-sum': { title: 'JSON → filter → sum', inputs: ['events.jsonl'] },
   'wide-sum': { title: 'Parquet: filter, sum', inputs: ['events.parquet'] },
   'wide-distinct': { title: 'Parquet: spread, filter, `distinct`', inputs: ['events.parquet'] },

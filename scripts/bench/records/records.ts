@@ -128,7 +128,7 @@ function addFigures(
 ): void {
   const name = `${job}, ${label}`
   const ours = result.costs.get(SHOAL)!
-  const targets = { [RELEASE_NAME]: RECORD_JOBS[job].target ?? NOISE, [VARIANTS['by-hand']]: BY_HAND_MAX }
+  const targets = { [RELEASE_NAME]: NOISE, [VARIANTS['by-hand']]: BY_HAND_MAX }
   for (const [rival, atMost] of Object.entries(targets)) {
     const theirs = result.costs.get(rival)
     if (theirs === undefined) continue

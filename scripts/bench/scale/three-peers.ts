@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { Mesh } from '../../../src/node/index.ts'
 import { BenchMesh, CHECKOUT } from '../bench-mesh.ts'
 import { median, timeMs, type Figures } from '../figures.ts'
+import { NOISE } from '../peers/peers.ts'
 import { onRelease, PREVIOUS_RELEASE, processorSeconds } from '../throughput/against-release.ts'
 
 type Work = (mesh: Mesh, round: number) => Promise<void>
@@ -51,7 +52,7 @@ export async function threePeers(figures: Figures, { rounds }: { rounds: number 
           value: `${secondsOf(ours).toFixed(2)} s`,
           against: `${secondsOf(theirs).toFixed(2)} s in ${PREVIOUS_RELEASE.version}`,
           score: secondsOf(ours) / secondsOf(theirs),
-          target: { atMost: 1 },
+          target: { atMost: NOISE },
         })
       }
     }

@@ -56,7 +56,7 @@ export async function againstRelease(
 }
 
 /** The release that this checkout must not be slower than. */
-export const PREVIOUS_RELEASE = { version: '0.4.0', commit: '41714c5f' } as const
+export const PREVIOUS_RELEASE = { version: '0.5.0', commit: '627a0f17' } as const
 
 /** Runs a workload on a release from the history of this repository. */
 export async function onRelease<T>(
