@@ -19,15 +19,7 @@ import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
 import { dialError } from '../dial-error.ts'
 import { Dispatcher, parseReply } from '../rpc/dispatcher.ts'
 import { FrameChannel } from '../rpc/frame-channel.ts'
-import {
-  checkMesh,
-  decodeHello,
-  encodeHello,
-  HELLO_VERSION,
-  NAME_CHARS_MAX,
-  checkRelease,
-  needsPong,
-} from '../hello.ts'
+import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX, checkRelease } from '../hello.ts'
 import { ephemeralIdentity } from '../security/identity.ts'
 import { readMeshKeyFile } from '../security/mesh-key.ts'
 import type { DuplexPort } from '../rpc/frame-writer.ts'
@@ -181,11 +173,10 @@ export class ClientTransport implements AsyncDisposable {
         // Only the listener's token is used, but its presence says that this end can dial a bulk connection.
         bulk: '',
       }),
-      needsPong,
-      onHello: (payload, opened, pongId) => {
+      onHello: (payload, opened) => {
         const hello = decodeHello(payload)
         checkMesh(this.#meshId, hello.meshId)
-        checkRelease(hello, pongId)
+        checkRelease(hello)
         this.#meshId ??= hello.meshId
         this.#channels.set(peer, opened)
         const { bulk: token } = hello

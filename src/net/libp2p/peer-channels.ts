@@ -23,7 +23,6 @@ import {
   HELLO_VERSION,
   NAME_CHARS_MAX,
   checkRelease,
-  needsPong,
   type ProcessInstance,
 } from '../hello.ts'
 import { restartGossip } from './gossip-topics.ts'
@@ -232,11 +231,10 @@ export class PeerChannels {
         bulk: relay === undefined ? token : undefined,
         relays: this.#init.relays !== undefined,
       }),
-      needsPong,
-      onHello: (payload, opened, pongId) => {
+      onHello: (payload, opened) => {
         const hello = decodeHello(payload)
         checkMesh(this.#meshId, hello.meshId)
-        checkRelease(hello, pongId)
+        checkRelease(hello)
         this.#meshId ??= hello.meshId
         role = hello.role
         const openedMs = performance.now()

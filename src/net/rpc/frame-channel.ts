@@ -29,10 +29,8 @@ export interface ChannelOptions {
   remote: string
   /** Payload of our HELLO. */
   hello: Uint8Array
-  /** True delays `onHello`, and the remote's requests and notes, until the remote has answered a ping. */
-  needsPong?(hello: Uint8Array): boolean
   /** Checks the remote's HELLO. An error that it throws is sent to the remote as the refusal. */
-  onHello(payload: Uint8Array, channel: FrameChannel, pongId?: number): void
+  onHello(payload: Uint8Array, channel: FrameChannel): void
   onRequest(request: ChannelRequest): Promise<RawAnswer>
   onNote(type: string, head: Uint8Array): Promise<void>
   /** The class of a request's body. */
@@ -73,10 +71,6 @@ export class FrameChannel {
   readonly #opened = Promise.withResolvers<void>()
   readonly #helloTimer: AdaptiveTimeout
   #greeted = false
-  /** The remote's hello, while it waits for a pong. */
-  #heldHello: Uint8Array | undefined
-  /** Stays true after the pong, so that later messages do not overtake those that waited. */
-  #wasHeld = false
   #closed: ShoalError | undefined
   #receivedBytes = 0
   #notesQueued = 0
@@ -156,7 +150,7 @@ export class FrameChannel {
       headBytesMax,
       progressIntervalMs: limits.progressIntervalMs,
       classOf: (type, head) => options.classOf(type, head),
-      onRequest: request => this.#whenOpen(() => options.onRequest(request)),
+      onRequest: request => options.onRequest(request),
       onBegin,
     })
     this.#helloTimer = adaptiveTimeout(() => {
@@ -310,9 +304,7 @@ export class FrameChannel {
         return this.#writer.control(encodeFrame(FRAME.pong, this.#writer.meter.rate.pongId()))
       case FRAME.pong:
         this.#writer.meter.rate.onPong(id)
-        this.#writer.onPong()
-        if (this.#heldHello !== undefined) this.#open(this.#heldHello, id)
-        return
+        return this.#writer.onPong()
       case FRAME.moved:
         return this.bulk.onMoved(decodeCredit(payload))
       case FRAME.wantBulk:
@@ -326,22 +318,9 @@ export class FrameChannel {
     if (this.#greeted) throw violation('a second hello')
     // Before the callback, which may use the channel.
     this.#greeted = true
-    if (this.#options.needsPong?.(payload) !== true) return this.#open(payload)
-    this.#heldHello = Uint8Array.from(payload)
-    this.#wasHeld = true
-    this.#writer.ping()
-  }
-
-  #open(hello: Uint8Array, pongId?: number): void {
-    if (this.#closed !== undefined) return
-    this.#heldHello = undefined
-    this.#options.onHello(hello, this, pongId)
+    this.#options.onHello(payload, this)
     this.#helloTimer.clear()
     this.#opened.resolve()
-  }
-
-  #whenOpen<T>(handle: () => Promise<T>): Promise<T> {
-    return this.#wasHeld ? this.opened.then(handle) : handle()
   }
 
   #onRefuse(payload: Uint8Array): void {
@@ -361,7 +340,8 @@ export class FrameChannel {
 
   #handleNote({ type, head }: FrameMessage): void {
     this.#notesHandled += 1
-    this.#whenOpen(() => this.#options.onNote(type, head))
+    this.#options
+      .onNote(type, head)
       .catch(() => undefined)
       .finally(() => {
         this.#notesHandled -= 1

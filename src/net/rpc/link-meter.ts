@@ -69,7 +69,7 @@ export class LinkRate {
     this.#inbound = id === 0 ? undefined : id * 1024
   }
 
-  /** A pong's id carries its sender's slowdown in tenths. It is never 0, which `checkRelease` relies on. */
+  /** A pong's id carries its sender's slowdown in tenths. */
   pongId(): number {
     return Math.round(slowdown() * 10)
   }

@@ -17,7 +17,7 @@ import { sparkFiles } from '../../support/sql/spark-tables.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** Runs real releases from the git history: upgrades peers of 0.4.0 under load, and checks that older peers are refused. */
+/** Runs real releases from the git history: upgrades peers of 0.5.0 under load, and checks that older peers are refused. */
 
 const PEERS = ['p1', 'p2', 'p3']
 /** Two workers, because the detached job occupies one for the whole upgrade. */
@@ -29,8 +29,8 @@ const oldProgram = (name: string): string =>
   fileURLToPath(new URL(`../../fixtures/client-0.2/${name}`, import.meta.url))
 const ROWS_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.4/rows.mjs', import.meta.url))
 
-const COMMITS = { '0.2.0': '435fdb2', '0.3.0': '4685dcb9', '0.4.0': '41714c5f' }
-const PREVIOUS = '0.4.0'
+const COMMITS = { '0.2.0': '435fdb2', '0.3.0': '4685dcb9', '0.4.0': '41714c5f', '0.5.0': '627a0f17' }
+const PREVIOUS = '0.5.0'
 /** The lines under `/first`: two from each client, including the new one. */
 const FIRST_LINES = 2 * (Object.keys(COMMITS).length + 1)
 
@@ -118,7 +118,7 @@ async function expectTypedRows(mesh: CliMesh, round: string): Promise<void> {
     expect(await run(program, mesh, 'run', ROWS_PROGRAM, `/${round}/rows-${name}`)).toBe('done\n')
 }
 
-/** Until all peers are upgraded, the client adds a step that names the part files. The result must be the same. */
+/** Peers of both releases must name part files alike, and write those of empty partitions. */
 async function expectPlainSaves(client: Mesh, round: string): Promise<void> {
   const [text, json] = [`/${round}/text`, `/${round}/json`]
   const lines = client.parallelize(['a', '', 'b'.repeat(2_000_000)], 3).filter(line => line !== '')
@@ -196,7 +196,7 @@ function startLoad(client) {
 }
 
 test(
-  'a rolling upgrade from 0.4.0 keeps serving clients of every release since 0.2.0',
+  'a rolling upgrade from 0.5.0 keeps serving clients of every release since 0.2.0',
   async () => {
     await using mesh = new CliMesh('rolling-upgrade')
     const { cwd } = mesh
@@ -227,8 +227,7 @@ test(
     const calling = client.sql('select twice(4) as n', {
       functions: { twice: udf('INTEGER', (n: number) => 2 * n) },
     })
-    const tooOld = /queries that call a udf need version 4 of the mesh/
-    await expect(calling.collect()).rejects.toThrow(tooOld)
+    expect(await calling.collect()).toEqual([{ n: 8 }])
 
     // Upgrade a follower first, so that an old peer remains the leader.
     const last = await leaderOf(mesh)
@@ -237,7 +236,7 @@ test(
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
     await expectJobs(mesh, 'old-leader', first)
-    expect(await runPrunable(client)).toEqual([false, false])
+    expect(await runPrunable(client)).toEqual([true, true])
     const profiled = ['run', '--peer', first, '--profile', 'profiles', oldProgram('jobs.mjs'), '/profiled']
     expect(await shoal(profiled, { cwd, timeoutMs: 180_000 })).toMatchObject({
       code: 0,
@@ -251,8 +250,8 @@ test(
     await expectJobs(mesh, 'new-leader', last)
     await expectTypedRows(mesh, 'new-leader')
     await expectPlainSaves(client, 'new-leader')
-    await expect(calling.collect()).rejects.toThrow(tooOld)
-    expect(await runPrunable(client)).toEqual([false, false])
+    expect(await calling.collect()).toEqual([{ n: 8 }])
+    expect(await runPrunable(client)).toEqual([true, true])
 
     await restart(mesh, last, PROGRAM)
     expect(
@@ -264,11 +263,11 @@ test(
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
     await expectJobs(mesh, 'upgraded', last)
     await expectTypedRows(mesh, 'upgraded')
-    await waitFor('pruned jobs', async () => (await runPrunable(client)).every(Boolean))
+    expect(await runPrunable(client)).toEqual([true, true])
     expect(await calling.collect()).toEqual([{ n: 8 }])
     await expectPlainSaves(client, 'upgraded')
     await Promise.all(
-      ['0.3.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
+      ['0.3.0', '0.4.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
     )
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
@@ -310,10 +309,9 @@ async function expectStartRefused({ cwd }: CliMesh, advice: string): Promise<voi
   expect(await changeTimes(join(cwd, '.shoal/peers/p2'))).toEqual(before)
 }
 
-describe.each([
-  { version: '0.3.0', advice: 'upgrade through 0.4.0, or stop all peers first' },
-  { version: '0.2.0', advice: 'upgrade through 0.3.0 and 0.4.0, or stop all peers first' },
-])('peers of $version', ({ version, advice }) => {
+describe.each(['0.4.0', '0.2.0'])('peers of %s', version => {
+  const advice = 'upgrade one release at a time, or stop all peers first'
+
   test('make new peers and clients fail with upgrade advice, before anything changes on disk', async () => {
     await using mesh = new CliMesh('rolling-upgrade')
     const { cwd } = mesh
@@ -376,11 +374,11 @@ describe.each([
   })
 })
 
-test('a peer of 0.4.0 cannot be upgraded while a peer of 0.3.0 runs, and starts again with 0.4.0', async () => {
+test('a peer of 0.5.0 cannot be upgraded while a peer of 0.4.0 runs, and starts again with 0.5.0', async () => {
   await using mesh = new CliMesh('rolling-upgrade')
-  await run(released['0.3.0'], mesh, ...UP, '--peers', '2')
+  await run(released['0.4.0'], mesh, ...UP, '--peers', '2')
   await restart(mesh, 'p2', released[PREVIOUS])
   await run(released[PREVIOUS], mesh, 'stop', 'p2')
-  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.3.0')
+  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.4.0')
   await run(released[PREVIOUS], mesh, ...UP)
 })

@@ -6,7 +6,7 @@ import { BodyBudget } from '../../../../src/net/rpc/bodies/body-budget.ts'
 import { BODY_WINDOW_BYTES, CHANNEL_LIMITS } from '../../../../src/net/config.ts'
 import type { ChannelLimits } from '../../../../src/net/config.ts'
 import type { RawAnswer } from '../../../../src/net/rpc/dispatcher.ts'
-import { FrameChannel, type ChannelOptions } from '../../../../src/net/rpc/frame-channel.ts'
+import { FrameChannel } from '../../../../src/net/rpc/frame-channel.ts'
 import type { ChannelRequest } from '../../../../src/net/rpc/inbound-requests.ts'
 import type { ChannelCallOptions } from '../../../../src/net/rpc/outbound-requests.ts'
 import {
@@ -42,7 +42,6 @@ function end(
   answer: Answer,
   limits: Partial<ChannelLimits>,
   bodiesMax?: number,
-  overrides: Partial<ChannelOptions> = {},
 ): End {
   const notes: string[] = []
   const own = budgets(bodiesMax)
@@ -65,7 +64,6 @@ function end(
     budgets: own,
     limits: { ...CHANNEL_LIMITS, ...limits },
     onClose: reason => closed.resolve(reason),
-    ...overrides,
   })
   // An open channel renews its keep-alive timer forever, even on the fake clock of a later file in this process.
   onTestFinished(() => channel.close())
@@ -688,32 +686,4 @@ describe('frame channel', () => {
     await until(() => b.channel.exchanges === 0)
     expectNothingLeft(a, b)
   })
-})
-
-test.for([true, false])('messages wait for a hello that needs a pong (accepted: %s)', async isAccepted => {
-  const [port, remote] = MemoryPort.pair({})
-  const seen: string[] = []
-  const { channel } = end(port, false, echo, {}, undefined, {
-    needsPong: () => true,
-    onHello(_payload, _channel, pongId) {
-      seen.push(`hello ${pongId}`)
-      if (!isAccepted) throw new ShoalError('TOO_OLD', { what: 'a peer', version: 2, needed: 3 })
-    },
-    onRequest: async ({ type }) => (seen.push(type), { head: HEAD }),
-    onNote: async type => void seen.push(type),
-  })
-  remote.onBytes(() => {})
-  remote.send(
-    Buffer.concat([
-      encodeFrame(FRAME.hello, 0, Buffer.from('hello')),
-      encodeRequest(FRAME.request, 1, 'request', HEAD, [], false),
-      encodeRequest(FRAME.note, 0, 'early', HEAD, [], false),
-      encodeFrame(FRAME.pong, 10),
-      encodeRequest(FRAME.note, 0, 'late', HEAD, [], false),
-    ]),
-  )
-  await channel.opened.catch(() => undefined)
-  await settled(() => seen.length)
-  expect(seen).toEqual(isAccepted ? ['hello 10', 'request', 'early', 'late'] : ['hello 10'])
-  channel.close()
 })
