@@ -64,7 +64,7 @@ export const namespaceStat = message({
   reply: fileStatus.extend({ asOf }),
 })
 
-/** A long poll. It is answered when the revision differs from `since`, or else after some seconds. Since 0.5.0. */
+/** A long poll. It is answered when the revision differs from `since`, or else after some seconds. */
 export const namespaceWatch = message({
   name: 'dht.namespace.watch',
   from: 'everyone',

@@ -64,7 +64,7 @@ export class Broadcasts {
       const known = this.store.stored(id) ?? (isQuestion ? undefined : this.#incoming(id))
       const { session = '', generation = 0 } = known ?? {}
       const state = this.store.state(id) ?? (known === undefined ? ('unknown' as const) : ('here' as const))
-      const reply = { state, session, generation, sources: [] }
+      const reply = { state, session, generation }
       return known === undefined || isQuestion ? reply : { head: reply, body: this.#serve(known.ref, chunk) }
     })
   }

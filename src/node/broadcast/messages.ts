@@ -52,8 +52,6 @@ export const fetchBroadcast = message({
     state: z.enum(['here', 'unknown', 'destroyed']),
     session: z.string(),
     generation: count,
-    /** Always empty, and sent only because the schema of 0.4.0 peers requires it. */
-    sources: z.array(z.string()).optional(),
   }),
 })
 

@@ -1,4 +1,4 @@
-import { hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../base/errors.ts'
 import { asPeerId, withFailover, type AbortOptions, type MessageType } from '../../base/index.ts'
 import { asOfSchema, type AsOf } from '../../dht/client.ts'
 import {
@@ -206,16 +206,13 @@ export class MeshControl implements AsyncDisposable {
   }
 
   async triggerSchedule(name: string, options: AbortOptions & { at?: Date } = {}): Promise<string> {
-    const [jobId, { at }] = [newRunId(), options]
+    const jobId = newRunId()
+    const { at } = options
     if (at !== undefined && !(at instanceof Date && at.getTime() >= 0))
       throw invalidOption('at', 'pass a valid Date')
     await this.#requireSchedule(name, options)
     const change = at ? { type: 'backfill' as const, dueMs: at.getTime() } : { type: 'trigger' as const }
-    await this.#ask(changeRuns, { ...change, name, jobId }, options).catch((error: unknown) => {
-      if (at === undefined || !hasCode(error, 'BAD_MESSAGE')) throw error
-      const message = 'a backfill needs Shoal 0.5.0 on all peers: `shoal report` shows their versions'
-      throw new ShoalError('TOO_OLD', { what: 'the mesh', version: 3, needed: 4 }, message)
-    })
+    await this.#ask(changeRuns, { ...change, name, jobId }, options)
     return jobId
   }
 

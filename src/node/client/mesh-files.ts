@@ -28,7 +28,6 @@ import { unescapeGlob } from '../../base/glob.ts'
 import { isLocalPath, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
 import { refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
-import { SAVE_SUFFIX_SINCE, VersionGate } from '../jobs/version-gate.ts'
 import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
@@ -51,7 +50,6 @@ export class MeshFiles implements FileResolver {
   readonly #access: MeshAccess
   readonly #session: string
   readonly #sessionStore: SessionStore
-  readonly #gate: VersionGate
   /** File id → path in the mesh, for files that plans show under another path, such as uploaded local files. */
   readonly #storedAt = new Map<string, string>()
   readonly #finder: FileFinder
@@ -59,7 +57,6 @@ export class MeshFiles implements FileResolver {
   #isRestricted = false
 
   constructor(files: FileClient, access: MeshAccess, session: string, sessionStore: SessionStore) {
-    this.#gate = new VersionGate(access)
     this.#files = files
     this.store = new MeshStore(files, access, session)
     this.#access = access
@@ -242,13 +239,9 @@ export class MeshFiles implements FileResolver {
   async stageOutput({ signal }: AbortOptions = {}): Promise<StagedOutput> {
     const own = this.#sessionStore.newResultPath()
     const directory = `${own}/out`
-    const [hasSuffixes] = await Promise.all([
-      withFailover(() => this.#gate.has(SAVE_SUFFIX_SINCE, { signal }), { signal }),
-      this.#files.mkdir(directory, { parents: true, signal }),
-    ])
+    await this.#files.mkdir(directory, { parents: true, signal })
     return {
       directory,
-      needsNames: !hasSuffixes,
       merge: async (path, parts, merge, options = {}) => {
         // The id makes the commit idempotent, so that it can be retried through another peer.
         const head = { path, winner: `${this.#session}/${++this.#commits}`, directory, parts, merge }

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { collect, ignoring, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
+import { collect, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
 import { namespaceWatch, type FileClient } from '../../dht/client.ts'
 import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -8,12 +8,10 @@ import { unlessMissing } from '../files/tree.ts'
 
 /** Files are read into memory. */
 const FILE_BYTES_MAX = 256 * 2 ** 20
-/** A peer answers a watch well within `timeoutMs`. Peers of 0.4.0 have no watches, and are polled instead. */
-const WAITS = { timeoutMs: 20_000, fallbackMs: 3_000, sessionPollMs: 250 } as const
-/** A leader of 0.4.0 shows that a session has ended only by removing its directory, which it does within this time. */
-const OLD_SWEEP_MS = 120_000
-/** Only peers of 0.4.0 lack a message that is sent here. */
-const unlessOld = ignoring('UNKNOWN_MESSAGE')
+/** A peer answers a watch well within this time. */
+const WATCH_TIMEOUT_MS = 20_000
+/** A session that has neither renewed its lease nor ended within `waitMs` counts as alive. */
+const SESSION_CHECK = { pollMs: 250, waitMs: 120_000 } as const
 
 /**
  * Reads, writes and watches the small metadata files of SQL in the mesh: table logs, the catalog and checkpoints. They
@@ -64,13 +62,12 @@ export class MeshStore implements FileStore {
 
   async watch(path: string, since: Revision | undefined, options: AbortOptions = {}): Promise<Revision> {
     const signal = AbortSignal.any([this.closed.signal, options.signal ?? []].flat())
-    const limits = { signal, timeoutMs: WAITS.timeoutMs }
+    const limits = { signal, timeoutMs: WATCH_TIMEOUT_MS }
     const poll = () => this.#access.callAttached(namespaceWatch, { path, since: since?.id }, limits)
     const alsoRetryOn = ['NO_QUORUM', 'TIMEOUT', 'BUSY', 'DISK_FULL'] as const
     for (;;) {
-      const reply = await withFailover(poll, { signal, triesMax: Infinity, alsoRetryOn }).catch(unlessOld)
-      if (reply === undefined && since !== undefined) await sleep(WAITS.fallbackMs, { signal })
-      if (reply === undefined || reply.head.id !== since?.id) return reply?.head ?? { id: 'unknown' }
+      const reply = await withFailover(poll, { signal, triesMax: Infinity, alsoRetryOn })
+      if (reply.head.id !== since?.id) return reply.head
     }
   }
 
@@ -78,14 +75,14 @@ export class MeshStore implements FileStore {
     const { folder } = SESSION_FILES
     const [session = ''] = posix.relative(folder, path).split('/')
     if (session === this.#session) return false
-    const untilMs = performance.now() + OLD_SWEEP_MS
-    const ask = () => this.#access.callLeader(checkSession, { session }, { signal }).catch(unlessOld)
+    const untilMs = performance.now() + SESSION_CHECK.waitMs
+    const ask = () => this.#access.callLeader(checkSession, { session }, { signal })
     const first = await ask()
-    for (let status = first; status?.hasEnded !== true; status = await ask()) {
+    for (let status = first; !status.hasEnded; status = await ask()) {
       if (!(await unlessMissing(this.#files.stat(`${folder}/${session}`, { signal })))) break
-      const hasRenewed = status?.renewedMs !== undefined && status.renewedMs !== first?.renewedMs
+      const hasRenewed = status.renewedMs !== undefined && status.renewedMs !== first.renewedMs
       if (hasRenewed || performance.now() >= untilMs) return false
-      await sleep(WAITS.sessionPollMs, { signal })
+      await sleep(SESSION_CHECK.pollMs, { signal })
     }
     return true
   }

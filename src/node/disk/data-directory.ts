@@ -87,8 +87,7 @@ export class DataDirectory implements AsyncDisposable {
 
   /** Writes `mesh.json`. The file is durable when this resolves, and never half written. */
   async writeMesh(record: MeshRecord): Promise<void> {
-    // Releases up to 0.4.0 require `generation`, though they do not use its value.
-    const stored = { version: RECORD_VERSION, ...record, generation: 1, release: VERSION }
+    const stored = { version: RECORD_VERSION, ...record, release: VERSION }
     try {
       await replaceSecretFile(join(this.path, MESH_FILE), JSON.stringify(stored, undefined, 2))
     } catch (error) {

@@ -23,7 +23,6 @@ import type { MembersView } from '../status/members-view.ts'
 import { REPORT } from '../config.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
-import { PROGRESS_SINCE } from '../log/runs/runs.machine.ts'
 import { meshVersion } from '../messages/log-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
 import { VersionMonitor, type KnownVersion } from './version-monitor.ts'
@@ -254,8 +253,7 @@ function runPorts(parts: LeaderRoleParts, versions: VersionMonitor): NonNullable
           .sort(leaderLast),
       isUp: peer => recordOf(peer)?.state === 'up',
       hasStopped: peer =>
-        state.version.number >= PROGRESS_SINCE &&
-        (membership.member(asPeerId(peer))?.stopped === true || recordOf(peer)?.state === 'left'),
+        membership.member(asPeerId(peer))?.stopped === true || recordOf(peer)?.state === 'left',
       isOutdated: peer =>
         state.version.number < MESH_VERSION &&
         versions.status().outdated.includes(recordOf(peer)?.name ?? ''),

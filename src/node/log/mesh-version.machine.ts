@@ -8,10 +8,10 @@ import { invariant, ShoalError } from '../../base/index.ts'
 export const MESH_VERSION = 4
 
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
-export const MESH_VERSION_MIN = 3
+export const MESH_VERSION_MIN = 4
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'runs.excuse': 4, 'runs.backfill': 4 }
+const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
 
 export interface VersionCommand {
   type: 'raise-version'
@@ -39,7 +39,10 @@ export class MeshVersion {
     return Math.max(this.logged, MESH_VERSION_MIN)
   }
 
-  /** Lower than `number` in a new mesh, or one that an old release stored, until a leader raises it. */
+  /**
+   * Lower than `number` in a new mesh, or one that an old release stored, until a leader raises it. The effect of a log
+   * entry may depend only on this, because `number` differs between releases.
+   */
   get logged(): number {
     return this.#raised.version
   }

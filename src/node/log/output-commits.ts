@@ -5,8 +5,6 @@ import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshLog } from './mesh-log.ts'
 
 const FILE_ID_BYTES = 16
-/** Peers of 0.4.0 would ignore `setsTimes`, and their state would diverge. */
-const SETS_TIMES_SINCE = 4
 
 /** What the peer adds to a client's commit. */
 export function commitFields({ winner }: { winner: string }): { marker: FileId; writer?: string } {
@@ -18,9 +16,8 @@ export function commitFields({ winner }: { winner: string }): { marker: FileId; 
 /** Publishes the staged files of a client's save atomically, with one log entry. */
 export function serveOutputCommits(transport: Transport, meshLog: MeshLog): void {
   transport.handle(mergeOutput, async ({ head, signal }) => {
-    const times = meshLog.state.version.number >= SETS_TIMES_SINCE && { setsTimes: true }
     const result = await meshLog.proposeDht(
-      { type: 'merge-output', ...head, ...commitFields(head), ...times },
+      { type: 'merge-output', ...head, ...commitFields(head), setsTimes: true },
       { signal },
     )
     if (!result.ok) throw fromWire(result.error)

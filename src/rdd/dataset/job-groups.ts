@@ -85,10 +85,7 @@ export class JobGroups implements JobRunner {
   /** The drop tracker's own scans have no labels, and run as they are. */
   async *#runOptimized(plan: Plan, { labels, ...options }: RunOptions): AsyncGenerator<PartialResult> {
     const optimizer = labels && (await this.optimizer(labels))
-    yield* this.#runner.run(optimizer?.optimize(plan, options.isHelper) ?? plan, {
-      ...options,
-      unoptimized: plan,
-    })
+    yield* this.#runner.run(optimizer?.optimize(plan, options.isHelper) ?? plan, options)
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {

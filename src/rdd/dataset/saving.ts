@@ -14,7 +14,6 @@ import type { PlanNode } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'
 import { checkPlainAppend } from './appending.ts'
 import type { Dataset } from './dataset.ts'
-import { withNamedParts } from './legacy-sinks.ts'
 import type { ActionOptions } from './run.ts'
 
 /**
@@ -135,18 +134,18 @@ interface SaveJob {
 export async function writeParts(
   dataset: Dataset,
   path: string,
-  given: Sink,
+  sink: Sink,
   options: SaveOptions,
   { labels, isCounted = false, isDue = async () => true }: SaveJob,
 ): Promise<PlanNode[]> {
   const { environment } = dataset
-  const { replication, signal, name = given.name } = options
-  const mode = modeOf(given.name, options)
+  const { replication, signal, name = sink.name } = options
+  const mode = modeOf(sink.name, options)
   if (isRemotePath(path)) {
     if (!(await isDue())) return []
     const { saveToS3 } = await import('./s3-saving.ts')
     const running = { ...options, name, labels, isHelper: isCounted }
-    await saveToS3(dataset, { path, mode, sink: given }, running)
+    await saveToS3(dataset, { path, mode, sink }, running)
     return []
   }
   const checked = isDue()
@@ -154,7 +153,6 @@ export async function writeParts(
   checked.catch(() => undefined)
   using staged = await environment.files.stageOutput({ signal })
   if (!(await checked)) return []
-  const sink = staged.needsNames === true ? withNamedParts(given) : given
   const { lineage, action } = savedLineage(dataset.lineage, staged.directory, sink, {
     replication,
     suffix: sink.suffix,

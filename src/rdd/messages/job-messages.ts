@@ -76,7 +76,7 @@ export const renewLease = message({
   reply: z.object({ unknown: z.array(z.string()) }),
 })
 
-/** Asks about another program's session. `renewedMs` is its last renewal with this leader, by its clock. Since 0.5.0. */
+/** Asks about another program's session. `renewedMs` is its last renewal with this leader, by its clock. */
 export const checkSession = message({
   name: 'rdd.session.check',
   from: 'everyone',

@@ -35,8 +35,6 @@ export interface RunOptions extends AbortOptions {
   callSite?: string
   /** Groups and tags to cancel it by (job-groups.ts). @default those set when it runs */
   labels?: JobLabels
-  /** The plan before optimization, which runs instead while some peers cannot run the optimized one. */
-  unoptimized?: Plan
   /** Yields partitions in ascending order, for streaming. Otherwise they are yielded as they finish. */
   ordered: boolean
   /** The job only inspects an RDD for an operator, e.g. for sort bounds. Its results do not update accumulators. */
@@ -105,8 +103,6 @@ export interface CheckOptions extends AbortOptions {
 export interface StagedOutput extends Disposable {
   /** The path of the plan's action. */
   readonly directory: string
-  /** The mesh has peers of 0.4.0, which stage only files that tasks name themselves. */
-  readonly needsNames?: boolean
   /** Makes the files of all partitions visible below `path`, at once. @throws ALREADY_EXISTS, also for a name that two files have */
   merge(path: string, partitions: number, how: OutputMerge, options?: AbortOptions): Promise<void>
 }

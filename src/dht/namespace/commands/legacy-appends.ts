@@ -4,8 +4,8 @@ import { badCommand, type CommandContext } from './command-context.ts'
 import { leasedWrite } from './leases.ts'
 
 /**
- * Legacy: `commit-file` for an append, which rewrites at most the last block. Only stored logs need it, and peers of
- * 0.4.0, which commit the appends of 0.2.0 clients this way. Other appends end with `commit-append`.
+ * Legacy: `commit-file` for an append, which rewrites at most the last block. Only stored logs need it.
+ * New appends end with `commit-append`.
  */
 export function commitLegacyAppend(
   context: CommandContext,

@@ -81,16 +81,9 @@ export class DetachedClient implements Detacher {
   }
 
   /** Stores the plan before submitting the job, so that any leader that finds the job in the log can read its plan. */
-  async detach<R>(optimized: Plan, terms: DetachedTerms, options: SubmitOptions): Promise<DetachedJob<R>> {
-    const { signal, name, callSite, unoptimized = optimized } = options
-    const admitted = async (plan: Plan, hasFallback: boolean): Promise<Plan> => {
-      const admit = () => this.#gate.admit(meshVersionFor(plan), { signal, hasFallback })
-      return await withFailover(admit, { signal, triesMax }).then(() => plan)
-    }
-    const plan = await admitted(optimized, true).catch((error: unknown) => {
-      if (!hasCode(error, 'TOO_OLD')) throw error
-      return admitted(unoptimized, false)
-    })
+  async detach<R>(plan: Plan, terms: DetachedTerms, options: SubmitOptions): Promise<DetachedJob<R>> {
+    const { signal, name, callSite } = options
+    await withFailover(() => this.#gate.admit(meshVersionFor(plan), { signal }), { signal, triesMax })
     const session = newSessionId(this.#access.writer)
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))

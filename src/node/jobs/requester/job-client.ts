@@ -148,15 +148,9 @@ export class JobClient implements JobRunner {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
-    using offers = new DisposableStack()
+    using offered = this.#shared.rows.offer(plan, isOneMachine)
     const profiling = this.#isProfiled && { profiledSession: this.session }
-    const encoded = (given: Plan) => {
-      const offered = offers.use(this.#shared.rows.offer(given, isOneMachine))
-      const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
-      const planHash = createHash('sha256').update(bytes).digest('hex')
-      return { plan: bytes, planHash, meshVersion: meshVersionFor(given) }
-    }
-    const { unoptimized = plan } = options
+    const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)
     const job: OpenJob = {
@@ -164,8 +158,9 @@ export class JobClient implements JobRunner {
       name: options.name ?? last.label,
       callSite: options.callSite,
       report: options.query?.report(this.#idOf(options.query), plan, options.step),
-      ...encoded(plan),
-      fallback: meshVersionFor(unoptimized) < meshVersionFor(plan) ? () => encoded(unoptimized) : undefined,
+      plan: bytes,
+      planHash: createHash('sha256').update(bytes).digest('hex'),
+      meshVersion: meshVersionFor(plan),
       packages: plan.packages,
       bundle: runtimeEnv?.bundle,
       partitions: partitions.length,
@@ -218,12 +213,7 @@ export class JobClient implements JobRunner {
   }
 
   async #submit(job: OpenJob): Promise<void> {
-    await this.#submitter.submit(job).catch((error: unknown) => {
-      if (!hasCode(error, 'TOO_OLD') || job.fallback === undefined || job.ended.signal.aborted) throw error
-      Object.assign(job, job.fallback(), { fallback: undefined, wasSent: false })
-      return this.#submitter.submit(job)
-    })
-    job.fallback = undefined
+    await this.#submitter.submit(job)
     this.#lease.markRenewed()
   }
 

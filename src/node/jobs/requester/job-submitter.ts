@@ -68,10 +68,9 @@ export class JobSubmitter {
   ): Promise<z.infer<typeof submitJob.reply>> {
     const { signal } = job.ended
     const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
-    const options = { signal, hasFallback: job.fallback !== undefined }
     if (job.plan.byteLength <= JOBS.inlinePlanBytes)
-      return await this.#gate.send(job.meshVersion, options, send)
-    await this.#gate.admit(job.meshVersion, options)
+      return await this.#gate.send(job.meshVersion, { signal }, send)
+    await this.#gate.admit(job.meshVersion, { signal })
     if (job.wasSent) {
       try {
         return await this.#access.callLeader(submitJob, head, { signal })

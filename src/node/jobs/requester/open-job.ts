@@ -20,8 +20,6 @@ export interface OpenJob {
   plan: Uint8Array
   planHash: string
   meshVersion: number
-  /** Replaces the plan if the mesh is too old for it. Cleared once a leader has accepted the job. */
-  fallback: (() => Pick<OpenJob, 'plan' | 'planHash' | 'meshVersion'>) | undefined
   packages: Plan['packages']
   bundle: Bundle | undefined
   partitions: number

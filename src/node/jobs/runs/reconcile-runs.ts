@@ -18,7 +18,7 @@ export interface RunsView {
   candidates(): string[]
   /** False once the log says that the peer is down or has left. */
   isUp(peer: string): boolean
-  /** Whether the peer was stopped or removed on purpose. False until all peers can apply an `excuse`. */
+  /** Whether the peer was stopped or removed on purpose. */
   hasStopped(peer: string): boolean
   /** Whether a rolling upgrade has yet to reach the peer. */
   isOutdated(peer: string): boolean

@@ -24,8 +24,8 @@ export type RunsResult = { ok: true } | { ok: false; error: WireError }
 
 const stored = z.object({ runs: z.array(runRecord), schedules: z.array(scheduleRecord) })
 
-/** The mesh version from which progress resets a run's failure counts. Before it, the rules of 0.4.0 apply. */
-export const PROGRESS_SINCE = 4
+/** The mesh version from which progress resets a run's failure counts. Earlier entries of stored logs keep their effect. */
+const PROGRESS_SINCE = 4
 /** Loops such as `mesh.newFiles` rename their records into this directory. */
 const CHECKPOINTS = '/tables/.checkpoints/'
 
@@ -39,9 +39,9 @@ type NewRun = Pick<RunRecord, 'jobId' | 'name' | 'program' | 'isScheduled' | 'sc
 export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #runs = new Map<string, RunRecord>()
   #schedules = new Map<string, ScheduleRecord>()
-  readonly #version: { readonly number: number }
+  readonly #version: { readonly logged: number }
 
-  constructor(version: { readonly number: number }) {
+  constructor(version: { readonly logged: number }) {
     this.#version = version
   }
 
@@ -76,7 +76,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   /** A run makes progress when it advances a checkpoint. The first record of a loop only acquires it. */
   noteRename(writer: string | undefined, { from, to }: { from: string; to: string }): void {
     const run = this.#runs.get(attemptOf(writer ?? '')?.runId ?? '')
-    if (run === undefined || !to.startsWith(CHECKPOINTS) || this.#version.number < PROGRESS_SINCE) return
+    if (run === undefined || !to.startsWith(CHECKPOINTS) || this.#version.logged < PROGRESS_SINCE) return
     // A scheduled run that finds new work in every attempt, and then fails, must not block later runs for good.
     const failed = run.isScheduled ? countOutcomes(run, 'failed') : 0
     if (run.stagedPath === from) run.counted = { lost: 0, failed }
@@ -196,7 +196,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #endAttempt(run: RunRecord, end: AttemptEnd, timeMs: number): void {
     const open = openAttempt(run)
     const { outcome, reason } = end
-    if (open !== undefined && this.#version.number >= PROGRESS_SINCE) {
+    if (open !== undefined && this.#version.logged >= PROGRESS_SINCE) {
       // A scheduled run gains nothing by lasting long, because it is meant to end and blocks later ones.
       const isSteady = !run.isScheduled && timeMs - open.startedMs >= RUN_LIMITS.steadyMs
       run.counted = { lost: isSteady ? 0 : countOutcomes(run, 'lost'), failed: countOutcomes(run, 'failed') }

@@ -134,7 +134,6 @@ async function submit<R>(
   const optimizer = await runner.optimizer(labels)
   const job = await detacher.detach<R>(optimizer?.optimize(unoptimized) ?? unoptimized, terms, {
     signal,
-    unoptimized,
     name: name ?? sink.name,
     ...(labels.callSite !== undefined && { callSite: labels.callSite }),
   })

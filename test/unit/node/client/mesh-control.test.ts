@@ -68,9 +68,7 @@ test('a rejected drain request is not retried', async () => {
   expect(asked).toHaveLength(1)
 })
 
-test('a backfill names an invalid time, and a peer that is too old to decode it', async () => {
-  const { access } = meshWith(new ShoalError('BAD_MESSAGE', { type: 'change-runs', reason: 'unknown type' }))
-  const mesh = Object.assign(new MeshControl(access), { schedules: async () => [{ name: 's' }] })
+test('a backfill names an invalid time', async () => {
+  const mesh = new MeshControl(meshWith().access)
   await expect(mesh.triggerSchedule('s', { at: new Date('yesterday') })).rejects.toThrow('pass a valid Date')
-  await expect(mesh.triggerSchedule('s', { at: new Date() })).rejects.toMatchObject({ code: 'TOO_OLD' })
 })

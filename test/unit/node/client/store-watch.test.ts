@@ -164,19 +164,16 @@ describe('a watch of the mesh', () => {
     await Promise.all(polls)
   })
 
-  test('outlasts elections and restarts, and pauses instead at a peer of 0.4.0', async () => {
+  test('outlasts elections and restarts', async () => {
     vi.useFakeTimers()
     const failures = ['NO_QUORUM', 'CONNECTION_LOST', ...Array(50).fill('UNREACHABLE')]
-    const callAttached = async () =>
-      Promise.reject(new ShoalError(failures.shift() ?? 'UNKNOWN_MESSAGE', {}, ''))
-    const store = new MeshStore({}, { callAttached }, 'own')
-    const first = store.watch('/in', undefined)
+    const callAttached = async () => {
+      if (failures.length > 0) throw new ShoalError(failures.shift(), {}, '')
+      return { head: { id: 'new' } }
+    }
+    const revision = new MeshStore({}, { callAttached }, 'own').watch('/in', { id: 'old' })
     await vi.runAllTimersAsync()
-    const startMs = Date.now()
-    const second = store.watch('/in', await first)
-    await vi.runAllTimersAsync()
-    await second
-    expect([failures.length, Date.now() - startMs]).toEqual([0, 3_000])
+    expect(await revision).toEqual({ id: 'new' })
   })
 })
 
@@ -185,11 +182,7 @@ describe('whether a session has ended', () => {
   async function ask(answers: object[], { session = 'other', sweptAtMs = Infinity } = {}) {
     vi.useFakeTimers()
     const startMs = Date.now()
-    const callLeader = async () => {
-      const answer = answers.length > 1 ? answers.shift() : answers[0]
-      if (answer instanceof Error) throw answer
-      return answer
-    }
+    const callLeader = async () => (answers.length > 1 ? answers.shift() : answers[0])
     const stat = async path => {
       if (Date.now() - startMs >= sweptAtMs) throw new ShoalError('NOT_FOUND', { path })
       return {}
@@ -212,8 +205,8 @@ describe('whether a session has ended', () => {
     expect(await ask([earlier, { hasEnded: false, renewedMs: 2 }])).toEqual([false, 250])
   })
 
-  test('is left to the sweeper by a leader of 0.4.0', async () => {
-    const unknown = new ShoalError('UNKNOWN_MESSAGE', { type: '' })
+  test('is decided by its directory, or by a deadline, while the leader cannot tell', async () => {
+    const unknown = { hasEnded: false }
     expect(await ask([unknown], { sweptAtMs: 100_000 })).toEqual([true, 100_000])
     expect(await ask([unknown])).toEqual([false, 120_000])
   })

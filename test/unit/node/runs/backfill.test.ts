@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { pastDueTimes } from '../../../../src/node/jobs/runs/due-times.ts'
-import { MeshVersion } from '../../../../src/node/log/mesh-version.machine.ts'
 
 const NOW_MS = Date.parse('2026-12-30T13:00Z')
 
@@ -33,8 +32,4 @@ test.each([
   ['yesterday', undefined, 'write a date or a time'],
 ])('a backfill from %s to %s is refused', (from, to, message) => {
   expect(() => timesOf(from, to)).toThrow(message)
-})
-
-test.each(['backfill', 'excuse'])('the entry %s is refused while peers of 0.4.0 may remain', type => {
-  expect(() => new MeshVersion().requireAllowed('runs', type)).toThrow('needs version 4')
 })

@@ -13,7 +13,7 @@ const EVERY_MINUTE = { cron: '* * * * *', timeZone: 'UTC' }
 
 /** The replicated state, the leader's view of it, and simulated peers. */
 class World {
-  version = { number: 4 }
+  version = { logged: 4 }
   runs = new Runs(this.version)
   stopped = new Set()
   outdated = new Set()
@@ -163,17 +163,27 @@ test('the log takes the renames of an attempt into a checkpoint as progress', ()
   expect(counts).toEqual([1, 0])
 })
 
+test('a stored log of mesh version 3 is replayed by the rules of that version', () => {
+  const state = new ReplicatedState()
+  state.version.apply({ type: 'raise-version', version: 3, program: '0.4.0' })
+  const world = new World()
+  world.runs = state.runs
+  const run = world.submit()
+  world.end(run, 'lost')
+  expect(run).not.toHaveProperty('counted')
+})
+
 const lastLong = world => (world.nowMs += RUN_LIMITS.steadyMs)
 
 test.each([
   ['only acquires its checkpoint', 4, (world, run) => storeRecords(world, run, 1), 11],
   ['renames other files', 4, (world, run) => storeRecords(world, run, 2, '/tables/t/1'), 11],
   ['lasts long', 4, lastLong, 30],
-  ['lasts long beside peers of 0.4.0', 3, lastLong, 11],
-  ['advances a checkpoint beside peers of 0.4.0', 3, (world, run) => storeRecords(world, run, 2), 11],
+  ['lasts long in a log of 0.4.0', 3, lastLong, 11],
+  ['advances a checkpoint in a log of 0.4.0', 3, (world, run) => storeRecords(world, run, 2), 11],
 ])('the limit of interruptions for a run that %s', (_, version, work, attempts) => {
   const world = new World()
-  world.version.number = version
+  world.version.logged = version
   const run = world.submit()
   while (run.status === 'running' && attemptNumber(run) < 30) {
     work(world, run)

@@ -1,8 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { describe, expect, test, vi } from 'vitest'
-import { meshVersionFor } from '../../../../src/node/jobs/version-gate.ts'
+import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/node/local/create-local.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
@@ -48,14 +47,6 @@ describe.each([
     await expect(folder.count()).rejects.toThrow('a column "day" of its own')
     for (const filename of ['', '__proto__', 1, null])
       expect(() => local[method]('/in', { ...given, filename })).toThrow('filename is true, or the name')
-  })
-
-  test('needs version 4 of the mesh, whose peers know the option', async () => {
-    await using local = createLocal({ files })
-    const run = vi.spyOn(local.runner, 'run')
-    for (const filename of [true, false])
-      await local[method](paths[1], { ...given, filename, folderColumns: false }).collect()
-    expect(run.mock.calls.map(([plan]) => meshVersionFor(plan))).toEqual([4, 3])
   })
 })
 

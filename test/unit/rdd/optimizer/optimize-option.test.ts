@@ -80,7 +80,7 @@ test('the jobs of execute() follow its option', async () => {
   expect(optimize).toHaveBeenCalled()
 })
 
-test('runners and detachers get the optimized plan, and the unoptimized one for older peers', async () => {
+test('runners and detachers get the optimized plan', async () => {
   const marked = (plan: Plan): Plan => ({ ...plan, taskTimeoutMs: 123_456 })
   using optimize = vi.spyOn(Optimizer.prototype, 'optimize').mockImplementation(marked)
   const detach = vi.fn(async () => JOB)
@@ -89,13 +89,6 @@ test('runners and detachers get the optimized plan, and the unoptimized one for 
   await local.range(3).count()
   await local.range(3).detached().count()
   const [attached, detached] = optimize.mock.calls.map(([plan]) => plan)
-  expect(run).toHaveBeenCalledExactlyOnceWith(
-    marked(attached!),
-    expect.objectContaining({ unoptimized: attached }),
-  )
-  expect(detach).toHaveBeenCalledExactlyOnceWith(
-    marked(detached!),
-    expect.anything(),
-    expect.objectContaining({ unoptimized: detached }),
-  )
+  expect(run).toHaveBeenCalledExactlyOnceWith(marked(attached!), expect.anything())
+  expect(detach).toHaveBeenCalledExactlyOnceWith(marked(detached!), expect.anything(), expect.anything())
 })

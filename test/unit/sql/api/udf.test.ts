@@ -1,5 +1,4 @@
 import { expect, test, vi } from 'vitest'
-import { meshVersionFor } from '../../../../src/node/jobs/version-gate.ts'
 import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 import { createLocal, udf } from '../../../../src/sql/index.ts'
@@ -59,19 +58,21 @@ test('only the functions that a query calls are captured, and accumulators are r
   await expect(run('select counts()')).rejects.toMatchObject(failure('SQL_INVALID', /uses an accumulator/))
 })
 
-test('only the fragments that call a function carry it, and need version 4 of the mesh', async () => {
+test('only the fragments that call a function carry it', async () => {
   mesh.files.write('/urls.csv', 'url,host\nhttp://a/1,x\n')
   const plans = plansOf(mesh)
   mesh.files.write('/urls2.csv', 'url,host\nhttp://a/2,y\n')
   const sql = `select host(url) as host, count(*)::int as n from '/urls*.csv' group by 1`
   expect(await mesh.sql(sql, { functions, tuning: WAYS['by key'] }).collect()).toEqual([{ host: 'a', n: 2 }])
-  const last = plans().at(-1)!
-  const carried = last.nodes.flatMap(node =>
-    node.op === 'fragment' ? [node.fragment.settings.functions?.map(({ name }) => name)] : [],
-  )
-  expect([carried, meshVersionFor(last)]).toEqual([[['host'], undefined], 4])
+  const carried = () =>
+    plans()
+      .at(-1)!
+      .nodes.flatMap(node =>
+        node.op === 'fragment' ? [node.fragment.settings.functions?.map(({ name }) => name)] : [],
+      )
+  expect(carried()).toEqual([['host'], undefined])
   await mesh.sql(`select host from '/urls.csv'`, { functions }).collect()
-  expect(meshVersionFor(plans().at(-1)!)).toBe(3)
+  expect(carried()).toEqual([undefined])
 })
 
 test('all steps and statements see the values captured when the action was called', async () => {
