@@ -21,7 +21,7 @@ import { FunctionSlots, type VectorFunction } from './function-slots.ts'
 import { loadLibrary, type Library } from './library.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
-import { identifier, literal, literalList } from './sql-text.ts'
+import { identifier, literal, literalList, TRY_PREFIX } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
@@ -42,6 +42,10 @@ const UNLOCKED_SETTINGS = [
 /** The subfolder to which DuckDB spills. */
 const SPILL = 'spill'
 
+/** The result types of JavaScript functions, by name. */
+type FunctionTypes = ReadonlyMap<string, { returns: string }>
+const NO_FUNCTIONS: FunctionTypes = new Map()
+
 interface Instance {
   duckdb: DuckDBInstance
   /** The only directory that the instance may access. It exists while the instance is in use. */
@@ -61,7 +65,7 @@ export interface DatabaseOptions extends AbortOptions {
   /** The version of DuckDB that the query was planned with. @default any */
   version?: string | undefined
   /** The functions that will be defined. */
-  functions?: ReadonlyMap<string, { returns: string }> | undefined
+  functions?: FunctionTypes | undefined
 }
 
 /** An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions. */
@@ -94,13 +98,13 @@ export class Database implements AsyncDisposable {
 
   /** @throws PACKAGE_MISSING */
   static async open(options: DatabaseOptions): Promise<Database> {
-    const { prefix = temporaryPrefix(), version, signal, functions } = options
+    const { prefix = temporaryPrefix(), version, signal, functions = NO_FUNCTIONS } = options
     const library = loadLibrary(version)
-    const signatures = JSON.stringify(Array.from(functions ?? [], ([name, { returns }]) => [name, returns]))
+    const signatures = signaturesOf(functions)
     const waiting = idle.get(prefix) ?? []
     const at = waiting.findLastIndex(instance => instance.signatures === signatures)
     const [pooled] = at < 0 ? [] : waiting.splice(at, 1)
-    const instance = pooled ?? (await lockedInstance(library, resolve(prefix + randomUUID()), signatures))
+    const instance = pooled ?? (await lockedInstance(library, resolve(prefix + randomUUID()), functions))
     return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
   }
 
@@ -267,12 +271,23 @@ export class Database implements AsyncDisposable {
   }
 }
 
-async function lockedInstance(library: Library, directory: string, signatures: string): Promise<Instance> {
+function signaturesOf(functions: FunctionTypes): string {
+  return JSON.stringify(Array.from(functions, ([name, { returns }]) => [name, returns]))
+}
+
+async function lockedInstance(
+  library: Library,
+  directory: string,
+  functions: FunctionTypes,
+): Promise<Instance> {
+  const hasTwins = functions.keys().some(name => name.startsWith(TRY_PREFIX))
   const duckdb = await library.DuckDBInstance.create(':memory:', {
     threads: '1',
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
     temp_directory: join(directory, SPILL),
+    // DuckDB would compute a repeated call once, outside TRY, where its error fails the query.
+    ...(hasTwins && { disabled_optimizers: 'common_subexpressions' }),
   })
   const connection = await duckdb.connect()
   await connection.run(
@@ -281,5 +296,5 @@ async function lockedInstance(library: Library, directory: string, signatures: s
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
-  return { duckdb, directory, settings: new Map(), signatures }
+  return { duckdb, directory, settings: new Map(), signatures: signaturesOf(functions) }
 }

@@ -17,13 +17,13 @@ interface ColumnReader {
   slicesText?: boolean
 }
 
-interface Vector {
+export interface Vector {
   handle: Bindings.Vector
   type: DuckDBType
   size: number
 }
 
-type Repeats = { rows: number[]; picks: Int32Array }
+export type Repeats = { rows: number[]; picks: Int32Array }
 
 /** A string's entry is its length, then its bytes or a prefix and a pointer. A list's is its offset and length. */
 export const ENTRY_BYTES = 16

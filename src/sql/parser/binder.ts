@@ -2,7 +2,7 @@ import { LRUCache } from 'lru-cache'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier, literal, noRows, TRY_PREFIX } from '../duckdb/sql-text.ts'
+import { identifier, literal, noRows } from '../duckdb/sql-text.ts'
 import type { Column, FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
@@ -53,16 +53,6 @@ export class Binder {
   callsUdf(expression: Expression): boolean {
     const isUdf = (call: Expression): boolean => this.udfs.some(({ name }) => name === call.function_name)
     return this.udfs.length > 0 && expressionsIn(expression).some(isUdf)
-  }
-
-  /** A copy that may stand inside TRY, because it calls the twins of its udfs. */
-  forTry(expression: Expression): Expression {
-    const copy = copied(expression)
-    for (const call of expressionsIn(copy)) {
-      const twin = TRY_PREFIX + (call.function_name ?? '')
-      if (this.udfs.some(({ name }) => name === twin)) call.function_name = twin
-    }
-    return copy
   }
 
   /** Undefined for statements that DuckDB has no tree for. @throws SQL_INVALID */

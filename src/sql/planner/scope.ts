@@ -120,7 +120,7 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
 const NAMESPACES = new Set(['memory', 'system', 'temp', 'pg_catalog', 'information_schema'])
 
 /** `t.x.lower()` as `lower(t.x)`. */
-function withoutMethodCalls(tree: Expression): Expression {
+export function withoutMethodCalls(tree: Expression): Expression {
   return rewritten(tree, call => {
     const names = [call.catalog ?? '', call.schema ?? ''].filter(Boolean)
     if (call.class !== 'FUNCTION' || !isMethodCall(call) || names.some(name => NAMESPACES.has(folded(name))))

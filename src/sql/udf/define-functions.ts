@@ -11,7 +11,7 @@ import type { VectorFunction } from '../duckdb/function-slots.ts'
 import { loadBindings, type Library } from '../duckdb/library.ts'
 import { sqlFailed } from '../duckdb/sql-errors.ts'
 import { valueConverter } from '../duckdb/value-converter.ts'
-import { repeatedStrings, vectorValues } from '../duckdb/vector-values.ts'
+import { repeatedStrings, vectorValues, type Repeats, type Vector } from '../duckdb/vector-values.ts'
 import type { UdfDefinition } from './definition.ts'
 import { fillVector } from './result-vectors.ts'
 
@@ -19,6 +19,8 @@ type Host = Pick<FragmentHost, 'warn'>
 
 /** The rows of a full vector. */
 const ROWS = Array.from({ length: 2_048 }, (_, row) => row)
+/** How many texts of a vector `isRepeatable` may try. */
+const TRIALS_MAX = 8
 /** Rows have the first three as text, which only a cast in SQL can produce. The library cannot read the others. */
 const NEEDS_CAST = /STRUCT\("" |MAP\(TIMESTAMP WITH TIME ZONE|^GEOMETRY|MAP\(.*SQLNULL|SQLNULL\[\d/
 
@@ -44,9 +46,19 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
   const reader = { duckdb, api, convert, slicesText: true }
   const returns = parseColumnType(label, udf.returns)
   const toJson = (value: unknown): string => jsonText(value, label.replace(/\(\)$/, ''))
-  const { leaves, add } = writerOf(returns, { path: [label], definition: 0, repetition: 0, toJson })
+  const { leaves, add } = writerOf(returns, {
+    path: [label],
+    definition: 0,
+    repetition: 0,
+    toJson,
+    hasUniqueKeys: true,
+  })
+  /** Whether rows with equal text may share a call. Undefined until that has been tested. */
+  let sharesCalls = udf.isVolatile ? false : undefined
 
-  function addResults(columns: unknown[][], count: number): void {
+  /** Calls the function for each row, and leaves the encoded results in `leaves`. */
+  function computeResults(columns: unknown[][], count: number): void {
+    for (const leaf of leaves) leaf.clear()
     const [only] = columns.length === 1 ? columns : []
     let row = 0
     try {
@@ -71,6 +83,31 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
     }
   }
 
+  function encodedResultOf(argument: unknown): Buffer {
+    computeResults([[argument]], 1)
+    return Buffer.concat(leaves.map(leaf => leaf.bytes.subarray(0, leaf.length)))
+  }
+
+  /** The rows that share calls, if any may. */
+  function repeatsIn(texts: Vector): Repeats | undefined {
+    const repeats = sharesCalls === false ? undefined : repeatedStrings(api, texts)
+    if (repeats === undefined || repeats.rows.length === texts.size) return undefined
+    sharesCalls ??= isRepeatable(vectorValues(reader, texts, repeats.rows.slice(0, TRIALS_MAX)))
+    return sharesCalls === false ? undefined : repeats
+  }
+
+  /**
+   * Calls the function twice on one argument, because its source does not show that it takes ids from a package or a
+   * counter. Undefined if all results are empty, which proves nothing.
+   */
+  function isRepeatable(texts: unknown[]): boolean | undefined {
+    for (const text of texts) {
+      const result = encodedResultOf(text)
+      if (result.length > 0) return result.equals(encodedResultOf(text))
+    }
+    return undefined
+  }
+
   const call: VectorFunction['call'] = (input, output) => {
     const size = api.data_chunk_get_size(input)
     const vectors = ROWS.slice(0, api.data_chunk_get_column_count(input)).map(at => {
@@ -80,12 +117,11 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
       return { handle, type, size }
     })
     const isText = vectors.length === 1 && vectors[0]!.type.typeId === duckdb.DuckDBTypeId.VARCHAR
-    const repeats = isText ? repeatedStrings(api, vectors[0]!) : undefined
+    const repeats = isText ? repeatsIn(vectors[0]!) : undefined
     const rows = repeats?.rows ?? ROWS.slice(0, size)
     invariant(size <= ROWS.length, 'a vector has the standard size')
     const columns = vectors.map(vector => vectorValues(reader, vector, rows))
-    for (const leaf of leaves) leaf.clear()
-    addResults(columns, rows.length)
+    computeResults(columns, rows.length)
     fillVector({ api, vector: output, picks: repeats?.picks }, returns, [...leaves])
   }
   return { type: duckType(duckdb, returns), call }

@@ -16,6 +16,7 @@ import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction, expressionOf, unionAll } from '../trees.ts'
 import { GROUPS_MAX, isDecomposableExceptQuantiles, hasFewGroups, skewOfGroups } from './exact-quantiles.ts'
 import { resolveSelect } from '../resolve-select.ts'
+import { forTry } from '../../planner/for-try.ts'
 
 export const frequentGroups: OptimizerRule = {
   name: 'frequent-groups',
@@ -32,7 +33,7 @@ export const frequentGroups: OptimizerRule = {
     if (sample === undefined || hasFewGroups(sample)) return undefined
     const hashes = frequentOf(sample).map(hash => `${hash}::UBIGINT`)
     // The condition may be evaluated on rows that the query drops, where a key expression could fail.
-    const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k: binder.forTry(k) })))
+    const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k: forTry(k, binder) })))
     const side = async (operator: string): Promise<Select> => {
       const test = await expressionOf(binder, `hash(k) ${operator} (${hashes.join(', ')})`, { k: tried })
       const where = conjunction([...conjuncts(query.where_clause), test])

@@ -22,6 +22,7 @@ import type { SelectRuleContext } from '../optimizer-rule.ts'
 import { stage } from '../staging.ts'
 import { named } from '../trees.ts'
 import type { ResolvedSelect } from '../resolve-select.ts'
+import { forTry } from '../../planner/for-try.ts'
 
 /** Shared helpers of the window rules: whether a SELECT needs them, and how to move a part into a derived table. */
 
@@ -84,7 +85,7 @@ export async function skewOf(
   const scan = await scanPlanner.scan(driving)
   const texts: string[] = []
   for (const key of keys) {
-    const text = await context.binder.printExpression(context.binder.forTry(key.own))
+    const text = await context.binder.printExpression(forTry(key.own, context.binder))
     texts.push(isComputed(key) ? nullOnError(text, identifier(scan.columns[0]!.name)) : text)
   }
   return await skewedSampleOf(scan, blobLiteral(''), texts.join(', '), context)

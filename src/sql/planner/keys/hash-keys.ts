@@ -7,6 +7,7 @@ import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { JoinLink } from '../query-analysis.ts'
 import { comparedType, typeOf } from './key-types.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
+import { forTry } from '../for-try.ts'
 
 /** One side of an equality, as SQL over its table. */
 export interface HashKey {
@@ -182,7 +183,7 @@ async function keyOf(term: Term, own: string, compared: string, binder: Binder):
     }
   }
   const title = await binder.printExpression(term.own)
-  const tried = await binder.printExpression(binder.forTry(term.own))
+  const tried = await binder.printExpression(forTry(term.own, binder))
   const [some] = ownExpressions(term.own).flatMap(each => each.column_names ?? [])
   const text = nullOnError(`(${tried})${casts.join('')}`, identifier(some!))
   await binder.describe((await binder.parse(`SELECT hash(${text}) FROM ${occurrence.name}`))!)

@@ -42,6 +42,7 @@ import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { expressionsIn, replaceNode, tablesIn, type Query } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
+import { forTry } from '../../planner/for-try.ts'
 
 /** A query as it was given, and the context that can run it. */
 export interface QuerySpec {
@@ -202,7 +203,7 @@ class QueryRun {
     const { clocks = new Map<string, [string, string]>(), parameters, isZoned } = this.#spec
     await pinCurrentTime(tree, known, binder, clocks)
     for (const each of binder.udfs.length === 0 ? [] : expressionsIn(tree))
-      if (each.type === 'OPERATOR_TRY') replaceNode(each, binder.forTry(each))
+      if (each.type === 'OPERATOR_TRY') replaceNode(each, forTry(each, binder))
     await rewriteListParameters(tree, parameters, binder)
     const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
     for (const warning of await keepFormerInstants(tree, schemas, binder))

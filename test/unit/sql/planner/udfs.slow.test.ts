@@ -88,6 +88,11 @@ test('only a query whose function draws random numbers runs in one task, and is 
   expect(await planOf('m(id)')).not.toContain('stored')
 })
 
+test('a function that makes ids runs for each row', async () => {
+  const id = udf('VARCHAR', (prefix: string) => prefix + crypto.randomUUID())
+  expect(await mesh.sql(`select distinct id('o-') from e`, { functions: { id } }).count()).toBe(3000)
+})
+
 test('the operators after a query with a function prune its columns', async () => {
   const pruned = mesh.sql('select *, m(id) as r from e where id < 3', options).map(row => row['r'])
   expect(await pruned.explain()).toMatch(/reads/)

@@ -204,6 +204,26 @@ test.each([
   })
 })
 
+test.each([
+  ['DATE', new Date(0), new Date(0)],
+  ['BIGINT', 1, 1n],
+  ['FLOAT', 1, 1 + 1e-12],
+  ['BLOB', Uint8Array.of(1), Uint8Array.of(1)],
+])('a map with two keys that are the same %s is an error', async (type, first, second) => {
+  const f = udf(`MAP(${type}, INTEGER)[]`, () => [new Map<unknown, number>().set(first, 1).set(second, 2)])
+  await expect(query({ f }, 'SELECT f()')).rejects.toThrow(`at 0: two keys of the map are the same ${type}`)
+})
+
+test('equal texts share no call of a volatile function, nor of one whose results differ', async () => {
+  let calls = 0
+  const clock = { ...udf('INTEGER', () => Math.floor(calls++ / 10)), isVolatile: true }
+  const id = udf('VARCHAR', (prefix: string) => (prefix === '' ? null : prefix + calls++))
+  expect(await query({ clock }, `SELECT count(DISTINCT clock('a'))::INT FROM range(6000)`)).toEqual([[600]])
+  expect(
+    await query({ id }, `SELECT count(DISTINCT id(if(i < 3000, '', 'o-')))::INT FROM range(6000) t(i)`),
+  ).toEqual([[3000]])
+})
+
 test('a function with a generated name is named as in JavaScript, or by its site', async () => {
   const half = (): number => 0.5
   await expect(query({ __udf1: udf('INTEGER', half) }, 'SELECT __udf1()')).rejects.toThrow(

@@ -24,6 +24,8 @@ export interface SchemaPlace {
   repetition: number
   /** Serializes the values of the type JSON. */
   toJson: (value: unknown, path: readonly string[]) => string
+  /** Refuses a map with two keys that are stored alike, such as equal Dates. Parquet allows that, but DuckDB does not. */
+  hasUniqueKeys?: boolean
 }
 
 /** A value that does not fit its type. */
@@ -156,6 +158,7 @@ function mapWriter(keyType: LeafType, valueType: ColumnType, place: SchemaPlace)
   const keys = leafWriter(keyType, repeated(place, 'key_value', 'key'), 'REQUIRED')
   const values = writerOf(valueType, repeated(place, 'key_value', 'value'))
   const leaves = [...keys.leaves, ...values.leaves]
+  const keyLeaf = keys.leaves[0]!
   const keyOf = keyParser(sqlName(keyType))
   return {
     elements: [
@@ -168,15 +171,20 @@ function mapWriter(keyType: LeafType, valueType: ColumnType, place: SchemaPlace)
       if (!types.isMap(map) && !isRecord(map)) throw new Mismatch(map, 'a map takes a Map or an object')
       const entries = types.isMap(map) ? [...map] : Object.entries(map)
       if (entries.length === 0) addEmpty(leaves, place, repetition)
+      const storedKeys = place.hasUniqueKeys && entries.length > 1 ? new Set<string>() : undefined
       for (const [at, [key, value]] of entries.entries()) {
         if (key === null || key === undefined) throw new Mismatch(map, 'the key of a map cannot be null')
+        const keyStart = keyLeaf.length
         try {
           keys.add(typeof key === 'string' ? keyOf(key) : key, at === 0 ? repetition : place.repetition + 1)
           values.add(value, at === 0 ? repetition : place.repetition + 1)
         } catch (error) {
           throw within(error, typeof key === 'string' ? key : at)
         }
+        storedKeys?.add(keyLeaf.bytes.toString('latin1', keyStart, keyLeaf.length))
       }
+      if (storedKeys !== undefined && storedKeys.size < entries.length)
+        throw new Mismatch(map, `two keys of the map are the same ${sqlName(keyType)}`)
     },
   }
 }
