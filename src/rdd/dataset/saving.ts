@@ -12,7 +12,7 @@ import {
 import type { JobLabels } from '../plan/job-runner.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'
-import { checkPlainAppend } from './appending.ts'
+import { checkPlainAppend, fittedToFolders } from './appending.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
 
@@ -134,11 +134,12 @@ interface SaveJob {
 export async function writeParts(
   dataset: Dataset,
   path: string,
-  sink: Sink,
+  given: Sink,
   options: SaveOptions,
   { labels, isCounted = false, isDue = async () => true }: SaveJob,
 ): Promise<PlanNode[]> {
   const { environment } = dataset
+  const sink = await fittedToFolders(environment.files, path, given, options)
   const { replication, signal, name = sink.name } = options
   const mode = modeOf(sink.name, options)
   if (isRemotePath(path)) {

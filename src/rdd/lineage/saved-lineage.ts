@@ -9,6 +9,7 @@ import type {
   ParquetSaveOptions,
   PlannedParquet,
 } from '../io/formats/parquet/parquet-bytes.ts'
+import type { PointZeroFolders } from '../io/formats/point-zero-folders.ts'
 import { isNestedType, type ColumnTypes } from '../io/formats/schema/column-types.ts'
 import { inferredTypes, type Inference, type RowSchema } from '../io/formats/schema/row-schema.ts'
 import { invalid } from './arguments.ts'
@@ -31,6 +32,8 @@ export interface Sink {
   /** What follows `part-00000` in the names of its files. Absent where the user names them. */
   ending?: string
   layout: OutputLayout
+  /** The same sink for a directory with such folders. Absent unless the sink divides an RDD's rows into folders. */
+  withFolders?(existing: PointZeroFolders): Sink
   /** Absent when columns were named, or none are needed. */
   inferred?: Inferring & {
     /** The same sink with the columns inferred from all partitions. */
@@ -250,11 +253,12 @@ function laidOut(
     isNamed,
     layout,
   })
-  if (partitionBy.length > 0) {
+  const withFolders = (existing: PointZeroFolders): Sink => {
+    const optional = existing.length === 0 ? [] : [existing]
     const key =
       columns === 'packed'
-        ? builtin('keyPackedByFolder', [], [partitionBy])
-        : builtin('keyByFolder', [], [layout.format, partitionBy, columns, nested])
+        ? builtin('keyPackedByFolder', [], [partitionBy, ...optional])
+        : builtin('keyByFolder', [], [layout.format, partitionBy, columns, nested, ...optional])
     return sink(
       true,
       { op: 'stream', fn: key },
@@ -262,6 +266,7 @@ function laidOut(
       { op: 'stream', fn: builtin('inFolders', [writer], [end]) },
     )
   }
+  if (partitionBy.length > 0) return { ...withFolders([]), withFolders }
   if (mode !== 'append') return sink(false, { op: 'stream', fn: writer })
   return sink(true, { op: 'stream', fn: builtin('namedPart', [writer], [end, columns === 'packed']) })
 }

@@ -1,8 +1,10 @@
 import { hasCode, type ShoalError } from '../../base/errors.ts'
+import type { Lineage } from '../../rdd/lineage/lineage.ts'
+import type { TableFiles } from '../delta/write/table-layout.ts'
 import { Database } from '../duckdb/database.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded, identifier } from '../duckdb/sql-text.ts'
-import { valueTypeOf } from '../duckdb/sql-types.ts'
+import { parseSqlType, valueTypeOf } from '../duckdb/sql-types.ts'
 import { Bindings } from '../frame/compiler/bindings.ts'
 import { compile, sourcesOf, type CompiledFrame, type ResolvedSource } from '../frame/compiler/compile.ts'
 import { shapeOf, type Shape } from '../frame/compiler/shape.ts'
@@ -10,8 +12,10 @@ import { stepError, type FrameSource, type FrameStep } from '../frame/compiler/s
 import { withoutLine } from '../parser/source-text.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { TableColumn, TableSource } from '../sources/table-source.ts'
-import { withFrameColumns } from '../statements/select/frame-columns.ts'
+import { withFrameColumns, withNumbersAsText } from '../statements/select/frame-columns.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
+import type { SavedFormat } from '../statements/select/saved-formats.ts'
+import { hasBytes } from '../statements/select/saved-values.ts'
 import type { QueryOptions } from '../statements/select/sql-options.ts'
 import { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
 
@@ -31,6 +35,7 @@ interface FrameSpec {
 interface Resolved extends FrameSpec {
   sources: ReadonlyMap<FrameSource, ResolvedSource>
   names: ReadonlyMap<string, TableSource>
+  isZoned: boolean
 }
 
 /** Resolves the sources of a DataFrame, and compiles its query. A source's own query remembers the versions it found. */
@@ -38,7 +43,8 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const used = sourcesOf(step)
   const queries = await Promise.all(used.map(source => spec.origins.get(source)!.query(action.options)))
   const options = { ...sharedOptions(queries), ...spec.options }
-  const [sources, names] = [new Map<FrameSource, ResolvedSource>(), new Map<string, TableSource>()]
+  const sources = new Map<FrameSource, ResolvedSource>()
+  const names = new Map<string, TableSource>()
   await using database = await Database.open(action.options)
   const resolve = async (source: FrameSource, at: number): Promise<void> => {
     const table = spec.origins.get(source)!.cached ?? (await queries[at]!.inlined(database, action))
@@ -50,7 +56,8 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   await Promise.all(used.map(resolve))
   // The program may have called cache() or unpersist() meanwhile.
   if (sourcesOf(step).some(source => !sources.has(source))) return await frameQuery(step, spec, action)
-  return new FrameQuery(step, { ...spec, options, sources, names })
+  const isZoned = queries.some(query => query.isZoned)
+  return new FrameQuery(step, { ...spec, options, sources, names, isZoned })
 }
 
 function sharedOptions(queries: readonly SqlQuery[]): QueryOptions {
@@ -97,13 +104,32 @@ class FrameQuery extends SqlQuery {
   readonly #resolved: Resolved
 
   constructor(step: FrameStep, resolved: Resolved) {
-    const { sources, keepsOrder, options, names, context } = resolved
+    const { sources, options, names, context } = resolved
     const bindings = new Bindings()
-    const compiled = compile(step, sources, bindings, keepsOrder)
+    const compiled = compile(step, sources, bindings, resolved)
     super(compiled.sql, { ...options, ...bindings.usedBy(compiled.sql) }, names, context)
     this.compiled = compiled
     this.#step = step
     this.#resolved = resolved
+  }
+
+  override async files(
+    saved: SavedFormat | TableFiles,
+    isSingle: boolean,
+    action: ActionContext,
+  ): Promise<Lineage> {
+    if (saved.format === 'delta' || saved.format === 'parquet')
+      return await super.files(saved, isSingle, action)
+    const files = await super.files({ ...saved, isFrame: true }, isSingle, action)
+    for (const { name, type } of await this.columns(action)) {
+      const isOmitted = saved.format === 'csv' && saved.columns?.includes(name) === false
+      if (isOmitted || !hasBytes(parseSqlType(type))) continue
+      this.#resolved.context.environment.onWarning(
+        `column "${name}" has bytes, which a DataFrame writes as \\x01\\xFF, and an RDD as base64: ` +
+          `save df.rdd.map(row => row) for base64, or cast the column to VARCHAR to keep this text without a warning`,
+      )
+    }
+    return files
   }
 
   protected override async bind<T>(
@@ -116,7 +142,8 @@ class FrameQuery extends SqlQuery {
     try {
       return await super.bind(action, query => {
         isBound = true
-        return use(withFrameColumns(query, numbers))
+        const marked = withFrameColumns(query, numbers)
+        return use(this.options.asText === true ? withNumbersAsText(marked) : marked)
       })
     } catch (error) {
       throw isBound || !hasCode(error, 'SQL_INVALID') ? error : await this.#errorOfStep(error, action)

@@ -25,6 +25,7 @@ import type { HeldSource } from './named-result.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
+import { pointZeroFoldersAt } from '../../rdd/dataset/appending.ts'
 import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
 import type { FittingName, GivenOptions } from '../../rdd/dataset/save-check.ts'
@@ -378,7 +379,15 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   async #save(path: string, saved: SavedFormat, sink: Sink, options?: SaveOptions): Promise<void> {
     const { partitionBy } = sink.layout
-    const files = this.#derive((query, action) => query.files({ ...saved, partitionBy }, false, action))
+    const files = this.#derive(async (query, action) => {
+      const pointZeroFolders = await pointZeroFoldersAt(
+        insideOf(this).environment.files,
+        path,
+        sink,
+        options ?? {},
+      )
+      return await query.files({ ...saved, partitionBy, pointZeroFolders }, false, action)
+    })
     await save(insideOf(files), path, tableSink(sink, options), options)
   }
 

@@ -24,6 +24,7 @@ import { countBeforeDetaching } from './bad-records.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from '../run.ts'
 import { sampleColumns } from '../inferred-columns.ts'
+import { fittedToFolders } from '../appending.ts'
 import { checkOutput, modeOf, type OutputOptions } from '../saving.ts'
 
 /** The detached counterparts of `run` and `save`: the mesh completes the job without the client. */
@@ -73,7 +74,8 @@ export async function detachSaving(
     ttlMs: options.ttlMs,
     merge: { mode, ...layout },
   }
-  const start = async (rows: Dataset, chosen: Sink): Promise<DetachedJob<void>> => {
+  const start = async (rows: Dataset, given: Sink): Promise<DetachedJob<void>> => {
+    const chosen = await fittedToFolders(dataset.environment.files, path, given, { mode, signal })
     if (!isRemotePath(path)) return submit(rows, options, path, chosen, output, replication)
     const { detachedS3Save } = await import('../s3-saving.ts')
     return withoutFiles(await detachedS3Save(rows.lineage, { path, mode, sink: chosen }, { signal }))

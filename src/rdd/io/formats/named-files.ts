@@ -14,6 +14,7 @@ import type { Chunks, StreamFunction } from '../../task/stream-step.ts'
 import { folderName, folderValue } from './folder-columns.ts'
 import { jsonText } from './json-text.ts'
 import { flattened, plainRow, unpackRows, type Packed, type RowFormat } from './packed-rows.ts'
+import { hasPointZero, type PointZeroFolders } from './point-zero-folders.ts'
 import { isRecord } from './schema/row-schema.ts'
 
 /** Writers for saves that name their own files, such as appends and `partitionBy`. A `FileStart` precedes each file. */
@@ -96,9 +97,10 @@ export function keyByFolder(
   partitionBy: readonly string[],
   columns: readonly string[],
   nested: readonly string[],
+  existing: PointZeroFolders = [],
 ): StreamFunction {
   return async function* (chunks) {
-    const folders = new Folders(partitionBy, columns)
+    const folders = new Folders(partitionBy, columns, existing)
     let keyed: Keyed[] = []
     for await (const chunk of chunks) {
       for (const given of chunk) {
@@ -123,7 +125,10 @@ function jsonRow(row: unknown): unknown {
 }
 
 /** As `keyByFolder`, for the elements of `withSummary`. */
-export function keyPackedByFolder(partitionBy: readonly string[]): StreamFunction {
+export function keyPackedByFolder(
+  partitionBy: readonly string[],
+  existing: PointZeroFolders = [],
+): StreamFunction {
   return async function* (chunks) {
     const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
     const { value: seen } = await elements.next()
@@ -132,7 +137,7 @@ export function keyPackedByFolder(partitionBy: readonly string[]): StreamFunctio
     const names = seen.columns.map(([name]) => name)
     const stored = storedColumns(names, partitionBy)
     yield [[SUMMARY, { ...seen, columns: seen.columns.filter(([name]) => stored.includes(name)) }]]
-    const folders = new Folders(partitionBy, names)
+    const folders = new Folders(partitionBy, names, existing)
     for await (const packed of elements) yield unpackRows(packed).map(row => folders.split(row))
     folders.end()
   }
@@ -150,6 +155,7 @@ export function storedColumns(names: readonly string[], partitionBy: readonly st
 class Folders {
   readonly #partitionBy: readonly string[]
   readonly #columns: readonly string[]
+  readonly #existing: PointZeroFolders
   /** For each partition column, the folder names of its values. */
   readonly #names: Map<string | null, string>[]
   /** Rows of one folder share one string. */
@@ -157,7 +163,8 @@ class Folders {
   /** Partition columns that no row has had. */
   readonly #unseen: Set<string>
 
-  constructor(partitionBy: readonly string[], columns: readonly string[]) {
+  constructor(partitionBy: readonly string[], columns: readonly string[], existing: PointZeroFolders) {
+    this.#existing = existing
     this.#partitionBy = partitionBy
     this.#columns = columns.filter(name => !partitionBy.includes(name))
     this.#names = partitionBy.map(() => new Map())
@@ -188,7 +195,9 @@ class Folders {
   #folderOf(row: Record<string, unknown>): string {
     let folder = ''
     for (const [at, column] of this.#partitionBy.entries()) {
-      const value = folderValue(row[column], column)
+      const given = row[column]
+      const plain = folderValue(given, column)
+      const value = hasPointZero(this.#existing, column, given) ? `${plain}.0` : plain
       const names = this.#names[at]!
       let name = names.get(value)
       if (name === undefined) names.set(value, (name = folderName(column, value)))

@@ -126,7 +126,12 @@ export function plainRow(format: RowFormat, row: unknown, nested: readonly strin
 function withFolderValues(row: unknown, partitionBy: readonly string[]): unknown {
   if (!isRecord(row)) return row
   const copy = { ...row }
-  for (const column of partitionBy) if (column in row) copy[column] = folderValue(row[column], column)
+  for (const column of partitionBy) {
+    if (!(column in row)) continue
+    const value = row[column]
+    // The spelling of a number depends on the folders that exist.
+    copy[column] = typeof value === 'number' || typeof value === 'bigint' ? value : folderValue(value, column)
+  }
   return copy
 }
 

@@ -1,9 +1,12 @@
 import { identifier } from '../../duckdb/sql-text.ts'
+import { sqlTypeOf } from '../../duckdb/sql-types.ts'
+import { asText } from '../compiler/conversions.ts'
 import type { Term } from '../compiler/expression-tree.ts'
+import { shapeOf } from '../compiler/shape.ts'
 import type { SqlTypeValue } from '../sql-type.ts'
 import { Expr, type WindowFunction } from './expr.ts'
-import { converting, oneOf, summary } from './methods.ts'
-import { callNode, checkArgument, nested, nodeOf, shapeOfAll, sqlList } from './nodes.ts'
+import { oneOf, summary } from './methods.ts'
+import { alternative, callNode, checkArgument, nested, nodeOf, shapeOfAll, sqlList } from './nodes.ts'
 import type { Alternative, Argument, Base, Coalesced, Common, Constant } from './value-types.ts'
 import type { Operand, Strict, ValueOf } from './value-types.ts'
 
@@ -40,10 +43,15 @@ export function when<B extends Argument>(condition: Condition, value: B): Case<O
 /** Conditions and values alternate. A last value without a condition is the default. */
 function caseOf(operands: readonly unknown[]): Case<never> {
   const keywords = operands.map((_, at) => (at % 2 ? 'THEN' : at === operands.length - 1 ? 'ELSE' : 'WHEN'))
-  const node = callNode('when', operands, terms => ({
-    sql: `(CASE ${terms.map((term, at) => `${keywords[at]} ${term.sql}`).join(' ')} END)`,
-    shape: shapeOfAll(terms.filter((_, at) => keywords[at] !== 'WHEN')),
-  }))
+  const node = callNode('when', operands, terms => {
+    const shape = shapeOfAll(terms.filter((_, at) => keywords[at] !== 'WHEN'))
+    const clauses = terms.map((term, at) =>
+      keywords[at] === 'WHEN'
+        ? `WHEN ${term.sql}`
+        : `${keywords[at]} ${alternative('when', term, shape).sql}`,
+    )
+    return { sql: `(CASE ${clauses.join(' ')} END)`, shape }
+  })
   const branches = node.operands.map(each => new Expr(each))
   return Object.assign(new Expr<never>(node), {
     when: (condition: unknown, value: unknown) => caseOf([...branches, condition, value]),
@@ -53,8 +61,8 @@ function caseOf(operands: readonly unknown[]): Case<never> {
 
 /** Joins values as text. It is NULL if any of them is, as in Spark. */
 export function concat<B extends Argument[]>(...parts: B): Expr<Strict<string, never, B[number]>> {
-  const sqlOf = (terms: readonly Term[]): string => terms.map(x => `CAST(${x.sql} AS VARCHAR)`).join(' || ')
-  return new Expr(callNode('concat', parts, terms => ({ sql: `(${sqlOf(terms) || "''"})`, shape: 'other' })))
+  const sqlOf = (terms: readonly Term[]): string => terms.map(asText).join(' || ')
+  return new Expr(callNode('concat', parts, terms => ({ sql: `(${sqlOf(terms) || "''"})`, shape: 'text' })))
 }
 
 /** The greatest of the operands that are not NULL. */
@@ -82,7 +90,7 @@ export function struct<Fields extends Record<string, Argument>>(fields: Fields):
 export function array<A extends Argument, B extends Others<A>>(a: A, ...b: B): Expr<OneOf<A | B[number]>[]> {
   const node = callNode('array', [a, ...b], terms => {
     const shape = shapeOfAll(terms)
-    const items = terms.map(({ sql }) => nested({ sql, shape }))
+    const items = terms.map(term => nested(alternative('array', term, shape)))
     return { sql: `list_value(${sqlList(items)})`, shape: { item: items[0]!.shape } }
   })
   return new Expr(node)
@@ -105,12 +113,15 @@ export function denseRank(): WindowFunction<number> {
 
 /** Any expression of DuckDB's, cast to `type`: ``sql('DOUBLE')`ln(${e.x})` ``. Values are bound, and backslashes stay. */
 export function sql<Type extends string>(type: Type): Template<SqlTypeValue<Type>> {
-  const convert = converting('sql', type, 'CAST')
+  const target = sqlTypeOf('sql()', type)
   return (text, ...operands) => {
     checkArgument(Array.isArray(text?.raw), `sql('${type}')`, 'a template without parentheses', text)
     // The line break ends a comment in the template.
     const sqlOf = (terms: readonly Term[]): string => `(${String.raw(text, ...terms.map(x => x.sql))}\n)`
-    const node = callNode('sql', operands, terms => convert([{ sql: sqlOf(terms), shape: 'other' }]))
+    const node = callNode('sql', operands, terms => ({
+      sql: `CAST(${sqlOf(terms)} AS ${target})`,
+      shape: shapeOf(target),
+    }))
     return new Expr({ ...node, role: 'template' })
   }
 }

@@ -1,11 +1,21 @@
 import { types } from 'node:util'
+import { parseColumnType, sqlName } from '../../../rdd/io/formats/schema/column-types.ts'
 import { isDay } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
-import { sqlTypeOf } from '../../duckdb/sql-types.ts'
+import { asText, asTimestamp, type CastKeyword } from '../compiler/conversions.ts'
 import type { CallNode, ExpressionNode, RenderContext, Term } from '../compiler/expression-tree.ts'
+import { NULL } from '../compiler/select.ts'
 import { itemShape, shapeOf, type Shape } from '../compiler/shape.ts'
-import { callNode, checkArgument, nested, runningCallbacks, shapeOfAll, sqlList } from './nodes.ts'
+import {
+  alternative,
+  callNode,
+  checkArgument,
+  nested,
+  runningCallbacks,
+  shapeOfAll,
+  sqlList,
+} from './nodes.ts'
 import type { WindowCall } from './windows.ts'
 
 type Call = (name: string, ...operands: unknown[]) => CallNode
@@ -46,7 +56,7 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
   add: arithmetic('($0 + $1)'),
   sub: arithmetic('($0 - $1)'),
   mul: arithmetic('($0 * $1)'),
-  div: scalar('(CAST($0 AS DOUBLE) / nullif(CAST($1 AS DOUBLE), 0))'),
+  div: giving('double', '(CAST($0 AS DOUBLE) / nullif(CAST($1 AS DOUBLE), 0))'),
   mod: arithmetic('($0 % nullif($1, 0))'),
   // DuckDB's unary minus wraps an unsigned integer around.
   neg: arithmetic('($0 * -1)'),
@@ -54,14 +64,15 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
   round: (name, x, digits: number = 0) => arithmetic(`round($0, ${whole(name, digits)})`)(name, x),
   floor: rounding('floor($0)'),
   ceil: rounding('ceil($0)'),
-  sqrt: scalar("(CASE WHEN $0 < 0 THEN CAST('NaN' AS DOUBLE) ELSE sqrt($0) END)"),
-  pow: scalar('pow($0, $1)'),
+  sqrt: giving('double', "(CASE WHEN $0 < 0 THEN CAST('NaN' AS DOUBLE) ELSE sqrt($0) END)"),
+  pow: giving('double', 'pow($0, $1)'),
 
-  upper: scalar('upper($0)'),
-  lower: scalar('lower($0)'),
-  trim: scalar('trim($0)'),
+  upper: giving('text', 'upper($0)'),
+  lower: giving('text', 'lower($0)'),
+  trim: giving('text', 'trim($0)'),
   length: integer('length($0)'),
-  substring: (name, x, start, length: unknown = 2 ** 31 - 1) => scalar(SUBSTRING)(name, x, start, length),
+  substring: (name, x, start, length: unknown = 2 ** 31 - 1) =>
+    giving('text', SUBSTRING)(name, x, start, length),
   startsWith: condition('prefix($0, $1)'),
   endsWith: condition('suffix($0, $1)'),
   contains: condition('contains($0, $1)'),
@@ -72,35 +83,43 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
   },
   matches: (name, x, regex: unknown) => condition('regexp_matches($0, $1)')(name, x, regexText(regex)),
   extract: (name, x, regex: unknown, group: number = 1) =>
-    scalar(`regexp_extract($0, $1, ${whole(name, group)})`)(name, x, regexText(regex)),
+    giving('text', `regexp_extract($0, $1, ${whole(name, group)})`)(name, x, regexText(regex)),
   replace(name, x, search: unknown, replacement: string) {
-    if (!types.isRegExp(search)) return scalar('replace($0, $1, $2)')(name, x, search, replacement)
+    if (!types.isRegExp(search)) return giving('text', 'replace($0, $1, $2)')(name, x, search, replacement)
     checkArgument(typeof replacement === 'string', name, 'a text as the replacement', replacement)
     // RE2 marks groups with backslashes.
     const text = replacement.replaceAll(/\\|\$[\d$]/g, token => (token === '$$' ? '$' : `\\${token.at(-1)}`))
-    return scalar("regexp_replace($0, $1, $2, 'g')")(name, x, regexText(search), text)
+    return giving('text', "regexp_replace($0, $1, $2, 'g')")(name, x, regexText(search), text)
   },
   split: (name, x, by) =>
-    scalar(`string_split${types.isRegExp(by) ? '_regex' : ''}($0, $1)`)(name, x, regexText(by)),
+    giving({ item: 'text' }, `string_split${types.isRegExp(by) ? '_regex' : ''}($0, $1)`)(
+      name,
+      x,
+      regexText(by),
+    ),
 
-  year: integer('year($0)'),
-  month: integer('month($0)'),
-  day: integer('day($0)'),
-  hour: integer('hour($0)'),
-  dayOfWeek: integer('dayofweek($0) + 1'),
+  year: onTime(integer('year($0)')),
+  month: onTime(integer('month($0)')),
+  day: onTime(integer('day($0)')),
+  hour: onTime(integer('hour($0)')),
+  dayOfWeek: onTime(integer('dayofweek($0) + 1')),
   truncate(name, x, unit: TimeUnit) {
     checkArgument(UNITS.includes(unit), name, `one of ${UNITS.join(', ')}`, unit)
-    return keeping(`date_trunc('${unit}', $0)`)(name, x)
+    return onTime(keeping(`date_trunc('${unit}', $0)`))(name, x)
   },
-  addDays: keeping('($0 + to_days(CAST($1 AS INTEGER)))'),
-  addMonths: keeping('($0 + to_months(CAST($1 AS INTEGER)))'),
+  addDays: onTime(keeping('($0 + to_days(CAST($1 AS INTEGER)))')),
+  addMonths: onTime(keeping('($0 + to_months(CAST($1 AS INTEGER)))')),
   diffDays: integer('CAST($0 AS DATE) - CAST($1 AS DATE)'),
   format(name, x, text: unknown) {
     checkArgument(typeof text === 'string' && text.includes('%'), name, "a format like '%Y-%m-%d'", text)
-    return scalar('strftime($0, $1)')(name, x, text)
+    return onTime(giving('text', 'strftime($0, $1)'))(name, x, text)
   },
 
-  coalesce: oneOf,
+  coalesce: (name, ...operands) =>
+    callNode(name, operands, terms => {
+      const shape = shapeOfAll(terms)
+      return { sql: `coalesce(${sqlList(terms.map(term => alternative(name, term, shape)))})`, shape }
+    }),
   nullIf: keeping('nullif($0, $1)'),
   cast: (name, x, type) => callNode(name, [x], converting(name, type, 'CAST')),
   tryCast: (name, x, type) => callNode(name, [x], converting(name, type, 'TRY_CAST')),
@@ -109,21 +128,22 @@ export const METHODS: Record<string, (name: string, x: unknown, ...given: never[
 
   sum: aggregate(([x], over) => {
     const sql = `sum(${x!.sql})${over}`
+    if (x!.shape === 'double') return { sql, shape: 'double' }
     // DuckDB's HUGEINT would be saved as a DECIMAL.
     return x!.shape === 'bigint' ? { sql: `CAST(${sql} AS BIGINT)`, shape: 'bigint' } : { sql, shape: 'wide' }
   }),
-  avg: summary('avg($0)', 'other'),
+  avg: summary('avg($0)', 'double'),
   min: summary('min($0)', 'same'),
   max: summary('max($0)', 'same'),
   count: summary('count($0)', 'wide'),
   countDistinct: summary('count(DISTINCT $0)', 'wide'),
   // Between two decimals, DuckDB would drop the further digits.
-  median: summary('median(CAST($0 AS DOUBLE))', 'other'),
+  median: summary('median(CAST($0 AS DOUBLE))', 'double'),
   quantile(name, x, share: unknown) {
     checkArgument(typeof share === 'number' && share >= 0 && share <= 1, name, 'a number from 0 to 1', share)
-    return summary(`quantile_cont(CAST($0 AS DOUBLE), ${Number(share)})`, 'other')(name, x)
+    return summary(`quantile_cont(CAST($0 AS DOUBLE), ${Number(share)})`, 'double')(name, x)
   },
-  stddev: summary('stddev_samp($0)', 'other'),
+  stddev: summary('stddev_samp($0)', 'double'),
   first: aggregate(([x], over, order) => ({ ...x!, sql: `first(${x!.sql} ${order})${over}` })),
   last: aggregate(([x], over, order) => ({ ...x!, sql: `last(${x!.sql} ${order})${over}` })),
   collectList: aggregate(([x], over, order) => listOf(x!, `${nested(x!).sql} ${order}`, over)),
@@ -142,6 +162,22 @@ function scalar(sql: string, render: CallNode['render'] = terms => filled(sql, t
   return (name, x, ...given) => {
     checkArgument(given.length === count, name, `${count} argument${count === 1 ? '' : 's'}`, given)
     return callNode(name, [x, ...given], render)
+  }
+}
+
+/** A function whose result always has this shape. */
+function giving(shape: Shape, sql: string): Call {
+  return scalar(sql, terms => filled(sql, terms, shape))
+}
+
+/** A method of dates and times. DuckDB cannot choose among the overloads of its function for a NULL without a type. */
+function onTime(call: Call): Call {
+  const noTime: Term = { sql: 'CAST(NULL AS TIMESTAMP)', shape: 'other' }
+  return (name, ...operands) => {
+    const node = call(name, ...operands)
+    const render: CallNode['render'] = (terms, context) =>
+      node.render(terms[0]!.shape === 'null' ? terms.with(0, noTime) : terms, context)
+    return { ...node, render }
   }
 }
 
@@ -169,9 +205,17 @@ export function oneOf(name: string, ...operands: unknown[]): CallNode {
   return callNode(name, operands, terms => ({ sql: `${name}(${sqlList(terms)})`, shape: shapeOfAll(terms) }))
 }
 
-export function converting(name: string, type: string, keyword: string): (x: readonly Term[]) => Term {
-  const checked = sqlTypeOf(`${name}()`, type)
-  return ([x]) => ({ sql: `${keyword}(${x!.sql} AS ${checked})`, shape: shapeOf(checked) })
+function converting(name: string, type: string, keyword: CastKeyword): CallNode['render'] {
+  const declared = parseColumnType(`${name}()`, type)
+  const target = sqlName(declared)
+  const shape = shapeOf(target)
+  // TIMESTAMP_NTZ has the same name in DuckDB, but asks for the time as it is written.
+  const isInstant = declared.kind === 'scalar' && declared.name === 'TIMESTAMP'
+  return ([x], { isZoned }) => {
+    if (shape === 'text') return { sql: asText(x!), shape }
+    if (isInstant && x!.shape === 'text') return { sql: asTimestamp(x!.sql, keyword, isZoned), shape }
+    return { sql: `${keyword}(${x!.sql} AS ${target})`, shape }
+  }
 }
 
 function condition(sql: string, allowsNull = false): Call {
@@ -219,7 +263,10 @@ function whole(name: string, given: number): number {
 
 /** Leaves an integer as it is, which DuckDB would turn into a DOUBLE. */
 function rounding(sql: string): Call {
-  return scalar(sql, ([x]) => (INTEGERS.includes(x!.shape) ? x! : filled(sql, [x!], x!.shape)))
+  return scalar(sql, ([x]) => {
+    if (INTEGERS.includes(x!.shape)) return x!
+    return filled(sql, [x!], x!.shape === 'wide' ? 'double' : x!.shape)
+  })
 }
 
 /** A RegExp as text for RE2. Other operands stay as they are. */
@@ -231,12 +278,14 @@ function regexText(given: unknown): unknown {
 
 function element(terms: readonly Term[]): Term {
   const { shape } = terms[0]!
+  if (shape === 'null') return NULL
   const isMap = typeof shape === 'object' && 'isMap' in shape
   const sql = isMap ? 'map_extract_value($0, $1)' : 'list_extract($0, CAST(if($1 < 0, $1, $1 + 1) AS BIGINT))'
   return filled(sql, terms, itemShape(shape))
 }
 
 function fieldOf({ sql, shape }: Term, name: string): Term {
+  if (shape === 'null') return NULL
   const fields = typeof shape === 'object' && 'fields' in shape ? shape.fields : undefined
   if (fields?.has(name) === false)
     throw sqlInvalid(`the struct has no field "${name}", only ${[...fields.keys()].join(', ')}`)

@@ -1,8 +1,9 @@
 import { inspect, types } from 'node:util'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { asCommon, asNumber } from '../compiler/conversions.ts'
 import type { CallNode, ExpressionNode, Term } from '../compiler/expression-tree.ts'
-import { asNumber, commonShape, itemShape, valueShape, type Shape } from '../compiler/shape.ts'
+import { commonShape, itemShape, shapeOf, valueShape, type Shape } from '../compiler/shape.ts'
 
 /** The tree of each `Expr`. */
 export const NODES = new WeakMap<object, ExpressionNode>()
@@ -14,10 +15,11 @@ export const runningCallbacks: ExpressionNode[][] = []
 export function nodeOf(operand: unknown): ExpressionNode {
   const node = NODES.get(Object(operand)) ?? { kind: 'value', value: copied(operand) }
   // Numbers beyond 32 bits are bound as BIGINT, and those in a list would arrive as bigints.
-  let [item, type] = [node.kind === 'value' ? valueShape(node.value) : 'other', 'DOUBLE']
+  let item = node.kind === 'value' ? valueShape(node.value) : 'other'
+  let type = 'DOUBLE'
   for (; typeof item === 'object'; item = itemShape(item)) type += '[]'
   if (item !== 'wide' || type === 'DOUBLE') return node
-  const render = ([x]: readonly Term[]): Term => ({ sql: `CAST(${x!.sql} AS ${type})`, shape: 'other' })
+  const render = ([x]: readonly Term[]): Term => ({ sql: `CAST(${x!.sql} AS ${type})`, shape: shapeOf(type) })
   return { kind: 'call', name: 'lit', role: 'scalar', operands: [node], render }
 }
 
@@ -53,11 +55,16 @@ export function shapeOfAll(terms: readonly Term[]): Shape {
   return terms.map(({ shape }) => shape).reduce(commonShape, 'null')
 }
 
+/** One of the values among which a function chooses. @param shape That of all of them. */
+export function alternative(name: string, term: Term, shape: Shape): Term {
+  return { sql: asCommon(term, shape, `all values of ${name}()`), shape }
+}
+
 export function sqlList(terms: readonly Term[]): string {
   return terms.map(({ sql }) => sql).join(', ')
 }
 
 /** A value as it enters a list, a struct or a function, where nothing converts it later. */
 export function nested(term: Term): Term {
-  return term.shape === 'wide' ? { sql: asNumber(term.sql), shape: 'other' } : term
+  return term.shape === 'wide' ? { sql: asNumber(term.sql), shape: 'double' } : term
 }

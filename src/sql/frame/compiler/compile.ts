@@ -27,15 +27,19 @@ export function sourcesOf(last: FrameStep): FrameSource[] {
   return [...new Set([...readersOf(last).keys()].flatMap(step => sourceOf(step) ?? []))]
 }
 
-/**
- * @param keepsOrder The sort keys become hidden columns, so that a reader of the result can restore its order.
- * @throws SQL_INVALID naming the step
- */
+interface CompileOptions {
+  /** The sort keys become hidden columns, so that a reader of the result can restore its order. */
+  keepsOrder: boolean
+  /** The query's time zone is not UTC. */
+  isZoned: boolean
+}
+
+/** @throws SQL_INVALID naming the step */
 export function compile(
   last: FrameStep,
   sources: ReadonlyMap<FrameSource, ResolvedSource>,
   bindings: Bindings,
-  keepsOrder = false,
+  { keepsOrder, isZoned }: CompileOptions,
 ): CompiledFrame {
   const readers = readersOf(last)
   const shared = new Map<FrameStep, { name: string; inner: Select; schema: Schema }>()
@@ -53,7 +57,7 @@ export function compile(
     if (resolved !== undefined) return selectAll(resolved.from, newAlias(resolved.name), resolved)
     const known = shared.get(step)
     if (known !== undefined) return selectAll(known.name, newAlias(), known.schema)
-    const select = stepOver(step, step.inputs.map(build), new StepScope(step, bindings, newAlias))
+    const select = stepOver(step, step.inputs.map(build), new StepScope(step, bindings, newAlias, isZoned))
     if (readers.get(step) === 1 || isRepeatable(select)) return select
     shared.set(step, { name: `__shared${shared.size + 1}`, ...asTable(select) })
     return build(step)

@@ -46,6 +46,8 @@ export interface RenderContext {
   nameOf(udf: UdfDefinition): string
   /** `ORDER BY …` for aggregates that depend on the order of their rows. Empty unless the DataFrame is sorted. */
   readonly orderBy: string
+  /** The query's time zone is not UTC. */
+  readonly isZoned: boolean
 }
 
 export function columnNode(name: string): ColumnNode {

@@ -1,6 +1,7 @@
+import { asCommon } from './conversions.ts'
 import { columnNode } from './expression-tree.ts'
 import { NULL, selectAll, STAGE, type Item, type Select } from './select.ts'
-import { commonShape } from './shape.ts'
+import { commonShape, type Shape } from './shape.ts'
 import type { StepScope } from './step-scope.ts'
 import type { JoinType, Operation } from './step.ts'
 
@@ -37,7 +38,7 @@ export function joined(
     ...(matching?.where ?? []),
   ]
   const others = sides.flatMap(({ columns }) => [...columns].filter(([name]) => !keys.includes(name)))
-  const items = [...pairs.map(([name, a, b]) => [name, keyOf(type, a, b)] as const), ...others]
+  const items = [...pairs.map(([name, a, b]) => [name, keyOf(name, type, a, b)] as const), ...others]
   const table = right.from.length > 2 ? ['(', ...right.from, ')'] : right.from
   const join =
     on.length === 0
@@ -53,17 +54,27 @@ export function joined(
 }
 
 /** The one column that stands for the key of both sides. */
-function keyOf(type: JoinType, left: Item, right: Item): Item {
+function keyOf(name: string, type: JoinType, left: Item, right: Item): Item {
   if (type !== 'full') return type === 'right' ? right : left
-  return {
-    sql: `coalesce(${left.sql}, ${right.sql})`,
-    shape: commonShape(left.shape, right.shape),
-    kind: 'computed',
-  }
+  const shape = commonShape(left.shape, right.shape)
+  const sides = [left, right].map(item => combined(item, name, shape).sql)
+  return { sql: `coalesce(${sides.join(', ')})`, shape, kind: 'computed' }
+}
+
+/** One side's values for a column that gets those of both. */
+function combined(item: Item, name: string, shape: Shape): Item {
+  // An empty column would turn the values of the other side into text.
+  if (item.shape === 'empty') return NULL
+  const sql = asCommon(item, shape, `column ${JSON.stringify(name)} of both DataFrames`)
+  return sql === item.sql ? item : { sql, shape, kind: item.kind === 'column' ? 'computed' : item.kind }
 }
 
 export function united(allowsMissing: boolean, inputs: readonly Select[], scope: StepScope): Select {
   const names = [...new Set(inputs.flatMap(({ columns }) => [...columns.keys()]))]
+  const columns = names.map(name => {
+    const shapes = inputs.flatMap(input => input.columns.get(name)?.shape ?? [])
+    return { name, shape: shapes.includes('text') ? 'text' : shapes.reduce(commonShape) }
+  })
   const branches = inputs.map((input, side) => {
     const missing = names.find(name => !input.columns.has(name))
     if (missing !== undefined && !allowsMissing)
@@ -71,15 +82,19 @@ export function united(allowsMissing: boolean, inputs: readonly Select[], scope:
         `the ${side === 0 ? 'first' : 'second'} DataFrame has no column ${JSON.stringify(missing)}: ` +
           'pass { allowMissingColumns: true } to fill it with NULL',
       )
-    const select = scope.opened(input, STAGE.WINDOWS)
-    // An empty column would turn the values of the other side into text.
-    const filled = new Map(select.columns.entries().filter(([, { shape }]) => shape !== 'empty'))
-    const columns = scope.columns(names.map(name => [name, filled.get(name) ?? NULL]))
-    return { ...select, columns, order: [] }
-  })
-  const columns = names.map(name => {
-    const shapes = inputs.flatMap(input => input.columns.get(name)?.shape ?? [])
-    return { name, shape: shapes.reduce(commonShape) }
+    // A conversion may repeat its operand, which must then be cheap.
+    const converted = columns.filter(
+      ({ name, shape }) => shape === 'double' && input.columns.get(name)?.shape === 'bigint',
+    )
+    const select = scope.opened(
+      input,
+      STAGE.WINDOWS,
+      converted.map(({ name }) => columnNode(name)),
+    )
+    const items = columns.map(
+      ({ name, shape }) => [name, combined(select.columns.get(name) ?? NULL, name, shape)] as const,
+    )
+    return { ...select, columns: scope.columns(items), order: [] }
   })
   return selectAll(branches, scope.newAlias(), { columns })
 }

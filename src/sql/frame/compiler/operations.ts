@@ -6,6 +6,9 @@ import type { NamedNodes, Operation } from './step.ts'
 
 type Unary = Exclude<Operation, { op: 'source' | 'join' | 'unionByName' }>
 
+/** Stands for a field that is null in all rows, where a list is needed. */
+const NO_LIST: Item = { sql: 'CAST(NULL AS VARCHAR[])', shape: { item: 'empty' }, kind: 'computed' }
+
 /** Applies a step that has one input. */
 export function applied(step: Unary, input: Select, scope: StepScope): Select {
   switch (step.op) {
@@ -130,7 +133,8 @@ function checkGrouped(node: ExpressionNode, keys: readonly string[], scope: Step
 
 function explode(input: Select, name: string, isOuter: boolean, scope: StepScope): Select {
   const select = scope.opened(input, STAGE.ROWS, [columnNode(name)])
-  const column = scope.column(select, name)
+  const given = scope.column(select, name)
+  const column = given.shape === 'empty' ? NO_LIST : given
   if (typeof column.shape === 'object' && 'fields' in column.shape)
     throw scope.error(`${JSON.stringify(name)} is a struct, not a list`)
   const list = isOuter ? `CASE WHEN len(${column.sql}) > 0 THEN ${column.sql} ELSE [NULL] END` : column.sql

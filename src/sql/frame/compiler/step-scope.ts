@@ -16,12 +16,14 @@ const SUGGESTED_MAX = 3
 export class StepScope {
   readonly #step: FrameStep
   readonly #bindings: Bindings
+  readonly #isZoned: boolean
   /** Returns a table alias that the query does not have yet. */
   readonly newAlias: () => string
 
-  constructor(step: FrameStep, bindings: Bindings, newAlias: () => string) {
+  constructor(step: FrameStep, bindings: Bindings, newAlias: () => string, isZoned: boolean) {
     this.#step = step
     this.#bindings = bindings
+    this.#isZoned = isZoned
     this.newAlias = newAlias
   }
 
@@ -93,6 +95,7 @@ export class StepScope {
       bind: value => bindings.bind(value),
       nameOf: udf => bindings.nameOf(udf),
       orderBy: orderBy(sides[0]!),
+      isZoned: this.#isZoned,
     })
     if (term.sql.length > EXPRESSION_CHARS_MAX)
       throw this.error('an expression is too large: compute the parts that it repeats in earlier steps')

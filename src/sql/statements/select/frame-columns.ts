@@ -1,5 +1,6 @@
 import type { SourceColumn } from '../../duckdb/instants.ts'
 import { identifier, literal, renamed } from '../../duckdb/sql-text.ts'
+import { withoutPointZero } from '../../duckdb/value-text.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import type { BoundQuery } from './query-run.ts'
 
@@ -12,11 +13,7 @@ export function withFrameColumns(query: BoundQuery, numbers: readonly { name: st
     const isNumber = /^U?(?:BIG|HUGE)INT$/.test(each.type) && numbers.some(({ name }) => name === each.name)
     return { ...each, type: isNumber ? 'BIGINT' : each.type, isField: true, isNumber }
   })
-  const plan: BoundQuery['plan'] = async rowsMax => {
-    const planned = await query.plan(rowsMax)
-    return { ...planned, last: converted(planned.last, columns, value => value) }
-  }
-  return { ...query, columns, plan }
+  return { ...query, columns, plan: convertedPlan(query, columns, value => value) }
 }
 
 /** Converts the counts and sums of a DataFrame to numbers, for rows that go to JavaScript. */
@@ -30,12 +27,30 @@ export function withNumbers(last: Step): Step {
   })
 }
 
-function converted(step: Step, columns: SourceColumn[], checked: (value: string) => string): Step {
+/** For `show()`, which prints a whole number without `.0`. */
+export function withNumbersAsText(query: BoundQuery): BoundQuery {
+  const isFloat = ({ type }: SourceColumn): boolean => type === 'DOUBLE' || type === 'FLOAT'
+  const columns = query.columns.map(each => (isFloat(each) ? { ...each, type: 'VARCHAR' } : each))
+  return { ...query, plan: convertedPlan(query, columns, withoutPointZero) }
+}
+
+function convertedPlan(query: BoundQuery, columns: SourceColumn[], prepare: Preparation): BoundQuery['plan'] {
+  return async rowsMax => {
+    const planned = await query.plan(rowsMax)
+    return { ...planned, last: converted(planned.last, columns, prepare) }
+  }
+}
+
+/** SQL that is applied to a value before its cast. */
+type Preparation = (value: string) => string
+
+/** Casts those columns of a step that have another type in `columns`. */
+function converted(step: Step, columns: SourceColumn[], prepare: Preparation): Step {
   const isKept = ({ type }: SourceColumn, at: number): boolean => type === step.columns[at]!.type
   if (columns.every(isKept)) return { ...step, columns }
   const items = columns.map((each, at) => {
     const value = identifier(each.name)
-    return isKept(each, at) ? value : `CAST(${checked(value)} AS ${each.type}) AS ${value}`
+    return isKept(each, at) ? value : `CAST(${prepare(value)} AS ${each.type}) AS ${value}`
   })
   return { ...step, sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, columns)}`, columns }
 }

@@ -2,7 +2,7 @@ import type { TableFiles } from '../../delta/write/table-layout.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { CsvSaveOptions } from '../../../rdd/io/formats/csv/csv-text.ts'
-import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../../../rdd/io/formats/formulas.ts'
+import { escapeFormula } from '../../../rdd/io/formats/formulas.ts'
 import { storedColumns } from '../../../rdd/io/formats/named-files.ts'
 import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet-bytes.ts'
 import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
@@ -11,9 +11,27 @@ import type { Step } from '../../planner/steps/step.ts'
 import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
 import { atUtc, dayOf, marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
+import type { PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
+import {
+  checkFolderType,
+  inCsv,
+  inFolder,
+  inJson,
+  withFormulaEscaped,
+  type SavedValue,
+} from './saved-values.ts'
+
+/** What decides the spelling of values, besides their types and the user's options. */
+interface Spelling {
+  /** The query is that of a DataFrame. */
+  isFrame?: boolean
+  /** Those of the directory that the files are appended to. */
+  pointZeroFolders?: PointZeroFolders
+}
 
 /** A format that DuckDB writes, with the options that datasets have for it. */
 export type SavedFormat = PartitionOptions &
+  Spelling &
   (
     | ({ format: 'parquet' } & ParquetSaveOptions)
     | ({ format: 'csv' } & CsvSaveOptions & CompressionOptions)
@@ -39,22 +57,50 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
     partitionBy,
   )
   const columns = all.filter(({ name }) => stored.includes(name))
-  const items = columns.map(({ name, type, isInstant }) => {
-    const given = findColumn(step.columns, name)
-    return isInstant && given.type !== type ? atUtc(identifier(name)) : castTo(type, given)
-  })
-  const options = copyOptions(saved, columns)
-  const keys = partitionBy.map(name => folderText(findColumn(step.columns, name), all))
-  const chosen = {
-    ...step,
-    columns: [...columns, ...partitionBy.map(name => ({ name, type: 'VARCHAR' }))],
-    sql: `SELECT ${[...items, ...keys].join(', ')} FROM ${renamed(step.sql, step.columns)}`,
-  }
+  const values = [
+    ...columns.map(column => fileValue(findColumn(step.columns, column.name), column, saved)),
+    ...partitionBy.map(name => folderValue(findColumn(step.columns, name), all, saved)),
+  ]
   const isEscaped = saved.format === 'csv' && saved.escapeFormulas === true
+  const written = [...columns.map(({ name }) => name), ...partitionBy].map((name, at) => ({
+    name: isEscaped ? escapeFormula(name) : name,
+    type: values[at]!.type,
+  }))
   return {
-    step: isEscaped ? withFormulasEscaped(chosen, partitionBy) : chosen,
-    output: { kind: 'file', options, ...(partitionBy.length > 0 && { partitionBy }) },
+    step: {
+      ...step,
+      columns: withUniqueNames(written),
+      sql: `SELECT ${values.map(({ sql }) => sql).join(', ')} FROM ${renamed(step.sql, step.columns)}`,
+    },
+    output: {
+      kind: 'file',
+      options: copyOptions(saved, columns),
+      ...(partitionBy.length > 0 && { partitionBy }),
+    },
   }
+}
+
+/** @param wanted The column as the options of a Parquet save declare it. */
+function fileValue(given: SourceColumn, wanted: SourceColumn, saved: SavedFormat): SavedValue {
+  switch (saved.format) {
+    case 'json':
+      return inJson(given)
+    case 'csv': {
+      const value = inCsv(given, saved.isFrame === true)
+      return saved.escapeFormulas === true ? withFormulaEscaped(value, given) : value
+    }
+    case 'parquet': {
+      const { name, type, isInstant } = wanted
+      return { sql: isInstant && given.type !== type ? atUtc(identifier(name)) : castTo(type, given), type }
+    }
+  }
+}
+
+/** @param declared The column may have another type there. */
+function folderValue(given: SourceColumn, declared: readonly SourceColumn[], saved: SavedFormat): SavedValue {
+  checkFolderType(given)
+  const wanted = declared.find(({ name }) => name === given.name) ?? given
+  return inFolder(castTo(wanted.type, given), wanted, saved.pointZeroFolders ?? [])
 }
 
 function castTo(wanted: string, { name, type }: Column): string {
@@ -62,37 +108,6 @@ function castTo(wanted: string, { name, type }: Column): string {
   return type === TIMESTAMPTZ && wanted === 'DATE'
     ? dayOf(identifier(name))
     : `${identifier(name)}::${wanted}`
-}
-
-/** As in Spark, an empty string is null. @param declared The column may have another type there. */
-function folderText({ name, type }: Column, declared: readonly Column[]): string {
-  if (/^(?:BLOB|STRUCT|MAP|UNION)\b|\]$/.test(type))
-    throw sqlInvalid(
-      `partitionBy: column "${name}" is ${type}, which cannot name a folder: cast it to VARCHAR`,
-    )
-  const wanted = declared.find(each => each.name === name)?.type ?? type
-  return `nullif((${castTo(wanted, { name, type })})::VARCHAR, '')`
-}
-
-const NUMERIC = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\([\d, ]+\))$/
-
-/** Applies `escapeFormula` to the names and, in SQL, to all values but numbers. */
-function withFormulasEscaped(step: Step, partitionBy: readonly string[]): Step {
-  const items = step.columns.map(({ name, type }) => {
-    if (NUMERIC.test(type) || partitionBy.includes(name)) return identifier(name)
-    const text = `${identifier(name)}::VARCHAR`
-    const matches = ({ source }: RegExp): string => `regexp_matches(${text}, ${literal(source)})`
-    return `CASE WHEN ${matches(FORMULA_START)} AND NOT ${matches(NEGATIVE_NUMBER)} THEN '''' || ${text} ELSE ${text} END`
-  })
-  const columns = step.columns.map(({ name, type }) => ({
-    name: escapeFormula(name),
-    type: NUMERIC.test(type) ? type : 'VARCHAR',
-  }))
-  return {
-    ...step,
-    columns: withUniqueNames(columns),
-    sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, step.columns)}`,
-  }
 }
 
 function findColumn(all: readonly SourceColumn[], name: string): SourceColumn {

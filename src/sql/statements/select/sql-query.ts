@@ -195,7 +195,8 @@ export class SqlQuery implements ComputedSource {
       rowsMax === undefined
         ? await this.#plan(action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
-    const [options, { settings }] = [rowOptionsOf(this.options), this.#spec]
+    const options = rowOptionsOf(this.options)
+    const { settings } = this.#spec
     const step = options.asText === true ? last : withNumbers(last)
     const lineage = fragmentOf(step, { kind: 'rows', options }, settings)
     lineage.step.gives = 'rows'

@@ -138,7 +138,7 @@ describe('partitionBy', () => {
     expect([namesIn(local, '/csv'), namesIn(local, '/sql')]).toEqual([names, names])
     expect([textOf(local, `/csv/${file}`), textOf(local, `/sql/${file}`)]).toEqual([
       'n\n1\n3\n',
-      'n\n3.0\n1.0\n',
+      'n\n3\n1\n',
     ])
   })
 

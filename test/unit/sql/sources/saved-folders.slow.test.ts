@@ -76,3 +76,42 @@ test('fractions in partition folder names get a warning, unless hive_types sets 
     expect.stringMatching(/rate=9\.5.*column "rate".*hive_types = \{'rate': 'DOUBLE'\}/),
   ])
 })
+
+test.each([
+  { existing: [], expected: ['2025', '2026', '9.5'] },
+  { existing: ['2025.0'], expected: ['2025.0', '2026.0', '9.5'] },
+  { existing: ['2024', '2025.0'], expected: ['2024', '2025.0', '2026', '9.5'] },
+])('all writers append a number to the same folder, beside $existing', async ({ existing, expected }) => {
+  const { mesh } = local()
+  for (const year of existing) mesh.files.write(`/years/shop=a/year=${year}/part-00000.csv`, 'n\n1\n')
+  const rows = mesh.parallelize(
+    [2025, 2026, 9.5].map(year => ({ shop: 'a', year, n: 1 })),
+    1,
+  )
+  const options = { partitionBy: ['shop', 'year'], header: true, mode: 'append' } as const
+  const years = () =>
+    mesh
+      .csv('/years', { header: true, folderColumns: true })
+      .map(row => row['year'])
+      .distinct()
+      .collect()
+  for (const writer of [
+    rows.toDF(),
+    rows,
+    rows.map(row => row),
+    mesh.sql(`select 'a' shop, 2025 as year, 1 n`),
+  ])
+    await writer.saveAsCsv('/years', options)
+  expect(new Set(await years())).toEqual(new Set(expected))
+  await rows.toDF().saveAsCsv('/years', { ...options, mode: 'overwrite' })
+  expect(new Set(await years())).toEqual(new Set(['2025', '2026', '9.5']))
+})
+
+test('an appended text names its own folder, beside one that ends in .0', async () => {
+  const { mesh } = local()
+  mesh.files.write('/releases/release=1.0/part-00000.jsonl', '{"n":1}\n')
+  const rows = mesh.parallelize([{ release: '1', n: 2 }], 1)
+  for (const writer of [rows, rows.toDF()])
+    await writer.saveAsJsonLines('/releases', { partitionBy: 'release', mode: 'append' })
+  expect(await mesh.textFile('/releases/release=1').count()).toBe(2)
+})
