@@ -1,7 +1,12 @@
 import { z } from 'zod'
 import { SAVED_NAME_BYTES_MAX } from '../base/output-layout.ts'
 import { outputMerge } from '../base/output-merge-schema.ts'
-import { BATCH_FILES_MAX, NAMESPACE_DEFAULTS, STAGED_FILES_PER_ENTRY } from './config.ts'
+import {
+  BATCH_FILES_MAX,
+  HELD_FILES_PER_ENTRY,
+  NAMESPACE_DEFAULTS,
+  STAGED_FILES_PER_ENTRY,
+} from './config.ts'
 import {
   blockId,
   count,
@@ -231,6 +236,13 @@ const namespaceCommand = z.discriminatedUnion('type', [
     names: limit,
     /** File sizes times their replication factors. */
     bytes: limit,
+    session,
+  }),
+  /** Creates a directory if it is missing, and keeps the blocks of these files until it is removed. */
+  z.object({
+    type: z.literal('hold-files'),
+    path,
+    fileIds: z.array(fileId).min(1).max(HELD_FILES_PER_ENTRY),
     session,
   }),
   z.object({ type: z.literal('create-snapshot'), path, name, session }),

@@ -76,6 +76,8 @@ export type NamespaceLimits = typeof NAMESPACE_DEFAULTS
 
 /** Files in one `begin-files` or `stage-files`: with the longest names and 16 holders each, they fit into a log entry. */
 export const STAGED_FILES_PER_ENTRY = 100
+/** The files of one `hold-files` command. Their ids fill about half of the largest log entry. */
+export const HELD_FILES_PER_ENTRY = 4_096
 
 /** Trash retention, in log time. */
 export const TRASH_AGE_MS = 86_400_000

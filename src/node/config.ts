@@ -149,6 +149,10 @@ export const SESSION_FILES = {
   sweepEveryMs: 30_000,
   /** Consecutive scans before it removes one: ten minutes, so that a suspended program can still finish its save. */
   sweepsMin: 21,
+  /** How long a job waits for a hold on its files, before it runs without one. */
+  holdTimeoutMs: 5_000,
+  /** A job requests an older hold again, because the leader may have removed it while the program was suspended. */
+  holdConfirmedMs: 300_000,
 } as const
 
 /** The snapshots that `shoal fs sync` reads from. */

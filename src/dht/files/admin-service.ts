@@ -3,6 +3,7 @@ import { newFileId } from '../block-id.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import {
   namespaceExpunge,
+  namespaceHold,
   namespaceOpenWrites,
   namespaceQuota,
   namespaceSetAttributes,
@@ -18,7 +19,7 @@ import { PAGE_MAX } from '../messages/message-fields.ts'
 import type { OpenWriteStatus } from '../namespace-types.ts'
 import { applyChange, definedFields, handleRead } from './handlers.ts'
 
-/** Serves administrative requests: trash, quotas, snapshots, replication, attributes and open writes. */
+/** Serves administrative requests: trash, quotas, snapshots, holds, replication, attributes and open writes. */
 export function serveAdmin(ports: FileServicePorts): void {
   const { transport } = ports
   handleRead(ports, namespaceTrash, (namespace, { head }) => {
@@ -49,6 +50,10 @@ export function serveAdmin(ports: FileServicePorts): void {
     if (to !== undefined) return applyChange(ports, { type: 'rename-snapshot', ...rest, to }, signal)
     throw new ShoalError('BAD_MESSAGE', { type: namespaceSnapshot.name, reason: 'the new name is missing' })
   })
+
+  transport.handle(namespaceHold, ({ head, signal }) =>
+    applyChange(ports, { type: 'hold-files', ...head }, signal),
+  )
 
   transport.handle(namespaceSetReplication, ({ head, signal }) =>
     applyChange(ports, { type: 'set-replication', ...definedFields(head) }, signal),

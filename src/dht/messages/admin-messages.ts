@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
+import { HELD_FILES_PER_ENTRY } from '../config.ts'
 import { asOf, consistency, count, fileId, PAGE_MAX, path, session } from './message-fields.ts'
 
 /**
@@ -81,6 +82,14 @@ export const namespaceSetQuota = message({
   name: 'dht.namespace.quota.set',
   from: 'everyone',
   request: z.object({ path, names: quotaLimit, bytes: quotaLimit, session }),
+  reply: z.object({ index }),
+})
+
+/** Proposes `hold-files`, which is idempotent without a session. Since 0.6.0. */
+export const namespaceHold = message({
+  name: 'dht.namespace.hold',
+  from: 'everyone',
+  request: z.object({ path, fileIds: z.array(fileId).min(1).max(HELD_FILES_PER_ENTRY) }),
   reply: z.object({ index }),
 })
 

@@ -57,6 +57,7 @@ export interface NamespaceAnswers {
   undelete: { ok: true; path: string }
   /** `more`: another command is needed to finish. */
   expunge: { ok: true; entries: number; files: number; more: boolean }
+  'hold-files': { ok: true }
   'set-quota': { ok: true }
   'create-snapshot': { ok: true; path: string }
   'rename-snapshot': { ok: true; path: string }

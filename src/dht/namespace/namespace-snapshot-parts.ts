@@ -5,7 +5,7 @@ import type { Trash } from './tree/trash.ts'
 
 /**
  * A namespace snapshot is a list of small parts, so that restoring it can yield to the event loop in between. Their
- * order is: head, directories, directory entries, open writes, sources of `concat`.
+ * order is: head, directories, directory entries, open writes, sources of `concat`, holds, removed files that are held.
  */
 export type NamespacePart =
   | NamespaceHead
@@ -13,6 +13,8 @@ export type NamespacePart =
   | EntriesPart
   | { kind: 'writes'; rows: WriteRow[] }
   | { kind: 'absorbed'; rows: RedirectRow[] }
+  | { kind: 'hold'; directory: number; fileIds: FileId[] }
+  | ({ kind: 'held' } & NodeRows)
 
 export interface NamespaceHead {
   kind: 'head'
@@ -29,7 +31,7 @@ export interface NamespaceHead {
 }
 
 /** A batch of one directory's entries, either current or from one of its snapshot versions. */
-export interface EntriesPart {
+export interface EntriesPart extends NodeRows {
   kind: 'entries'
   /** Its position among the directory rows: the root is first, and snapshot-only directories are last. */
   directory: number
@@ -37,6 +39,10 @@ export interface EntriesPart {
   version: number
   /** Only for a version, since a directory may have been renamed later. */
   names: string[]
+}
+
+/** A batch of files and directories. */
+export interface NodeRows {
   rows: (EntryRow | null)[]
   /** 16 bytes for each file, in the order of the rows. */
   fileIds: Uint8Array

@@ -22,6 +22,7 @@ import {
   type FileRow,
   type NamespaceHead,
   type NamespacePart,
+  type NodeRows,
   type WriteRow,
 } from './namespace-snapshot-parts.ts'
 import type { NamespaceState } from './tree/namespace-state.ts'
@@ -53,6 +54,12 @@ export class NamespaceSnapshotReader {
         break
       case 'writes':
         for (const row of part.rows) this.#openWrite(row)
+        break
+      case 'hold':
+        this.#state.holds.add(this.#directoryAt(part.directory), part.fileIds)
+        break
+      case 'held':
+        for (const node of this.#nodes(part)) if (node?.kind === 'file') this.#state.holds.keepRemoved(node)
         break
       case 'absorbed':
         for (const [fileId, sizeBytes, into, offset, timeMs] of part.rows)
@@ -120,21 +127,24 @@ export class NamespaceSnapshotReader {
     }
   }
 
-  #entries({ directory: position, version, names, rows, fileIds, hashes, seams }: EntriesPart): void {
+  #nodes({ rows, fileIds, hashes, seams }: NodeRows): (TreeNode | null)[] {
     const seamsOfRow = new Map(seams)
-    const directory = this.#directoryAt(position)
     const ids = bufferOf(fileIds)
     const sums = new Hashes(hashes)
     let files = 0
-    for (const [at, row] of rows.entries()) {
-      let node: TreeNode | null = null
-      if (typeof row === 'number') {
-        node = this.#directoryAt(row)
-      } else if (row !== null) {
-        const idAt = files++ * FILE_ID_BYTES
-        node = this.#file(asFileId(ids.toString('hex', idAt, idAt + FILE_ID_BYTES)), row, sums)
-        if (seamsOfRow.has(at)) node.seams = new Map(seamsOfRow.get(at))
-      }
+    return rows.map((row, at) => {
+      if (row === null) return null
+      if (typeof row === 'number') return this.#directoryAt(row)
+      const idAt = files++ * FILE_ID_BYTES
+      const file = this.#file(asFileId(ids.toString('hex', idAt, idAt + FILE_ID_BYTES)), row, sums)
+      if (seamsOfRow.has(at)) file.seams = new Map(seamsOfRow.get(at))
+      return file
+    })
+  }
+
+  #entries({ directory: position, version, names, ...rows }: EntriesPart): void {
+    const directory = this.#directoryAt(position)
+    for (const [at, node] of this.#nodes(rows).entries()) {
       if (version === NONE) {
         invariant(node !== null, 'a directory has no entry that is nothing')
         this.#state.tree.restoreEntry(directory, node)

@@ -22,6 +22,7 @@ import {
   type EntryRow,
   type FileRow,
   type NamespacePart,
+  type NodeRows,
   type WriteRow,
 } from './namespace-snapshot-parts.ts'
 import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
@@ -72,6 +73,7 @@ class Writer {
     }
     const openWrites = [...writes.values()].map(write => this.#openWrite(write))
     const absorbed = this.#state.absorbed.rows()
+    const holds = this.#holds()
     const groups = [...this.#groups.values()].map(({ peers }) => peers.map(peer => this.#peers.of(peer)))
     return [
       {
@@ -92,6 +94,7 @@ class Writer {
       ...this.#entries,
       ...inParts(openWrites, row => 1 + row[9].length).map(part => ({ kind: 'writes' as const, rows: part })),
       ...inParts(absorbed, () => 1).map(part => ({ kind: 'absorbed' as const, rows: part })),
+      ...holds,
     ]
   }
 
@@ -124,25 +127,36 @@ class Writer {
   }
 
   #addEntries(directory: number, version: number, all: ReadonlyMap<string, TreeNode | null>): void {
-    const weigh = ([, node]: [string, TreeNode | null]): number =>
-      node?.kind === 'file' ? 1 + node.blocks.length : 1
-    for (const entries of inParts([...all], weigh)) {
-      const fileIds: string[] = []
-      const hashes: string[] = []
-      const rows = entries.map(([, node]) => (node === null ? null : this.#entry(node, fileIds, hashes)))
-      const seams = entries.flatMap(([, node], row): NonNullable<EntriesPart['seams']> =>
-        node?.kind === 'file' && node.seams !== undefined ? [[row, [...node.seams]]] : [],
-      )
-      this.#entries.push({
-        kind: 'entries',
-        directory,
-        version,
-        names: version === NONE ? [] : entries.map(([name]) => name),
-        rows,
-        fileIds: Buffer.from(fileIds.join(''), 'hex'),
-        hashes: Buffer.from(hashes.join(''), 'latin1'),
-        ...(seams.length > 0 && { seams }),
-      })
+    for (const entries of inParts([...all], ([, node]) => weightOf(node))) {
+      const names = version === NONE ? [] : entries.map(([name]) => name)
+      const rows = this.#nodeRows(entries.map(([, node]) => node))
+      this.#entries.push({ kind: 'entries', directory, version, names, ...rows })
+    }
+  }
+
+  #holds(): NamespacePart[] {
+    const { holds } = this.#state
+    const parts: NamespacePart[] = []
+    for (const [directory, held] of holds.entries())
+      for (const fileIds of inParts([...held], () => 1))
+        parts.push({ kind: 'hold', directory: this.#directories.of(directory), fileIds })
+    for (const files of inParts(holds.removedFiles(), weightOf))
+      parts.push({ kind: 'held', ...this.#nodeRows(files) })
+    return parts
+  }
+
+  #nodeRows(nodes: readonly (TreeNode | null)[]): NodeRows {
+    const fileIds: string[] = []
+    const hashes: string[] = []
+    const rows = nodes.map(node => (node === null ? null : this.#entry(node, fileIds, hashes)))
+    const seams = nodes.flatMap((node, row): NonNullable<NodeRows['seams']> =>
+      node?.kind === 'file' && node.seams !== undefined ? [[row, [...node.seams]]] : [],
+    )
+    return {
+      rows,
+      fileIds: Buffer.from(fileIds.join(''), 'hex'),
+      hashes: Buffer.from(hashes.join(''), 'latin1'),
+      ...(seams.length > 0 && { seams }),
     }
   }
 
@@ -189,6 +203,10 @@ class Writer {
   #attributesOf(attributes: Attributes | undefined): number {
     return attributes === undefined ? NONE : this.#attributes.of(JSON.stringify(attributes))
   }
+}
+
+function weightOf(node: TreeNode | null): number {
+  return node?.kind === 'file' ? 1 + node.blocks.length : 1
 }
 
 /** Splits items, in order, into parts that weigh at most `PART_ITEMS` or hold a single item. */

@@ -334,7 +334,8 @@ export class NamespaceView {
   }
 
   #nameOf(file: FileNode): string {
-    return file.parent === undefined ? `${file.name} (only in snapshots)` : this.#state.tree.pathOf(file)
+    if (file.parent !== undefined) return this.#state.tree.pathOf(file)
+    return `${file.name} (${this.#state.holds.has(file.fileId) ? 'held by a program' : 'only in snapshots'})`
   }
 
   #blockStatus(file: FileNode, position: number, offset: number): BlockStatus {

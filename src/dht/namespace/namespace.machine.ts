@@ -56,6 +56,7 @@ const COMMANDS: { [Type in CommandType]: Apply<Type> } = {
   'create-snapshot': snapshots.createSnapshot,
   'rename-snapshot': snapshots.renameSnapshot,
   'delete-snapshot': snapshots.deleteSnapshot,
+  'hold-files': changes.holdFiles,
   'report-holders': changes.reportHolders,
 }
 
@@ -76,7 +77,7 @@ interface SessionsPart {
  * time is its only clock. A command either applies atomically, or is refused and changes nothing.
  *
  * Invariants (with those of `NamespaceState`): a file is fully visible or not at all; a committed block is freed only
- * when no file or snapshot references it; a block's last holder is never removed; an output directory has one winner; a
+ * when no file, snapshot or hold references it; a block's last holder is never removed; an output directory has one winner; a
  * snapshot never changes.
  */
 export class Namespace extends NamespaceView implements SubMachine<NamespaceCommand, NamespaceResult> {

@@ -295,6 +295,7 @@ export class RepairDriver implements Disposable {
       case 'undelete':
       case 'expunge':
       case 'set-quota':
+      case 'hold-files':
       case 'create-snapshot':
       case 'rename-snapshot':
       case 'delete-snapshot':

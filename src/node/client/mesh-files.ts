@@ -31,6 +31,7 @@ import type { SessionFiles } from '../files/session-files.ts'
 import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
+import { FileHolds } from './file-holds.ts'
 import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshFile } from './file-search.ts'
 import { MeshStore } from './mesh-store.ts'
 import { meshVersions } from './mesh-versions.ts'
@@ -46,6 +47,7 @@ export class MeshFiles implements FileResolver {
   readonly store: MeshStore
   readonly versionsOf = async (path: string) =>
     isLocalPath(path) ? localVersions : meshVersions(this.#files)
+  readonly hold: FileResolver['hold'] = (...given) => this.#holds.hold(...given)
   readonly #files: FileClient
   readonly #access: MeshAccess
   readonly #session: string
@@ -53,6 +55,7 @@ export class MeshFiles implements FileResolver {
   /** File id → path in the mesh, for files that plans show under another path, such as uploaded local files. */
   readonly #storedAt = new Map<string, string>()
   readonly #finder: FileFinder
+  readonly #holds: FileHolds
   #commits = 0
   #isRestricted = false
 
@@ -61,6 +64,7 @@ export class MeshFiles implements FileResolver {
     this.store = new MeshStore(files, access, session)
     this.#access = access
     this.#finder = new FileFinder(files, access)
+    this.#holds = new FileHolds(access, sessionStore)
     this.#session = session
     this.#sessionStore = sessionStore
   }

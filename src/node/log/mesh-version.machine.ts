@@ -3,15 +3,15 @@ import { invariant, ShoalError } from '../../base/index.ts'
 /**
  * The newest version of messages and log entries that this build supports. A release raises it by one if it adds
  * something that its predecessor cannot read. Like etcd's cluster version, it takes effect once all peers support it.
- * 1: releases up to 0.2.0. 2: 0.3.0. 3: 0.4.0. 4: since 0.5.0.
+ * 1: releases up to 0.2.0. 2: 0.3.0. 3: 0.4.0. 4: 0.5.0. 5: since 0.6.0.
  */
-export const MESH_VERSION = 4
+export const MESH_VERSION = 5
 
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
 export const MESH_VERSION_MIN = 4
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
+const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'dht.hold-files': 5 }
 
 export interface VersionCommand {
   type: 'raise-version'

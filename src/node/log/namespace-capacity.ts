@@ -5,6 +5,7 @@ import type { LogCommand } from './replicated-state.machine.ts'
 /** Commands that create files or directories. */
 const CREATING_COMMANDS: ReadonlySet<string> = new Set([
   'mkdir',
+  'hold-files',
   'begin-file',
   'begin-files',
   'put-file',

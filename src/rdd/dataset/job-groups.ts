@@ -85,7 +85,8 @@ export class JobGroups implements JobRunner {
   /** The drop tracker's own scans have no labels, and run as they are. */
   async *#runOptimized(plan: Plan, { labels, ...options }: RunOptions): AsyncGenerator<PartialResult> {
     const optimizer = labels && (await this.optimizer(labels))
-    yield* this.#runner.run(optimizer?.optimize(plan, options.isHelper) ?? plan, options)
+    const optimized = optimizer && (await optimizer.optimizeForSession(plan, this.#files, options))
+    yield* this.#runner.run(optimized ?? plan, options)
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {

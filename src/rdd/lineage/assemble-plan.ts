@@ -80,6 +80,15 @@ export function assemblePlan(
   return plan
 }
 
+/** The marks of the RDDs that each node of a plan computes. They are reachable for as long as those RDDs are. */
+export function ownersByFingerprint(plan: Plan): Map<string, RddMarks[]> {
+  const root = roots.get(plan.closures)
+  const found = new Map<string, RddMarks[]>()
+  for (const { fingerprint, owners } of root === undefined ? [] : ancestors(root))
+    getOrInsert(found, fingerprint, () => []).push(...owners)
+  return found
+}
+
 const ONE_PARENT: ReadonlySet<PlanNode['op']> = new Set(['steps', 'shuffle', 'coalesce', 'prune'])
 const SOURCES: ReadonlySet<PlanNode['op']> = new Set(['parallelize', 'range', 'textFile', 'files', 'kept'])
 

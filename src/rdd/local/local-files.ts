@@ -136,6 +136,11 @@ export class LocalFiles implements FileResolver {
     }
   }
 
+  /** The content of a file stays anyway, once an RDD has found it. */
+  async hold(): Promise<boolean> {
+    return true
+  }
+
   #visible(path: string): string[] {
     const plain = unescapeGlob(path)
     if (isFile(plain) && this.#contents.has(plain)) return [plain]

@@ -17,8 +17,10 @@ import {
 import { higher, LEVELS, type Level } from '../../closure/analysis/values.ts'
 import type { RowCondition } from '../../closure/index.ts'
 import { operatorName } from '../engine/branch.ts'
+import type { FileResolver, RunOptions } from '../plan/job-runner.ts'
 import { parentIds } from '../plan/plan-graph.ts'
 import type { Plan, PlanNode, Pruning } from '../plan/plan.ts'
+import { holdSources } from './hold-sources.ts'
 import { OperatorRules, type Operator } from './operator-rules.ts'
 import type { RecordSource } from './record-source.ts'
 import { recordSource } from './sources.ts'
@@ -40,12 +42,23 @@ export class Optimizer {
    * @param isHelper The job only inspects its elements, and the action's own job will read the same shuffles.
    */
   optimize(plan: Plan, isHelper = false): Plan {
-    return optimized(plan, this.#shuffles, isHelper)
+    return optimized(plan, this.#shuffles, { isHelper, canRereadFiles: true })
+  }
+
+  /** The same, for a job whose shuffles later jobs may reuse. They change only if their source files can be held. */
+  async optimizeForSession(
+    plan: Plan,
+    files: FileResolver,
+    { isHelper = false, signal }: RunOptions,
+  ): Promise<Plan> {
+    const pruned = this.optimize(plan, isHelper)
+    const areHeld = await holdSources(plan, pruned, files, { signal })
+    return areHeld ? pruned : optimized(plan, this.#shuffles, { isHelper, canRereadFiles: false })
   }
 
   /** The same, for a plan that will not run. */
   preview(plan: Plan): Plan {
-    return optimized(plan, new WrittenShuffles(this.#shuffles), false)
+    return optimized(plan, new WrittenShuffles(this.#shuffles), { isHelper: false, canRereadFiles: true })
   }
 }
 
@@ -74,11 +87,16 @@ interface Analysed {
   pruned: PlanNode
 }
 
-function optimized(plan: Plan, shuffles: WrittenShuffles, isHelper: boolean): Plan {
+function optimized(
+  plan: Plan,
+  shuffles: WrittenShuffles,
+  { isHelper, canRereadFiles }: { isHelper: boolean; canRereadFiles: boolean },
+): Plan {
   const sources = plan.nodes.map(node => recordSource(node, plan))
   const hasShuffle = plan.nodes.some(({ op }) => op === 'shuffle')
   if (!hasShuffle && sources.every(source => source === undefined)) return plan
   const { nodes, action } = analysed(plan, sources, true)
+  if (!canRereadFiles) for (const each of nodes) each.unrepeatable ??= 'the scan of its files'
   const last = nodes.at(-1)!
   const { kind } = plan.action
   const need = isHelper && hasShuffle ? WHOLE : action.demand(WHOLE).args[0]!

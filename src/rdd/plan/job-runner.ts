@@ -183,6 +183,11 @@ export interface FileResolver {
   newResultPath(): string
   /** Removes such a directory; best effort, does not wait. */
   discard(path: string): void
+  /**
+   * Keeps resolved files readable for jobs, even if they are removed or replaced, while any of `owners` is reachable.
+   * An owner has only its latest hold. @returns false if that is not possible
+   */
+  hold(fileIds: readonly string[], owners: readonly object[], options: AbortOptions): Promise<boolean>
   /** Throws ALREADY_EXISTS, or as `checkAppend` does, so that a job fails before it runs and not after. */
   checkOutput(path: string, options?: CheckOptions): Promise<void>
   /** Creates the staging directory of a save. */

@@ -80,6 +80,7 @@ const commands: DhtCommand[] = [
     partitionBytes: 5,
     block: { ...block, blockId: unleasedBlockId(smallId, 2) },
   },
+  { type: 'hold-files', path: '/hold', fileIds: [smallId] },
   ...(['slots-assign', 'slot-move-begin'] as const).map((type, epoch): DhtCommand => {
     return { type, batch: slotBatch([{ slot: 1, epoch, owners: [asPeerId(`peer${epoch}`)] }]) }
   }),

@@ -42,6 +42,15 @@ export const mkdir: Apply<'mkdir'> = (context, { path, parents = false }) => {
   return { ok: true, created: true }
 }
 
+export const holdFiles: Apply<'hold-files'> = (context, { path, fileIds }) => {
+  const { files, holds, tree } = context.state
+  const gone = fileIds.find(fileId => !files.has(fileId))
+  if (gone !== undefined) throw notFound(gone)
+  mkdir(context, { type: 'mkdir', path, parents: true })
+  holds.add(tree.getDirectory(path), fileIds)
+  return { ok: true }
+}
+
 export const setQuota: Apply<'set-quota'> = ({ state }, command) => {
   const node = state.tree.getDirectory(joinNames(mutablePath(command.path)))
   const limitOf = (wanted: number | null | undefined, before: number | undefined): number | undefined => {

@@ -4,7 +4,7 @@ import type { BlockIndex } from './block-index.ts'
 import { idOf, isNative, type BlockRecord, type FileNode } from './nodes.ts'
 
 /**
- * Files by id, including those only in snapshots. Versions of a file (such as before and after an append) share blocks,
+ * Files by id, including those in snapshots or holds. Versions of a file (such as before and after an append) share blocks,
  * and `concat` and `truncate` let other files borrow them. A block lives as long as any file references it, and has the
  * highest replication factor among them.
  */

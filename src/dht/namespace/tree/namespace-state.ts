@@ -3,6 +3,7 @@ import { ConcatRedirects } from './concat-redirects.ts'
 import { BlockIndex } from './block-index.ts'
 import { parseBlockId } from '../../block-id.ts'
 import { FileTable } from './file-table.ts'
+import { Holds } from './holds.ts'
 import {
   addSums,
   seamsBefore,
@@ -69,10 +70,11 @@ interface NewFile {
 
 /**
  * The namespace's data structures, and the operations that update them consistently. A block belongs either to files
- * (visible or in snapshots) or to one open write, and stays in the index until its last reference is gone.
+ * (visible, in snapshots or held) or to one open write, and stays in the index until its last reference is gone.
  */
 export class NamespaceState {
   readonly snapshots = new Snapshots()
+  readonly holds = new Holds()
   readonly trash = new Trash()
   readonly absorbed = new ConcatRedirects()
   readonly writes = new Map<FileId, OpenWrite>()
@@ -198,8 +200,14 @@ export class NamespaceState {
     // Children first, because the covering snapshots are found through parent links.
     for (const each of [...this.tree.walk(node)].reverse()) {
       const inSnapshot = this.tree.unlink(each, timeMs)
-      if (each.kind === 'file' && !inSnapshot) this.files.remove(each)
+      if (each.kind === 'directory') for (const file of this.holds.release(each)) this.files.remove(file)
+      else if (!inSnapshot) this.#removeUnlessHeld(each)
     }
+  }
+
+  #removeUnlessHeld(file: FileNode): void {
+    if (this.holds.has(file.fileId)) this.holds.keepRemoved(file)
+    else this.files.remove(file)
   }
 
   /** Moves a node. The target name must be unused. */
@@ -214,7 +222,7 @@ export class NamespaceState {
   }
 
   deleteSnapshot(directory: DirectoryNode, record: { seq: number; name: string; createdMs: number }): void {
-    for (const file of this.snapshots.delete(directory, record)) this.files.remove(file)
+    for (const file of this.snapshots.delete(directory, record)) this.#removeUnlessHeld(file)
   }
 
   block(blockId: BlockId): BlockRecord | undefined {
@@ -238,10 +246,10 @@ export class NamespaceState {
     return wanted
   }
 
-  /** All nodes: those of the tree, and those that only snapshots show. */
+  /** All nodes: those of the tree, and those that only snapshots or holds keep. */
   allNodes(): { directories: Set<DirectoryNode>; files: Set<FileNode> } {
     const directories = new Set<DirectoryNode>([this.tree.root])
-    const files = new Set<FileNode>()
+    const files = new Set(this.holds.removedFiles())
     for (const directory of directories) {
       const past = (directory.versions ?? []).flatMap(version => [...version.entries.values()])
       for (const entry of [...directory.entries.values(), ...past]) {
@@ -276,6 +284,7 @@ export class NamespaceState {
     this.files.assertInvariants(files)
     this.snapshots.assertInvariants(directories)
     const inTree = new Set(this.tree.walk())
+    this.holds.assertInvariants(inTree)
     for (const file of files)
       invariant(inTree.has(file) === (file.parent !== undefined), 'visible is in the tree')
     for (const directory of directories) {

@@ -19,6 +19,7 @@ export class RemoteFiles implements FileResolver {
   readonly keep: FileResolver['keep'] = (...given) => this.#inner.keep(...given)
   readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
   readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
+  readonly hold: FileResolver['hold'] = (...given) => this.#inner.hold(...given)
   readonly stageOutput: FileResolver['stageOutput'] = (...given) => this.#inner.stageOutput(...given)
   readonly versionsOf: FileResolver['versionsOf'] = async path =>
     isRemotePath(path) ? (await import('./s3-versions.ts')).s3Versions : await this.#inner.versionsOf(path)

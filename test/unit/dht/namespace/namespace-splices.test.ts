@@ -274,6 +274,38 @@ describe('an append that merges blocks', () => {
   })
 })
 
+describe('a hold', () => {
+  it.each<[string, (files: Files) => unknown]>([
+    ['replaced', files => files.put('/d/f', ['new'])],
+    ['removed', files => files.apply({ type: 'rm', path: '/d', recursive: true })],
+    ['truncated', files => files.apply(files.truncation('/d/f', 1, true))],
+    [
+      'deleted with its snapshot',
+      files => {
+        files.apply({ type: 'create-snapshot', path: '/d', name: 's' })
+        files.append('/d/f', '3\n', 1)
+        files.apply({ type: 'rm', path: '/d/f' })
+        files.apply({ type: 'delete-snapshot', path: '/d', name: 's' })
+      },
+    ],
+  ])('keeps a file that is %s, through restarts, until the last hold ends', (_, change) => {
+    const files = new Files()
+    const fileId = files.put('/d/f', ['1\n', '2\n'])
+    const { blockId } = files.namespace.blocksOf('/d/f')[0]!
+    for (const path of ['/s/a', '/s/a', '/s/b']) files.apply({ type: 'hold-files', path, fileIds: [fileId] })
+    files.restart()
+    change(files)
+    files.restart()
+    files.apply({ type: 'rm', path: '/s/b' })
+    expect(files.textOf(fileId, 4)).toBe('1\n2\n')
+    expect(files.namespace.isReferenced(blockId)).toBe(true)
+    files.apply({ type: 'rm', path: '/s', recursive: true })
+    expect(files.namespace.isReferenced(blockId)).toBe(false)
+    expect(files.code({ type: 'hold-files', path: '/s/c', fileIds: [fileId] })).toBe('NOT_FOUND')
+    expect(files.namespace.exists('/s')).toBe(false)
+  })
+})
+
 describe('the stored format', () => {
   it('is written as version 5, and read from version 4 too', () => {
     const files = new Files()
