@@ -1,11 +1,15 @@
 import { isMainThread } from 'node:worker_threads'
 import { orUndefined } from '../../../base/fallbacks.ts'
+import { setBounded } from '../../../base/maps.ts'
 import type { WorkerEnvironment } from './worker-protocol.ts'
 
 /** The variables, time zone and working directory of this worker. A thread shares the last two with its peer. */
 
 let home = workingDirectory()
-let unavailable: string[] = []
+const unavailable: string[] = []
+/** The sessions of the programs that were warned. Above the limit, the oldest is forgotten and may be warned again. */
+const warned = new Map<string, true>()
+const WARNED_MAX = 1_000
 
 export function enterEnvironment({ variables, cwd }: WorkerEnvironment): void {
   Object.assign(process.env, variables)
@@ -16,11 +20,12 @@ export function enterEnvironment({ variables, cwd }: WorkerEnvironment): void {
   if (cwd !== undefined) unavailable.push('the relative paths of runtimeEnv.files')
 }
 
-/** Warns once, in the running task's output, of settings that this worker could not apply. */
-export function warnOfEnvironment(): void {
+/** Warns each program once, in the running task's output, of settings that this worker could not apply. */
+export function warnOfEnvironment(session: string): void {
+  if (unavailable.length === 0 || warned.has(session)) return
+  setBounded(warned, session, true, WARNED_MAX)
   for (const what of unavailable)
     console.warn(`this peer runs tasks in threads, which cannot use ${what}; start it with --tasks processes`)
-  unavailable = []
 }
 
 /** A task may have changed the directory. */

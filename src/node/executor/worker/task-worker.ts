@@ -10,6 +10,7 @@ import {
   failedOutcome,
   isProgramBlock,
   partitionInputs,
+  sessionOf,
   TaskRunner,
   usePackagesOf,
   type CacheKey,
@@ -286,7 +287,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     profiledSession = plan.profiledSession
     profiler.follow(profiledSession)
     taskConsole.begin()
-    if (plan.closures.length > 0) warnOfEnvironment()
+    if (plan.closures.length > 0) warnOfEnvironment(sessionOf(jobId))
     const outcome = await compute(jobId, plan, input)
     if (outcome.type !== 'failed') {
       await part?.end()
