@@ -19,6 +19,7 @@ export { SharedHandle, type SharedPort, type ShippedHandle } from './shared-hand
 export { packagesInBytes } from './package-dependency.ts'
 export { distinctDependencies, packageMissing, Packages, usePackagesOf } from './packages/packages.ts'
 export type { PackageDependency } from './package-dependency.ts'
+export { assignsCaptured, mayBeAsync, mayReuseObjects } from './syntax/closure-traits.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
 export type { Comparison, RowCondition } from './analysis/row-condition.ts'

@@ -6,6 +6,7 @@
  */
 
 export { ByteWriter } from './codec/byte-writer.ts'
+export { copyRow } from './codec/copy-row.ts'
 export { classOf, declareClass, declaredPrototype, isDeclared, useClasses } from './codec/declared-classes.ts'
 export { isForOlderReaders, writeForOlderReaders } from './codec/extra-properties.ts'
 export { estimateBytes } from './codec/estimate-bytes.ts'

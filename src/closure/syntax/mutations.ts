@@ -11,7 +11,7 @@ export interface Mutation {
   method?: string
 }
 
-const MUTATING = new Set(
+export const MUTATING_METHODS = new Set(
   'push pop shift unshift splice sort reverse fill copyWithin set add delete clear'.split(' '),
 )
 
@@ -26,7 +26,7 @@ export function mutationsBy(node: AnyNode): [variable: Identifier, mutation: Mut
   const [first] = node.arguments
   if (object.type === 'Identifier' && object.name === 'Object' && method === 'assign' && first)
     return rooted(first, { path: [] })
-  return MUTATING.has(method) ? rooted(object, { path: [], method }) : []
+  return MUTATING_METHODS.has(method) ? rooted(object, { path: [], method }) : []
 }
 
 function ofProperty(target: AnyNode): [Identifier, Mutation][] {

@@ -1,6 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { onlyKeys, tokeniserOf } from '../../closure/index.ts'
-import { RowEncoder } from '../../rows/index.ts'
+import { copyRow, RowEncoder } from '../../rows/index.ts'
 import { cacheVersion } from '../plan/cache-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
 import type { FunctionRef, NodeId, PlanNode } from '../plan/plan.ts'
@@ -15,16 +14,7 @@ import {
   coalescingDecoder,
 } from '../task/blocks/block-source.ts'
 import { rangeBlock, type SourceShape } from '../task/blocks/block.ts'
-import {
-  branchOf,
-  invalid,
-  isBuiltin,
-  needsLeftKeys,
-  nodeOf,
-  operatorName,
-  type Branch,
-  type BranchStep,
-} from './branch.ts'
+import { branchOf, invalid, isBuiltin, needsLeftKeys, nodeOf, operatorName, type Branch } from './branch.ts'
 import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from '../task/config.ts'
 import type { FileReader } from '../io/formats/file-input.ts'
@@ -34,6 +24,9 @@ import type { SinkCode, UserFunction } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
+import { canDefer } from './deferred-calls.ts'
+import { resolveSteps } from './resolve-steps.ts'
+import { copyingStep, mayReuseRows, type Held } from './reused-rows.ts'
 import { RowIterator } from '../task/blocks/row-iterator.ts'
 import { encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
@@ -60,6 +53,8 @@ export interface Destination<State> {
   hooks?: SinkHooks
   /** The sink fills a table, whose content does not depend on where blocks end. */
   isTable?: boolean
+  /** What the sink still refers to when the next element is computed. */
+  holds?: Held
   /** A step that runs after those of the branch. */
   lastStep?: (() => ResolvedStep) | undefined
   /** Fast path that receives text elements as the bytes of whole lines. The bytes are valid only during the call. */
@@ -98,21 +93,24 @@ export class BranchRunner {
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */
   async drive<State>(branch: Branch, destination: Destination<State>): Promise<void> {
     if (sortsPairs(branch) && (await this.#driveSorted(branch, destination))) return
-    await this.#driveFrom(branch, await this.#open(branch, destination.isTable), destination)
+    await this.#driveFrom(
+      branch,
+      await this.#open(branch, { fillsTable: destination.isTable === true }),
+      destination,
+    )
   }
 
   async #driveFrom<State>(
     branch: Branch,
     source: BlockSource,
-    { name, sink, signature, state, hooks, lastStep }: Destination<State>,
+    destination: Destination<State>,
   ): Promise<void> {
-    const make = (unique: string): Pipeline<State> => {
-      const steps = branch.steps.map(step => this.#resolve(step))
-      if (lastStep !== undefined) steps.push(lastStep())
-      return new Pipeline<State>(this.#shapeOf(branch), steps, sink(), unique)
-    }
+    const { name, sink, signature, state, hooks } = destination
+    const shape = this.#shapeOf(branch)
+    const make = (unique: string): Pipeline<State> =>
+      new Pipeline<State>(shape, this.#stepsInto(branch, destination), sink(), unique)
     const share = (unique: string): Pipeline<State> =>
-      this.#functions.shared([this.#shapeOf(branch), branch.steps, signature], () => make(unique))
+      this.#functions.shared([shape, branch.steps, signature, this.#mayReuse(branch)], () => make(unique))
     const pipeline = this.#functions.once(`${branch.path} ${name}`, signature === undefined ? make : share)
     await pipeline.run(source, state, this.#task, hooks, branch.indexes)
   }
@@ -134,7 +132,7 @@ export class BranchRunner {
       await this.#driveFrom(branch, source, destination)
       return true
     }
-    const { name, sink, state, hooks, lastStep, lines } = destination
+    const { name, sink, state, hooks, lines } = destination
     if (lines !== undefined && takesValues(branch)) {
       for (const slice of sorted.sort.sorted(check, { newline: true })) {
         this.#task.countRead(slice.count)
@@ -143,8 +141,7 @@ export class BranchRunner {
       return true
     }
     const pipeline = this.#functions.once(`${branch.path} sorted ${name}`, unique => {
-      const steps = rest.map(step => this.#resolve(step))
-      if (lastStep !== undefined) steps.push(lastStep())
+      const steps = this.#stepsInto({ ...branch, steps: rest }, destination)
       return new Pipeline<State>({ kind: 'pairs' }, steps, sink(), unique)
     })
     const blocks = sortedPairs(sorted.sort, check)
@@ -161,7 +158,7 @@ export class BranchRunner {
   ): Promise<void> {
     const hooks = this.encoderHooks(branch, result)
     const state: EncoderState = { encoder: result.encoder }
-    await this.drive(branch, { name, sink: () => encoderSink, state, hooks, lastStep })
+    await this.drive(branch, { name, sink: () => encoderSink, state, hooks, lastStep, holds: 'rows' })
   }
 
   encoderHooks(branch: Branch, result: ResultRows): SinkHooks {
@@ -180,22 +177,15 @@ export class BranchRunner {
     }
   }
 
-  #resolve({ step, operator }: BranchStep): ResolvedStep {
-    if (step.op === 'sort') {
-      return { op: 'sort', by: this.#functions.resolve(step.by), ascending: step.ascending, operator }
-    }
-    const fn = this.#functions.resolve(step.fn)
-    if (step.op === 'flatMap' && step.fn.kind === 'closure') {
-      const closure = this.#task.plan.closures[step.fn.id]!
-      return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(closure) }
-    }
-    if (step.op === 'map' && step.fn.kind === 'closure') {
-      const closure = this.#task.plan.closures[step.fn.id]!
-      return { op: 'map', fn, operator, onlyKeys: () => onlyKeys(closure) }
-    }
-    return step.op === 'mapPartitions' || step.op === 'stream'
-      ? { op: step.op, fn, operator }
-      : { op: step.op, fn, operator }
+  #mayReuse(branch: Branch): boolean {
+    return mayReuseRows(this.#task.plan, branch)
+  }
+
+  #stepsInto(branch: Branch, { name, lastStep, holds }: Destination<unknown>): ResolvedStep[] {
+    const steps = resolveSteps(branch, { task: this.#task, functions: this.#functions, isAhead: false })
+    if (lastStep !== undefined) steps.push(lastStep())
+    if (holds !== undefined && this.#mayReuse(branch)) steps.push(copyingStep(holds, name))
+    return steps
   }
 
   #shapeOf(branch: Branch): SourceShape {
@@ -208,7 +198,7 @@ export class BranchRunner {
     return { kind: node.op === 'shuffle' || node.op === 'cogroup' ? 'pairs' : 'rows' }
   }
 
-  async #open(branch: Branch, fillsTable = false): Promise<BlockSource> {
+  async #open(branch: Branch, { fillsTable = false, isAhead = false }): Promise<BlockSource> {
     const { leaf, partition } = branch
     const node = nodeOf(this.#task.plan, leaf)
     if (branch.cached) return this.#cached(leaf, node, partition)
@@ -245,10 +235,10 @@ export class BranchRunner {
         // Zipping would buffer all parents first. Plans of version 1 still do, so that peers of all releases cut the
         // same batches.
         const isUnion = isBuiltin(node.fn, 'oneAfterOther') && this.#task.plan.version > 1
-        return isUnion ? this.#concatenated(leaf, partition) : this.#zipped(leaf, node, partition)
+        return isUnion ? this.#concatenated(leaf, partition) : this.#zipped(leaf, node, partition, isAhead)
       }
       case 'cartesian':
-        return this.#cartesian(leaf, node, partition)
+        return this.#cartesian(leaf, node, partition, isAhead)
       case 'steps':
       case 'union':
       case 'prune':
@@ -298,7 +288,14 @@ export class BranchRunner {
     const slice = (): Promise<void> | undefined => writer.take(encoder)
     const hooks = { slice, block: this.blockHook(branch, () => encoder.flush(), measure) }
     const state: EncoderState = { encoder }
-    await this.drive(branch, { name: 'cache', signature: 'cache', sink: () => encoderSink, state, hooks })
+    await this.drive(branch, {
+      name: 'cache',
+      signature: 'cache',
+      sink: () => encoderSink,
+      state,
+      hooks,
+      holds: 'rows',
+    })
     const chunks = await writer.finish(encoder)
     reservation.forceGrow(-reservation.bytes)
     return chunks
@@ -361,6 +358,7 @@ export class BranchRunner {
             state,
             hooks,
             isTable: true,
+            holds: 'rows',
           })
         }
       },
@@ -368,42 +366,60 @@ export class BranchRunner {
   }
 
   /** Returns the elements of a partition, computed lazily. */
-  async #pull({ node, partition }: PartitionOf): Promise<PulledRows> {
+  async #pull({ node, partition }: PartitionOf, isAhead: boolean): Promise<PulledRows> {
     const branch = branchOf(this.#task.plan, node, partition)
-    const pipeline = this.#functions.once(`${branch.path} pull`, (unique): PullPipeline => {
-      const steps = branch.steps.map(step => this.#resolve(step))
-      return new Pipeline(this.#shapeOf(branch), steps, yieldSink, unique)
-    })
-    return await pipeline.pull(await this.#open(branch), this.#task, branch.indexes)
+    const pipeline = this.#functions.once(
+      `${branch.path} pull${isAhead ? ' ahead' : ''}`,
+      (unique): PullPipeline => {
+        const steps = resolveSteps(branch, { task: this.#task, functions: this.#functions, isAhead })
+        return new Pipeline(this.#shapeOf(branch), steps, yieldSink, unique)
+      },
+    )
+    return await pipeline.pull(await this.#open(branch, { isAhead }), this.#task, branch.indexes)
   }
 
-  async #rows(input: PartitionOf): Promise<RowIterator> {
-    return new RowIterator(await (await this.#pull(input)).sync())
+  async #rows(input: PartitionOf, isAhead: boolean): Promise<RowIterator> {
+    return new RowIterator(await (await this.#pull(input, isAhead)).sync())
   }
 
   #concatenated(id: NodeId, partition: number): BlockSource {
     const parts = narrowInputs(this.#task.plan, id, partition).map(
-      input => async (): Promise<BlockSource> => ({ kind: 'pulled', ...(await this.#pull(input)) }),
+      input =>
+        async (isAhead: boolean): Promise<BlockSource> => ({
+          kind: 'pulled',
+          ...(await this.#pull(input, isAhead)),
+        }),
     )
     return { kind: 'parts', parts, made: true }
   }
 
-  async #zipped(id: NodeId, node: Node<'zip'>, partition: number): Promise<BlockSource> {
+  async #zipped(id: NodeId, node: Node<'zip'>, partition: number, isAhead: boolean): Promise<BlockSource> {
     const iterators: RowIterator[] = []
     for (const input of narrowInputs(this.#task.plan, id, partition)) {
-      iterators.push(await this.#rows(input))
+      iterators.push(await this.#rows(input, isAhead))
     }
-    const fn = this.#functions.resolve(node.fn) as (
-      sides: readonly RowIterator[],
-      partition: unknown,
-    ) => unknown
-    return await returnedSource(fn(iterators, partition), operatorName(node), this.#task)
+    const fn = this.#functions.resolve(node.fn)
+    const call = (): unknown => Reflect.apply(fn, undefined, [iterators, partition])
+    const operator = operatorName(node)
+    const isDeferred = isAhead && canDefer(this.#task.plan, node.fn)
+    return await returnedSource({ call, operator, isDeferred }, this.#task)
   }
 
-  async #cartesian(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
+  async #cartesian(
+    id: NodeId,
+    node: Node<'cartesian'>,
+    partition: number,
+    isAhead: boolean,
+  ): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
     const memory = this.#task.reservation(operatorName(node))
-    return await cartesianSource(() => this.#rows(left), await this.#rows(right), memory)
+    const rights = await this.#rows(right, false)
+    const needsCopy = this.#mayReuse(branchOf(this.#task.plan, right.node, right.partition))
+    return await cartesianSource(
+      () => this.#rows(left, isAhead),
+      needsCopy ? rights.map(copyRow) : rights,
+      memory,
+    )
   }
 
   async #aggregated(

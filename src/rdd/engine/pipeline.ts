@@ -7,6 +7,7 @@ import {
   type PulledRows,
 } from '../task/blocks/block-source.ts'
 import type { Block, SourceShape } from '../task/blocks/block.ts'
+import { requireSync } from './deferred-calls.ts'
 import { ExternalSort } from './sort/external-sort.ts'
 import { compileLoop, type Loop } from './codegen/fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
@@ -27,7 +28,7 @@ import type { MemoryReservation } from '../task/task-memory.ts'
 /** A step with callable functions. A step over a whole partition separates two fused loops. */
 export type ResolvedStep =
   | FusedStep
-  | { op: 'mapPartitions'; fn: UserFunction; operator: string }
+  | { op: 'mapPartitions'; fn: UserFunction; operator: string; isDeferred?: boolean }
   | { op: 'stream'; fn: UserFunction; operator: string }
   | { op: 'sort'; by: UserFunction; ascending: boolean; operator: string }
 
@@ -139,38 +140,54 @@ export class Pipeline<State, Result = number> {
         current = { kind: 'stream', blocks, memory: context.reservation(breaker.operator) }
       } else {
         const input = new RowIterator(slices(breaker.loop, await syncBlocksOf(current), context, isSource))
-        try {
-          const returned = (breaker.fn as (rows: RowIterator, partition: number) => unknown)(
-            input,
-            partitions.next().value ?? context.partition,
-          )
-          current = await returnedSource(returned, breaker.operator, context, input)
-        } catch (error) {
-          failedAt(input, error)
-          throw error
-        }
+        const partition = partitions.next().value ?? context.partition
+        const call = (): unknown => Reflect.apply(breaker.fn, undefined, [input, partition])
+        current = await returnedSource({ ...breaker, call, input }, context)
       }
     }
     return current
   }
 }
 
-/**
- * Turns the result of a partition function into a source. It may be an iterable, an async iterable, or a promise of
- * either.
- * @param input The function's input, for errors.
- */
+/** The call of a function over a whole partition. */
+interface PartitionCall {
+  call: () => unknown
+  operator: string
+  /** The function is called only when its first row is read (deferred-calls.ts). */
+  isDeferred?: boolean
+  /** The function's input, for errors. */
+  input?: RowIterator
+}
+
+/** Makes a source of what the function returns: an iterable, an async iterable, or a promise of either. */
 export async function returnedSource(
-  returned: unknown,
-  operator: string,
+  partitionCall: PartitionCall,
   context: PipelineContext,
-  input?: RowIterator,
 ): Promise<BlockSource> {
-  const output = isPromise(returned) ? await unlessCancelled(returned, context) : returned
-  if (isIterable(output) || !isAsyncIterable(output))
-    return { kind: 'blocks', blocks: returnedBlocks(output, operator, input), made: true }
-  const blocks = awaitedBlocks(output, context, error => failedAt(input, error))
-  return { kind: 'stream', blocks, memory: context.reservation(operator), made: true }
+  const { call, operator, isDeferred = false, input } = partitionCall
+  if (isDeferred) return { kind: 'blocks', blocks: deferredBlocks(partitionCall), made: true }
+  try {
+    const returned = call()
+    const output = isPromise(returned) ? await unlessCancelled(returned, context) : returned
+    if (isIterable(output) || !isAsyncIterable(output))
+      return { kind: 'blocks', blocks: returnedBlocks(output, operator, input), made: true }
+    const blocks = awaitedBlocks(output, context, error => failedAt(input, error))
+    return { kind: 'stream', blocks, memory: context.reservation(operator), made: true }
+  } catch (error) {
+    failedAt(input, error)
+    throw error
+  }
+}
+
+function* deferredBlocks({ call, operator, input }: PartitionCall): Generator<Block, void, undefined> {
+  try {
+    const returned = call()
+    requireSync(returned, operator)
+    yield* returnedBlocks(returned, operator, input)
+  } catch (error) {
+    failedAt(input, error)
+    throw error
+  }
 }
 
 function failedAt(input: RowIterator | undefined, error: unknown): void {

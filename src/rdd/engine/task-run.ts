@@ -123,7 +123,7 @@ export class TaskRun {
     const name = 'countByValue'
     const table = new AggregationTable(this.#task.reservation(name), { freezes: false })
     const state: TableState = { table, spilling: null }
-    await this.#runner.drive(branch, { name, sink: () => occurrenceSink, state })
+    await this.#runner.drive(branch, { name, sink: () => occurrenceSink, state, holds: 'rows' })
     return table.keys.map((key, i) => [key, table.values[i]])
   }
 
@@ -147,7 +147,8 @@ export class TaskRun {
     const { encoder } = result
     const hooks = this.#runner.encoderHooks(branch, result)
     const state: TakeState = { encoder, count }
-    if (count > 0) await this.#runner.drive(branch, { name: 'take', sink: () => takeSink, state, hooks })
+    if (count > 0)
+      await this.#runner.drive(branch, { name: 'take', sink: () => takeSink, state, hooks, holds: 'rows' })
   }
 
   /** Makes a step whose one row is what the function returns for the whole partition. */
@@ -215,9 +216,19 @@ export class TaskRun {
         () => output.measure(),
       )
       const state: BucketState = { output }
-      await this.#runner.drive(branch, { name, sink, signature, lastStep, state, hooks: { block } })
+      await this.#runner.drive(branch, {
+        name,
+        sink,
+        signature,
+        lastStep,
+        state,
+        hooks: { block },
+        holds: 'rows',
+      })
     } else {
-      await this.#combined(branch, { name, sink: combine, signature, lastStep }, output, node)
+      // The values of an aggregation go only to the user's functions, and need not be serializable.
+      const holds = node.combine.kind === 'reduce' ? 'rows' : 'keys'
+      await this.#combined(branch, { name, sink: combine, signature, lastStep, holds }, output, node)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
     // Another attempt may put the same bytes in other buckets. For plans of version 1, all releases checksum only the
@@ -235,7 +246,7 @@ export class TaskRun {
    */
   async #combined(
     branch: Branch,
-    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature' | 'lastStep'>,
+    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature' | 'lastStep' | 'holds'>,
     output: ShuffleWriter,
     node: PlanNode,
   ): Promise<void> {

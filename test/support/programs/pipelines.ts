@@ -1,6 +1,5 @@
 import type { Draft } from './draft.ts'
 import * as idioms from './idioms.ts'
-import { KNOWN_FAULTS } from './known-faults.ts'
 
 /** An expression for an RDD of small integers. */
 export interface Pipeline {
@@ -28,9 +27,6 @@ export function source(draft: Draft, partitions = draft.int(1, 4)): Pipeline {
 
 export const passing = (draft: Draft): string => draft.times(0, 2, () => draft.pick(idioms.PASSING)).join('')
 
-const coalescing = ({ hasState }: Pipeline): string =>
-  hasState && KNOWN_FAULTS.coalesceOpensEarly ? '' : '.coalesce(1)'
-
 const reading = (draft: Draft, read: string): string =>
   draft.pick([
     `.map(${read})`,
@@ -51,7 +47,7 @@ export const plain: Step = (draft, from) => {
   return draft.pick([
     () => chain(from, fill('.map(x => (x * # + 1) % 1009)')),
     () => chain(from, fill('.filter(x => x % # !== 1)')),
-    () => chain(from, coalescing(from)),
+    () => chain(from, '.coalesce(1)'),
     () => chain(from, `.union(${source(draft).text})`),
     () => chain(from, '.sortBy(x => x, true, 1)', { isOrdered: true, hasState: false }),
     () => shuffled('.distinct()'),
@@ -63,12 +59,12 @@ export const plain: Step = (draft, from) => {
 export const sharing: Step = (draft, from) =>
   from.isOrdered && draft.int(0, 4) === 0
     ? { ...apply(draft, from, draft.pick(idioms.SHARING_IN_PARTITIONS)), hasState: true }
-    : apply(draft, from, draft.pick(idioms.SHARING), draft.pick(['', '', '', coalescing(from)]))
+    : apply(draft, from, draft.pick(idioms.SHARING), draft.pick(['', '', '', '.coalesce(1)']))
 
 export const reusing: Step = (draft, from) => {
   const choices = [...idioms.REUSING, ...(from.isOrdered ? idioms.REUSING_IN_PARTITIONS : [])]
   if (!from.isOrdered || from.hasState || draft.int(0, 3) > 0)
-    return apply(draft, from, draft.pick(choices), draft.pick(['', '', coalescing(from)]))
+    return apply(draft, from, draft.pick(choices), draft.pick(['', '', '.coalesce(1)']))
   const [left, readLeft] = draft.declare(...draft.pick(idioms.REUSING))
   const [right, readRight] = draft.declare(...draft.pick(idioms.REUSING))
   const sum = `([a, b]) => ((${readLeft})(a) + 2 * (${readRight})(b)) % 1009`

@@ -1,6 +1,5 @@
 import type { Draft } from './draft.ts'
 import { CACHING, REUSING, RUNNING_COUNTERS, VARIABLES } from './idioms.ts'
-import { KNOWN_FAULTS } from './known-faults.ts'
 import { action, apply, extend, passing, source, chain, type Step } from './pipelines.ts'
 
 /** Statements that build RDDs with `steps` and run actions. They may be run several times. */
@@ -109,9 +108,7 @@ show((await mesh.${reader}(path).map(${field}).collect()).sort())`
   return draft.pick([
     saveRecords('saveAsCsv', 'textFile', 'line => line'),
     saveRecords('saveAsParquet', 'parquet', 'row => row.n'),
-    ...(KNOWN_FAULTS.objectFileReadsAhead
-      ? []
-      : [saveRecords('saveAsObjectFile', 'objectFile', 'row => row.n')]),
+    saveRecords('saveAsObjectFile', 'objectFile', 'row => row.n'),
     `show(await ${rows}.aggregate(0, (sum, row) => sum + (${read})(row), (a, b) => a + b))`,
     `const sum = mesh.accumulator(0)\nawait ${rows}.forEach(row => { sum.add((${read})(row)) })\nshow(sum.value)`,
     save('saveAsJsonLines'),

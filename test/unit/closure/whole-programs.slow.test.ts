@@ -16,32 +16,3 @@ test.each(FAMILIES)(
     }
   },
 )
-
-test.fails("coalesce calls a partition's function only after the previous partition has ended", async () => {
-  let line = 0
-  const lines = quietLocal()
-    .parallelize([0, 0, 0], 3)
-    .mapPartitions(rows => {
-      line = 0
-      return rows
-    })
-    .map(() => ++line)
-  expect(
-    await lines
-      .coalesce(1)
-      .mapPartitions(rows => [...rows])
-      .collect(),
-  ).toEqual([1, 1, 1])
-})
-
-test.fails('saveAsObjectFile saves a yielded object as it was yielded', async () => {
-  const local = quietLocal()
-  const rows = local.parallelize([1]).flatMap(function* (n) {
-    const row = { n }
-    yield row
-    row.n++
-    yield row
-  })
-  await rows.saveAsObjectFile('/rows')
-  expect(await local.objectFile('/rows').collect()).toEqual([{ n: 1 }, { n: 2 }])
-})

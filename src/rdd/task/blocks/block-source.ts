@@ -13,8 +13,8 @@ import { ENGINE } from '../config.ts'
 export type BlockSource =
   /** `made`: the elements derive from input that the task has already counted as read. */
   | { kind: 'blocks'; blocks: Iterable<Block>; made?: true }
-  /** Several sources. The engine opens each when the one before has ended. */
-  | { kind: 'parts'; parts: readonly (() => Promise<BlockSource>)[]; made?: true }
+  /** Several sources. Each is opened when the one before has ended, or else `isAhead`, for a synchronous reader. */
+  | { kind: 'parts'; parts: readonly ((isAhead: boolean) => Promise<BlockSource>)[]; made?: true }
   /** The output of a pipeline, in blocks of the shape `returned`. */
   | ({ kind: 'pulled' } & PulledRows)
   /** The output of async user functions. `memory` is charged if all blocks must be buffered. */
@@ -46,7 +46,7 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
     return
   }
   if (source.kind === 'parts') {
-    for (const open of source.parts) yield* blocksOf(await open())
+    for (const open of source.parts) yield* blocksOf(await open(false))
     return
   }
   if (source.kind === 'pulled') {
@@ -73,7 +73,7 @@ export async function syncBlocksOf(source: BlockSource): Promise<Iterable<Block>
   if (source.kind === 'pulled') return slicedBlocks(await source.sync())
   if (source.kind === 'parts') {
     const opened: Iterable<Block>[] = []
-    for (const open of source.parts) opened.push(await syncBlocksOf(await open()))
+    for (const open of source.parts) opened.push(await syncBlocksOf(await open(true)))
     return joined(opened)
   }
   if (source.kind === 'stream') {

@@ -1,0 +1,47 @@
+import { onlyKeys, tokeniserOf } from '../../closure/index.ts'
+import type { Branch, BranchStep } from './branch.ts'
+import { canDefer, warnOfEarlyCalls } from './deferred-calls.ts'
+import type { ResolvedStep } from './pipeline.ts'
+import { copyingStep, holdsRows, mayReuseRows } from './reused-rows.ts'
+import type { StageFunctions } from './stage-functions.ts'
+import type { TaskContext } from './task-context.ts'
+
+interface StepContext {
+  task: TaskContext
+  functions: StageFunctions
+  /** The partition is opened before the previous one has ended (deferred-calls.ts). */
+  isAhead: boolean
+}
+
+/** Makes the steps of a branch callable. */
+export function resolveSteps(branch: Branch, context: StepContext): ResolvedStep[] {
+  if (context.isAhead) warnOfEarlyCalls(context.task.plan, branch, context.task)
+  return branch.steps.flatMap((each, index) => {
+    const step = resolveStep(each, context)
+    const needsCopy =
+      holdsRows(each.step) &&
+      mayReuseRows(context.task.plan, { ...branch, steps: branch.steps.slice(0, index) })
+    return needsCopy ? [copyingStep('rows', each.operator), step] : [step]
+  })
+}
+
+function resolveStep(
+  { step, operator }: BranchStep,
+  { task, functions, isAhead }: StepContext,
+): ResolvedStep {
+  if (step.op === 'sort') {
+    return { op: 'sort', by: functions.resolve(step.by), ascending: step.ascending, operator }
+  }
+  const fn = functions.resolve(step.fn)
+  if (step.op === 'flatMap' && step.fn.kind === 'closure') {
+    const closure = task.plan.closures[step.fn.id]!
+    return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(closure) }
+  }
+  if (step.op === 'map' && step.fn.kind === 'closure') {
+    const closure = task.plan.closures[step.fn.id]!
+    return { op: 'map', fn, operator, onlyKeys: () => onlyKeys(closure) }
+  }
+  if (step.op === 'mapPartitions')
+    return { op: step.op, fn, operator, isDeferred: isAhead && canDefer(task.plan, step.fn) }
+  return { op: step.op, fn, operator }
+}

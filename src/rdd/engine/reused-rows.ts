@@ -1,0 +1,47 @@
+import { mayReuseObjects } from '../../closure/index.ts'
+import { copyRow } from '../../rows/index.ts'
+import { closureRefs, parentIds } from '../plan/plan-graph.ts'
+import type { FunctionRef, NodeId, Plan, Step } from '../plan/plan.ts'
+import { nodeOf, type Branch } from './branch.ts'
+import type { FusedStep } from './loop-spec.ts'
+
+/**
+ * The engine encodes rows in batches, so it holds each for a while. If a function may *reuse* its object for the next
+ * row, the engine holds a copy. Other programs pay nothing for this.
+ */
+
+/** What a sink or step holds of each element: all of it, or the key of a pair. */
+export type Held = 'rows' | 'keys'
+
+/** Whether a function that runs in this task, up to the end of the branch, may reuse objects. */
+export function mayReuseRows(plan: Plan, { leaf, cached, steps }: Branch): boolean {
+  const functions: unknown[] = [steps]
+  const ancestors = new Set<NodeId>(cached ? [] : [leaf])
+  for (const id of ancestors) {
+    const node = nodeOf(plan, id)
+    // These yield rows that were decoded or copied.
+    if (node.op === 'shuffle' || node.op === 'cogroup' || node.op === 'fragment') continue
+    if (node.op === 'steps') functions.push(node.steps)
+    if (node.op === 'zip') functions.push(node.fn)
+    for (const parent of parentIds(node)) if (!nodeOf(plan, parent).cached) ancestors.add(parent)
+  }
+  return closureRefs(functions).some(({ id }) => mayReuseObjects(plan.closures[id] ?? new Uint8Array()))
+}
+
+export function holdsRows(step: Step): boolean {
+  return step.op === 'sort' || writesObjectFile(step.fn)
+}
+
+/** The writers of other formats convert each row at once. */
+function writesObjectFile(fn: FunctionRef): boolean {
+  return fn.kind === 'builtin' && (fn.name === 'objectBytes' || (fn.fns ?? []).some(writesObjectFile))
+}
+
+export function copyingStep(held: Held, operator: string): FusedStep {
+  return { op: 'map', fn: held === 'rows' ? copyRow : copyKey, operator }
+}
+
+/** Other elements than pairs pass, so that the sink reports them. */
+function copyKey(pair: unknown): unknown {
+  return Array.isArray(pair) ? [copyRow(pair[0]), pair[1]] : pair
+}
