@@ -8,13 +8,15 @@ import type {
   DuckDBDataChunk,
   DuckDBInstance,
   DuckDBPendingResult,
+  DuckDBPendingResultState,
   DuckDBResult,
   DuckDBType,
   JS,
 } from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { invariant } from '../../base/errors.ts'
-import { guardCall } from '../../base/process/termination-guard.ts'
+import { forceExitIf } from '../../base/process/forced-exit.ts'
+import { guardCall, guardSyncCall } from '../../base/process/termination-guard.ts'
 import { decodeRows } from '../../rows/index.ts'
 import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
 import { FunctionSlots, type VectorFunction } from './function-slots.ts'
@@ -68,7 +70,10 @@ export interface DatabaseOptions extends AbortOptions {
   functions?: FunctionTypes | undefined
 }
 
-/** An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions. */
+/**
+ * An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions.
+ * Every use of DuckDB's addon, even a getter of a result, must be guarded (see `termination-guard.ts`).
+ */
 export class Database implements AsyncDisposable {
   /** @internal */
   readonly library: Library
@@ -99,13 +104,15 @@ export class Database implements AsyncDisposable {
   /** @throws PACKAGE_MISSING */
   static async open(options: DatabaseOptions): Promise<Database> {
     const { prefix = temporaryPrefix(), version, signal, functions = NO_FUNCTIONS } = options
-    const library = loadLibrary(version)
+    const library = guardSyncCall(() => loadLibrary(version))
     const signatures = signaturesOf(functions)
     const waiting = idle.get(prefix) ?? []
     const at = waiting.findLastIndex(instance => instance.signatures === signatures)
     const [pooled] = at < 0 ? [] : waiting.splice(at, 1)
-    const instance = pooled ?? (await lockedInstance(library, resolve(prefix + randomUUID()), functions))
-    return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
+    return await guardCall(async () => {
+      const instance = pooled ?? (await lockedInstance(library, resolve(prefix + randomUUID()), functions))
+      return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
+    })
   }
 
   /** Skips unchanged settings: they rarely differ between uses, and each statement costs a millisecond. */
@@ -121,7 +128,7 @@ export class Database implements AsyncDisposable {
   /** Makes the functions that were announced to `open` callable until disposal. @internal */
   define(functions: ReadonlyMap<string, VectorFunction>): void {
     invariant(this.#instance.signatures !== '[]', 'a database is opened with its functions')
-    this.#instance.slots ??= new FunctionSlots(this.library, this.#connection, functions)
+    this.#instance.slots ??= guardSyncCall(() => new FunctionSlots(this.library, this.#connection, functions))
     this.#instance.slots.current = functions
   }
 
@@ -159,22 +166,23 @@ export class Database implements AsyncDisposable {
     const connection = this.#connection
     const start = (): Promise<DuckDBResult> =>
       this.#isStepwise() ? this.#stepwise(connection.start(sql)) : connection.run(sql)
-    return (await this.#enqueue(start)).rowsChanged
+    return await this.#enqueue(async () => (await start()).rowsChanged)
   }
 
   /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
   async isExpanded(sql: string): Promise<boolean> {
-    return (
-      /pivot/i.test(sql) && (await this.#enqueue(() => this.#connection.extractStatements(sql))).count > 1
-    )
+    if (!/pivot/i.test(sql)) return false
+    return await this.#enqueue(async () => (await this.#connection.extractStatements(sql)).count > 1)
   }
 
   /** Fetches all rows of a small result. `Row` is not validated. @internal */
   async rows<Row extends JS[]>(sql: string): Promise<Row[]> {
     const result = await this.#enqueue(() => this.#connection.run(sql))
     const rows: JS[][] = []
-    for (let index = 0; index < result.chunkCount; index++)
-      rows.push(...result.getChunk(index).convertRows(this.library.JSDuckDBValueConverter))
+    guardSyncCall(() => {
+      for (let index = 0; index < result.chunkCount; index++)
+        rows.push(...result.getChunk(index).convertRows(this.library.JSDuckDBValueConverter))
+    })
     return rows as Row[]
   }
 
@@ -185,21 +193,21 @@ export class Database implements AsyncDisposable {
 
   /** The type of the first column. The query should return no rows. @internal */
   async typeOf(sql: string): Promise<DuckDBType> {
-    return (await this.#enqueue(() => this.#connection.run(sql))).columnType(0)
+    return await this.#enqueue(async () => (await this.#connection.run(sql)).columnType(0))
   }
 
-  /** Streams the result, with backpressure. @internal */
-  async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
+  /** Streams the result, with backpressure. @param read Copies what is needed out of a chunk. @internal */
+  async *chunks<T>(sql: string, read: (chunk: DuckDBDataChunk) => T): AsyncGenerator<T, void> {
     const connection = this.#connection
     const result = await this.#enqueue(() =>
       this.#isStepwise() ? this.#stepwise(connection.startStream(sql)) : connection.stream(sql),
     )
     for (;;) {
       const chunk = await this.#enqueue(() => result.fetchChunk())
-      if (chunk === null || chunk.rowCount === 0) break
-      yield chunk
+      if (chunk === null || guardSyncCall(() => chunk.rowCount) === 0) break
+      yield guardSyncCall(() => read(chunk))
     }
-    if (result.returnType !== this.library.ResultReturnType.INVALID) return
+    if (guardSyncCall(() => result.returnType) !== this.library.ResultReturnType.INVALID) return
     this.#instance.slots?.rethrow()
     // A failed stream ends without an error. Running the query again without streaming raises it.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
@@ -211,11 +219,12 @@ export class Database implements AsyncDisposable {
     return !isMainThread && this.#instance.slots === undefined
   }
 
-  /** Executes in short native calls, because a worker thread cannot be terminated during one. */
+  /** Executes on this thread instead of libuv's shared pool, in short steps between which it can be interrupted. */
   async #stepwise(started: Promise<DuckDBPendingResult>): Promise<DuckDBResult> {
     const pending = await started
     const { RESULT_READY, NO_TASKS_AVAILABLE } = this.library.DuckDBPendingResultState
-    for (let state = pending.runTask(); state !== RESULT_READY; state = pending.runTask())
+    const step = (): DuckDBPendingResultState => guardSyncCall(() => pending.runTask())
+    for (let state = step(); state !== RESULT_READY; state = step())
       await (state === NO_TASKS_AVAILABLE ? setTimeout(1) : setImmediate())
     return await pending.getResult()
   }
@@ -236,7 +245,8 @@ export class Database implements AsyncDisposable {
     }
     signal?.addEventListener('abort', interrupt)
     try {
-      return await (slots ? guardCall(call, () => this.#connection.interrupt()) : call())
+      using _exit = slots && forceExitIf(() => true)
+      return await guardCall(call, () => this.#connection.interrupt())
     } catch (cause) {
       signal?.throwIfAborted()
       const error = new DuckError(cause)
@@ -257,6 +267,10 @@ export class Database implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true
     await this.#last
+    guardSyncCall(() => this.#close())
+  }
+
+  #close(): void {
     const { duckdb, directory, slots } = this.#instance
     if (slots) slots.current = slots.failure = undefined
     // Otherwise DuckDB may run the pending work of an abandoned stream on this thread.

@@ -47,7 +47,7 @@ export async function* rowsOf(
   const readers = names.map(name => ({ duckdb, api, convert: valueConverter(duckdb, name, options, host) }))
   const build = objectBuilder(names, 'sql')
   let types: DuckDBType[] | undefined
-  for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
+  yield* database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`, chunk => {
     const rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
     types ??= indexes.map(at => chunk.getColumnVector(at).type)
     const values = types.map((type, index) => {
@@ -55,8 +55,8 @@ export async function* rowsOf(
       return vectorValues(readers[index]!, { handle, type, size: rows.length }, rows)
     })
     // This last use keeps the chunk, which owns the vectors' memory, from being collected while they are read.
-    yield build(values, chunk.rowCount)
-  }
+    return build(values, chunk.rowCount)
+  })
 }
 
 /** Quoted names are matched too, so that they are skipped. */

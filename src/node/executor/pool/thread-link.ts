@@ -1,6 +1,11 @@
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
-import { terminateGuarded } from '../../../base/process/termination-guard.ts'
+import { forceExitIf } from '../../../base/process/forced-exit.ts'
+import {
+  GUARDED_THREAD_FLAGS,
+  markEnding,
+  terminateGuarded,
+} from '../../../base/process/termination-guard.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import { takeUnreported } from '../worker/task-console.ts'
 import { closeBatch, guardCell, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
@@ -26,6 +31,7 @@ export class ThreadLink implements WorkerLink {
   readonly filePrefix: string
   readonly #events: WorkerLinkEvents
   readonly #cells = workerCells()
+  readonly #forcedExit = forceExitIf(() => markEnding(guardCell(this.#cells)))
   readonly #worker: Worker
   readonly #heapBytes: number
   /** The number of the last batch sent. */
@@ -44,7 +50,7 @@ export class ThreadLink implements WorkerLink {
       resourceLimits: { maxOldGenerationSizeMb: 2 * oldSpaceMb },
       stdout: true,
       stderr: true,
-      execArgv: [],
+      execArgv: GUARDED_THREAD_FLAGS,
     })
     this.filePrefix = `thread-${this.#worker.threadId}-`
     // The process may end while workers are idle.
@@ -116,6 +122,7 @@ export class ThreadLink implements WorkerLink {
   }
 
   #onWorkerExit(code: number): void {
+    this.#forcedExit[Symbol.dispose]()
     clearInterval(this.#heapTimer)
     this.#events.onExit({
       begun: closeBatch(this.#cells, this.#batch),

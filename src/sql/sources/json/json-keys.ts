@@ -18,8 +18,9 @@ export async function unknownKey(
   const open = used.filter(path => mayLackKey(row, path))
   if (open.length === 0) return undefined
   const records = `read_json_objects(${literalList(paths)}, format = 'auto', hive_partitioning = false)`
-  for await (const chunk of database.chunks(`SELECT DISTINCT json_structure(json) FROM ${records}`)) {
-    for (const structure of chunk.getColumnValues(0)) {
+  const sql = `SELECT DISTINCT json_structure(json) FROM ${records}`
+  for await (const structures of database.chunks(sql, chunk => chunk.getColumnValues(0))) {
+    for (const structure of structures) {
       for (const keys of unknownIn(JSON.parse(String(structure)), row)) {
         const overlaps = (path: readonly string[]): boolean =>
           keys.slice(0, path.length).every((key, at) => folded(key) === path[at])
