@@ -248,7 +248,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       catalog: 'catalog listing named-tables views',
       files: '*',
       inference:
-        'common-columns inference-warnings inferred-column long-fractions nested-types type-mismatch value-checks verify-types',
+        'common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',
     },
   ],
   'src/sql/statements': [

@@ -4,7 +4,7 @@ import type { CsvOptions } from '../../rdd/io/formats/csv/csv-options.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { columnsOption, literal, literalList } from '../duckdb/sql-text.ts'
+import { literal, literalList } from '../duckdb/sql-text.ts'
 import { sqlTypeOf } from '../duckdb/sql-types.ts'
 import type { Expr } from '../frame/columns/expr.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
@@ -41,21 +41,27 @@ export interface ReadOptions<Types = Schema> extends Pick<QueryOptions, 'timeZon
 export interface FileReadOptions<Types = Schema> extends ReadOptions<Types> {
   /** Matches the columns of files by name, and fills missing ones with NULL. */
   unionByName?: boolean
-  /** Adds a column with each row's file, under this name or `filename`. @default false */
+  /** Adds a column with each row's file, under this name or `filename`. List it in `schema` to have it in the row type. @default false */
   filename?: boolean | string
+}
+
+/** The options for JSON and CSV files. */
+export interface TextReadOptions<Types = Schema> extends FileReadOptions<Types> {
+  /** The format of dates, as for `strptime`: `'%d.%m.%Y'`. */
+  dateFormat?: string
+  /** The format of timestamps: `'%d.%m.%Y %H:%M'`. */
+  timestampFormat?: string
 }
 
 /** The options for CSV files. The dialect is inferred unless they give it. */
 export interface CsvReadOptions<Types = Schema>
   extends
-    FileReadOptions<Types>,
-    Pick<CsvOptions, 'quote' | 'escape' | 'skip' | 'encoding' | 'nullValues' | 'decimal'> {
+    TextReadOptions<Types>,
+    Pick<CsvOptions, 'quote' | 'escape' | 'skip' | 'encoding' | 'nullValues' | 'decimal' | 'thousands'> {
   /** Whether the first row has the column names. With false, `schema` names all columns, in order. */
   header?: boolean
   /** The text between values. */
   delimiter?: string
-  /** The format of dates, as for `strptime`: `'%d.%m.%Y'`. */
-  dateFormat?: string
 }
 
 /** A DataFrame with the columns of `schema`, or else those of the type argument. */
@@ -91,6 +97,7 @@ export class FrameReader {
     options?: ReadOptions<Types> & { version?: number },
   ): ReadFrame<Row, Types>
   table(name: string, { schema, ...options }: ReadOptions & { version?: number } = {}): DataFrame<object> {
+    checkSchema('read.table', schema)
     const table = this.#context.environment.context().table(name, options)
     return frameOf(this.#context, 'read.table', name, table, schema)
   }
@@ -114,14 +121,17 @@ export class FrameReader {
   /** Reads files with a JSON object on each line, or with an array of them. */
   json<Row extends object = UntypedRow, const Types extends Schema = never>(
     path: Paths,
-    options: FileReadOptions<Types> = {},
+    options: TextReadOptions<Types> = {},
   ): ReadFrame<Row, Types> {
     return this.#files('json', path, options)
   }
 
   #files<Row extends object>(format: string, path: Paths, options: CsvReadOptions): DataFrame<Row> {
-    const { schema, header, timeZone, meshOnly = false, tuning = {} } = options
-    const [method, paths] = [`read.${format}`, [path].flat()]
+    const { schema, header, filename, timeZone, meshOnly = false, tuning = {} } = options
+    const method = `read.${format}`
+    const paths = [path].flat()
+    checkSchema(method, schema)
+    if (schema !== undefined && header === false) warnOfOrder(schema, this.#context)
     if (paths.length === 0 || paths.some(each => typeof each !== 'string'))
       throw sqlInvalid(`${method}() takes a path or a list of paths`)
     const items = Object.entries(CSV_ARGUMENTS).flatMap(([option, name]) => {
@@ -129,20 +139,45 @@ export class FrameReader {
       return value === undefined ? [] : `${name} = ${argumentOf(method, option, value)}`
     })
     // Text is parsed as the declared type, since a conversion of the inferred one would turn 1.50 into '1.5'.
-    if (typeof schema === 'object' && format !== 'parquet') {
-      const columns = columnsOption(Object.entries(schema).map(parsedColumn))
-      items.push(format === 'csv' && header !== false ? columns.replace('columns', 'types') : columns)
-    }
+    if (schema !== undefined && format !== 'parquet') items.push(schemaOption(schema))
     const text = `FROM read_${format}(${[literalList(paths), ...items].join(', ')})`
     const settings = { meshOnly, tuning, ...(timeZone !== undefined && { timeZone }) }
     const table = this.#context.environment.context().sql(text, settings)
-    return frameOf(this.#context, method, format, table, schema)
+    return frameOf(this.#context, method, format, table, schema && withFilename(schema, filename))
   }
 }
 
-/** DuckDB's readers would drop the offset of a TIMESTAMP, and give NULL for a TIMESTAMPTZ that they cannot parse. */
-function parsedColumn([name, type]: [string, string]): { name: string; type: string } {
-  return { name, type: INSTANT.test(type) ? 'VARCHAR' : sqlTypeOf(name, type) }
+function checkSchema(method: string, schema: Schema | undefined): void {
+  if (schema === undefined) return
+  if (Object(schema) !== schema || Object.keys(schema).length === 0)
+    throw sqlInvalid(`${method}(): schema gives the SQL type of each column, as in { id: 'BIGINT' }`)
+}
+
+/** An object lists keys such as 2024 first, wherever they were written. */
+function warnOfOrder(schema: Schema, { environment }: FrameContext): void {
+  const names = Object.keys(schema)
+  const numbers = names.filter(name => /^(?:0|[1-9]\d*)$/.test(name))
+  const arePositions = numbers.every((name, position) => name === String(position))
+  if (arePositions || names.length === 1) return
+  environment.onWarning(
+    `read.csv(): with header: false, schema names the columns in order, but JavaScript moves the key "${numbers[0]}" ` +
+      `to the front of an object, so it names the first column: use a name such as "_${numbers[0]}", and rename() the column`,
+  )
+}
+
+/** A TIMESTAMP is read with its zone, because SQL's would drop an offset. */
+function schemaOption(schema: Schema): string {
+  const entries = Object.entries(schema).map(
+    ([name, type]) =>
+      `${literal(name)}: ${literal(INSTANT.test(type) ? 'TIMESTAMPTZ' : sqlTypeOf(name, type))}`,
+  )
+  return `schema = {${entries.join(', ')}}`
+}
+
+function withFilename(schema: Schema, filename: boolean | string = false): Schema {
+  if (filename === false) return schema
+  const name = filename === true ? 'filename' : filename
+  return Object.hasOwn(schema, name) ? schema : { ...schema, [name]: 'VARCHAR' }
 }
 
 function argumentOf(method: string, option: string, value: unknown): string {
@@ -162,8 +197,6 @@ function frameOf<Row extends object>(
   const call = { method, site: callSite() }
   const step = { op: 'source', source: tableSource(name, table), inputs: [], ...call } as const
   if (schema === undefined) return new DataFrame(context, step)
-  if (Object(schema) !== schema || Object.keys(schema).length === 0)
-    throw sqlInvalid(`${method}(): schema gives the SQL type of each column, as in { id: 'BIGINT' }`)
   const converted = (column: Expr<unknown>, type: string): Expr<unknown> =>
     (/csv|json/.test(method) && INSTANT.test(type) ? column.cast('TIMESTAMPTZ') : column).cast(type)
   const selected = new DataFrame<UntypedRow>(context, step).select((e: Record<string, Expr<unknown>>) =>

@@ -87,18 +87,19 @@ export const TABLE_OPTIONS = {
 const READ = { schema: true, timeZone: true, meshOnly: true, tuning: TUNING } as const
 const FILES = { unionByName: 'union_by_name', filename: 'filename' }
 const DIALECT = { header: 'header', delimiter: 'delim', quote: 'quote', escape: 'escape', skip: 'skip' }
+const DATES = { dateFormat: 'dateformat', timestampFormat: 'timestampformat' }
 const VALUES = {
   encoding: 'encoding',
   nullValues: 'nullstr',
   decimal: 'decimal_separator',
-  dateFormat: 'dateformat',
+  thousands: 'thousands',
 }
 /** The options of `mesh.read`, with their names in SQL. */
-export const CSV_ARGUMENTS = { ...FILES, ...DIALECT, ...VALUES }
+export const CSV_ARGUMENTS = { ...FILES, ...DIALECT, ...VALUES, ...DATES }
 
 export const READER_OPTIONS = {
   table: [1, { ...READ, version: true }],
   parquet: [1, { ...READ, ...FILES }],
-  json: [1, { ...READ, ...FILES }],
+  json: [1, { ...READ, ...FILES, ...DATES }],
   csv: [1, { ...READ, ...CSV_ARGUMENTS }],
 } as const

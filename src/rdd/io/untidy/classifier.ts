@@ -79,6 +79,18 @@ export function classifyText(summary: TextSummary): Flaw | undefined {
   return separators(values, summary.numbers) ?? decorations(values) ?? exceptions(summary, values)
 }
 
+/** As `classifyText`, for values without the rest of their column. */
+export function classifyValues(examples: readonly string[]): Flaw | undefined {
+  return classifyText({
+    numbers: 0,
+    dates: 0,
+    small: 0,
+    soleNumber: undefined,
+    others: examples.length,
+    examples,
+  })
+}
+
 export function isNullMarker(value: string): boolean {
   return NULL_MARKER.test(value.trim())
 }

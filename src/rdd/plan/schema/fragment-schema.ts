@@ -64,6 +64,8 @@ export const valueCheck = z.object({
   mayRound: z.boolean().exactOptional(),
   /** The sample's timestamps have no zone, so one with `Z` fits only a query in UTC. Releases up to 0.4.0 accept it. */
   isWallClock: z.boolean().exactOptional(),
+  /** The user has declared `type`, so 007 fits an integer, and 1.5 only warns. Releases up to 0.5.0 refuse both. */
+  isDeclared: z.boolean().exactOptional(),
 })
 
 /** The version of a Delta table that a plan reads. */

@@ -3,9 +3,11 @@ import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { commonColumns, type Schema } from '../inference/common-columns.ts'
 import { checkOf, classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
-import { DATE_OPTIONS, TIMESTAMP_OPTIONS, TYPE_OPTIONS, type Dialect } from './csv-dialect.ts'
+import { DeclaredColumns } from '../inference/declared-columns.ts'
+import type { Dialect } from './csv-dialect.ts'
+import { declaredIn } from './declared-dialect.ts'
 import { withSampleErrors, type InspectionContext, type InspectionResult } from '../files/file-inspection.ts'
-import type { ReaderOptions } from '../files/reader-options.ts'
+import { DATE_OPTIONS, TIMESTAMP_OPTIONS, type ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 
 /** Files that begin with the same header. */
@@ -22,18 +24,24 @@ export async function csvColumns(
 ): Promise<Pick<InspectionResult, 'columns' | 'readings' | 'warnings'>> {
   // A header alone would make all columns text.
   const filled = groups.filter(({ sample, headLines }) => sample.lines > headLines)
-  const inferredColumns = new Map(filled.map(kind => [kind, inferredColumnsOf(kind, options)]))
+  const samples = new Map(groups.map(group => [group, textSampleOf(group)]))
+  const inferredColumns = new Map(
+    filled.map(group => [group, inferredColumnsOf(group, samples.get(group)!, options)]),
+  )
+  const declaredColumns = filled.flatMap(group => declaredColumnsOf(group, samples.get(group)!, options))
+  const declared = new DeclaredColumns(declaredColumns, { database, options })
   const schemas: Schema[] = []
-  for (const kind of filled.length > 0 ? filled : groups) {
-    const texts = filled.length > 1 ? inferredColumns.get(kind)!.filter(({ type }) => type === 'VARCHAR') : []
+  for (const group of filled.length > 0 ? filled : groups) {
+    const texts =
+      filled.length > 1 ? inferredColumns.get(group)!.filter(({ type }) => type === 'VARCHAR') : []
     const seen = await withSampleErrors(
       'csv',
-      kind.path,
-      kind.sample.path,
+      group.path,
+      group.sample.path,
       classesOf(texts, () => `''`, database),
     )
     schemas.push({
-      ...kind,
+      ...group,
       empty: new Set(texts.filter(inferred => seen.get(inferred)!.size === 0).map(({ column }) => column)),
     })
   }
@@ -46,41 +54,71 @@ export async function csvColumns(
     database,
     isLenient: options.isLenient,
     sampleRows: options.sampleRows,
+    declared,
   } as const
   const [{ path, sample } = groups[0]!] = filled
   const typeWarnings = await withSampleErrors('csv', path, sample.path, verifyTypes(all, verification))
   for (const { column, type } of all) types.set(folded(column), type)
   const typed = ({ name, type }: Column): Column => ({ name, type: types.get(folded(name)) ?? type })
   const columns = common.columns.map(typed)
-  const hasText = all.some(({ type, isEmpty }) => type === 'VARCHAR' && isEmpty !== true)
-  const forms = groups.flatMap(kind =>
-    [...kind.warnings, ...formWarnings(kind, inferredColumns.get(kind) ?? [], hasText)].map(
-      text => `${kind.path}: ${text}`,
+  const hasText = [...all, ...declaredColumns].some(
+    ({ type, isEmpty }) => type === 'VARCHAR' && isEmpty !== true,
+  )
+  const forms = groups.flatMap(group =>
+    [...group.warnings, ...formWarnings(group, inferredColumns.get(group) ?? [], hasText)].map(
+      text => `${group.path}: ${text}`,
     ),
   )
   return {
     columns,
-    readings: groups.map(kind =>
-      readingOf(kind, kind.columns.map(typed), inferredColumns.get(kind) ?? [], options),
-    ),
+    readings: groups.map(group => {
+      const own = group.columns.map(typed)
+      const checks = [
+        ...(inferredColumns.get(group) ?? []).flatMap(inferred => checkOf(inferred, 'csv') ?? []),
+        ...declared.checksOf(samples.get(group)!),
+        ...yearChecks(group, own, options),
+      ]
+      return readingOf(group, own, checks, options)
+    }),
     warnings: [...forms, ...common.warnings, ...typeWarnings],
   }
 }
 
-/** One for each column without a declared type. */
-function inferredColumnsOf(kind: HeaderGroup, options: ReaderOptions): InferredColumn[] {
-  const { marks } = options
-  const asText = columnsOption(kind.columns.map(({ name }) => ({ name, type: 'VARCHAR' })))
-  const sample: TextSample = {
-    path: kind.path,
-    rows: reader('csv', [kind.sample.path], [...kind.options, ...kind.headOptions, asText]),
-    isComplete: kind.sample.isComplete,
-    ...(kind.columns.length > 1 && { delimiter: kind.quoting.delimiter }),
+function textSampleOf(group: HeaderGroup): TextSample {
+  const asText = columnsOption(group.columns.map(({ name }) => ({ name, type: 'VARCHAR' })))
+  return {
+    path: group.path,
+    rows: reader('csv', [group.sample.path], [...group.options, ...group.headOptions, asText]),
+    isComplete: group.sample.isComplete,
+    formats: group.formats,
+    ...(group.columns.length > 1 && { delimiter: group.quoting.delimiter }),
   }
-  const named = namedColumns(kind.columns, options)
-  return kind.columns.flatMap(({ name, type }): InferredColumn[] => {
-    if (named.has(folded(name)) || hasNamedFormat(type, options)) return []
-    const format = kind.formats.get(type)
+}
+
+/** With auto_detect = false there are none, and DuckDB's reader converts declared columns unchecked. */
+function declaredColumnsOf(group: HeaderGroup, sample: TextSample, options: ReaderOptions): InferredColumn[] {
+  if (options.detects === false) return []
+  return Array.from(declaredIn(group.columns, options), ([column, type]) => ({
+    sample,
+    column,
+    path: [],
+    type,
+  }))
+}
+
+/** The format of a type's values, unless it is ISO 8601. */
+function localFormat({ formats }: HeaderGroup, type: string): string | undefined {
+  const format = formats.get(type)
+  return format === '%Y-%m-%d' ? undefined : format
+}
+
+/** One for each column without a declared type. */
+function inferredColumnsOf(group: HeaderGroup, sample: TextSample, options: ReaderOptions): InferredColumn[] {
+  const { marks } = options
+  const declared = declaredIn(group.columns, options)
+  return group.columns.flatMap(({ name, type }): InferredColumn[] => {
+    if (declared.has(name) || hasNamedFormat(type, options)) return []
+    const format = localFormat(group, type)
     const isNumber = /^(?:BIGINT|DOUBLE|VARCHAR)$/.test(type)
     return [
       {
@@ -93,22 +131,6 @@ function inferredColumnsOf(kind: HeaderGroup, options: ReaderOptions): InferredC
       },
     ]
   })
-}
-
-/** The folded names of the columns with a declared type. DuckDB converts these unchecked. */
-function namedColumns(columns: readonly Column[], { passed, isAllText }: ReaderOptions): Set<string> {
-  const named = folded(TYPE_OPTIONS.map(name => passed.get(name) ?? '').join(''))
-  const keys = Array.from(
-    named.matchAll(/(?:'((?:[^']|'')*)'|"([^"]*)"|([\p{L}\p{N}_]+))\s*:/gu),
-    ([, ...forms]) => forms.join('').replaceAll("''", "'"),
-  )
-  if (keys.length > 0 && !isAllText) return new Set(keys)
-  // A list has the types of the first columns.
-  const listed = /^(?:\[|(?:\w+\.)?list_value\()/.test(named)
-    ? named.match(/'(?:[^']|'')*'/g)?.length
-    : undefined
-  const count = isAllText ? Infinity : named === '' ? 0 : listed
-  return new Set(columns.slice(0, count).map(({ name }) => folded(name)))
 }
 
 /** Applies the table's types. A column that was empty also gets the date format of the other files. */
@@ -127,11 +149,11 @@ function adoptTypes(inferredColumns: readonly InferredColumn[], types: ReadonlyM
 }
 
 function formWarnings(
-  kind: HeaderGroup,
+  group: HeaderGroup,
   inferredColumns: readonly InferredColumn[],
   hasText: boolean,
 ): string[] {
-  const { columns, quoting, isSpaced, hasHeader } = kind
+  const { columns, quoting, isSpaced, hasHeader } = group
   const warnings: string[] = []
   const { name } = columns.at(-1)!
   if (
@@ -152,12 +174,12 @@ function formWarnings(
 }
 
 /** With %Y in a user's format, 25/03/24 would be read as the year 24. */
-function yearChecks(kind: HeaderGroup, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
-  const named = namedColumns(columns, options)
+function yearChecks(group: HeaderGroup, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
+  const declared = declaredIn(columns, options)
   return columns.flatMap(({ name, type }, index): ValueCheck[] => {
-    const format = kind.formats.get(type)
-    const isNamed = hasNamedFormat(type, options) && kind.columns[index]!.type === type
-    return isNamed && !named.has(folded(name)) && format?.includes('%Y')
+    const format = localFormat(group, type)
+    const isNamed = hasNamedFormat(type, options) && group.columns[index]!.type === type
+    return isNamed && !declared.has(name) && format?.includes('%Y')
       ? [{ column: name, path: [], kind: 'parsed', type, format }]
       : []
   })
@@ -169,24 +191,20 @@ function hasNamedFormat(type: string, { passed }: ReaderOptions): boolean {
 }
 
 function readingOf(
-  kind: HeaderGroup,
+  group: HeaderGroup,
   columns: readonly Column[],
-  inferredColumns: readonly InferredColumn[],
+  checks: ValueCheck[],
   options: ReaderOptions,
 ): Reading {
   const { isLenient, skipsEmptyRows, footerLines } = options
-  const checks = [
-    ...inferredColumns.flatMap(inferred => checkOf(inferred, 'csv') ?? []),
-    ...yearChecks(kind, columns, options),
-  ]
   const asText = new Set(checks.map(({ column }) => column))
   const read = columns.map(({ name, type }) => ({ name, type: asText.has(name) ? 'VARCHAR' : type }))
   return {
     names: columns.map(({ name }) => name),
-    options: [...kind.options, columnsOption(read)],
-    headOptions: kind.headOptions,
-    quoting: kind.quoting,
-    headLines: kind.headLines,
+    options: [...group.options, columnsOption(read)],
+    headOptions: group.headOptions,
+    quoting: group.quoting,
+    headLines: group.headLines,
     checks,
     isLenient,
     ...(columns.length === 1 && columns[0]!.type !== 'VARCHAR' && { spacesAreNull: true }),

@@ -3,9 +3,9 @@ import { text } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading } from '../../../rdd/plan/fragment.ts'
-import { withCheckedHeader } from './csv-header.ts'
+import { hasDates, withCheckedHeader } from './csv-header.ts'
 import { withSampleErrors, type InspectionContext } from '../files/file-inspection.ts'
-import { passedOn } from '../files/reader-options.ts'
+import { DATE_OPTIONS, passedOn, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import { checkColumnCount } from '../files/record-limits.ts'
 import type { Sample } from '../files/text-sample.ts'
 
@@ -15,7 +15,7 @@ export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions
   /** Lines before the first record. */
   headLines: number
   hasHeader: boolean
-  /** The sniffed formats of DATE and TIMESTAMP, unless they are ISO 8601. */
+  /** The sniffed formats of DATE and TIMESTAMP. */
   formats: ReadonlyMap<string, string>
   /** A space follows each delimiter. */
   isSpaced: boolean
@@ -34,15 +34,12 @@ type Sniffed = [
   timestamp: string | null,
 ]
 
-export const TYPE_OPTIONS = ['columns', 'types', 'dtypes', 'column_types']
-export const DATE_OPTIONS = ['dateformat', 'date_format']
-export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
 const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
 /** How much of a sample is searched for too many columns: two lines of the default maximum size. */
 const COUNTED_BYTES = 4_000_000
 /** Options that the sniffer's result already reflects. */
 const SETTLED = [
-  ...TYPE_OPTIONS,
+  'columns',
   ...DELIMITER_OPTIONS,
   'quote',
   'escape',
@@ -102,6 +99,16 @@ export async function sniffDialect(
         ),
       ),
     })
+  const hasDelimiter = DELIMITER_OPTIONS.some(name => passed.has(name))
+  // The sniffer may cut records at their decimal commas.
+  if (
+    !hasDelimiter &&
+    delimiter === options.marks?.decimal &&
+    usual !== undefined &&
+    usual !== delimiter &&
+    skip > skipped
+  )
+    return await sniffWith({ delim: literal(usual) })
   const isRecord = (line: string): boolean => line.includes(delimiter) && !line.startsWith('#')
   const skipsRecords = !passed.has('skip') && lines.slice(0, skip).some(isRecord)
   const isUncut =
@@ -136,14 +143,17 @@ export async function sniffDialect(
   const header = lines.findIndex(
     (line, index) => index >= skip && line !== '' && !(comment !== '' && line.startsWith(comment)),
   )
-  const hasDelimiter = DELIMITER_OPTIONS.some(name => passed.has(name))
+  // With `columns`, the sniffer takes a first record for a header if its dates are not ISO 8601.
+  const guessesHeader = hasHeader && passed.has('columns') && !passed.has('header')
+  if (guessesHeader && hasDates(lines[header] ?? '', delimiter, columns))
+    return await sniffWith({ header: 'false' })
   const dialect: Dialect = {
     columns,
     headLines: hasHeader ? Math.max(header, skip) + 1 : skip,
     hasHeader,
     formats: new Map(
       Object.entries({ DATE: date, TIMESTAMP: timestamp }).flatMap(([type, format]) =>
-        format === null || format === '%Y-%m-%d' ? [] : [[type, format]],
+        format === null ? [] : [[type, format]],
       ),
     ),
     isSpaced:

@@ -1,4 +1,6 @@
 import type { Column } from '../../../rdd/plan/fragment.ts'
+import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
+import { typeFamily } from '../inference/type-families.ts'
 
 interface Sniffed {
   columns: Column[]
@@ -69,6 +71,14 @@ export async function withCheckedHeader<Dialect extends Sniffed>(
     dialect,
     `its first line is left out, and no header follows; read_csv(path, skip = ${skip}) confirms that. ` +
       `If it has one column with ${JSON.stringify(quoting.delimiter)} in its values, name a delim that does not occur`,
+  )
+}
+
+/** Whether a line has a date in a column of dates, as no header has. */
+export function hasDates(line: string, delimiter: string, columns: readonly Column[]): boolean {
+  const [cells = []] = cellsOf([line], delimiter)
+  return columns.some(
+    ({ type }, place) => typeFamily(type) === 'time' && dateFormatsOf([cells[place] ?? '']).length > 0,
   )
 }
 

@@ -2,7 +2,7 @@ import { hasCode } from '../../../base/errors.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import type { InputSplit } from '../../planner/steps/relation.ts'
 import { csvColumns, type HeaderGroup } from './csv-columns.ts'
-import { sniffDialect } from './csv-dialect.ts'
+import { checkDeclaredNames, declaredDialect } from './declared-dialect.ts'
 import {
   blockSplits,
   inspectEach,
@@ -33,6 +33,7 @@ export async function csvTable(context: InspectionContext): Promise<InspectionRe
     left = left.filter(index => readingOf[index]! < 0)
   }
   if (groups.length === 0) return undefined
+  checkDeclaredNames(groups, options)
   const typed = await csvColumns(groups, context).catch(async (error: unknown) => {
     if (!hasCode(error, 'BAD_CONTENT')) throw error
     // The fault may be in any file of a sample. The task that reads that file names it.
@@ -88,7 +89,7 @@ async function groupOfFirst(
       context,
       { format: 'csv', headBytes, rows },
     )
-    return { ...(await sniffDialect(path, heads[first]!, sample, context)), path, sample, files }
+    return { ...(await declaredDialect(path, heads[first]!, sample, context)), path, sample, files }
   }
   const sniffAlike = async ({ headLines }: HeaderGroup): Promise<HeaderGroup> => {
     const headerOf = (index: number): string =>

@@ -11,6 +11,7 @@ import type { Staged } from '../files/joined-files.ts'
 
 /** These match only values that pass the rules of value-checks.ts. */
 const PLAIN: Readonly<Record<string, string>> = {
+  INTEGER: String.raw`(?:-?[1-9]\d{0,8}|0)?`,
   BIGINT: String.raw`(?:-?[1-9]\d{0,17}|0)?`,
   DOUBLE: String.raw`(?:-?(?:[1-9]\d{0,11}(?:\.\d{1,5})?|0(?:\.\d{1,18})?|[1-9]\d{0,2}\.\d{6,14}))?`,
 }

@@ -1,8 +1,10 @@
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { literal } from '../../duckdb/sql-text.ts'
+import { folded, literal } from '../../duckdb/sql-text.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { InspectionContext } from './file-inspection.ts'
+import { describedTypes } from './declared-types.ts'
+import type { ReaderOptions } from './reader-options.ts'
 
 export interface FileConstant extends Column {
   /** One value per file. */
@@ -47,17 +49,20 @@ export async function fileConstants(
       ([, form]) => options.infersFolderTypes && values.every(value => value === null || form.test(value)),
     )
     const named = Object.hasOwn(options.folderTypes, name) ? options.folderTypes[name] : undefined
-    // The type name is user input, so it is passed as a literal for DuckDB to parse.
-    const [described] =
-      named === undefined
-        ? []
-        : await database.describe(`SELECT from_json('null', ${literal(JSON.stringify(named))})`)
-    const type = described?.type ?? fitting?.[0]
+    const [described] = named === undefined ? [] : await describedTypes([named], database)
+    const declared = options.declared?.columns.find(column => folded(column.name) === folded(name))
+    const type = described ?? declared?.type ?? fitting?.[0]
     const warning =
       type === undefined && options.infersFolderTypes ? fractionWarning(name, values, files) : undefined
     constants.push({ name, type: type ?? 'VARCHAR', values, warning })
   }
   return constants
+}
+
+/** The folded names of the columns that the path of a file can give. */
+export function constantNames(path: string, { filename, hasFolders }: ReaderOptions): Set<string> {
+  const folders = hasFolders === false ? [] : Object.keys(folderColumns(path, true))
+  return new Set([...folders, ...(filename === undefined ? [] : [filename])].map(folded))
 }
 
 /** Fractions stay text, because `1.10` may be a version. */

@@ -1,4 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
+import { declaredTypes, TYPE_OPTIONS, type DeclaredTypes } from './declared-types.ts'
 import { flagsOf, TABLE_OPTIONS } from './reader-flags.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
@@ -22,22 +23,40 @@ export interface ReaderOptions {
   isAllText: boolean
   /** decimal_separator and thousands. */
   marks: ValueCheck['marks']
+  /** dateformat and timestampformat. */
+  formats: { date?: string; timestamp?: string }
+  /** schema, or types. */
+  declared: DeclaredTypes | undefined
+  /** header and auto_detect, if the user has set them. */
+  hasHeader: boolean | undefined
+  detects: boolean | undefined
   /** skip_empty_rows and skip_footer, which DuckDB lacks. */
   skipsEmptyRows: boolean | undefined
   footerLines: number | undefined
   passed: ReadonlyMap<string, string>
 }
 
+export const DATE_OPTIONS = ['dateformat', 'date_format']
+export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
 /** DuckDB's default. */
 const SAMPLE_ROWS = 20_480
 const OWN = [...TABLE_OPTIONS, 'encoding', 'sample_size', 'skip_empty_rows', 'skip_footer']
 /** Passed to DuckDB, and also interpreted by Shoal. */
-const SHARED = ['ignore_errors', 'all_varchar', 'decimal_separator', 'thousands']
+const SHARED = [
+  'ignore_errors',
+  'all_varchar',
+  'decimal_separator',
+  'thousands',
+  'header',
+  'auto_detect',
+  ...DATE_OPTIONS,
+  ...TIMESTAMP_OPTIONS,
+]
 const FOOTER_LINES_MAX = 100
 /** Shoal detects these from the content, and gives DuckDB decompressed text with uniform line endings. */
 const IGNORED = ['compression', 'new_line', 'files_to_sniff', 'maximum_sample_files']
-/** These options need tables or keys that outlive a task, or remap columns. */
-const REFUSED = /^(?:store_rejects|rejects_\w+|encryption_config|schema)$/
+/** These options need tables or keys that outlive a task. */
+const REFUSED = /^(?:store_rejects|rejects_\w+|encryption_config)$/
 
 export async function readerOptions(
   given: ReadonlyMap<string, string>,
@@ -65,7 +84,20 @@ export async function readerOptions(
   )
     throw sqlInvalid(`skip_footer is a number of lines from 0 to ${FOOTER_LINES_MAX}`)
   const marks = { decimal: values.get('decimal_separator') ?? '.', thousands: values.get('thousands') ?? '' }
+  // DuckDB also takes the words 'iso' and 'auto' for a format.
+  const formatOf = (names: readonly string[]): string | undefined =>
+    names.map(name => values.get(name)).find(format => format?.includes('%'))
+  const date = formatOf(DATE_OPTIONS)
+  const timestamp = formatOf(TIMESTAMP_OPTIONS)
+  // DuckDB validates these, and knows more spellings than `flag`.
+  const isOn = (name: string): boolean | undefined =>
+    values.has(name) ? !/^[fn0]/i.test(values.get(name)!) : undefined
+  const withheld = [...OWN, ...IGNORED, ...TYPE_OPTIONS]
   return {
+    formats: { ...(date && { date }), ...(timestamp && { timestamp }) },
+    declared: await declaredTypes(given, database),
+    hasHeader: isOn('header'),
+    detects: isOn('auto_detect'),
     encoding: knownEncoding(values.get('encoding') ?? 'utf-8'),
     isByName: flag('union_by_name'),
     isLenient: flag('ignore_errors') ?? false,
@@ -78,15 +110,19 @@ export async function readerOptions(
     folderTypes: JSON.parse(values.get('hive_types') || '{}') as Record<string, string>,
     infersFolderTypes: flag('hive_types_autocast') ?? true,
     sampleRows: sampleRows === -1 ? Infinity : sampleRows,
-    passed: new Map([...given].filter(([name]) => !OWN.includes(name) && !IGNORED.includes(name))),
+    passed: new Map([...given].filter(([name]) => !withheld.includes(name))),
   }
 }
 
 /** @throws SQL_INVALID for Shoal's own options of CSV in another reader */
 export function checkOptionsFor(
   format: Scan['format'],
-  { skipsEmptyRows, footerLines }: ReaderOptions,
+  { skipsEmptyRows, footerLines, declared }: ReaderOptions,
 ): void {
+  if (format === 'parquet' && declared?.option === 'schema')
+    throw sqlRefused(`the reader's option schema is not available for Parquet files of the mesh`)
+  if (format !== 'csv' && declared !== undefined && declared.option !== 'schema')
+    throw sqlInvalid(`${declared.option} is an option of read_csv, not of read_${format}`)
   if (format !== 'csv' && (skipsEmptyRows ?? footerLines) !== undefined)
     throw sqlInvalid(`skip_empty_rows and skip_footer are options of read_csv, not of read_${format}`)
 }

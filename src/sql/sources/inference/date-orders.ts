@@ -52,6 +52,7 @@ export function fittingOrders(format: string, classes: Classes): Order[] {
 /** Assigns each column its date format, and warns if the values are ambiguous. */
 export function resolveOrders(
   dated: ReadonlyMap<InferredColumn, Classes>,
+  fileFormat: 'csv' | 'json',
   warnings: InferenceWarnings,
 ): void {
   const open = [...dated].flatMap(([inferred, classes]) => {
@@ -73,18 +74,19 @@ export function resolveOrders(
     const option = inferred.format.includes('%M') ? 'timestampformat' : 'dateformat'
     const isShort = format.includes('%y')
     const isDotted = FORMAT.exec(format)?.[1] === '.'
+    const keeping = inferred.isDeclared ? '' : `, or keep the text with types = {'name': 'VARCHAR'}`
     const read = `read as ${inferred.format}`
     if (second !== undefined && (isShort || !isDotted))
       warnings.add(
         inferred,
         example,
-        `dates that are ${read} could also be ${formats.get(second)}; name the form with read_csv(path, ${option} = '${inferred.format}')`,
+        `dates that are ${read} could also be ${formats.get(second)}; name the form with read_${fileFormat}(path, ${option} = '${inferred.format}')`,
       )
     else if (isShort && (isDotted || classes.keys().some(name => name.includes(FAR + order))))
       warnings.add(
         inferred,
         example,
-        `${read}, with years from 1969 to 2068; confirm that with read_csv(path, ${option} = '${inferred.format}'), or keep the text with types = {'name': 'VARCHAR'}`,
+        `${read}, with years from 1969 to 2068; confirm that with read_${fileFormat}(path, ${option} = '${inferred.format}')${keeping}`,
       )
   }
 }

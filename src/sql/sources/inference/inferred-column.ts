@@ -14,6 +14,8 @@ export interface TextSample {
   isComplete: boolean
   /** Set for CSV with several columns. */
   delimiter?: string
+  /** CSV: the formats by which DuckDB's reader would parse DATE and TIMESTAMP. */
+  formats?: ReadonlyMap<string, string>
 }
 
 /** The type that DuckDB has inferred for a column, or for a value nested in one. Inference corrects it in place. */

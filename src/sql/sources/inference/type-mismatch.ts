@@ -1,6 +1,7 @@
 import type { Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
+import { classifyValues, isNullMarker, TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
+import { textHint } from './text-hints.ts'
 
 /** Messages about a value that does not fit the type of its column. */
 
@@ -14,6 +15,7 @@ export interface TypeMismatch {
 }
 
 const SHOWN_CHARS = 60
+const FOOTER_ADVICE = 'read_csv(path, skip_footer = 1) leaves a row of totals out'
 
 /** As users write it: item.prices[]. */
 export function nameOf({ column, path }: Pick<ValueCheck, 'column' | 'path'>): string {
@@ -56,6 +58,7 @@ export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, ta
   const fault = isParsed
     ? `column "${name}" has ${shown(value)}${line === undefined ? '' : ` in line ${line}`}, which its type ${type} would change`
     : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is not a valid ${type}`
+  if (check.isDeclared) return `${fault}. The type is declared: ${declaredAdvice(format, value)}`
   return `${fault}. The type was inferred from the first records: ${adviceOn(format, mismatch)}`
 }
 
@@ -63,6 +66,7 @@ export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, ta
 export function mismatchWarning(format: Scan['format'], mismatch: TypeMismatch): string {
   const { check, value } = mismatch
   const name = nameOf(check)
+  if (check.isDeclared) return `column "${name}" (${shown(value)}): ${declaredLoss(check.type)}`
   if (check.kind === 'empty')
     return (
       `column "${name}" is empty in the first records, so it is read as ${check.type === 'JSON' ? 'JSON ' : ''}text, ` +
@@ -75,13 +79,29 @@ export function mismatchWarning(format: Scan['format'], mismatch: TypeMismatch):
   return `column "${name}" has ${fault}: name the type, as in ${typeAdvice(format, check, betterType(mismatch))}`
 }
 
+/** What a declared TIMESTAMP or integer type loses of a suspect value, and the remedy. */
+export function declaredLoss(type: string): string {
+  return type === 'TIMESTAMP'
+    ? 'the declared type has no time zone, so the offset is lost; declare TIMESTAMPTZ to keep the instant, or VARCHAR and cast it'
+    : `the declared type ${type} rounds fractions; declare DOUBLE to keep them, and cast it to round without this warning`
+}
+
+/** The hint that inference gives for a column of such values. */
+function declaredAdvice(format: Scan['format'], value: string): string {
+  if (format === 'csv' && TOTAL_LABEL.test(value)) return FOOTER_ADVICE
+  if (format === 'csv' && isNullMarker(value))
+    return `read_csv(path, nullstr = ['', ${literal(value)}]) reads this value as NULL`
+  const flaw = classifyValues([value])
+  const hint = flaw && textHint(flaw, format === 'csv' ? 'csv' : 'json')
+  return `VARCHAR keeps the text${hint === undefined ? '' : `. Such values look like ${hint}`}`
+}
+
 function adviceOn(format: Scan['format'], mismatch: TypeMismatch): string {
   const named = typeAdvice(format, mismatch.check, betterType(mismatch))
   const separated = /^-?(?:[\d.]*\d,\d+|[1-9]\d{0,2}(?:\.\d{3})+)$/.test(mismatch.value)
   if (format === 'csv' && separated)
     return `name the type, as in ${named}, or the form of the numbers, as in decimal_separator = ',', thousands = '.'`
-  if (format === 'csv' && TOTAL_LABEL.test(mismatch.value))
-    return `read_csv(path, skip_footer = 1) leaves a row of totals out`
+  if (format === 'csv' && TOTAL_LABEL.test(mismatch.value)) return FOOTER_ADVICE
   return `name the type, as in ${named}, or infer it from all records with sample_size = -1`
 }
 

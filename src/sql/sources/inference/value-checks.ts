@@ -1,5 +1,6 @@
 import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { literal } from '../../duckdb/sql-text.ts'
+import { typeFamily } from './type-families.ts'
 
 /**
  * The SQL that converts a value of a file to the type of its column, and checks that it stays the same. DuckDB's readers alone
@@ -113,12 +114,14 @@ function rulesOf(check: ValueCheck, raw: string, value: string): Rules {
       const back = `TRY_CAST(${value}${type.startsWith('DECIMAL') ? '::VARCHAR' : ''} AS ${type})`
       return [[`${back} IS DISTINCT FROM ${raw}`, CHANGED]]
     }
-    case 'parsed':
+    case 'parsed': {
       if (format !== undefined)
         return [[`${value} < ${EARLIEST} AND NOT ${matches(raw, '.*\\d{4}.*')}`, CHANGED]]
-      return [...groupingRules(check, raw), ...parsedRules(check, plainText(check, raw), value)].filter(
+      const typeRules = check.isDeclared ? declaredRules : inferredRules
+      return [...groupingRules(check, raw), ...typeRules(check, plainText(check, raw), value)].filter(
         ([, verdict]) => verdict !== SUSPECT || check.mayRound !== true,
       )
+    }
   }
 }
 
@@ -130,7 +133,22 @@ function groupingRules({ marks }: ValueCheck, raw: string): Rules {
   return [[`contains(${raw}, ${literal(marks.thousands)}) AND NOT ${grouped}`, CHANGED]]
 }
 
-function parsedRules({ type, isWallClock }: ValueCheck, text: string, value: string): Rules {
+/** A declared type says that 007 is a number and that a DATE needs no time, but not that 25/03/24 is in the year 25. */
+function declaredRules({ type }: ValueCheck, text: string, value: string): Rules {
+  const family = typeFamily(type)
+  if (family === 'integer') {
+    const mayHaveFraction = `contains(${text}, '.') OR contains(${text}, '-')`
+    return [[`(${mayHaveFraction}) AND TRY_CAST(${text} AS DOUBLE) % 1 <> 0`, SUSPECT]]
+  }
+  if (family !== 'time') return []
+  const hasOffset = matches(text, String.raw`.*:[\d.]+\s*[+-][0:]*[1-9].*`)
+  return [
+    [`${value} < ${EARLIEST} AND ${matches(text, String.raw`\s*\d\d?\D.*`)}`, CHANGED],
+    [type === 'TIMESTAMP' ? `strlen(${text}) > 19 AND ${hasOffset}` : 'false', SUSPECT],
+  ]
+}
+
+function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: string): Rules {
   const length = `strlen(${text})`
   // 007.5, -007.5 and phone numbers. The first comparison rules out most values.
   const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`

@@ -14,6 +14,8 @@ import {
   type TextSample,
 } from './inferred-column.ts'
 import { classifyText, SERIAL_DATES, type TextSummary } from '../../../rdd/io/untidy/classifier.ts'
+import type { DeclaredColumns } from './declared-columns.ts'
+import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { textHint } from './text-hints.ts'
 
 export interface Verification {
@@ -22,14 +24,14 @@ export interface Verification {
   /** With ignore_errors. */
   isLenient: boolean
   sampleRows: number
+  /** The table's other columns, which keep their types. */
+  declared?: DeclaredColumns
 }
 
 /** Codes that DuckDB takes for a DOUBLE: 007.5, a phone number, the name Nan. */
 const CODE = String.raw`\s*(?:-?0\d.*|\+\d{7,}|Nan)\s*`
 /** 12E3 is a code too, unless the column also has fractions. */
 const POWER = String.raw`\s*\d{2,}[eE]\d+\s*`
-/** 1.200, which is 1200 where commas are decimal. */
-const GROUPED = String.raw`-?[1-9]\d{0,2}\.\d{3}`
 /** 2000-01-01. A smaller fraction never counts as a serial date, because the class `fraction` also decides types. */
 const FRACTIONAL_SERIAL_MIN = 36_526
 
@@ -41,7 +43,7 @@ export async function verifyTypes(
   inferredColumns: readonly InferredColumn[],
   verification: Verification,
 ): Promise<string[]> {
-  const { format, database } = verification
+  const { format, database, declared } = verification
   const warnings = new InferenceWarnings()
   const rounding: string[] = []
   const classify = (inferred: InferredColumn, text: string): string => classOf(inferred, text, verification)
@@ -81,12 +83,20 @@ export async function verifyTypes(
     const mismatch = { check: { ...inferred, kind: 'parsed' }, value: rounded, isParsed: true } as const
     rounding.push(`${inferred.sample.path}: ${mismatchWarning(format, mismatch)}`)
   }
-  resolveOrders(typed, warnings)
+  await declared?.classify()
+  const declaredDates = (await declared?.inferFormats()) ?? []
+  resolveOrders(new Map([...typed, ...declaredDates]), format, warnings)
   for (const [inferred, classes] of await classesOf(demoted, classify, database)) seen.set(inferred, classes)
   const texts = new Map(inferredColumns.filter(isText).map(inferred => [inferred, seen.get(inferred)!]))
   const withCommas = checkText(texts, format, warnings)
-  if (format === 'csv')
-    for (const [inferred, classes] of typed) checkNumbers(inferred, classes, withCommas, warnings)
+  if (format === 'csv') {
+    for (const [inferred, classes] of typed) {
+      checkSerials(inferred, classes, warnings)
+      resolvePoints(inferred, classes, withCommas, warnings)
+    }
+    await declared?.inferMarks(withCommas, warnings)
+  }
+  declared?.warnOfLosses(warnings)
   return [...rounding, ...warnings.messages()]
 }
 
@@ -121,10 +131,7 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
   const ordinary = `strlen(${text}) <= 15 AND ${matches(text, String.raw`-?(?:0|[1-9]\d*)\.(?:\d\d?|\d{4,})`)}`
   const fraction = `WHEN ${ordinary} THEN CASE ${serialFrom(FRACTIONAL_SERIAL_MIN)} ELSE 'fraction' END`
   const unread = `${unparsed} WHEN ${value} IS NULL THEN 'code'`
-  const grouped =
-    `WHEN ${matches(text, GROUPED)} THEN CASE WHEN suffix(${text}, '0') THEN 'grouped 0' ELSE 'grouped' END ` +
-    `WHEN ${matches(text, String.raw`-?\d{1,3}`)} THEN 'small'`
-  const rest = format === 'csv' ? grouped : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
+  const rest = format === 'csv' ? groupingClasses(text) : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
   return (
     `CASE ${inferred.marks === undefined ? `${fraction} ${unread}` : `${unread} ${fraction}`} ` +
     `WHEN ${matches(text, CODE)} THEN 'code' WHEN ${matches(text, POWER)} THEN 'power' ` +
@@ -272,39 +279,13 @@ function checkText(
   return withCommas
 }
 
-/** Numbers that may mean something else: 1.200 may be 1200, and 45741 a day. */
-function checkNumbers(
-  inferred: InferredColumn,
-  classes: Classes,
-  withCommas: ReadonlySet<TextSample>,
-  warnings: InferenceWarnings,
-): void {
+/** 45741 may be a day. */
+function checkSerials(inferred: InferredColumn, classes: Classes, warnings: InferenceWarnings): void {
   const [day] = classes.get('serial')?.examples ?? []
   if (day !== undefined && classes.size === 1)
     warnings.add(
       inferred,
       day,
       `these may be a spreadsheet's numbers for days, which DATE '1899-12-30' + n::INTEGER converts; read_csv(path, types = {'name': '${inferred.type}'}) confirms that they are numbers`,
-    )
-  const [grouped] = (classes.get('grouped 0') ?? classes.get('grouped'))?.examples ?? []
-  if (grouped === undefined || inferred.marks !== undefined) return
-  if (!classes.keys().every(name => /^(?:grouped|small)/.test(name))) return
-  const thousands = `read_csv(path, decimal_separator = ',', thousands = '.')`
-  // Spreadsheets write semicolons where commas are decimal, and commas where points are.
-  const { delimiter } = inferred.sample
-  const mayBeGrouped =
-    delimiter === ';' || (delimiter !== ',' && classes.has('small') && classes.has('grouped 0'))
-  if (withCommas.has(inferred.sample)) {
-    inferred.marks = { decimal: ',', thousands: '.' }
-    warnings.add(
-      inferred,
-      grouped,
-      `beside decimal commas, the point is read as a thousands separator; ${thousands} confirms that, and types = {'name': 'DOUBLE'} reads a decimal point`,
-    )
-  } else if (mayBeGrouped)
-    warnings.add(
-      inferred,
-      grouped,
-      `the point is read as a decimal point, but may separate thousands; ${thousands} reads it so, and types = {'name': 'DOUBLE'} confirms the decimal point`,
     )
 }

@@ -1,7 +1,7 @@
 import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { noRows } from '../../duckdb/sql-text.ts'
-import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
+import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
 import type { ReaderOptions } from '../files/reader-options.ts'
 import { CHECKED_TYPE, checkOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'

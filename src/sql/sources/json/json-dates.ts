@@ -1,7 +1,7 @@
 import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
-import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
+import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import { InferenceWarnings } from '../inference/inference-warnings.ts'
 import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
 import { nestedColumns, type Leaf } from '../inference/nested-types.ts'

@@ -1,12 +1,13 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import { unknownKey } from './json-keys.ts'
-import { DuckError } from '../../duckdb/sql-errors.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { jsonColumns } from './json-columns.ts'
 import { hasPlainDates } from './json-dates.ts'
-import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
+import { jsonSchema } from './json-schema.ts'
+import { DATE_OPTIONS, passedOn, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import {
   blockSplits,
   inspectEach,
@@ -15,7 +16,6 @@ import {
   type InspectionContext,
   type InspectionResult,
 } from '../files/file-inspection.ts'
-import { passedOn } from '../files/reader-options.ts'
 import { checkColumnCount } from '../files/record-limits.ts'
 import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
 
@@ -34,8 +34,10 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   )
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
   if (filled.length === 0) return undefined
-  const isNamed = options.passed.has('columns')
-  const sampled = isNamed
+  // Both `columns` and `schema` name the keys to read, but DuckDB converts those of `columns` unchecked.
+  const isUnchecked = options.passed.has('columns')
+  const isNamed = isUnchecked || options.declared !== undefined
+  const sampled = isUnchecked
     ? filled.slice(0, 1)
     : options.isByName || options.sampleRows === Infinity
       ? filled
@@ -59,21 +61,18 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
     throw error
   })
   if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, context)
-  const isSure =
-    isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
   const { common } = detected
-  const { columns, readFor, checks, warnings } = isNamed
+  const sample = {
+    path: files[filled[0]!]!.path,
+    isComplete: sampled.length === filled.length && samples.every(({ isComplete }) => isComplete),
+    rowsAs: (named: Column[]) => reader('json', paths, [...common, columnsOption(named)]),
+    records: recordsOf(paths, context),
+  }
+  const isSure = isNamed || sample.isComplete
+  const verify = isNamed ? jsonSchema : jsonColumns
+  const { columns, readFor, checks, warnings } = isUnchecked
     ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
-    : await jsonColumns(
-        detected.columns,
-        {
-          path: files[filled[0]!]!.path,
-          isComplete: isSure,
-          rowsAs: named => reader('json', paths, [...common, columnsOption(named)]),
-          records: recordsOf(paths, context),
-        },
-        context,
-      )
+    : await verify(detected.columns, sample, context)
   const readingsOf = (wanted: ValueCheck[]): Reading[] =>
     ['newline_delimited', 'auto'].map(format => ({
       names: columns.map(({ name }) => name),
@@ -115,7 +114,17 @@ async function detect(
   paths: string[],
   { database, options, files }: InspectionContext,
 ): Promise<{ columns: Column[]; common: string[] }> {
-  const { passed } = options
+  const { passed, declared, filename } = options
+  const commonTo = (columns: readonly Column[]): string[] => [
+    ...passedOn(options, ['columns', 'auto_detect', 'records']),
+    `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,
+  ]
+  if (declared !== undefined) {
+    const columns = declared.columns.filter(({ name }) => name !== filename)
+    if (columns.length === 0) throw sqlInvalid(`schema needs a key of the records beside "${filename}"`)
+    checkColumnCount(files[0]!.path, columns.length, 'declare only those to read')
+    return { columns, common: commonTo(columns) }
+  }
   const detecting = [
     ...passedOn(options),
     ...(passed.has('columns') ? [] : ['sample_size = -1', 'maximum_sample_files = -1']),
@@ -127,10 +136,7 @@ async function detect(
   for (;;) {
     const columns = await database.describe(`FROM ${reader('json', paths, detecting)}`)
     checkColumnCount(files[0]!.path, columns.length, 'name those to read with read_json(path, columns = {…})')
-    const common = [
-      ...passedOn(options, ['columns', 'auto_detect', 'records']),
-      `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,
-    ]
+    const common = commonTo(columns)
     const next = unset.shift()
     if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
       return { columns, common }

@@ -146,7 +146,7 @@ test('a schema keeps the offset of a time, and accepts all declared types', asyn
   ])
   await mesh.fs.put('/german.csv', 'at\n22.01.2024 10:00:00\n')
   const german = mesh.read.csv('/german.csv', { schema: { at: 'TIMESTAMPTZ' } })
-  await expect(german.collect()).rejects.toThrow('22.01.2024')
+  expect(await german.collect()).toEqual([{ at: new Date('2024-01-22T10:00:00Z') }])
 })
 
 test('a schema in the text form of PySpark is refused with the right form', () => {

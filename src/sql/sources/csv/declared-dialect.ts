@@ -1,0 +1,81 @@
+import { hasCode } from '../../../base/errors.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded, literal } from '../../duckdb/sql-text.ts'
+import { constantNames } from '../files/file-constants.ts'
+import type { InspectionContext } from '../files/file-inspection.ts'
+import type { ReaderOptions } from '../files/reader-options.ts'
+import type { Sample } from '../files/text-sample.ts'
+import { sniffDialect, type Dialect } from './csv-dialect.ts'
+
+/** Sniffs a file as if no type were declared, so that titles and headers are found alike, and then applies the types. */
+export async function declaredDialect(
+  path: string,
+  head: string,
+  sample: Sample,
+  context: InspectionContext,
+): Promise<Dialect> {
+  const { options } = context
+  const sniffAs = (columns: readonly Column[]): Promise<Dialect> => {
+    const asText = `{${columns.map(({ name }) => `${literal(name)}: 'VARCHAR'`).join(', ')}}`
+    const passed = new Map(options.passed).set('columns', asText)
+    return sniffDialect(path, head, sample, { ...context, options: { ...options, passed } })
+  }
+  const sniff = async (): Promise<Dialect> => {
+    const { declared, hasHeader } = options
+    if (declared?.option !== 'schema' || hasHeader !== false)
+      return await sniffDialect(path, head, sample, context)
+    // The schema names the columns. A file may or may not repeat those that its path gives.
+    const constants = constantNames(path, options)
+    const stored = declared.columns.filter(({ name }) => !constants.has(folded(name)))
+    const all = declared.columns.filter(({ name }) => name !== options.filename)
+    return await sniffAs(all).catch((error: unknown) => {
+      if (!hasCode(error, 'BAD_CONTENT') || stored.length === all.length) throw error
+      return sniffAs(stored)
+    })
+  }
+  const dialect = await sniff()
+  const types = declaredIn(dialect.columns, options)
+  return {
+    ...dialect,
+    columns: dialect.columns.map(({ name, type }) => ({ name, type: types.get(name) ?? type })),
+  }
+}
+
+/** The declared types of a file's columns, by their names in the file. */
+export function declaredIn(
+  columns: readonly Column[],
+  { declared, passed, isAllText }: ReaderOptions,
+): Map<string, string> {
+  const byKey = new Map(declared?.columns.map(({ name, type }) => [folded(name), type]))
+  // The sniffer has applied these two options.
+  const areAllDeclared = isAllText || passed.has('columns')
+  const types = new Map<string, string>()
+  for (const [position, column] of columns.entries()) {
+    const type = byKey.get(declared?.isByPosition ? String(position) : folded(column.name))
+    if (type !== undefined || areAllDeclared) types.set(column.name, type ?? column.type)
+  }
+  return types
+}
+
+/** @throws SQL_INVALID for a declared column that no file has */
+export function checkDeclaredNames(
+  dialects: readonly (Dialect & { path: string })[],
+  options: ReaderOptions,
+): void {
+  const { declared } = options
+  if (declared === undefined) return
+  const { path, columns, warnings } = dialects[0]!
+  const known = constantNames(path, options)
+  for (const dialect of dialects)
+    for (const [position, { name }] of dialect.columns.entries())
+      known.add(declared.isByPosition ? String(position) : folded(name))
+  const unknown = declared.columns.find(({ name }) => !known.has(folded(name)))
+  if (unknown === undefined) return
+  const claim = declared.isByPosition ? `${declared.columns.length} columns` : `the column "${unknown.name}"`
+  const names = columns.map(({ name }) => `"${name}"`).join(', ')
+  // A doubt about the header is the likely cause.
+  throw sqlInvalid(
+    [`reading ${path}: ${declared.option} has ${claim}, but the file has ${names}`, ...warnings].join('; '),
+  )
+}

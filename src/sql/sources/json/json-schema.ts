@@ -1,0 +1,76 @@
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { DuckError } from '../../duckdb/sql-errors.ts'
+import { folded, noRows } from '../../duckdb/sql-text.ts'
+import { constantNames } from '../files/file-constants.ts'
+import type { InspectionContext } from '../files/file-inspection.ts'
+import { DeclaredColumns } from '../inference/declared-columns.ts'
+import type { TextSample } from '../inference/inferred-column.ts'
+import { nestedColumns } from '../inference/nested-types.ts'
+import { nameOf } from '../inference/type-mismatch.ts'
+import { verifyTypes } from '../inference/verify-types.ts'
+import type { JsonColumns, JsonSample } from './json-columns.ts'
+
+/** Verifies the columns that the option `schema` declares, at any depth. */
+export async function jsonSchema(
+  columns: Column[],
+  sampled: JsonSample,
+  context: InspectionContext,
+): Promise<JsonColumns> {
+  const { database, options } = context
+  const { isLenient, sampleRows } = options
+  const { path, isComplete } = sampled
+  const { leaves, mapped } = nestedColumns(columns)
+  const asText = mapped(() => 'VARCHAR')
+  const verify = async (sample: TextSample, keyWarnings: string[]): Promise<JsonColumns> => {
+    const declared = new DeclaredColumns(
+      leaves.map(leaf => ({ ...leaf, sample })),
+      context,
+    )
+    const warnings = await verifyTypes([], { format: 'json', database, isLenient, sampleRows, declared })
+    return {
+      columns,
+      checks: declared.checksOf(sample),
+      warnings: [...keyWarnings, ...warnings],
+      readFor: checks => {
+        const checked = new Set(checks.map(nameOf))
+        return mapped(leaf => (checked.has(nameOf(leaf)) ? 'VARCHAR' : leaf.type))
+      },
+    }
+  }
+  try {
+    const keyWarnings = await absentKeyWarnings(columns, sampled, context)
+    return await verify({ path, isComplete, rows: sampled.rowsAs(asText) }, keyWarnings)
+  } catch (error) {
+    if (!(error instanceof DuckError)) throw error
+    // The sample ends within a long array, or has a malformed record, which a task will report. Tasks check all values.
+    return await verify({ path, isComplete: false, rows: `(${noRows(asText)})` }, [])
+  }
+}
+
+/** A declared key may be optional, so its absence is suspect only beside a key that is not declared. */
+async function absentKeyWarnings(
+  columns: readonly Column[],
+  { path, isComplete, records }: JsonSample,
+  { database, options }: InspectionContext,
+): Promise<string[]> {
+  const found = await database.rows<[string]>(
+    `SELECT DISTINCT unnest(json_keys(json)) FROM ${records} ORDER BY 1`,
+  )
+  const keys = new Set(found.flat())
+  const names = new Set(columns.map(({ name }) => name))
+  const undeclared = [...keys].filter(key => !names.has(key))
+  const constants = constantNames(path, options)
+  return [...names].flatMap(name => {
+    if (keys.has(name) || constants.has(folded(name)) || undeclared.length === 0) return []
+    const alike = undeclared.find(key => lettersOf(key) === lettersOf(name))
+    if (alike === undefined && !isComplete) return []
+    return (
+      `${path}: column "${name}" is NULL in ${isComplete ? 'all' : 'the first'} records, which lack that key; ` +
+      `correct its name, or, if it is optional, declare their other keys too, such as "${alike ?? undeclared[0]}"`
+    )
+  })
+}
+
+function lettersOf(key: string): string {
+  return key.toLowerCase().replaceAll(/[\s_-]/g, '')
+}
