@@ -128,6 +128,12 @@ export type Lineage = LineageBase &
         layout: FileLayout
         read: LineageFn
         tolerance?: Tolerance
+        /** Set for CSV files whose types are inferred, except for those of the `declared` columns. */
+        inference?: {
+          declared: readonly string[]
+          /** Reads the files with strings in these columns. @param listed The files, if they have been listed. */
+          withText(columns: readonly string[], listed: FoundFile[] | undefined): Lineage
+        }
         /** Finds the files, once. @param resolve Gives those that the paths stand for. */
         find?: (resolve: () => Promise<FoundFile[]>, options: AbortOptions) => Promise<FoundSource>
         /** The partitioner of the stored pairs. It applies if there is one file per partition. */

@@ -13,7 +13,7 @@ import { requesterInput } from '../io/formats/file-input.ts'
 import { filenameFault } from '../io/formats/folder-columns.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
 import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
-import type { FileLayout } from '../plan/inputs/file-layout.ts'
+import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import { invalid, partitionCount } from './arguments.ts'
@@ -148,16 +148,19 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const cuts = multiLine === true ? (['csv'] as const) : (['csv', 'lines'] as const)
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
   const given = { ...options }
-  return {
+  const withText = (texts: readonly string[], listed?: FoundFile[]): Lineage & { op: 'files' } => ({
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
     omitsFolderColumns: given.folderColumns === undefined && (given.header === true || 'columns' in given),
     async find(resolve, abort) {
-      const found = await resolve()
-      if (found.length < 2 || !isInferring(given)) return { files: found }
+      const found = listed ?? (await resolve())
+      if ((found.length < 2 && texts.length === 0) || !isInferring(given)) return { files: found }
       const inputs = found.map(file => requesterInput(file, resolver, abort))
-      return { files: found, read: builtin('readCsv', [], [given, await commonTypes(inputs, given)]) }
+      const common = [...(await commonTypes(inputs, given)), ...texts.map(name => [name, 'string'])]
+      return { files: found, read: builtin('readCsv', [], [given, common]) }
     },
-  }
+  })
+  const inference = { declared: Object.keys(given.types ?? {}), withText }
+  return { ...withText([]), ...(isInferring(given) && { inference }) }
 }
 
 /** Whether the encoding makes files unsplittable. @throws PLAN_INVALID for an unknown encoding */

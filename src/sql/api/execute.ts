@@ -111,6 +111,10 @@ export function queryHost<Row extends object>(
         using rows = await tableRows(environment, rowsOf(table), action)
         return rows.columns
       },
+      origins: async () => {
+        using rows = await tableRows(environment, rowsOf(table), action)
+        return rows.origins
+      },
       explain: analyze => table.explain({ ...action, analyze }),
       write: (path, how) =>
         writeToTable(environment, path, rowsOf(table), { ...action, ...how, isStatement: true }),

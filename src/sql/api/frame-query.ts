@@ -132,6 +132,10 @@ class FrameQuery extends SqlQuery {
     return files
   }
 
+  protected override unbound(): SqlQuery {
+    return new FrameQuery(this.#step, this.#resolved)
+  }
+
   protected override async bind<T>(
     action: ActionContext,
     use: (query: BoundQuery) => Promise<T>,

@@ -5,6 +5,9 @@ import { NamedResult } from './named-result.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { freeUnreachableResults } from './stored-results.ts'
 import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
+import type { Dataset } from '../../rdd/dataset/dataset.ts'
+import type { ColumnOrigins } from '../duckdb/file-values.ts'
+import { canReadAsText, datasetOrigins, datasetWithText } from './dataset-origins.ts'
 
 /** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
 export interface TypedRows extends SchemaOptions {
@@ -51,12 +54,19 @@ export class NamedDataset extends NamedResult {
 
 /** Made outside of the constructor, whose scope would keep the RDD and the stored results that it reads alive. */
 function lazilyEncoded(naming: Naming, content: TypedRows, isShared: boolean): Lazy<Encoded, Options> {
-  return new Lazy(options => encode(naming, content, isShared ? { ...options, mayUse: undefined } : options))
+  return new Lazy(options =>
+    encode(naming, insideOf(content.rows), content, isShared ? { ...options, mayUse: undefined } : options),
+  )
 }
 
 /** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
-async function encode(naming: Naming, content: TypedRows, options: Options): Promise<Encoded> {
-  using rows = await typedRows(naming, insideOf(content.rows), content, options)
+async function encode(
+  naming: Naming,
+  dataset: Dataset,
+  schema: SchemaOptions,
+  options: Options,
+): Promise<Encoded> {
+  using rows = await typedRows(naming, dataset, schema, options)
   const { asJson, onlyNull, isInferred } = rows
   const hasColumns = Object.keys(rows.types).length > 0
   const isUnknown = (rows.isPartial || !hasColumns) && (await hasNoRows(rows, options))
@@ -69,16 +79,40 @@ async function encode(naming: Naming, content: TypedRows, options: Options): Pro
     ...(rows.open?.has(column.name) && { lacksValues: true }),
     hasJsNumbers: isInferred && /\bDOUBLE\b/.test(column.type),
   }))
+  const isCsvReader = canReadAsText(dataset.lineage)
+  const origins = datasetOrigins(dataset, columns, schema)
   return {
-    shape: { columns, asJson, onlyNull, isUnknown },
-    source: source && withColumns(source, columns),
+    shape: { columns, asJson, onlyNull, isUnknown, isCsvReader },
+    source: source && {
+      ...withColumns(source, columns, origins),
+      ...(isCsvReader && textReader(naming, dataset, schema)),
+    },
     unreported: [...asJson],
   }
 }
 
-function withColumns(source: ComputedSource, columns: DatasetShape['columns']): ComputedSource {
+function textReader(
+  naming: Naming,
+  dataset: Dataset,
+  schema: SchemaOptions,
+): Pick<ComputedSource, 'withText'> {
+  return {
+    async withText(texts, { options }) {
+      const { source } = await encode(naming, datasetWithText(dataset, texts), schema, options)
+      if (source === undefined) throw noColumns(naming)
+      return source
+    },
+  }
+}
+
+function withColumns(
+  source: ComputedSource,
+  columns: DatasetShape['columns'],
+  origins: ColumnOrigins,
+): ComputedSource {
   return {
     columns: async () => columns,
+    origins: async () => origins,
     relation: action => source.relation(action),
     store: action => source.store(action),
   }

@@ -1,5 +1,6 @@
 import type { ComputedSource, ActionContext, TableSource } from './query-engine.ts'
 import type { Lazy } from '../../rdd/dataset/lazy.ts'
+import { NO_ORIGINS, valuesFrom, type ColumnOrigins, type FileValue } from '../duckdb/file-values.ts'
 
 /**
  * A deterministic result can be recomputed only while its input files exist. Small results are cheap to store, so they
@@ -34,6 +35,17 @@ export class NamedResult implements TableSource {
     const isSmall = result.relation.kind === 'exchange' && result.relation.bytes <= BACKGROUND.bytesMax
     if (action.runsJobs && this.#isRegistered && isSmall) this.#storeSoon(source)
     return result
+  }
+
+  async origins(action: ActionContext): Promise<ColumnOrigins> {
+    const source = await this.#held.source.get(action.options)
+    return (await source.origins?.(action)) ?? NO_ORIGINS
+  }
+
+  async withText(texts: readonly FileValue[], action: ActionContext): Promise<TableSource> {
+    const source = await this.#held.source.get(action.options)
+    const own = valuesFrom(await this.origins(action), texts)
+    return own.length > 0 && source.withText ? await source.withText(own, action) : this
   }
 
   release(): void {

@@ -18,6 +18,8 @@ import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
+import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
+import { datasetOrigins, datasetWithText } from './dataset-origins.ts'
 
 /** Writes queries and datasets to Delta tables. */
 
@@ -38,6 +40,9 @@ export const queryHosts = new WeakMap<DatasetEnvironment, HostOf>()
 interface OpenRows extends GivenRows, Disposable {
   /** The rows have already updated their accumulators. */
   isCounted: boolean
+  origins: ColumnOrigins
+  /** Opens the same rows, with these values of their origins read as text. */
+  withText(texts: readonly FileValue[]): RowsOpener
   /** Returns a lineage whose elements are the contents of the data files. */
   lineageOf(files: TableFiles): Lineage
 }
@@ -51,6 +56,8 @@ export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): 
       columns: await query.columns(action),
       isZoned: query.isZoned,
       isCounted: false,
+      origins: await query.ownOrigins(action),
+      withText: texts => queryRows(later => query.withText(texts, later)),
       lineageOf: files => deferred([], 'sql', probe => query.files(files, false, probe)),
       [Symbol.dispose]() {},
     }
@@ -78,6 +85,8 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       })),
       isZoned: false,
       isCounted: rows.isCached,
+      origins: datasetOrigins(dataset, described, schema),
+      withText: texts => datasetRows(datasetWithText(dataset, texts), schema),
       lineageOf(files) {
         // JSON that is appended to a list or struct becomes one.
         const texts = files.columns.filter(({ type }) => type === 'VARCHAR').map(({ name }) => folded(name))
@@ -167,11 +176,14 @@ export async function tableRows(
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<TableRows> {
   const { signal, taskTimeoutMs } = options
-  const rows = await open({ runsJobs: true, options: { signal, taskTimeoutMs, labels } })
+  const action = { runsJobs: true, options: { signal, taskTimeoutMs, labels } }
+  const rows = await open(action)
   let { isCounted } = rows
   return {
     columns: rows.columns,
     isZoned: rows.isZoned,
+    origins: { values: rows.origins.values, isFixed: value => rows.origins.isFixed(value, action) },
+    withText: texts => tableRows(environment, rows.withText(texts), options, labels),
     async save(files, directory, prefix) {
       const dataset = { environment, lineage: rows.lineageOf(files) }
       const sink = deltaSink(files.partitionBy, prefix)

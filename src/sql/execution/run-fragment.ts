@@ -12,6 +12,7 @@ import { defineFunctions } from '../udf/define-functions.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
 import { withinMemory } from './within-memory.ts'
 import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
+import { declareWarnings, reportWarnings } from '../duckdb/row-warnings.ts'
 
 const MIB = 2 ** 20
 /** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */
@@ -40,6 +41,8 @@ export async function* runFragment(
     await database.applySettings(settings)
     defineFunctions(database, functions, host)
     if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)
+    const warnings = (fragment.output.kind === 'file' && fragment.output.warnings) || []
+    await declareWarnings(warnings, database)
     const stage = (): Promise<void> =>
       views.create().finally(() => {
         const { copiesDirectory } = host.native
@@ -56,6 +59,7 @@ export async function* runFragment(
       outputOf: (sql, buffers) => outputOf(database, { ...fragment, sql }, host, buffers),
     })
     await views.warn()
+    await reportWarnings(warnings, database, host)
   } catch (error) {
     if (
       error instanceof Error &&

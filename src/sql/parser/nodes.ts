@@ -54,6 +54,10 @@ export function argumentsOf(expression: Expression | undefined): Expression[] {
   return expression?.children ?? []
 }
 
+export function isCastToText(expression: Expression): boolean {
+  return expression.cast_type?.id === 'VARCHAR'
+}
+
 export function withArguments(expression: Expression, children: Expression[]): Expression {
   return { ...expression, children }
 }

@@ -21,12 +21,19 @@ import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
 import { emptySave, holdsSave } from './files/empty-save.ts'
 import { fileConstants } from './files/file-constants.ts'
-import { inspectedFiles, type InspectionContext } from './files/file-inspection.ts'
+import { inspectedFiles, type InspectionContext, type InspectionResult } from './files/file-inspection.ts'
 import { jsonTable } from './json/json-table.ts'
 import { parquetTable } from './parquet/parquet-table.ts'
 import { checkOptionsFor, readerOptions } from './files/reader-options.ts'
 import type { TableSource } from './table-source.ts'
 import { headOf } from './files/text-sample.ts'
+import {
+  columnWithText,
+  NO_ORIGINS,
+  readerOrigins,
+  valuesFrom,
+  type ColumnOrigins,
+} from '../duckdb/file-values.ts'
 
 /** Files as a query names them. */
 export interface NamedFiles {
@@ -52,6 +59,8 @@ export interface TableLookup extends AbortOptions {
   warn: (message: string) => void
 }
 
+type InspectedTable = StoredTable & Pick<InspectionResult, 'inference'>
+
 const TABLES = { parquet: parquetTable, csv: csvTable, json: jsonTable } as const
 const EXTENSIONS = [
   ['parquet', /\.(?:parquet|pq)$/i],
@@ -63,7 +72,7 @@ const EXTENSIONS = [
 const WARNINGS_MAX = 20
 
 /** Keyed by file versions. The size is counted as splits times columns. */
-const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
+const tableCache = new LRUCache<string, InspectedTable>({ maxSize: 1_000_000 })
 
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
 export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
@@ -90,12 +99,45 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
     return await deltaSource({ snapshot: found, isLatest, resolver }, options, lookup)
   }
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
-  const relation = await storedTable(found, plain, directories, lookup)
+  return sourceOf(await storedTable(found, plain, directories, lookup))
+}
+
+function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
   const columns =
     relation.scan.format === 'json'
       ? relation.columns.map(column => ({ ...column, isField: true }))
       : relation.columns
-  return { columns: async () => columns, relation: async () => ({ relation, steps: [] }) }
+  const origins = originsOf(relation, new Set(inference?.names))
+  const source: TableSource = {
+    columns: async () => columns,
+    relation: async () => ({ relation, steps: [] }),
+    origins: async () => origins,
+    async withText(all) {
+      const texts = valuesFrom(origins, all)
+      if (inference === undefined || texts.length === 0) return source
+      const { readings, ...rest } = inference.withText(texts)
+      return sourceOf({
+        ...relation,
+        ...rest,
+        inference,
+        columns: relation.columns.map(column => columnWithText(texts, column)),
+        scan: { ...relation.scan, readings },
+      })
+    },
+  }
+  return source
+}
+
+function originsOf({ columns, scan }: StoredTable, inferred: ReadonlySet<string>): ColumnOrigins {
+  const { format: reader, readings, constants } = scan
+  if (reader === 'parquet') return NO_ORIGINS
+  const formatted = readings.flatMap(({ checks = [] }) => checks).filter(({ format }) => format !== undefined)
+  return readerOrigins(
+    columns.map(({ name, type }) => {
+      if (!inferred.has(name) || constants.includes(name)) return undefined
+      return { name, type, reader, hasDateFormat: formatted.some(({ column }) => column === name) }
+    }),
+  )
 }
 
 /**
@@ -107,7 +149,7 @@ async function storedTable(
   { paths, ...named }: NamedFiles & { format?: Scan['format'] | 'xlsx' },
   directories: Lister | undefined,
   { resolver, database, signal, warn, isZoned = false }: TableLookup,
-): Promise<StoredTable> {
+): Promise<InspectedTable> {
   const shown = paths.map(shownPath)
   const withoutColumns = async (directory: string, error: Error): Promise<StoredTable> => {
     if (!(await holdsSave(directory, resolver, { signal }))) throw error
@@ -128,7 +170,7 @@ async function storedTable(
     warn,
   })
   if (directories !== undefined) await warnOfTableFormats(found, directories, warn, { signal })
-  const inspect = async (): Promise<StoredTable | undefined> =>
+  const inspect = async (): Promise<InspectedTable | undefined> =>
     tableOf(
       {
         ...inspectedFiles(found, resolver, { signal }),
@@ -161,7 +203,7 @@ async function storedTable(
 async function tableOf(
   inspection: InspectionContext,
   named: Scan['format'] | undefined,
-): Promise<StoredTable | undefined> {
+): Promise<InspectedTable | undefined> {
   const format = named ?? (await formatOf(inspection))
   checkOptionsFor(format, inspection.options)
   const inspected = await TABLES[format](inspection)

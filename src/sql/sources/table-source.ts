@@ -4,6 +4,7 @@ import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Expression } from '../parser/tree.ts'
+import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 
 export interface TableColumn extends SourceColumn {
   /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */
@@ -18,6 +19,10 @@ export interface TableColumn extends SourceColumn {
 export interface TableSource {
   columns(action: ActionContext): Promise<TableColumn[]>
   relation(action: ActionContext): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
+  /** Absent if no column comes from CSV or JSON files. */
+  origins?(action: ActionContext): Promise<ColumnOrigins>
+  /** The same table, with those of the values that are among its origins read as text. They must not be fixed. */
+  withText?(texts: readonly FileValue[], action: ActionContext): Promise<TableSource>
   /**
    * Data skipping: the table without the files that cannot match all conditions, which use unqualified column names.
    */

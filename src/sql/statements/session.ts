@@ -9,6 +9,7 @@ import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
 import type { EditedText } from '../parser/source-text.ts'
+import type { RowOrigins } from '../duckdb/file-values.ts'
 
 /** The kind of a statement. SHOW, DESCRIBE and SUMMARIZE count as SELECT. */
 export type StatementCommand =
@@ -61,6 +62,7 @@ export interface ScriptQuery {
   columns(): Promise<readonly Column[]>
   /** Like `columns`, but marks the fields of objects and the JavaScript numbers. */
   givenColumns(): Promise<readonly TableColumn[]>
+  origins(): Promise<RowOrigins>
   rows(): Promise<object[]>
   /** Runs all steps but the last. Afterwards it always gives the same rows, also to queries that read `source`. */
   prepare(): Promise<{ source: TableSource; isDeterministic: boolean; reads: TableVersion[] }>
@@ -80,6 +82,8 @@ export interface DatasetShape {
   onlyNull: readonly string[]
   /** It has no rows, so only declared columns are known. */
   isUnknown: boolean
+  /** It is `mesh.csv()` with inferred types, whose columns a write can have read as text. */
+  isCsvReader: boolean
 }
 
 /** The context in which statements run. */

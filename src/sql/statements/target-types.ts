@@ -14,6 +14,8 @@ interface TargetColumns {
   fields: readonly Field[]
   /** The conditions of a MERGE, as SQL. */
   conditions?: readonly string[]
+  /** Whether the statement has this column of `mesh.csv()` read as text, so that it needs no conversion. */
+  readsAsText?: (column: string) => boolean
 }
 
 type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolean
@@ -29,18 +31,19 @@ type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolea
 export async function withTargetTypes<T>(
   session: Session,
   query: EditedText,
-  { fields, conditions = [] }: TargetColumns,
+  { fields, conditions = [], readsAsText = () => false }: TargetColumns,
   bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
 ): Promise<T> {
   const shapes = await datasetsIn(session, query.sql, fields)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
   const comparisons = comparisonsIn(conditions)
-  const lacksOwnType: Choice = ({ name, type, hasJsNumbers }, field, { onlyNull, asJson }) =>
+  const lacksOwnType: Choice = ({ name, type, hasJsNumbers }, field, { onlyNull, asJson, isCsvReader }) =>
     onlyNull.includes(name) ||
     (asJson.includes(name) && typeof field.type !== 'string') ||
     (hasJsNumbers === true &&
       type === 'DOUBLE' &&
       field.type === 'string' &&
+      !(isCsvReader && readsAsText(name)) &&
       comparisons.get(folded(name)) === 'equality')
   // As text, 9 would be greater than 10.
   const isText: Choice = ({ name, type }, field) =>

@@ -16,6 +16,18 @@ describe('writes to tables on a mesh', () => {
     mesh = await cluster().connect()
   })
 
+  test('batches of new files keep their text, and a task reports a lost leading zero', async () => {
+    const warnings: string[] = []
+    const loader = await cluster().connectWith({ onWarning: warning => warnings.push(warning) })
+    for (const [night, row] of ['80331,1.2.3', '01067,1.10'].entries()) {
+      await loader.fs.put(`/nights/${night}.csv`, `zip,release\n${row}\n`, { parents: true })
+      for await (const batch of loader.newFiles('/nights', { checkpoint: 'nights' }))
+        await loader.read.csv(batch.paths).saveAsTable('nights', { mode: 'append', ...batch.txn })
+    }
+    expect(await loader.sql('from nights order by zip').first()).toEqual({ zip: 1067n, release: '1.10' })
+    expect(warnings).toEqual([expect.stringMatching(/"zip" .* leading zero/)])
+  })
+
   test.each(['mesh', 'memory'])(
     'the %s store meets the contract for put, rename, list, read and remove',
     async kind => {

@@ -207,6 +207,8 @@ export const output = z.discriminatedUnion('kind', [
     partitionBy: texts.exactOptional(),
     /** Every file gets a `FolderStart` with statistics, and no file is empty. */
     statistics: z.boolean().exactOptional(),
+    /** The warnings that the SQL may raise, by their index. Peers up to 0.5.0 ignore them. */
+    warnings: texts.exactOptional(),
   }),
   /** The columns of a query whose schema depends on its data. */
   z.object({ kind: z.literal('columns') }),

@@ -18,7 +18,7 @@ interface Source {
 }
 
 /** The destination column or nested field. */
-interface Target {
+interface Target extends CastOptions {
   /** `address.zip`, for messages. */
   name: string
   type: DeltaType
@@ -27,8 +27,13 @@ interface Target {
   depth: number
   /** How each string in `type` was declared, in the order of `typesIn`: `string`, `varchar(3)` or `char(3)`. */
   strings: readonly string[]
+}
+
+export interface CastOptions {
   /** DOUBLE values are JavaScript numbers, so integers become text without `.0`. */
-  hasJsNumbers: boolean
+  hasJsNumbers?: boolean | undefined
+  /** Returns SQL that warns of a lost leading zero in this column or field, and is true. */
+  warnOfZero?: ((name: string) => string) | undefined
 }
 
 type Nested = Exclude<DeltaType, string>
@@ -36,16 +41,19 @@ type Nested = Exclude<DeltaType, string>
 const TEXT = parseSqlType('VARCHAR')
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: SqlType = { kind: 'scalar', text: 'a part of JSON' }
+/** As in the postal code 01067. Two digits are left out, because months, days and hours are written so. */
+const LEADING_ZERO = String.raw`^\s*0\d\d`
+const NOT_NUMBERS = new Set(['boolean', 'binary', 'date', 'timestamp', 'timestamp_ntz'])
 const SHOWN_CHARACTERS_MAX = 80
 const DECLARED_STRINGS = /(?<=^|[<,:] ?)(?:string(?: collate \w+)?|(?:var)?char\(\d+\))(?=$|[,>])/g
 /** The relative error allowed when casting a float to a decimal: a few ULPs. */
 const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
 
 /** @throws SQL_INVALID where no value could fit */
-export function checkedCast(value: string, type: string, field: Field, hasJsNumbers = false): string {
+export function checkedCast(value: string, type: string, field: Field, options: CastOptions): string {
   const declared = field.metadata[DECLARED_TYPE]
   const strings = typeof declared === 'string' ? (declared.match(DECLARED_STRINGS) ?? []) : []
-  return `(${castValue(withLists(value, type), { ...field, depth: 0, strings, hasJsNumbers })})::${duckTypeOf(field.type)}`
+  return `(${castValue(withLists(value, type), { ...field, depth: 0, strings, ...options })})::${duckTypeOf(field.type)}`
 }
 
 /** SQL that fails the task. @param value Appears in the message before the reason. */
@@ -109,12 +117,16 @@ function castScalar(source: Source, target: Target, type: string): string {
   if (source.type.kind !== 'scalar') return checked(source, target, 'false', 'NULL')
   if (from.startsWith('ENUM(')) return castScalar({ value: `${value}::VARCHAR`, type: TEXT }, target, type)
   const { cast, isExact } = from === 'VARCHAR' ? parsed(value, to) : converted(value, from, to)
-  return checked(
-    source,
-    target,
-    `${isTime ? `isfinite(${cast})` : `${cast} IS NOT NULL`} AND ${isExact}`,
-    cast,
-  )
+  const fits = `${isTime ? `isfinite(${cast})` : `${cast} IS NOT NULL`} AND ${isExact}`
+  const mayLoseZero = from === 'VARCHAR' && !NOT_NUMBERS.has(type)
+  return checked(source, target, fits, mayLoseZero ? withZeroWarning(value, cast, target) : cast)
+}
+
+function withZeroWarning(text: string, number: string, { name, warnOfZero }: Target): string {
+  if (warnOfZero === undefined) return number
+  // The comparison rules out most values, for less than the pattern costs.
+  const hasNoZero = `${text} >= '1' OR NOT regexp_matches(${text}, ${literal(LEADING_ZERO)})`
+  return `CASE WHEN ${hasNoZero} THEN ${number} WHEN ${warnOfZero(name)} THEN ${number} END`
 }
 
 interface Conversion {

@@ -49,7 +49,7 @@ export function overwriteWarning(
 }
 
 /** A column that had only nulls became VARCHAR for lack of a better type. */
-function isUntyped(field: Field, { files }: Snapshot): boolean {
+export function isUntyped(field: Field, { files }: Snapshot): boolean {
   const statistics = statisticsOf(field)
   return (
     field.type === 'string' && files.size > 0 && files.values().every(add => statistics(add).hasOnlyNulls)

@@ -7,8 +7,10 @@ import { duckTypeOf, fieldNamed, INSTANT, isInstant, type Field } from '../log/s
 import type { Snapshot } from '../log/snapshot.ts'
 import { atUtc, type SourceColumn } from '../../duckdb/instants.ts'
 import { mergedField, schemaFor } from './delta-types.ts'
-import { checkedCast } from './checked-cast.ts'
+import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
+import { leadingZeroWarning } from './text-warnings.ts'
+import { raiseWarning } from '../../duckdb/row-warnings.ts'
 
 /** Maps the columns of a query to those of a table's data files. */
 
@@ -26,6 +28,10 @@ export interface TableFiles {
   partitionBy: string[]
   /** The columns that get values, with the type of these before any cast. */
   given: { field: Field; type: string }[]
+  /** The table's column for each column of the query, if it is stored. */
+  targets: (Field | undefined)[]
+  /** The warnings that `select` may raise. */
+  warnings: string[]
   /** The wall-clock columns that get instants as local times, whereas a save of the same rows would store their time in UTC. */
   localized: Set<string>
   /** Wraps a query so that it returns `columns`. */
@@ -116,15 +122,20 @@ export function tableFiles(
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
   const localized = new Set<string>()
+  const warnings: string[] = []
   const fitted = fields.map(field => {
     const at = targets.indexOf(field)
     if (at < 0 && !field.nullable)
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
+    const warnOfZero = (name: string): string => {
+      warnings.push(leadingZeroWarning(table, { fields, partitionFields }, field, name))
+      return raiseWarning(warnings.length - 1)
+    }
     const value = (index: number): string => {
       const isWallClock = field.type === 'timestamp_ntz' && !isInstant(field)
       if (isWallClock && columns[index]!.isZonedInstant) localized.add(field.name)
-      return storedValue(`__c${index}`, columns[index]!, field, isZoned)
+      return storedValue(`__c${index}`, columns[index]!, field, isZoned, warnOfZero)
     }
     const cases = (updatesOf.get(field) ?? []).map(
       ([index, { clause }]) => `WHEN ${clause} THEN ${value(fields.length + 1 + index)}`,
@@ -146,6 +157,10 @@ export function tableFiles(
     ],
     partitionBy: partitionFields.map(({ name }) => name),
     given: targets.map((field, at) => ({ field, type: columns[at]!.type })),
+    targets: isUpdate
+      ? [...fields, undefined, ...updates.map(({ column }) => fieldNamed(fields, column))]
+      : targets,
+    warnings,
     localized,
     select: sql =>
       `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
@@ -158,10 +173,11 @@ export function storedValue(
   { type, hasJsNumbers }: GivenColumn,
   field: Field,
   isZoned: boolean,
+  warnOfZero?: CastOptions['warnOfZero'],
 ): string {
   if (isZoned && isInstant(field) && type !== 'DATE')
-    return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }))
-  return checkedCast(value, type, field, hasJsNumbers)
+    return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }, {}))
+  return checkedCast(value, type, field, { hasJsNumbers, warnOfZero })
 }
 
 /** The field of each column. */

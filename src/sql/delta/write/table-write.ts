@@ -171,8 +171,11 @@ async function writeOnce(
     ? newSchema(columns, partitionBy, notNull)
     : mergedSchema(schemaOf(base), write.mergeSchema ? columns : [])
   using transaction = new Transaction(context, path, base)
+  // Rows that define a table are stored as their query gives them, unless they are the first of several batches.
+  const written =
+    isDefining && mode !== 'append' ? { ...rows, origins: { ...rows.origins, values: [] } } : rows
   const rowCount =
-    columns.length === 0 ? 0 : await transaction.write(rows, schema, isDefining ? 'position' : match)
+    columns.length === 0 ? 0 : await transaction.write(written, schema, isDefining ? 'position' : match)
   const changesTable =
     mode === 'overwrite' || txn !== undefined || !isDeepStrictEqual(schema.fields, base?.fields)
   if (base !== undefined && rowCount === 0 && !changesTable)

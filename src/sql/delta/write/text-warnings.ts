@@ -1,33 +1,36 @@
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
-import type { Add } from '../log/actions.ts'
 import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
-import { statisticsOf } from '../read/statistics.ts'
 import { schemaFor } from './delta-types.ts'
-import type { TableFiles, TableSchema } from './table-layout.ts'
 
 const NUMBER_OR_BOOLEAN = /^(?:[A-Z]*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\([\d,]+\)|BOOLEAN)$/
 
-/** One warning for each column in which a write has stored numbers or booleans as text. */
-export function textWarnings(
+type Columns = Record<'fields' | 'partitionFields', readonly Field[]>
+
+/** The warning for a column that gets values of this type, if numbers or booleans among them are stored as text. */
+export function numbersWarning(
   path: string,
-  schema: TableSchema,
-  { given }: TableFiles,
-  adds: readonly Add[],
-): string[] {
-  return given.flatMap(({ field, type }) => {
-    const own = duckTypeOf(field.type)
-    const better = duckTypeOf(retyped(field.type, parseSqlType(type), false))
-    // A NULL literal is described as INTEGER.
-    const hasValues = (add: Add): boolean =>
-      add.partitionValues[field.name] !== null && !statisticsOf(field)(add).hasOnlyNulls
-    if (better === own || !adds.some(hasValues)) return []
-    return (
-      `column "${field.name}" of ${path} is ${own}, so its new ${type} values are stored as text, in which '9' > '100': ` +
-      `write strings, or change its type with ${retyping(path, schema, field, better)}. ` +
-      `The option types declares a column that is null in the first save`
-    )
-  })
+  schema: Columns,
+  field: Field,
+  type: string,
+): string | undefined {
+  const own = duckTypeOf(field.type)
+  const better = duckTypeOf(retyped(field.type, parseSqlType(type), false))
+  if (better === own) return undefined
+  return (
+    `column "${field.name}" of ${path} is ${own}, so its new ${type} values are stored as text, in which '9' > '100': ` +
+    `write strings, or change its type with ${retyping(path, schema, field, better)}. ` +
+    `The option types declares a column that is null in the first save`
+  )
+}
+
+/** @param name The column, or the value nested in it. */
+export function leadingZeroWarning(path: string, schema: Columns, field: Field, name: string): string {
+  const statement = name === field.name ? retyping(path, schema, field, 'VARCHAR') : 'CREATE OR REPLACE TABLE'
+  return (
+    `column "${name}" of ${path} holds numbers, so a text has lost its leading zero, as 007 becomes 7: if these are ` +
+    `codes, make it VARCHAR with ${statement}, and replace these rows. A cast to a number drops zeros without this warning`
+  )
 }
 
 /** The stored type, with the given type wherever a number or boolean becomes text. */
@@ -53,12 +56,7 @@ function retyped(stored: DeltaType, given: SqlType | undefined, isInner = true):
 }
 
 /** A statement that changes the type of one column, and keeps NOT NULL and the partitioning. */
-function retyping(
-  path: string,
-  { fields, partitionFields }: TableSchema,
-  field: Field,
-  type: string,
-): string {
+function retyping(path: string, { fields, partitionFields }: Columns, field: Field, type: string): string {
   const [table, column] = [literal(path), identifier(field.name)]
   const names = fields.map(({ name, nullable }) => identifier(name) + (nullable ? '' : ' NOT NULL'))
   const list = fields.every(({ nullable }) => nullable) ? '' : ` (${names.join(', ')})`

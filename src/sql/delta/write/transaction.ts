@@ -19,9 +19,17 @@ import {
   type TableFiles,
   type TableSchema,
 } from './table-layout.ts'
-import { textWarnings } from './text-warnings.ts'
+import { numbersWarning } from './text-warnings.ts'
+import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
+import type { Field } from '../log/schema.ts'
+import { statisticsOf } from '../read/statistics.ts'
+import { rewriteWarning, storedTexts } from './file-text.ts'
+import { isUntyped } from './save-warnings.ts'
 
 export interface TableRows extends GivenRows, Disposable {
+  origins: RowOrigins
+  /** The same rows, with these values of their origins read as text. */
+  withText(texts: readonly FileValue[]): Promise<TableRows>
   /** Runs a job that saves the files below `prefix` in a new directory. @returns the tables that it has read */
   save(files: TableFiles, directory: string, prefix: string): Promise<TableVersion[]>
 }
@@ -43,6 +51,8 @@ export class Transaction implements Disposable {
   readonly #base: Snapshot | undefined
   readonly #staged: StagedWrite
   readonly #warnings = new Set<string>()
+  /** The first warning about the values of each text column, by its name. */
+  readonly #textWarnings = new Map<string, string>()
   #jobCount = 0
 
   /** @param base Undefined for a new table. The caller checks it with `checkWritable`. */
@@ -55,8 +65,39 @@ export class Transaction implements Disposable {
 
   /** Runs a job that writes data files. @returns the number of rows */
   async write(rows: TableRows, schema: TableSchema, match: ColumnMatch): Promise<number> {
-    const { files, signal } = this.#context
     const layout = tableFiles(this.#path, schema, rows, match)
+    const texts = await this.chooseTexts(rows.origins, layout.targets, schema)
+    if (texts.length === 0) return await this.#save(rows, schema, layout)
+    using reread = await rows.withText(texts)
+    return await this.#save(reread, schema, tableFiles(this.#path, schema, reread, match))
+  }
+
+  /**
+   * Chooses the values of CSV and JSON files to read as text. The commit warns of those that become text only later.
+   * @param targets The table's column for each column of the rows, if it is stored.
+   */
+  async chooseTexts(
+    origins: RowOrigins,
+    targets: TableFiles['targets'],
+    schema: TableSchema,
+  ): Promise<FileValue[]> {
+    const texts = await storedTexts(origins, targets)
+    for (const text of texts) {
+      const { field, column, givenType, isReadable } = text
+      if (!isReadable) this.#warnOfText(field, rewriteWarning(this.#path, text))
+      // JSON tells numbers from text. Digits in CSV suggest a wrong type only for a column that has had no value yet.
+      else if (column.reader === 'json' || (this.#base !== undefined && isUntyped(field, this.#base)))
+        this.#warnOfText(field, numbersWarning(this.#path, schema, field, givenType))
+    }
+    return texts.filter(({ isReadable }) => isReadable)
+  }
+
+  #warnOfText({ name }: Field, warning: string | undefined): void {
+    if (warning !== undefined && !this.#textWarnings.has(name)) this.#textWarnings.set(name, warning)
+  }
+
+  async #save(rows: TableRows, schema: TableSchema, layout: TableFiles): Promise<number> {
+    const { files, signal } = this.#context
     // Each job needs an output directory of its own.
     using later = this.#jobCount++ === 0 ? undefined : new StagedWrite(files, this.#id, { signal })
     const [staged, subfolder] = [later ?? this.#staged, `job-${this.#jobCount}`]
@@ -65,7 +106,11 @@ export class Transaction implements Disposable {
     if (later !== undefined && written.length > 0) await this.#staged.adopt(later, subfolder)
     const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
     for (const add of adds) this.adds.push(add)
-    for (const warning of textWarnings(this.#path, schema, layout, adds)) this.#warnings.add(warning)
+    for (const { field, type } of layout.given) {
+      const warning = numbersWarning(this.#path, schema, field, type)
+      // A NULL literal is described as INTEGER.
+      if (warning !== undefined && adds.some(add => hasValues(add, field))) this.#warnOfText(field, warning)
+    }
     for (const name of adds.length === 0 ? [] : layout.localized)
       this.#warnings.add(
         `column "${name}" of ${this.#path} is a wall-clock TIMESTAMP, so instants were stored in it as local times in the ` +
@@ -104,7 +149,8 @@ export class Transaction implements Disposable {
     const version = await commit(files, { path, id, staged, readSet }, options)
     if (version === undefined) return undefined
 
-    for (const warning of [...this.#warnings, ...commitWarnings(change, base)]) warn(warning)
+    const ofText = this.adds.length > 0 ? this.#textWarnings.values() : []
+    for (const warning of [...ofText, ...this.#warnings, ...commitWarnings(change, base)]) warn(warning)
     if (base === undefined) return version
     // The write is committed, so later errors must not fail it.
     await checkpointIfDue(files, base, version, staged.folder, options).catch((error: unknown) =>
@@ -133,4 +179,8 @@ export class Transaction implements Disposable {
       await checkConflicts({ snapshot, dependsOn: () => true }, base)
     }
   }
+}
+
+function hasValues(add: Add, field: Field): boolean {
+  return add.partitionValues[field.name] !== null && !statisticsOf(field)(add).hasOnlyNulls
 }

@@ -9,6 +9,7 @@ import { declaredIn } from './declared-dialect.ts'
 import { withSampleErrors, type InspectionContext, type InspectionResult } from '../files/file-inspection.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS, type ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
+import { checksBeside, columnWithText, type FileValue } from '../../duckdb/file-values.ts'
 
 /** Files that begin with the same header. */
 export interface HeaderGroup extends Dialect {
@@ -21,7 +22,7 @@ export interface HeaderGroup extends Dialect {
 export async function csvColumns(
   groups: readonly HeaderGroup[],
   { database, options }: InspectionContext,
-): Promise<Pick<InspectionResult, 'columns' | 'readings' | 'warnings'>> {
+): Promise<Pick<InspectionResult, 'columns' | 'readings' | 'warnings' | 'inference'>> {
   // A header alone would make all columns text.
   const filled = groups.filter(({ sample, headLines }) => sample.lines > headLines)
   const samples = new Map(groups.map(group => [group, textSampleOf(group)]))
@@ -69,17 +70,24 @@ export async function csvColumns(
       text => `${group.path}: ${text}`,
     ),
   )
-  return {
-    columns,
-    readings: groups.map(group => {
-      const own = group.columns.map(typed)
+  const readingsOf = (texts: readonly FileValue[]): Reading[] =>
+    groups.map(group => {
+      const own = group.columns.map(column => columnWithText(texts, typed(column)))
       const checks = [
         ...(inferredColumns.get(group) ?? []).flatMap(inferred => checkOf(inferred, 'csv') ?? []),
         ...declared.checksOf(samples.get(group)!),
         ...yearChecks(group, own, options),
       ]
-      return readingOf(group, own, checks, options)
-    }),
+      return readingOf(group, own, checksBeside(texts, checks), options)
+    })
+  const named = declaredIn(columns, options)
+  return {
+    columns,
+    readings: readingsOf([]),
+    inference: {
+      names: columns.map(({ name }) => name).filter(name => !named.has(name)),
+      withText: texts => ({ readings: readingsOf(texts) }),
+    },
     warnings: [...forms, ...common.warnings, ...typeWarnings],
   }
 }

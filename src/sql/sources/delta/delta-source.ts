@@ -49,7 +49,7 @@ export async function deltaSource(
   given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'isPinned' | 'resolver'>,
   options: ReadonlyMap<string, string>,
   { database, isZoned = false }: { database: Database; isZoned?: boolean },
-): Promise<Required<TableSource>> {
+): Promise<Required<Omit<TableSource, 'origins' | 'withText'>>> {
   const snapshot = isZoned ? withZonedInstants(given.snapshot) : given.snapshot
   const { path, fields } = snapshot
   const odd = options.keys().find(name => !OPTIONS.includes(name))

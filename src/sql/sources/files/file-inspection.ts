@@ -10,6 +10,7 @@ import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import type { ReaderOptions } from './reader-options.ts'
 import { requesterInput } from '../../../rdd/io/formats/file-input.ts'
+import type { FileValue } from '../../duckdb/file-values.ts'
 
 export interface InspectedFile extends FoundFile, ByteSource {
   /** The whole file, while it is prefetched. */
@@ -36,6 +37,13 @@ export interface InspectionResult extends Pick<
   readings: Reading[]
   /** For each file, the index of its reading. */
   readingOf: number[]
+  /** Set for CSV and JSON. */
+  inference?: {
+    /** The columns whose types are not declared. */
+    names: string[]
+    /** How tasks read the files if these values are text. */
+    withText(texts: readonly FileValue[]): Pick<InspectionResult, 'readings' | 'readingsFor'>
+  }
 }
 
 const FILES_AT_ONCE = 16

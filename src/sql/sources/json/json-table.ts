@@ -18,6 +18,7 @@ import {
 } from '../files/file-inspection.ts'
 import { checkColumnCount } from '../files/record-limits.ts'
 import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
+import { checksBeside, columnWithText, type FileValue } from '../../duckdb/file-values.ts'
 
 /** As in DuckDB, the schema comes from this number of files, here plus the last one. `union_by_name` samples all. */
 const SAMPLED_FILES = 32
@@ -73,24 +74,32 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   const { columns, readFor, checks, warnings } = isUnchecked
     ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
     : await verify(detected.columns, sample, context)
-  const readingsOf = (wanted: ValueCheck[]): Reading[] =>
+  const readingsOf = (wanted: ValueCheck[], texts: readonly FileValue[]): Reading[] =>
     ['newline_delimited', 'auto'].map(format => ({
       names: columns.map(({ name }) => name),
       options: [
         ...common,
-        columnsOption(readFor(wanted)),
+        columnsOption(readFor(wanted).map(column => columnWithText(texts, column))),
         ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
       ],
       headOptions: [],
-      checks: wanted,
+      checks: checksBeside(texts, wanted),
       isLenient: options.isLenient,
       mayHaveMore: !isSure && haveKeys(columns) && !options.passed.has('ignore_errors'),
     }))
+  const withText = (texts: readonly FileValue[]): Pick<InspectionResult, 'readings' | 'readingsFor'> => ({
+    readings: readingsOf(checks, texts),
+    readingsFor: mayUse =>
+      readingsOf(
+        checks.filter(check => check.path.length === 0 || mayUse(check)),
+        texts,
+      ),
+  })
   return {
     columns,
     warnings,
-    readings: readingsOf(checks),
-    readingsFor: mayUse => readingsOf(checks.filter(check => check.path.length === 0 || mayUse(check))),
+    ...withText([]),
+    inference: { names: isNamed ? [] : columns.map(({ name }) => name), withText },
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
     splits: filled.flatMap(index => {
       const file = files[index]!

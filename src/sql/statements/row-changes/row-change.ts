@@ -17,6 +17,9 @@ import { textOf } from './assignments.ts'
 import { checkQuery, namesIn, SOURCE, type RowChange } from './change-queries.ts'
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
+import { isOnlyCompared, sourceTargets } from './source-targets.ts'
+import type { MergeColumns } from './all-columns.ts'
+import type { FileValue } from '../../duckdb/file-values.ts'
 
 export const ROW_CHANGES = ['UPDATE', 'DELETE', 'MERGE', 'TRUNCATE'] as const
 
@@ -128,11 +131,53 @@ export class RowChangeStatement implements ParsedStatement {
       transaction.addReads(reads)
       return await query.givenColumns()
     }
-    const [{ fields }, { conditions }] = [snapshot, expressionsOf(this.#parse(undefined))]
-    return withTargetTypes(session, text, { fields, conditions }, async (typed, isGuessed) => {
-      const source = await session.withQuery(typed, pin, { pins })
+    const written = this.#parse(undefined)
+    // A name with an alias, and no step that could compute with a column.
+    const isOneTable =
+      this.#prefix === '' && this.#source.every(token => !isSign(token, '(') && !isWord(token, 'join'))
+    const target = {
+      fields: snapshot.fields,
+      conditions: expressionsOf(written).conditions,
+      readsAsText: (column: string) => isOneTable && isOnlyCompared(written, column),
+    }
+    return withTargetTypes(session, text, target, async (typed, isGuessed) => {
+      const pinWithText = async (query: ScriptQuery): Promise<readonly TableColumn[]> => {
+        const texts = await this.#textsOf(query, session, transaction, snapshot)
+        return await (texts.length === 0 ? pin(query) : session.withQuery(typed, pin, { pins, texts }))
+      }
+      const source = await session.withQuery(typed, pinWithText, { pins })
       return await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
     })
+  }
+
+  /** The values of the source's CSV and JSON files to read as text. */
+  async #textsOf(
+    query: ScriptQuery,
+    session: Session,
+    transaction: Transaction,
+    snapshot: Snapshot,
+  ): Promise<FileValue[]> {
+    const origins = await query.origins()
+    if (origins.values.flat().length === 0) return []
+    const source = await query.givenColumns()
+    const change = this.#parse(this.#columnsOf(session, snapshot, source))
+    return await transaction.chooseTexts(
+      origins,
+      sourceTargets(change, source, snapshot.fields),
+      schemaOf(snapshot),
+    )
+  }
+
+  #columnsOf(session: Session, { fields }: Snapshot, source: readonly TableColumn[]): MergeColumns {
+    const { conditions, values } = expressionsOf(this.#parse(undefined))
+    return {
+      table: this.#target.name,
+      target: fields.map(({ name }) => name),
+      source,
+      used: namesIn([...conditions, ...values]),
+      mergesSchema: this.#evolvesSchema || session.mergeSchema === true,
+      warnings: new Set(),
+    }
   }
 
   /** @param isEmpty The source has no rows, and may lack fields that the clauses name. */
@@ -143,16 +188,10 @@ export class RowChangeStatement implements ParsedStatement {
     source: readonly TableColumn[],
     isEmpty = false,
   ): Promise<Bound> {
-    const { name: table } = this.#target
-    const target = snapshot.fields.map(({ name }) => name)
+    const columns = this.#columnsOf(session, snapshot, source)
+    const { table, target, mergesSchema, warnings } = columns
     refuseWholeRow(this.#clauses, this.#alias, [...target, ...source.map(({ name }) => name)])
-    const mergesSchema = this.#evolvesSchema || session.mergeSchema === true
-    const [written, warnings] = [this.#parse(undefined), new Set<string>()]
-    const { conditions, values } = expressionsOf(written)
-    const used = namesIn([...conditions, ...values])
-    const change = isEmpty
-      ? withoutMatches(written)
-      : this.#parse({ table, target, source, used, mergesSchema, warnings })
+    const change = isEmpty ? withoutMatches(this.#parse(undefined)) : this.#parse(columns)
     const assigned = change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action))
     const names = new Set(assigned.map(({ column }) => folded(column)))
     const added = source.filter(({ name }) => mergesSchema && names.has(folded(name)))

@@ -3,12 +3,15 @@ import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { SharedLookup } from '../../sources/catalog/named-tables.ts'
 import { deltaSource } from '../../sources/delta/delta-source.ts'
+import type { FileValue } from '../../duckdb/file-values.ts'
 
 /** How a query of a statement is bound and planned. */
 export interface Binding {
   /** The query is to be stored as the view of this name. */
   view?: string | undefined
   pins?: Pins | undefined
+  /** The values of files to read as text. */
+  texts?: readonly FileValue[]
   /** Overrides the number of tasks per step. */
   parts?: number
   /** The parameters of a generated query. @default those of the script */

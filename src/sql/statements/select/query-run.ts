@@ -43,6 +43,9 @@ import { expressionsIn, replaceNode, tablesIn, type Query } from '../../parser/t
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
 import { forTry } from '../../planner/for-try.ts'
+import { NO_ORIGINS, type ColumnOrigins } from '../../duckdb/file-values.ts'
+import type { TextSources } from '../../sources/text-sources.ts'
+import { columnOrigins } from './column-origins.ts'
 
 /** A query as it was given, and the context that can run it. */
 export interface QuerySpec {
@@ -53,13 +56,15 @@ export interface QuerySpec {
   isZoned: boolean
   tuning: SqlTuning
   tables: NamedTables
+  /** Set if it reads some values of files as text. */
+  textSources: TextSources | undefined
   /** Without them, each binding reads the clock. */
   clocks: Pins['clocks'] | undefined
   days: Pins['days'] | undefined
   /** The time zone of the submitted program, unless it is UTC or the query names its own. */
   runZone: string | undefined
   environment: FreezeEnvironment & { onWarning: (text: string) => void }
-  workers(action: ActionContext): Promise<Workers>
+  workers: (action: ActionContext) => Promise<Workers>
 }
 
 /** A query that serves another one, with its tables if they are resolved already. */
@@ -68,6 +73,7 @@ type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
 /** A query whose columns are known. */
 export interface BoundQuery {
   columns: SourceColumn[]
+  origins: ColumnOrigins
   /** Whether it provably gives the same rows each time. */
   isDeterministic(): Promise<boolean>
   /** Runs all steps but the last. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
@@ -190,7 +196,8 @@ class QueryRun {
     const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, action: this.#action })
     for (const table of outerTables(tree)) {
       const written = nameOf(table)
-      const source = sources.get(written)!
+      const found = sources.get(written)!
+      const source = (await this.#spec.textSources?.of(found, this.#action)) ?? found
       const columns = await this.#columnsOf(source)
       for (const { name } of columns) known.add(folded(name))
       table.alias ||= tables.aliasOf(written, this.#statement)
@@ -215,7 +222,8 @@ class QueryRun {
     const zoned = await (days?.marked(described) ??
       withInstants(await binder.print(tree), described, schemas, binder))
     const columns = await withObjectFields(zoned, tree, declared, this.#action)
-    return this.#bound(columns, tree, async rowsMax => {
+    const origins = await columnOrigins(columns, tree, declared, this.#action)
+    return this.#bound(columns, origins, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
         tree.modifiers.push(limit(rowsMax))
       const needed = new NeededColumns(tree)
@@ -288,14 +296,21 @@ class QueryRun {
     await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
     return this.#bound(
       await withInstants(sql, withUniqueNames(columns), schemas, this.#binder),
+      NO_ORIGINS,
       undefined,
       step,
     )
   }
 
-  #bound(columns: Column[], tree: Query | undefined, last: (rowsMax?: number) => Promise<Step>): BoundQuery {
+  #bound(
+    columns: Column[],
+    origins: ColumnOrigins,
+    tree: Query | undefined,
+    last: (rowsMax?: number) => Promise<Step>,
+  ): BoundQuery {
     return {
       columns,
+      origins,
       isDeterministic: async () => tree !== undefined && (await isDeterministic(tree, this.#binder)),
       plan: async rowsMax => {
         const step = await last(rowsMax)

@@ -48,6 +48,7 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
         options: copyOptions({ format: 'parquet' }),
         partitionBy: saved.partitionBy,
         statistics: true,
+        ...(saved.warnings.length > 0 && { warnings: saved.warnings }),
       },
     }
   const partitionBy = [saved.partitionBy ?? []].flat()

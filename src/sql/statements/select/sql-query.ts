@@ -39,6 +39,14 @@ import type { ColumnTypes } from '../../../rdd/io/formats/schema/column-types.ts
 import { rowTypeOf, sqlTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import { QueryFunctions } from '../../udf/query-functions.ts'
+import {
+  fixedOrigins,
+  NO_ORIGINS,
+  valuesFrom,
+  type ColumnOrigins,
+  type FileValue,
+} from '../../duckdb/file-values.ts'
+import { TextSources } from '../../sources/text-sources.ts'
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i
 
@@ -71,6 +79,7 @@ export class SqlQuery implements ComputedSource {
   readonly #store: Store
   readonly #functions: NonNullable<QueryContext['functions']>
   #columns: SourceColumn[] | undefined
+  #origins = NO_ORIGINS
   #planned: Planned | undefined
   #result: Result | undefined
   #isDeterministic: boolean | undefined
@@ -83,7 +92,7 @@ export class SqlQuery implements ComputedSource {
     text: string,
     options: QueryOptions & { functions?: Readonly<Record<string, UdfDefinition>> },
     names: TableNames | NamedTables,
-    { store, view, pins, parts, values: _values, functions: given, ...context }: QueryContext,
+    { store, view, pins, parts, texts, values: _values, functions: given, ...context }: QueryContext,
   ) {
     if (typeof text !== 'string')
       throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
@@ -127,6 +136,7 @@ export class SqlQuery implements ComputedSource {
       settings,
       tuning,
       tables,
+      textSources: texts && new TextSources(texts),
       isZoned,
       runZone,
       clocks: pins?.clocks,
@@ -156,6 +166,47 @@ export class SqlQuery implements ComputedSource {
 
   async columns(action: ActionContext): Promise<SourceColumn[]> {
     return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
+  }
+
+  /** The origins of its columns, for a write of its own rows. */
+  async ownOrigins(action: ActionContext): Promise<ColumnOrigins> {
+    await this.columns(action)
+    const isFixed =
+      this.isStored || this.options.columns !== undefined || this.#spec.textSources !== undefined
+    return isFixed ? fixedOrigins(this.#origins) : this.#origins
+  }
+
+  /** Other queries must all see the same rows of it, and may outlive its files once it is computed. */
+  async origins(action: ActionContext): Promise<ColumnOrigins> {
+    const { values } = await this.ownOrigins(action)
+    return {
+      values,
+      isFixed: async (value, later) => {
+        const own = await this.ownOrigins(later)
+        return (
+          this.#result !== undefined || (await own.isFixed(value, later)) || (await this.#needsStoring(later))
+        )
+      },
+    }
+  }
+
+  async withText(texts: readonly FileValue[], action: ActionContext): Promise<SqlQuery> {
+    const own = valuesFrom(await this.ownOrigins(action), texts)
+    if (own.length === 0) return this
+    const query = this.unbound()
+    query.#spec = { ...this.#spec, textSources: new TextSources(own) }
+    return query
+  }
+
+  /** The same query, not bound yet. */
+  protected unbound(): SqlQuery {
+    const { tables, environment, workers } = this.#spec
+    return new SqlQuery(this.text, this.options, tables, {
+      environment,
+      workers,
+      store: this.#store,
+      functions: this.#functions,
+    })
   }
 
   /**
@@ -282,6 +333,7 @@ export class SqlQuery implements ComputedSource {
     this.#planned = { before: result.steps, last: bucketByBucket(result.relation, 'the stored result') }
     // The query is never bound again, and must not retain the stored results of its inputs.
     this.#spec = { ...this.#spec, tables: this.#spec.tables.emptied() }
+    this.#origins = fixedOrigins(this.#origins)
   }
 
   async #exchanged(action: ActionContext): Promise<Result> {
@@ -316,6 +368,7 @@ export class SqlQuery implements ComputedSource {
     return this.bind(action, query => {
       checkColumns(query.columns, this.options)
       this.#columns = query.columns
+      this.#origins = query.origins
       return use(query)
     })
   }

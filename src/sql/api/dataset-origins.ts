@@ -1,0 +1,62 @@
+import type { Dataset } from '../../rdd/dataset/dataset.ts'
+import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import { ancestry, parentsOf, type Lineage } from '../../rdd/lineage/lineage.ts'
+import type { Column } from '../../rdd/plan/fragment.ts'
+import {
+  fixedOrigins,
+  NO_ORIGINS,
+  readerOrigins,
+  type ColumnOrigins,
+  type FileColumn,
+  type FileValue,
+} from '../duckdb/file-values.ts'
+import { TIMESTAMPTZ } from '../duckdb/instants.ts'
+
+/** The columns of a dataset whose types were inferred from CSV or JSON files. */
+export function datasetOrigins(
+  { lineage }: Dataset,
+  columns: readonly Column[],
+  schema: SchemaOptions,
+): ColumnOrigins {
+  if (schema.columns !== undefined) return NO_ORIGINS
+  const isReader = inferenceOf(lineage) !== undefined
+  const ancestors = ancestry(lineage, each => (each.marks.made ? [each.marks.made.lineage] : parentsOf(each)))
+  const fileColumn = ({ name, type }: Column): FileColumn | undefined => {
+    // Functions may compute any column. Their numbers get the general warning for text columns, but Dates have none.
+    if (Object.hasOwn(schema.types ?? {}, name) || !(isReader || isTimestamp(type))) return undefined
+    const reader = ancestors.map(each => readerOf(each, name)).find(Boolean)
+    return reader && { name, type, reader, hasDateFormat: false }
+  }
+  const origins = readerOrigins(columns.map(fileColumn))
+  return canReadAsText(lineage) ? origins : fixedOrigins(origins)
+}
+
+/** The reader in this step that may have parsed the text of a column: `mesh.csv()`, or that of a query's timestamps. */
+function readerOf(step: Lineage, column: string): FileColumn['reader'] | undefined {
+  if (inferenceOf(step)?.declared.includes(column) === false) return 'rdd'
+  for (const { source, columns } of step.op === 'fragment' ? step.fragment.inputs : []) {
+    if (source.kind !== 'files' || source.scan.format === 'parquet') continue
+    if (columns.some(({ name, type }) => name === column && isTimestamp(type))) return source.scan.format
+  }
+  return undefined
+}
+
+function isTimestamp(type: string): boolean {
+  return type === 'TIMESTAMP' || type === TIMESTAMPTZ
+}
+
+/** Whether it is the reader itself, and its rows are not kept. */
+export function canReadAsText(lineage: Lineage): boolean {
+  const { level, checkpoint } = lineage.marks
+  return inferenceOf(lineage) !== undefined && level === undefined && checkpoint === undefined
+}
+
+/** @param texts Values of its origins that are not fixed. */
+export function datasetWithText(dataset: Dataset, texts: readonly FileValue[]): Dataset {
+  const names = texts.map(({ column }) => column.name)
+  return { ...dataset, lineage: inferenceOf(dataset.lineage)!.withText(names, dataset.lineage.marks.files) }
+}
+
+function inferenceOf(lineage: Lineage): (Lineage & { op: 'files' })['inference'] {
+  return lineage.op === 'files' ? lineage.inference : undefined
+}

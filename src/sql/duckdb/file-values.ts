@@ -1,0 +1,106 @@
+import type { Column, ValueCheck } from '../../rdd/plan/fragment.ts'
+import { folded, identifier } from './sql-text.ts'
+import { parseSqlType, type SqlType } from './sql-types.ts'
+import type { Probe } from '../../rdd/lineage/lineage.ts'
+
+/**
+ * Each batch of CSV or JSON files gets its own inferred types, so `1.10` is text in one and a number in the next. A write
+ * therefore asks its rows which values come from such files, and has those for the table's text columns read as text.
+ */
+
+/** A column of CSV or JSON files whose type was inferred. Such objects are compared by identity. */
+export interface FileColumn extends Column {
+  /** `rdd` stands for `mesh.csv()`. */
+  reader: 'csv' | 'json' | 'rdd'
+  /** Its dates are not in ISO 8601. */
+  hasDateFormat: boolean
+}
+
+/** A column of files, or a value nested in it. */
+export interface FileValue {
+  column: FileColumn
+  /** As in a ValueCheck, with folded names. */
+  path: readonly string[]
+}
+
+/** Where the columns of a table or query come from. */
+export interface ColumnOrigins {
+  /** For each column, the values of files that it passes on. Columns at the end that have none may be missing. */
+  values: readonly (readonly FileValue[])[]
+  /** Whether a value has to keep its inferred type: a step computes with it, or its rows are computed already. */
+  isFixed(value: FileValue, action: Pick<Probe, 'runsJobs' | 'options'>): Promise<boolean>
+}
+
+/** The origins of the rows that are written. */
+export interface RowOrigins extends Pick<ColumnOrigins, 'values'> {
+  isFixed(value: FileValue): Promise<boolean>
+}
+
+export const NO_ORIGINS: ColumnOrigins = { values: [], isFixed: async () => true }
+
+/** The origins of a reader's own columns. @param columns Undefined where the type was not inferred. */
+export function readerOrigins(columns: readonly (FileColumn | undefined)[]): ColumnOrigins {
+  return {
+    values: columns.map(column =>
+      column === undefined || column.type === 'VARCHAR' ? [] : [{ column, path: [] }],
+    ),
+    isFixed: async () => false,
+  }
+}
+
+/** The same origins, of which none can be read again. They retain no query. */
+export function fixedOrigins({ values }: ColumnOrigins): ColumnOrigins {
+  return { ...NO_ORIGINS, values }
+}
+
+/** Those of the values whose columns are among the origins. */
+export function valuesFrom(origins: ColumnOrigins, values: readonly FileValue[]): FileValue[] {
+  const columns = new Set(origins.values.flat().map(({ column }) => column))
+  return values.filter(({ column }) => columns.has(column))
+}
+
+/** Whether `inner` is `outer`, or is nested in it. */
+export function contains(outer: FileValue, inner: FileValue): boolean {
+  return outer.column === inner.column && outer.path.every((step, at) => step === inner.path[at])
+}
+
+/** The checks that remain if these values of the same files are read as text. */
+export function checksBeside(texts: readonly FileValue[], checks: readonly ValueCheck[]): ValueCheck[] {
+  return checks.filter(check => {
+    const path = check.path.map(folded)
+    return !textsOf(check.column, texts).some(text => contains(text, { ...text, path }))
+  })
+}
+
+/** A column as it is if these values of the same files are read as text. */
+export function columnWithText(texts: readonly FileValue[], column: Column): Column {
+  const paths = textsOf(column.name, texts).map(({ path }) => path)
+  return paths.length === 0
+    ? column
+    : { name: column.name, type: withTextAt(parseSqlType(column.type), paths) }
+}
+
+function textsOf(name: string, texts: readonly FileValue[]): FileValue[] {
+  return texts.filter(({ column }) => folded(column.name) === folded(name))
+}
+
+function withTextAt(type: SqlType, paths: readonly FileValue['path'][]): string {
+  if (paths.some(path => path.length === 0)) return 'VARCHAR'
+  if (paths.length === 0 || type.kind === 'scalar') return type.text
+  const below = (inner: SqlType, step: string): string =>
+    withTextAt(
+      inner,
+      paths.filter(path => path[0] === step).map(path => path.slice(1)),
+    )
+  if (type.kind === 'list') return `${below(type.item, '[]')}[]`
+  if (type.kind === 'map') return `MAP(VARCHAR, ${below(type.value, '{}')})`
+  const fields = type.fields.map(
+    field => `${identifier(field.name)} ${below(field.type, fieldStep(field.name))}`,
+  )
+  return `STRUCT(${fields.join(', ')})`
+}
+
+/** The step of a path that leads to the field of a struct. */
+export function fieldStep(name: string): string {
+  return `.${folded(name)}`
+}

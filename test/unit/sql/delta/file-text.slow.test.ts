@@ -1,0 +1,218 @@
+import { describe, expect, test } from 'vitest'
+import { raiseWarning } from '../../../../src/sql/duckdb/row-warnings.ts'
+import { Database } from '../../../../src/sql/duckdb/database.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+/** What a table stores of CSV and JSON files does not depend on the types that are inferred for one batch. */
+
+const DUE = '2026-03-02T14:30:00+02:00'
+const APPEND = { mode: 'append' } as const
+const INFERRING = { header: true, types: true } as const
+const UPSERT = 'when matched then update set * when not matched then insert *'
+const FILES = {
+  '/b.csv': `id,v,due\n2,1.10,${DUE}\n`,
+  '/b.json': `{"due":"${DUE}","id":2,"v":"1.10"}\n`,
+}
+const TABLE = `create table t as select 1::bigint as id, '1.2.3' as v, 'soon' as due`
+
+async function local(create = TABLE, files: Record<string, string> = FILES) {
+  const warnings: string[] = []
+  const mesh = createLocal({ files, onWarning: warning => warnings.push(warning) })
+  await mesh.execute(create)
+  const stored = () => mesh.sql('select * exclude (id) from t where id > 1 order by id').collect()
+  return { mesh, warnings, stored }
+}
+
+const run = (sql, source?) => mesh => mesh.execute(sql, source && { tables: { s: source(mesh) } })
+const append = rows => mesh => rows(mesh).saveAsTable('t', APPEND)
+const frame = mesh => mesh.read.csv('/b.csv')
+const rdd = mesh => mesh.csv('/b.csv', INFERRING)
+
+test.each(
+  Object.entries({
+    'read.csv': append(frame),
+    'read.json': append(mesh => mesh.read.json('/b.json')),
+    'another time zone': append(mesh => mesh.read.json('/b.json', { timeZone: 'Asia/Tokyo' })),
+    'steps on other columns': append(mesh =>
+      frame(mesh)
+        .filter(e => e.id.gt(0))
+        .withColumns(e => ({ id: e.id.add(1) })),
+    ),
+    'a query': append(mesh => mesh.sql(`from '/b.csv' where v is not null`)),
+    'a query as a DataFrame': append(mesh => mesh.sql(`from '/b.csv' where id > 0`).toDF()),
+    'mesh.csv': append(rdd),
+    'mesh.jsonLines': append(mesh => mesh.jsonLines('/b.json')),
+    replaceWhere: mesh => frame(mesh).saveAsTable('t', { mode: 'overwrite', replaceWhere: `v = '1.10'` }),
+    INSERT: run(`insert into t from '/b.csv' f(a, b, c)`),
+    'INSERT of objects': run(`insert into t from '/b.json'`),
+    'INSERT with a list': run(
+      `with c as (select v as w, * from '/b.csv') insert into t (due, v, id) select due, w, id from c`,
+    ),
+    'INSERT of a join': run(`insert into t select * from (select 2 as id) join '/b.csv' using (id)`),
+    'INSERT of a view': run(`create view w as from '/b.csv'; insert into t by name from w`),
+    'INSERT of a DataFrame': run('insert into t from s', frame),
+    'INSERT of an RDD': run('insert into t from s', rdd),
+    MERGE: run(`merge into t using '/b.csv' s on t.id = s.id ${UPSERT}`),
+    'MERGE with a list': run(
+      `merge into t using '/b.json' s on s.id = 2 when matched then update set id = s.id, v = s.v, due = coalesce(s.due, t.due)`,
+    ),
+    'MERGE of the latest rows': run(
+      `merge into t using (from s qualify row_number() over (partition by id) = 1) s using (id) ${UPSERT}`,
+      frame,
+    ),
+    'MERGE of a DataFrame by a text': run(`merge into t using s on t.v = s.v ${UPSERT}`, frame),
+    'MERGE of an RDD by a text': run(`merge into t using s using (v) ${UPSERT}`, rdd),
+  }),
+)('a text column gets the text of the file: %s', async (_, write) => {
+  const { mesh, warnings, stored } = await local()
+  await write(mesh)
+  expect(await stored()).toEqual([{ v: '1.10', due: DUE }])
+  expect(warnings).toEqual([])
+})
+
+test.each(
+  Object.entries({
+    'a filter': run(`insert into t from '/b.csv' where hour(due) = 12`),
+    'a filter under another name': run(
+      `insert into t select id, v, due from (select *, due as d from '/b.json') where d < '2026-03-02 13:00'`,
+    ),
+    'a cast': run(`insert into t select id, v, due::text from '/b.json'`),
+    'a union': run(`insert into t select id, v, due from '/b.json' union all select 0, '', 'x'`),
+    'a sort': append(mesh => mesh.read.json('/b.json').orderBy(e => e.due)),
+    'a function': append(mesh =>
+      mesh.csv('/b.csv', { header: true, types: { v: 'string' }, infer: true }).map(row => row),
+    ),
+    'a function after a query': append(mesh => mesh.sql(`from '/b.json'`).map(row => row)),
+    'a condition of an insertion': run(
+      `merge into t using '/b.csv' s using (id) when not matched and hour(s.due) = 12 then insert *`,
+    ),
+    'a condition of an update': run(
+      `merge into t using '/b.csv' s on hour(s.due) = 12 when matched then update set *`,
+    ),
+  }),
+)('a step gets the inferred type, and the rewritten text a warning: %s', async (_, write) => {
+  const { mesh, warnings, stored } = await local()
+  await write(mesh)
+  expect(await stored()).toEqual([{ v: '1.10', due: expect.stringContaining('2026-03-02 12:30:00') }])
+  expect(warnings).toEqual([expect.stringMatching(/column "due" .* may differ .*'(VARCHAR|string)'/)])
+})
+
+test(`a DataFrame's cast of an inferred number gives that warning`, async () => {
+  const { mesh, warnings } = await local()
+  await frame(mesh)
+    .withColumns(e => ({ v: e.v.cast('VARCHAR') }))
+    .saveAsTable('t', APPEND)
+  expect(warnings).toEqual([expect.stringMatching(/column "v" .* may differ/)])
+})
+
+test('a declared type is kept, without that warning', async () => {
+  const { mesh, warnings, stored } = await local()
+  await mesh.execute(
+    `insert into t from read_csv('/b.csv', types = {'due': 'VARCHAR'}) order by due;
+    insert into t select * replace (3 as id) from read_csv('/b.csv', types = {'due': 'TIMESTAMPTZ'})`,
+  )
+  expect((await stored()).map(({ due }) => due)).toEqual([DUE, '2026-03-02 12:30:00+00'])
+  expect(warnings).toEqual([])
+})
+
+test('the rows of a DataFrame keep their types after a save, and cached ones are saved as they are', async () => {
+  const { mesh, warnings } = await local()
+  const rows = frame(mesh).select('id', 'v')
+  await rows.saveAsTable('t', APPEND)
+  expect(await rows.cache().collect()).toEqual([{ id: 2n, v: 1.1 }])
+  await rows.saveAsTable('t', APPEND)
+  expect(warnings).toEqual([expect.stringMatching(/column "v" .* may differ/)])
+})
+
+test('nested text, and objects for a text column, stay as they are', async () => {
+  const rows = [
+    { id: 2, item: { Due: DUE, n: 1 }, list: [DUE], raw: { a: DUE }, mixed: 'x' },
+    { id: 3, item: null, list: [], raw: { b: 1 }, mixed: [1] },
+  ]
+  const { mesh, warnings, stored } = await local(
+    'create table t (id int, item struct(due text, n int), list text[], raw text, mixed text)',
+    { '/b.json': JSON.stringify(rows) },
+  )
+  await mesh.read.json('/b.json').saveAsTable('t', APPEND)
+  await mesh.execute(`insert into t (id, raw) select 4, item.due from '/b.json' where id = 2`)
+  await mesh.read
+    .json('/b.json')
+    .limit(1)
+    .select(e => ({ id: e.id.add(3), raw: e.item.field('Due') }))
+    .saveAsTable('t', APPEND)
+  expect(await stored()).toMatchObject([
+    { item: { due: DUE, n: 1 }, list: [DUE], raw: `{"a":"${DUE}"}`, mixed: 'x' },
+    { item: null, list: [], raw: '{"b":1}', mixed: '[1]' },
+    { raw: DUE },
+    { raw: DUE },
+  ])
+  expect(warnings).toEqual([])
+})
+
+test('a text beyond the sample need not fit the inferred type', async () => {
+  const files = { '/b.csv': `id,v\n${'0,1\n'.repeat(300_000)}2,1.2.3\n` }
+  const { mesh, stored } = await local(TABLE, files)
+  await frame(mesh).saveAsTable('t', APPEND)
+  expect(await stored()).toEqual([{ v: '1.2.3', due: null }])
+})
+
+test('other columns are inferred, and their values must fit', async () => {
+  const { mesh, stored } = await local('create table t (id int, v text, day date)', {
+    '/a.csv': 'id,v,day\n2,25.03.2024,25.03.2024\n',
+    '/b.csv': 'id,v\n2.5,1.10\n',
+  })
+  await mesh.execute(`insert into t from '/a.csv'; insert into t select 3, day, day from '/a.csv'`)
+  const day = new Date('2024-03-25')
+  expect(await stored()).toEqual([
+    { v: '25.03.2024', day },
+    { v: '2024-03-25', day },
+  ])
+  await expect(frame(mesh).saveAsTable('t', APPEND)).rejects.toThrow(/"id" is INTEGER.*2.5 does not fit/)
+})
+
+test.each([
+  ['JSON', `'a'`, '{"id":2,"v":7}\n{"id":3,"v":1.5}\n'],
+  ['CSV, after only nulls', 'null::text', 'id,v\n2,7\n3,1.5\n'],
+])('numbers for a text column still give a warning: %s', async (_, first, text) => {
+  const { mesh, warnings, stored } = await local(`create table t as select 1 as id, ${first} as v`, {
+    '/b': text,
+  })
+  await mesh.execute(`insert into t from '/b'`)
+  expect(await stored()).toEqual([{ v: '7' }, { v: '1.5' }])
+  expect(warnings).toEqual([expect.stringContaining(`'9' > '100'`)])
+})
+
+describe('a lost leading zero', () => {
+  const create = 'create table t as select 1 as id, 80331 as zip, 12 as month, 1.5 as share'
+  const files = { '/b.csv': 'id,zip,month,share\n2,01067,03,0.5\n' }
+
+  test.each(
+    Object.entries({
+      'read.csv': append(frame),
+      'mesh.csv': append(mesh => mesh.csv('/b.csv', { header: true })),
+      INSERT: run(`insert into t select distinct * from '/b.csv'`),
+      MERGE: run(`merge into t using '/b.csv' s on true ${UPSERT}`),
+    }),
+  )('gives a warning whose statement keeps the next one: %s', async (_, write) => {
+    const { mesh, warnings, stored } = await local(create, files)
+    await write(mesh)
+    expect(await stored()).toEqual([{ zip: 1067, month: 3, share: 0.5 }])
+    await mesh.execute(/CREATE .* FROM '.*?'/.exec(warnings[0])[0])
+    await write(mesh)
+    expect(await stored()).toContainEqual({ zip: '01067', month: 3, share: 0.5 })
+    expect(warnings).toEqual([expect.stringMatching(/column "zip" .* leading zero/)])
+  })
+
+  test('gives one in nested values and partition columns, and none after a cast', async () => {
+    const { mesh, warnings } = await local(
+      'create table t (id int, zips int[], shop int) partitioned by (shop)',
+    )
+    await mesh.execute(`insert into t select '002'::int, ['1', '007'], '0042'`)
+    expect(warnings).toEqual([expect.stringContaining('"zips[]"'), expect.stringContaining('"shop"')])
+  })
+
+  test('does not fail on a peer that does not know the warning', async () => {
+    await using database = await Database.open({})
+    expect(await database.rows(`SELECT ${raiseWarning(0)}`)).toEqual([[true]])
+  })
+})
