@@ -4,9 +4,11 @@ import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
 import { literal, literalList } from '../../duckdb/sql-text.ts'
+import { withLists } from '../../duckdb/sql-types.ts'
 import { fittingOrders, NO_DATE, ordersOf } from './date-orders.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
+import { nestedColumns } from './nested-types.ts'
 import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { typeFamily } from './type-families.ts'
 import { declaredLoss } from './type-mismatch.ts'
@@ -152,7 +154,7 @@ export class DeclaredColumns {
   #needsCheck(column: InferredColumn): boolean {
     const { type, format, marks, sample } = column
     const family = typeFamily(type)
-    if (family === undefined) return false
+    if (family === undefined) return hasNestedText(type)
     // Only DuckDB's reader applies the user's format to nested values.
     if (family === 'time' && !takesFormat(column) && namedFormat(type, this.#options) !== undefined)
       return false
@@ -173,6 +175,7 @@ export class DeclaredColumns {
 function withNamedNotation(column: InferredColumn, options: NotationOptions): InferredColumn {
   const { marks } = options
   const declared = { ...column, isDeclared: true }
+  if (typeFamily(column.type) === undefined) return declared
   if (typeFamily(column.type) !== 'time') return { ...declared, ...(marks && { marks }) }
   const format = namedFormat(column.type, options)
   return { ...declared, ...(format && takesFormat(column) && { format }) }
@@ -185,6 +188,13 @@ function namedFormat(type: string, { formats }: NotationOptions): string | undef
 /** Tasks parse by a format only whole columns. */
 function takesFormat({ type, path }: InferredColumn): boolean {
   return typeFamily(type) === 'time' && path.length === 0
+}
+
+/** Such a CSV column may have JSON with escapes. A check is a CASE, so it cannot return a fixed-size array. */
+function hasNestedText(type: string): boolean {
+  if (withLists('', type).type.text !== type) return false
+  const { leaves } = nestedColumns([{ name: '', type }])
+  return leaves.some(leaf => leaf.path.length > 0 && leaf.type === 'VARCHAR')
 }
 
 function isAllPlain(classes: Classes): boolean {

@@ -1,5 +1,6 @@
 import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { literal } from '../../duckdb/sql-text.ts'
+import { parseSqlType } from '../../duckdb/sql-types.ts'
 import { typeFamily } from './type-families.ts'
 
 /**
@@ -44,7 +45,15 @@ export function plainText({ marks }: Pick<ValueCheck, 'marks'>, raw: string): st
 /** SQL that yields NULL if the text is not valid for the type. */
 export function parsed(check: Pick<ValueCheck, 'type' | 'format' | 'marks'>, raw: string): string {
   const { type, format } = check
+  if (parseSqlType(type).kind !== 'scalar') return parsedNested(type, raw)
   return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${type})`
+}
+
+/** A list, map or struct in CSV. DuckDB's cast also takes JSON, but reads the `\n` in its strings as `n`. */
+function parsedNested(type: string, raw: string): string {
+  // TRY_CAST would turn only the faulty element into NULL.
+  const fromJson = `CASE WHEN contains(${raw}, '\\') AND json_valid(${raw}) THEN TRY(${raw}::JSON::${type}) END`
+  return `coalesce(${fromJson}, TRY(${raw}::${type}))`
 }
 
 /**
