@@ -133,7 +133,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions context dataset environment inferred-columns lazy option-names rdd row-types run save-check saved-columns saving table-sink',
+        'actions/element-actions appending context dataset environment inferred-columns lazy option-names rdd row-types run save-check saved-columns saving table-sink',
     },
     { optimizer: '*' },
     {
@@ -173,7 +173,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'deleted-rows file-types footer-fields parquet-bytes parquet-reader parquet-values stored-names table-rows thrift-reader typed-folder undefined-bounds writer/*',
+        'deleted-rows file-types footer-fields parquet-bytes parquet-reader parquet-types parquet-values stored-names table-rows thrift-reader typed-folder undefined-bounds writer/*',
     },
     { schema: '*' },
   ],
@@ -184,7 +184,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rdd/task': [
     { blocks: 'block block-source iterables line-location line-text row-iterator text-lines' },
   ],
-  'src/rows': [{ codec: '*', values: '*' }],
+  'src/rows': [{ codec: '*', types: '*', values: '*' }],
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
     {
@@ -205,7 +205,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     {
       write:
-        'delta-types save-warnings table-layout table-write transaction vacuum write-txn writer-features',
+        'save-warnings table-layout table-schema table-write transaction vacuum write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
     {

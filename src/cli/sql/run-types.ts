@@ -2,6 +2,8 @@ import { createReadStream } from 'node:fs'
 import { toWire } from '../../base/errors.ts'
 import { identifier } from '../../sql/duckdb/sql-text.ts'
 import { fitsTable, withLists, type SqlContext } from '../../sql/index.ts'
+import { VARCHAR } from '../../rows/types/data-type.ts'
+import { parseSqlType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { attachedToCompute } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
@@ -43,9 +45,10 @@ async function columnLines(mesh: SqlContext, name: string, type: string, signal:
   // Only DESCRIBE tells NOT NULL. Views have no constraints, and it cannot describe all of their types.
   const described = type === 'table' && (await mesh.execute(`DESCRIBE ${identifier(name)}`, { signal }))
   const rows = described ? await described.table?.collect({ signal }) : []
-  return (await mesh.table(name).columns({ signal })).map(({ name, type }, at) => {
+  return (await mesh.table(name).columns({ signal })).map(({ name, type: typeName }, at) => {
+    const type = parseSqlType(typeName)
     // Rows have fixed arrays as lists, and a column with an unnamed struct as text.
-    const read = fitsTable(type) ? withLists('', type).type.text : 'VARCHAR'
+    const read = sqlName(fitsTable(type) ? withLists('', type).type : VARCHAR)
     return `      ${key(name)}: ${JSON.stringify(rows?.[at]?.['null'] === 'NO' ? `${read} NOT NULL` : read)}`
   })
 }

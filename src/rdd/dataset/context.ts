@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { ColumnTypes } from '../../rows/types/declared-types.ts'
 import { callSite } from '../call-site.ts'
 import { takeUndeclared } from '../../rows/index.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
@@ -23,7 +24,6 @@ import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { JobGroups } from './job-groups.ts'
 import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
-import type { ColumnTypes } from '../io/formats/schema/column-types.ts'
 import { insideOf, RDD } from './rdd.ts'
 import type { FrameTypes, TableSink } from './table-sink.ts'
 

@@ -1,4 +1,4 @@
-import type { ColumnTypes } from '../io/formats/schema/column-types.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Lineage, Probe } from '../lineage/lineage.ts'
 import type { Operand } from '../lineage/operand.ts'
 import type { DatasetEnvironment } from './environment.ts'
@@ -11,7 +11,7 @@ export interface Dataset extends Operand {
 }
 
 /** Finds the column types of a query or of files. With `asValues`, a BIGINT that is read as a number is a DOUBLE. */
-export type TypeSource = (options: Probe['options'] & { asValues?: boolean }) => Promise<ColumnTypes>
+export type TypeSource = (options: Probe['options'] & { asValues?: boolean }) => Promise<TypedColumn[]>
 
 export function derived({ environment }: Dataset, lineage: Lineage): Dataset {
   return { environment, lineage }

@@ -1,15 +1,31 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
+import {
+  BIGINT,
+  BLOB,
+  BOOLEAN,
+  containsType,
+  DOUBLE,
+  FLOAT,
+  INSTANT,
+  isScalar,
+  JSON_TEXT,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
+import {
+  declaredName,
+  hasNewerName,
+  isDeclarable,
+  parseDeclaredType,
+  type ColumnTypes,
+} from '../../rows/types/declared-types.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
 import { fileTypes } from '../io/formats/parquet/file-types.ts'
 import type { SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import {
-  isNestedType,
-  parseColumnType,
-  sqlName,
-  type ColumnTypes,
-} from '../io/formats/schema/column-types.ts'
 import { isRecord, type Inference } from '../io/formats/schema/row-schema.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { steps } from '../lineage/builders.ts'
@@ -25,9 +41,7 @@ import type { ActionOptions } from './run.ts'
 /** Footers that are read to learn the types of files, spread over them. A value of another type in others fails the save. */
 const FOOTERS = { max: 256, atOnce: 16 } as const
 /** Inference finds these again, so losing them needs no warning. */
-const INFERRED = /^(?:DOUBLE|VARCHAR|BOOLEAN|BLOB|BIGINT|TIMESTAMP|JSON)$/
-/** The types that 0.4.0 added. What follows the word tells a type from a field of that name. */
-const NEWER_TYPES = /\b(?:(?:TINY|SMALL)?INT|TEXT|DATE|DECIMAL|MAP|TIMESTAMP(?:TZ|_NTZ)|ZONE)\s*(?:[,()[]|$)/i
+const INFERRED_NAMES = new Set([DOUBLE, VARCHAR, BOOLEAN, BLOB, BIGINT, INSTANT, JSON_TEXT].map(declaredName))
 
 export interface TypedDataset {
   dataset: Dataset
@@ -54,19 +68,21 @@ export async function withRowTypes(
   const { labels = dataset.environment.runner.labels(options) } = options
   // A query may run jobs to infer the types of the datasets that it reads.
   const job = { signal, taskTimeoutMs, labels }
-  const known = columns === undefined ? await sourceTypes(dataset, declared, job) : new Map<string, string>()
+  const known =
+    columns === undefined ? await sourceTypes(dataset, declared, job) : new Map<string, DataType>()
   const folders = [options.partitionBy ?? []].flat()
   // Folders store no types, and appended files must go on matching those that inference has typed.
   for (const name of folders) known.delete(name)
-  if (options.nested === false) for (const [name, type] of known) if (isNestedType(type)) known.delete(name)
+  if (options.nested === false) for (const [name, type] of known) if (!isScalar(type)) known.delete(name)
   if (directory !== undefined && mode === 'append' && known.size > 0)
-    for (const [name, type] of Object.entries(await firstFileTypes(dataset, directory, { signal })))
+    for (const { name, type } of await firstFileTypes(dataset, directory, { signal }))
       if (!isSameType(type, known.get(name))) known.delete(name)
-  const types: ColumnTypes = { ...Object.fromEntries(known), ...declared }
+  const inherited = Array.from(known, ([name, type]) => [name, declaredName(type)] as const)
+  const types: ColumnTypes = { ...Object.fromEntries(inherited), ...declared }
   const inference = { types, nested, declared: Object.keys(declared) }
   // Released programs may give `columns` any of the older types for a folder.
   const typed = Object.entries(columns ?? declared).filter(
-    ([name, type]) => folders.includes(name) && (columns === undefined || NEWER_TYPES.test(type)),
+    ([name, type]) => folders.includes(name) && (columns === undefined || hasNewerName(type)),
   )
   if (typed.length === 0) return { dataset, inference }
   const checks = typed.map(column => ({ op: 'map', fn: builtin('typedFolder', [], column) }) as const)
@@ -82,7 +98,7 @@ function checkSchemaOptions(operator: string, { columns, types, nested }: Schema
   const given = columns ?? types ?? {}
   if (!isRecord(given))
     throw invalid(`${operator}(): types are given by column, as in { id: 'BIGINT', day: 'DATE' }`)
-  for (const [column, type] of Object.entries(given)) parseColumnType(column, type)
+  for (const [column, type] of Object.entries(given)) parseDeclaredType(column, type)
 }
 
 /** The types on which all sources agree. A source without a schema agrees with none. */
@@ -90,15 +106,16 @@ async function sourceTypes(
   { typeSources = new Set(), environment }: Dataset,
   declared: ColumnTypes,
   options: Probe['options'],
-): Promise<Map<string, string>> {
-  const schemas: ColumnTypes[] = []
+): Promise<Map<string, DataType>> {
+  const schemas: TypedColumn[][] = []
   for (const source of typeSources) if (source !== undefined) schemas.push(await source(options))
   const all = agreedTypes(schemas)
-  const known = [...typeSources].includes(undefined) ? new Map<string, string>() : all
+  const known = [...typeSources].includes(undefined) ? new Map<string, DataType>() : all
   const lost = schemas
-    .flatMap(Object.entries<string>)
-    .filter(([name]) => !known.has(name) && !Object.hasOwn(declared, name))
-    .filter(([, type]) => !INFERRED.test(type) && isSameType(type, type))
+    .flat()
+    .filter(({ name, type }) => !known.has(name) && !Object.hasOwn(declared, name) && isDeclarable(type))
+    .map(({ name, type }) => [name, declaredName(type)] as const)
+    .filter(([, typeName]) => !INFERRED_NAMES.has(typeName))
   for (const [name, type] of new Map(lost))
     environment.onWarning(
       `union(): column "${name}" is ${type} in only some of the RDDs, so its type is inferred from the values: ` +
@@ -108,22 +125,13 @@ async function sourceTypes(
 }
 
 /** The writable type of each column, unless the schemas that have it differ. */
-function agreedTypes(schemas: readonly ColumnTypes[]): Map<string, string> {
-  const agreed = new Map<string, string>()
-  for (const [name, entries] of Map.groupBy(schemas.flatMap(Object.entries<string>), ([column]) => column)) {
-    const [, first] = entries[0]!
-    if (entries.every(([, type]) => isSameType(first, type))) agreed.set(name, first)
+function agreedTypes(schemas: readonly TypedColumn[][]): Map<string, DataType> {
+  const agreed = new Map<string, DataType>()
+  for (const [name, columns] of Map.groupBy(schemas.flat(), column => column.name)) {
+    const first = columns[0]!.type
+    if (isDeclarable(first) && columns.every(({ type }) => isSameType(first, type))) agreed.set(name, first)
   }
   return agreed
-}
-
-/** False for types that cannot be written. */
-function isSameType(left: string, right: string | undefined): boolean {
-  try {
-    return right !== undefined && sqlName(parseColumnType('', left)) === sqlName(parseColumnType('', right))
-  } catch {
-    return false
-  }
 }
 
 /** The types that Parquet files have in common. Unreadable ones are left to the job, which reports or skips them. */
@@ -131,29 +139,29 @@ export async function typesOfFiles(
   files: readonly StoredFile[],
   resolver: FileResolver,
   { signal }: AbortOptions,
-): Promise<ColumnTypes> {
+): Promise<TypedColumn[]> {
   const step = Math.ceil(files.length / FOOTERS.max)
   const inputs = files
     .filter((_, at) => at % step === 0)
     .map(file => requesterInput(file, resolver, { signal }))
-  const schemas: ColumnTypes[] = []
+  const schemas: TypedColumn[][] = []
   while (inputs.length > 0) {
     const some = inputs.splice(0, FOOTERS.atOnce).map(input => fileTypes(input).catch(skipDamaged))
     schemas.push(...(await Promise.all(some)))
     signal?.throwIfAborted()
   }
   // Only FLOAT would round the values of a file that was left out, instead of refusing them.
-  return Object.fromEntries(
-    agreedTypes(schemas)
-      .entries()
-      .filter(([, type]) => step === 1 || !/\bFLOAT\b/.test(type)),
+  const mayRound = (type: DataType): boolean =>
+    step > 1 && containsType(type, part => isSameType(part, FLOAT))
+  return Array.from(agreedTypes(schemas), ([name, type]) => ({ name, type })).filter(
+    ({ type }) => !mayRound(type),
   )
 }
 
 /** A passing failure of the mesh must not change the types. */
-function skipDamaged(error: unknown): ColumnTypes {
+function skipDamaged(error: unknown): TypedColumn[] {
   if (error instanceof ShoalError && !hasCode(error, 'NOT_FOUND')) throw error
-  return {}
+  return []
 }
 
 /** The types of the files that a save appends to. */
@@ -161,7 +169,7 @@ export async function firstFileTypes(
   { environment: { files } }: Dataset,
   directory: string,
   options: AbortOptions,
-): Promise<ColumnTypes> {
+): Promise<TypedColumn[]> {
   const found = await files.resolveFiles([escapeGlob(directory)], options).catch((error: unknown) => {
     if (!hasCode(error, 'NOT_FOUND')) throw error
     return []

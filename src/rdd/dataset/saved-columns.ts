@@ -50,11 +50,10 @@ async function fittedToFiles(
 ): Promise<RowSchema> {
   if (!seen.columns.some(([, kind]) => kind === 'text')) return seen
   const stored = await firstFileTypes(dataset, path, options)
+  const isJson = (name: string): boolean =>
+    stored.some(each => each.name === name && each.type.kind === 'json')
   return {
     ...seen,
-    columns: seen.columns.map(([name, kind]) => [
-      name,
-      kind === 'text' && stored[name] === 'JSON' ? 'object' : kind,
-    ]),
+    columns: seen.columns.map(([name, kind]) => [name, kind === 'text' && isJson(name) ? 'object' : kind]),
   }
 }

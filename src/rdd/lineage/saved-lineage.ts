@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { PARTITION_COLUMNS_MAX, type OutputLayout, type SaveMode } from '../../base/output-layout.ts'
+import { declaresNested, type ColumnTypes } from '../../rows/types/declared-types.ts'
 import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { SaveCodec } from '../io/formats/file-writers.ts'
 import { storedColumns } from '../io/formats/named-files.ts'
@@ -10,7 +11,6 @@ import type {
   PlannedParquet,
 } from '../io/formats/parquet/parquet-bytes.ts'
 import type { PointZeroFolders } from '../io/formats/point-zero-folders.ts'
-import { isNestedType, type ColumnTypes } from '../io/formats/schema/column-types.ts'
 import { inferredTypes, type Inference, type RowSchema } from '../io/formats/schema/row-schema.ts'
 import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
@@ -202,7 +202,7 @@ export function parquetSink(
       { name, writer, format: 'binary', suffix: '.parquet', layout },
       mode,
       isPacked ? 'packed' : names,
-      names.filter(column => isNestedType(types[column]!)),
+      names.filter(column => declaresNested(types[column]!)),
     )
   }
   if (columns !== undefined || inference === undefined) return sink(columns ?? {})

@@ -1,7 +1,8 @@
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { ancestry, parentsOf, type Lineage } from '../../rdd/lineage/lineage.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
+import { isAnyTimestamp, type TypedColumn } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import {
   fixedOrigins,
   NO_ORIGINS,
@@ -10,20 +11,19 @@ import {
   type FileColumn,
   type FileValue,
 } from '../duckdb/file-values.ts'
-import { TIMESTAMPTZ } from '../duckdb/instants.ts'
 
 /** The columns of a dataset whose types were inferred from CSV or JSON files. */
 export function datasetOrigins(
   { lineage }: Dataset,
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   schema: SchemaOptions,
 ): ColumnOrigins {
   if (schema.columns !== undefined) return NO_ORIGINS
   const isReader = inferenceOf(lineage) !== undefined
   const ancestors = ancestry(lineage, each => (each.marks.made ? [each.marks.made.lineage] : parentsOf(each)))
-  const fileColumn = ({ name, type }: Column): FileColumn | undefined => {
+  const fileColumn = ({ name, type }: TypedColumn): FileColumn | undefined => {
     // Functions may compute any column. Their numbers get the general warning for text columns, but Dates have none.
-    if (Object.hasOwn(schema.types ?? {}, name) || !(isReader || isTimestamp(type))) return undefined
+    if (Object.hasOwn(schema.types ?? {}, name) || !(isReader || isAnyTimestamp(type))) return undefined
     const reader = ancestors.map(each => readerOf(each, name)).find(Boolean)
     return reader && { name, type, reader, hasDateFormat: false }
   }
@@ -36,13 +36,10 @@ function readerOf(step: Lineage, column: string): FileColumn['reader'] | undefin
   if (inferenceOf(step)?.declared.includes(column) === false) return 'rdd'
   for (const { source, columns } of step.op === 'fragment' ? step.fragment.inputs : []) {
     if (source.kind !== 'files' || source.scan.format === 'parquet') continue
-    if (columns.some(({ name, type }) => name === column && isTimestamp(type))) return source.scan.format
+    if (columns.some(({ name, type }) => name === column && isAnyTimestamp(parseSqlType(type))))
+      return source.scan.format
   }
   return undefined
-}
-
-function isTimestamp(type: string): boolean {
-  return type === 'TIMESTAMP' || type === TIMESTAMPTZ
 }
 
 /** Whether it is the reader itself, and its rows are not kept. */

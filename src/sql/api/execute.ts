@@ -1,4 +1,5 @@
 import { atCaller } from '../../rdd/call-site.ts'
+import { parseColumns } from '../../rows/types/duckdb-types.ts'
 import { withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
@@ -106,7 +107,7 @@ export function queryHost<Row extends object>(
     const table = scope.query<Row>(sql, options, origin)
     return {
       table,
-      columns: () => table.columns(action),
+      columns: async () => parseColumns(await table.columns(action)),
       givenColumns: async () => {
         using rows = await tableRows(environment, rowsOf(table), action)
         return rows.columns

@@ -1,10 +1,12 @@
 import { hasCode, type ShoalError } from '../../base/errors.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
+import { containsKind, DOUBLE, transformType, VARCHAR } from '../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import type { TableFiles } from '../delta/write/table-layout.ts'
 import { Database } from '../duckdb/database.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded, identifier } from '../duckdb/sql-text.ts'
-import { parseSqlType, valueTypeOf } from '../duckdb/sql-types.ts'
+import { valueTypeOf } from '../duckdb/sql-types.ts'
 import { Bindings } from '../frame/compiler/bindings.ts'
 import { compile, sourcesOf, type CompiledFrame, type ResolvedSource } from '../frame/compiler/compile.ts'
 import { shapeOf, type Shape } from '../frame/compiler/shape.ts'
@@ -15,7 +17,6 @@ import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import { withFrameColumns, withNumbersAsText } from '../statements/select/frame-columns.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
 import type { SavedFormat } from '../statements/select/saved-formats.ts'
-import { hasBytes } from '../statements/select/saved-values.ts'
 import type { QueryOptions } from '../statements/select/sql-options.ts'
 import { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
 
@@ -81,16 +82,16 @@ function schemaOf(name: string, query: SqlQuery, columns: TableColumn[]): Resolv
   if (query instanceof FrameQuery)
     return { from, columns: query.compiled.columns, order: query.compiled.order }
   const converted = columns.map((column): { name: string; shape: Shape; cast: string[] } => {
-    if (column.lacksValues && column.type === 'VARCHAR')
-      return { name: column.name, shape: 'empty', cast: [] }
     // Objects without any field are stored as JSON, which would arrive as text.
-    const stored = column.lacksValues
-      ? column.type.replaceAll(/JSON(?=[,)[]|$)/g, 'MAP(TEXT, TEXT)')
-      : column.type
+    const stored = transformType(column.type, part =>
+      part.kind === 'json' && part.meaning === 'no-values'
+        ? { kind: 'map', key: VARCHAR, value: VARCHAR }
+        : part,
+    )
     const type = valueTypeOf(stored, query.options)
-    const isWide = type === 'DOUBLE' && type !== column.type
+    const isWide = isSameType(type, DOUBLE) && !isSameType(type, column.type)
     const value = identifier(column.name)
-    const cast = type === column.type || isWide ? [] : [`${value}::${type} AS ${value}`]
+    const cast = isSameType(type, column.type) || isWide ? [] : [`${value}::${sqlName(type)} AS ${value}`]
     return { name: column.name, shape: isWide ? 'wide' : shapeOf(type), cast }
   })
   const casts = converted.flatMap(({ cast }) => cast).join(', ')
@@ -123,7 +124,7 @@ class FrameQuery extends SqlQuery {
     const files = await super.files({ ...saved, isFrame: true }, isSingle, action)
     for (const { name, type } of await this.columns(action)) {
       const isOmitted = saved.format === 'csv' && saved.columns?.includes(name) === false
-      if (isOmitted || !hasBytes(parseSqlType(type))) continue
+      if (isOmitted || !containsKind(type, 'blob')) continue
       this.#resolved.context.environment.onWarning(
         `column "${name}" has bytes, which a DataFrame writes as \\x01\\xFF, and an RDD as base64: ` +
           `save df.rdd.map(row => row) for base64, or cast the column to VARCHAR to keep this text without a warning`,

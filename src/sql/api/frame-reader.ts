@@ -3,9 +3,11 @@ import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { CsvOptions } from '../../rdd/io/formats/csv/csv-options.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
+import { isInstant, TIMESTAMPTZ } from '../../rows/types/data-type.ts'
+import { parseDeclaredType } from '../../rows/types/declared-types.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
-import { sqlTypeOf } from '../duckdb/sql-types.ts'
 import type { Expr } from '../frame/columns/expr.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type { ObjectRow, SchemaRow } from '../frame/source-types.ts'
@@ -23,8 +25,6 @@ declare module '../../rdd/dataset/table-sink.ts' {
     frame: DataFrame<ObjectRow<Row, Types>>
   }
 }
-
-const INSTANT = /^TIMESTAMP(?:TZ| WITH TIME ZONE)?$/i
 
 type Schema = Readonly<Record<string, string>>
 /** A path, which may have wildcards, or several. */
@@ -167,10 +167,10 @@ function warnOfOrder(schema: Schema, { environment }: FrameContext): void {
 
 /** A TIMESTAMP is read with its zone, because SQL's would drop an offset. */
 function schemaOption(schema: Schema): string {
-  const entries = Object.entries(schema).map(
-    ([name, type]) =>
-      `${literal(name)}: ${literal(INSTANT.test(type) ? 'TIMESTAMPTZ' : sqlTypeOf(name, type))}`,
-  )
+  const entries = Object.entries(schema).map(([name, typeName]) => {
+    const type = parseDeclaredType(name, typeName)
+    return `${literal(name)}: ${literal(sqlName(isInstant(type) ? TIMESTAMPTZ : type))}`
+  })
   return `schema = {${entries.join(', ')}}`
 }
 
@@ -197,10 +197,8 @@ function frameOf<Row extends object>(
   const call = { method, site: callSite() }
   const step = { op: 'source', source: tableSource(name, table), inputs: [], ...call } as const
   if (schema === undefined) return new DataFrame(context, step)
-  const converted = (column: Expr<unknown>, type: string): Expr<unknown> =>
-    (/csv|json/.test(method) && INSTANT.test(type) ? column.cast('TIMESTAMPTZ') : column).cast(type)
   const selected = new DataFrame<UntypedRow>(context, step).select((e: Record<string, Expr<unknown>>) =>
-    Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, converted(e[column]!, type)])),
+    Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, e[column]!.cast(type)])),
   )
   return new DataFrame(context, { ...partsOf(selected).step, ...call })
 }

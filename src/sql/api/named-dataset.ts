@@ -1,6 +1,7 @@
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import { transformType, withJsNumbers, type DataType } from '../../rows/types/data-type.ts'
 import { NamedResult } from './named-result.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { freeUnreachableResults } from './stored-results.ts'
@@ -73,12 +74,10 @@ async function encode(
   const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options)
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source?.relation({ runsJobs: true, options })
-  const columns = ((await source?.columns()) ?? []).map(column => ({
-    ...column,
-    isField: true,
-    ...(rows.open?.has(column.name) && { lacksValues: true }),
-    hasJsNumbers: isInferred && /\bDOUBLE\b/.test(column.type),
-  }))
+  const columns = ((await source?.columns()) ?? []).map(({ name, type: stored }) => {
+    const type = isInferred ? withJsNumbers(stored) : stored
+    return { name, type: rows.open?.has(name) ? withoutValues(type) : type, isField: true }
+  })
   const isCsvReader = canReadAsText(dataset.lineage)
   const origins = datasetOrigins(dataset, columns, schema)
   return {
@@ -103,6 +102,12 @@ function textReader(
       return source
     },
   }
+}
+
+/** Marks the defaults in a type that was inferred, wholly or in part, from nulls and empty objects. */
+function withoutValues(type: DataType): DataType {
+  if (type.kind === 'text') return { ...type, meaning: 'no-values' }
+  return transformType(type, part => (part.kind === 'json' ? { ...part, meaning: 'no-values' } : part))
 }
 
 function withColumns(

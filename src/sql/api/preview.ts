@@ -1,6 +1,8 @@
 import { bodyOf } from '../../base/body.ts'
 import { hasCode, invariant } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { printColumns } from '../../rows/types/duckdb-types.ts'
 import { Database } from '../duckdb/database.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { JOINED } from '../sources/files/joined-files.ts'
@@ -45,7 +47,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   const warnings: string[] = []
   const table = await tableAt(path, resolver, text => warnings.push(text), signal)
   const { scan } = table
-  const columns = table.columns.slice(0, COLUMNS).map(({ name, type }) => ({ name, type }))
+  const columns = table.columns.slice(0, COLUMNS)
   let isTruncated = firstSplits(table).length < startingSplits(table).length
   const host = hostOf(scan, resolver, () => (isTruncated = true), signal)
   const rows = await firstRows(table, columns, { ...host, firstRows: DECODED_ROWS }, signal).catch(
@@ -58,7 +60,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   )
   const delimiter = scan.format === 'csv' ? plainDelimiter(scan.readings[0]!) : undefined
   return {
-    columns,
+    columns: printColumns(columns),
     rows: rows.slice(0, ROWS),
     moreRows: rows.length > ROWS || isTruncated,
     moreColumns: table.columns.length > COLUMNS,
@@ -70,7 +72,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
 /** Fetches one extra row, to detect whether there are more. */
 async function firstRows(
   table: StoredTable,
-  columns: Column[],
+  columns: TypedColumn[],
   host: FragmentHost,
   signal: AbortSignal,
 ): Promise<Preview['rows']> {

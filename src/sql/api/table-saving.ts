@@ -1,3 +1,4 @@
+import { withJsNumbers } from '../../rows/types/data-type.ts'
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
@@ -80,7 +81,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
     return {
       columns: described.map(column => ({
         ...column,
-        hasJsNumbers: rows.isInferred,
+        type: rows.isInferred ? withJsNumbers(column.type) : column.type,
         isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
       })),
       isZoned: false,
@@ -89,7 +90,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       withText: texts => datasetRows(datasetWithText(dataset, texts), schema),
       lineageOf(files) {
         // JSON that is appended to a list or struct becomes one.
-        const texts = files.columns.filter(({ type }) => type === 'VARCHAR').map(({ name }) => folded(name))
+        const texts = files.columns.filter(({ type }) => type.kind === 'text').map(({ name }) => folded(name))
         warnOfJson(
           naming,
           dataset,

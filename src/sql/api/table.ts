@@ -17,6 +17,7 @@ import {
 import type { Column } from '../../rdd/plan/fragment.ts'
 import { beginQuery, type QueryText } from '../../rdd/plan/query-trace.ts'
 import type { StorageLevel, StorageLevelName } from '../../rdd/plan/storage-level.ts'
+import { printColumns } from '../../rows/types/duckdb-types.ts'
 import type { ActionContext, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
 import { queryRows, saveAsTable, type RowsOpener } from './table-saving.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
@@ -115,7 +116,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   async columns(options: Pick<ActionOptions, 'signal' | 'optimize'> = {}): Promise<readonly Column[]> {
     const action = this.#planningContext(false, options)
     const query = await this.#query.get(action.options)
-    return (await query.columns(action)).map(({ name, type }) => ({ name, type }))
+    return printColumns(await query.columns(action))
   }
 
   /**

@@ -1,13 +1,14 @@
 import { printable } from '../../base/printable.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
 import { cut } from '../../rdd/plan/query-trace.ts'
+import { isNumeric } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 
 /** One long value must not make all later rows as long. */
 const PADDED_CHARS_MAX = 120
-const NUMBER_TYPE = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
 
 export function titleOf({ name, type }: Column): { title: string; align: 'left' | 'right' } {
-  return { title: printable(name), align: NUMBER_TYPE.test(type) ? 'right' : 'left' }
+  return { title: printable(name), align: isNumeric(parseSqlType(type)) ? 'right' : 'left' }
 }
 
 /** Formats pages of rows, with one header. It does not measure each character, which is too slow for many rows. */

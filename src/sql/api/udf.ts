@@ -1,8 +1,8 @@
 import { inspect, types } from 'node:util'
 import { hasCode } from '../../base/errors.ts'
 import { callSite } from '../../rdd/call-site.ts'
-import { parseColumnType, type ParquetType } from '../../rdd/io/formats/schema/column-types.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
+import { parseDeclaredType, type ParquetType } from '../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { Expr, udfCall } from '../frame/columns/expr.ts'
 import { runningCallbacks } from '../frame/columns/nodes.ts'
@@ -95,7 +95,7 @@ export function udf(type: string, fn: UdfDefinition['fn'], options?: UdfOptions)
 
 function checkType(type: string): void {
   try {
-    parseColumnType('', type)
+    parseDeclaredType('', type)
   } catch (error) {
     if (!hasCode(error, 'PLAN_INVALID')) throw error
     throw sqlInvalid(error.message.replace('column "" cannot have', 'a udf cannot return'))

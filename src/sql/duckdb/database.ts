@@ -10,7 +10,6 @@ import type {
   DuckDBPendingResult,
   DuckDBPendingResultState,
   DuckDBResult,
-  DuckDBType,
   JS,
 } from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/time/deadline.ts'
@@ -18,7 +17,9 @@ import { invariant } from '../../base/errors.ts'
 import { forceExitIf } from '../../base/process/forced-exit.ts'
 import { guardCall, guardSyncCall } from '../../base/process/termination-guard.ts'
 import { decodeRows } from '../../rows/index.ts'
-import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
+import type { QuerySettings } from '../../rdd/plan/fragment.ts'
+import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import { FunctionSlots, type VectorFunction } from './function-slots.ts'
 import { loadLibrary, type Library } from './library.ts'
 import { boundValue } from './parameters.ts'
@@ -186,14 +187,15 @@ export class Database implements AsyncDisposable {
     return rows as Row[]
   }
 
-  async describe(sql: string): Promise<Column[]> {
+  async describe(sql: string): Promise<TypedColumn[]> {
     const rows = await this.rows<[string, string]>(`DESCRIBE ${sql}`)
-    return rows.map(([name, type]) => ({ name, type }))
+    return rows.map(([name, type]) => ({ name, type: parseSqlType(type) }))
   }
 
-  /** The type of the first column. The query should return no rows. @internal */
-  async typeOf(sql: string): Promise<DuckDBType> {
-    return await this.#enqueue(async () => (await this.#connection.run(sql)).columnType(0))
+  /** The type of the first column. The query should return no rows. */
+  async typeOf(sql: string): Promise<DataType> {
+    const type = await this.#enqueue(async () => (await this.#connection.run(sql)).columnType(0))
+    return parseSqlType(type.toString())
   }
 
   /** Streams the result, with backpressure. @param read Copies what is needed out of a chunk. @internal */

@@ -1,60 +1,94 @@
-import type { Column } from '../../rdd/plan/fragment.ts'
+import {
+  containsKind,
+  containsType,
+  isUnnamedStruct,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { identifier } from './sql-text.ts'
 
 /** Lossless encoding of values for exchanges. Parquet lacks some DuckDB types, which DuckDB would silently convert. */
 
-const LOSSLESS =
-  /^(?:BOOLEAN|U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|JSON|BLOB|UUID|DATE|TIME|TIMESTAMP(?:_NS| WITH TIME ZONE)?)$/
-/** These types round-trip through VARCHAR. */
-const AS_TEXT = /^(?:UHUGEINT|BIGNUM|BIT|TIME WITH TIME ZONE|TIME_NS|TIMESTAMP_M?S|ENUM\(.*\))$/s
+/** `native`: Parquet has the type. `text`: it survives a cast to VARCHAR and back. The others are structs of integers. */
+type Encoding = 'native' | 'text' | 'hugeint' | 'interval'
 
-export function isExchangeable(type: string): boolean {
-  return type === 'HUGEINT' || type === 'INTERVAL' || AS_TEXT.test(type) || isLossless(type)
+/** Undefined if the type has none. */
+function encodingOf(type: DataType): Encoding | undefined {
+  const ifNative = (parts: readonly DataType[]): Encoding | undefined =>
+    parts.every(part => encodingOf(part) === 'native') ? 'native' : undefined
+  switch (type.kind) {
+    case 'boolean':
+    case 'float':
+    case 'decimal':
+    case 'text':
+    case 'json':
+    case 'blob':
+    case 'uuid':
+    case 'date':
+    case 'timestamptz':
+      return 'native'
+    case 'integer':
+      if (type.bits < 128) return 'native'
+      return type.isSigned ? 'hugeint' : 'text'
+    case 'time':
+      return type.unit === 'us' ? 'native' : 'text'
+    case 'timestamp':
+      return type.unit === 'us' || type.unit === 'ns' ? 'native' : 'text'
+    case 'bignum':
+    case 'bit':
+    case 'timetz':
+    case 'enum':
+      return 'text'
+    case 'interval':
+      return 'interval'
+    case 'list':
+      return type.size === undefined ? ifNative([type.item]) : undefined
+    case 'map':
+      return ifNative([type.key, type.value])
+    case 'struct':
+      return isUnnamedStruct(type) ? undefined : ifNative(type.fields.map(field => field.type))
+    case 'union':
+    case 'variant':
+    case 'null':
+    case 'opaque':
+      return undefined
+  }
+}
+
+export function isExchangeable(type: DataType): boolean {
+  return encodingOf(type) !== undefined
 }
 
 /** A DuckDB table cannot store unnamed structs, as produced by `(a, b)` and `list_zip`. */
-export function fitsTable(type: string): boolean {
-  return !/STRUCT\((?:\w+|"NULL")(?:[,()[]| WITH )/.test(type)
-}
-
-/** A nested type is lossless if all its leaves are. Structs and maps are reduced from the inside out. */
-function isLossless(type: string): boolean {
-  let rest = type
-    .replaceAll(/"(?:[^"]|"")*"/g, 'name')
-    .replaceAll(/DECIMAL\(\d+,\d+\)/g, 'INTEGER')
-    .replaceAll('[]', '')
-  for (let before = ''; before !== rest;) {
-    before = rest
-    rest = rest.replace(/(STRUCT|MAP)\(([^()]*)\)/, (all, kind: string, fields: string) => {
-      const types = fields.split(', ').map(field => (kind === 'MAP' ? field : field.replace(/^\S+ ?/, '')))
-      return types.every(each => LOSSLESS.test(each)) ? 'INTEGER' : all
-    })
-  }
-  return LOSSLESS.test(rest)
+export function fitsTable(type: DataType): boolean {
+  return !containsType(type, isUnnamedStruct)
 }
 
 /** The select item that encodes a column for Parquet. */
-export function encodedColumn({ name, type }: Column): string {
+export function encodedColumn({ name, type }: TypedColumn): string {
   const it = identifier(name)
+  const encoding = encodingOf(type)
   // Every integer sum is a HUGEINT, but nearly all fit in 64 bits.
-  if (type === 'HUGEINT')
+  if (encoding === 'hugeint')
     return `{small: TRY_CAST(${it} AS BIGINT), large: CASE WHEN TRY_CAST(${it} AS BIGINT) IS NULL THEN ${it}::VARCHAR END} AS ${it}`
-  if (type === 'INTERVAL') {
+  if (encoding === 'interval') {
     const micros = `hour(${it}) * 3600000000 + minute(${it}) * 60000000 + microsecond(${it})`
     return `{m: (year(${it}) * 12 + month(${it}))::INTEGER, d: day(${it})::INTEGER, us: ${micros}} AS ${it}`
   }
-  return AS_TEXT.test(type) ? `${it}::VARCHAR AS ${it}` : it
+  return encoding === 'text' ? `${it}::VARCHAR AS ${it}` : it
 }
 
-export function decodedColumn({ name, type }: Column): string {
+export function decodedColumn({ name, type }: TypedColumn): string {
   const it = identifier(name)
-  if (type === 'HUGEINT') return `coalesce(${it}['small']::HUGEINT, ${it}['large']::HUGEINT) AS ${it}`
-  if (type === 'INTERVAL')
+  const encoding = encodingOf(type)
+  if (encoding === 'hugeint') return `coalesce(${it}['small']::HUGEINT, ${it}['large']::HUGEINT) AS ${it}`
+  if (encoding === 'interval')
     return `to_months(${it}['m']) + to_days(${it}['d']) + to_microseconds(${it}['us']) AS ${it}`
-  return `${it}::${type} AS ${it}`
+  return `${it}::${sqlName(type)} AS ${it}`
 }
 
 /** COPY options that preserve −0, which DuckDB's dictionary encoding turns into 0. */
-export function negativeZeroOptions(columns: readonly Column[]): string[] {
-  return columns.some(({ type }) => /\b(?:DOUBLE|FLOAT)\b/.test(type)) ? ['dictionary_size_limit 0'] : []
+export function negativeZeroOptions(columns: readonly TypedColumn[]): string[] {
+  return columns.some(({ type }) => containsKind(type, 'float')) ? ['dictionary_size_limit 0'] : []
 }

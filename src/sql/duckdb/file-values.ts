@@ -1,7 +1,7 @@
-import type { Column, ValueCheck } from '../../rdd/plan/fragment.ts'
-import { folded, identifier } from './sql-text.ts'
-import { parseSqlType, type SqlType } from './sql-types.ts'
+import { VARCHAR, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
+import { folded } from './sql-text.ts'
 import type { Probe } from '../../rdd/lineage/lineage.ts'
+import type { TypedCheck } from './typed-plan.ts'
 
 /**
  * Each batch of CSV or JSON files gets its own inferred types, so `1.10` is text in one and a number in the next. A write
@@ -9,7 +9,7 @@ import type { Probe } from '../../rdd/lineage/lineage.ts'
  */
 
 /** A column of CSV or JSON files whose type was inferred. Such objects are compared by identity. */
-export interface FileColumn extends Column {
+export interface FileColumn extends TypedColumn {
   /** `rdd` stands for `mesh.csv()`. */
   reader: 'csv' | 'json' | 'rdd'
   /** Its dates are not in ISO 8601. */
@@ -42,7 +42,7 @@ export const NO_ORIGINS: ColumnOrigins = { values: [], isFixed: async () => true
 export function readerOrigins(columns: readonly (FileColumn | undefined)[]): ColumnOrigins {
   return {
     values: columns.map(column =>
-      column === undefined || column.type === 'VARCHAR' ? [] : [{ column, path: [] }],
+      column === undefined || column.type.kind === 'text' ? [] : [{ column, path: [] }],
     ),
     isFixed: async () => false,
   }
@@ -65,7 +65,7 @@ export function contains(outer: FileValue, inner: FileValue): boolean {
 }
 
 /** The checks that remain if these values of the same files are read as text. */
-export function checksBeside(texts: readonly FileValue[], checks: readonly ValueCheck[]): ValueCheck[] {
+export function checksBeside(texts: readonly FileValue[], checks: readonly TypedCheck[]): TypedCheck[] {
   return checks.filter(check => {
     const path = check.path.map(folded)
     return !textsOf(check.column, texts).some(text => contains(text, { ...text, path }))
@@ -73,31 +73,36 @@ export function checksBeside(texts: readonly FileValue[], checks: readonly Value
 }
 
 /** A column as it is if these values of the same files are read as text. */
-export function columnWithText(texts: readonly FileValue[], column: Column): Column {
+export function columnWithText(texts: readonly FileValue[], column: TypedColumn): TypedColumn {
   const paths = textsOf(column.name, texts).map(({ path }) => path)
-  return paths.length === 0
-    ? column
-    : { name: column.name, type: withTextAt(parseSqlType(column.type), paths) }
+  return paths.length === 0 ? column : { name: column.name, type: withTextAt(column.type, paths) }
 }
 
 function textsOf(name: string, texts: readonly FileValue[]): FileValue[] {
   return texts.filter(({ column }) => folded(column.name) === folded(name))
 }
 
-function withTextAt(type: SqlType, paths: readonly FileValue['path'][]): string {
-  if (paths.some(path => path.length === 0)) return 'VARCHAR'
-  if (paths.length === 0 || type.kind === 'scalar') return type.text
-  const below = (inner: SqlType, step: string): string =>
+function withTextAt(type: DataType, paths: readonly FileValue['path'][]): DataType {
+  if (paths.length === 0) return type
+  if (paths.some(path => path.length === 0)) return VARCHAR
+  const below = (inner: DataType, step: string): DataType =>
     withTextAt(
       inner,
       paths.filter(path => path[0] === step).map(path => path.slice(1)),
     )
-  if (type.kind === 'list') return `${below(type.item, '[]')}[]`
-  if (type.kind === 'map') return `MAP(VARCHAR, ${below(type.value, '{}')})`
-  const fields = type.fields.map(
-    field => `${identifier(field.name)} ${below(field.type, fieldStep(field.name))}`,
-  )
-  return `STRUCT(${fields.join(', ')})`
+  switch (type.kind) {
+    case 'list':
+      return { ...type, item: below(type.item, '[]') }
+    case 'map':
+      return { ...type, value: below(type.value, '{}') }
+    case 'struct':
+      return {
+        ...type,
+        fields: type.fields.map(field => ({ ...field, type: below(field.type, fieldStep(field.name)) })),
+      }
+    default:
+      return type
+  }
 }
 
 /** The step of a path that leads to the field of a struct. */

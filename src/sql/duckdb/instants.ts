@@ -1,38 +1,37 @@
 import { types } from 'node:util'
-import type { Column } from '../../rdd/plan/fragment.ts'
+import {
+  INSTANT,
+  isInstant,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
 
-export interface SourceColumn extends Column {
-  /**
-   * A TIMESTAMP that holds instants as their time in UTC, as for `Date` values. A query outside UTC sees it as TIMESTAMPTZ,
-   * because it would take a TIMESTAMP for its local time.
-   */
-  isInstant?: boolean
-  /** Such a column as the TIMESTAMPTZ that a query outside UTC sees. */
-  isZonedInstant?: boolean
-  /** Statistics or a sample show that such a column has other times than midnight UTC. */
-  hasTimes?: boolean
-  /** A DataFrame converts it to a number for JavaScript: a count, for example, or a long decimal. */
-  isNumber?: boolean
-  /** JSON only: its type with TIMESTAMP for the inferred instants, as releases up to 0.4.0 read it. */
-  formerType?: string
-}
+/** `Date` values in SQL. A column of them is a TIMESTAMP of instants in UTC, and a TIMESTAMPTZ in any other time zone. */
 
-export const TIMESTAMPTZ = 'TIMESTAMP WITH TIME ZONE'
 export const DAY_MS = 86_400_000
 
-/** Marks a timestamp column as one of instants, if `isInstant`. */
-export function marked(column: Column, isInstant: boolean): SourceColumn {
-  if (isInstant && column.type === TIMESTAMPTZ) return { ...column, isZonedInstant: true }
-  return isInstant && column.type === 'TIMESTAMP' ? { ...column, isInstant } : column
+/** A column of timestamps with the meaning of `Date` values. Other columns stay as they are. */
+export function asDates(column: TypedColumn): TypedColumn {
+  if (column.type.kind === 'timestamptz')
+    return { ...column, type: { kind: 'timestamptz', meaning: 'js-date', hasTimes: false } }
+  return isSameType(column.type, TIMESTAMP) ? { ...column, type: INSTANT } : column
 }
 
-export function holdsDates({ isInstant = false, isZonedInstant = false }: SourceColumn): boolean {
-  return isInstant || isZonedInstant
+export function holdsDates(type: DataType): boolean {
+  return isInstant(type) || (type.kind === 'timestamptz' && type.meaning !== 'sql')
+}
+
+/** Whether a type holds `Date` values, of which none is known to have another time than midnight UTC. */
+export function mayHoldDays(type: DataType): boolean {
+  return isInstant(type) || (type.kind === 'timestamptz' && type.meaning !== 'sql' && !type.hasTimes)
 }
 
 /** The columns as a query outside UTC sees them. */
-export function withZones(columns: readonly SourceColumn[]): Column[] {
-  return columns.map(each => (each.isInstant ? { name: each.name, type: TIMESTAMPTZ } : each))
+export function withZones(columns: readonly TypedColumn[]): TypedColumn[] {
+  return columns.map(each => (isInstant(each.type) ? { name: each.name, type: TIMESTAMPTZ } : each))
 }
 
 /** Converts between an instant and its time in UTC, in either direction and in every time zone. */

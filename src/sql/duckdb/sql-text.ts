@@ -1,4 +1,6 @@
-import type { Column, Scan } from '../../rdd/plan/fragment.ts'
+import type { Scan } from '../../rdd/plan/fragment.ts'
+import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 
 /** SQL quoting. Every name or string from a user or a file enters a query through these functions. */
 
@@ -23,17 +25,20 @@ export function folded(name: string): string {
   return name.replaceAll(/[A-Z]+/g, letters => letters.toLowerCase())
 }
 
-export function nameList(columns: readonly Column[]): string {
+export function nameList(columns: readonly TypedColumn[]): string {
   return columns.map(({ name }) => identifier(name)).join(', ')
 }
 
 /** Wraps a query as a derived table with these column names. */
-export function renamed(sql: string, columns: readonly Column[]): string {
+export function renamed(sql: string, columns: readonly TypedColumn[]): string {
   return `(${sql}) AS __q(${nameList(columns)})`
 }
 
 /** A query with these columns and no row. @param valueOf Gives an expression of a type. */
-export function noRows(columns: readonly Column[], valueOf = (type: string) => `NULL::${type}`): string {
+export function noRows(
+  columns: readonly TypedColumn[],
+  valueOf = (type: DataType) => `NULL::${sqlName(type)}`,
+): string {
   const items = columns.map(({ name, type }) => `${valueOf(type)} AS ${identifier(name)}`)
   return `SELECT ${items.join(', ')} WHERE false`
 }
@@ -44,12 +49,12 @@ export function reader(format: Scan['format'], paths: readonly string[], options
 }
 
 /** The option of a reader that names columns and types. */
-export function columnsOption(columns: readonly Column[]): string {
-  return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(type)}`).join(', ')}}`
+export function columnsOption(columns: readonly TypedColumn[]): string {
+  return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(sqlName(type))}`).join(', ')}}`
 }
 
 /** Deduplicates column names for rows and files. A second `k` becomes `k_1`, as in DuckDB's subqueries. */
-export function withUniqueNames(columns: readonly Column[]): Column[] {
+export function withUniqueNames<Named extends { name: string }>(columns: readonly Named[]): Named[] {
   const taken = new Set<string>()
   return columns.map(column => {
     let { name } = column

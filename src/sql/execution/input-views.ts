@@ -3,15 +3,13 @@ import { badContent } from '../../base/content/bad-content.ts'
 import type { ShoalError } from '../../base/errors.ts'
 import {
   ofPart,
-  type Column,
-  type Fragment,
-  type FragmentInput,
   type InputSource,
   type Reading,
   type Scan,
   type ScannedRange,
 } from '../../rdd/plan/fragment.ts'
 import { storedNames } from '../../rdd/io/formats/parquet/stored-names.ts'
+import { containsKind, type TypedColumn } from '../../rows/types/data-type.ts'
 import { decodedColumn } from '../duckdb/exchange-types.ts'
 import { CheckedScan, SUSPECTS } from '../sources/csv/checked-scan.ts'
 import type { Database } from '../duckdb/database.ts'
@@ -29,6 +27,7 @@ import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
 import { placeholderOf } from '../duckdb/sql-types.ts'
+import type { TypedFragment } from '../duckdb/typed-plan.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 
@@ -39,7 +38,7 @@ export class InputViews {
   readonly #database: Database
   readonly #host: FragmentHost
   readonly #signal: AbortSignal
-  readonly #inputs: readonly FragmentInput[]
+  readonly #inputs: TypedFragment['inputs']
   /** The task returns whole structs. This stands in for `usedPaths` in plans of clients up to 0.4.0. */
   readonly #givesStructs: boolean
   readonly #mayCallMax: boolean
@@ -47,7 +46,7 @@ export class InputViews {
 
   constructor(
     database: Database,
-    { inputs, columns, output, sql }: Fragment,
+    { inputs, columns, output, sql }: TypedFragment,
     host: FragmentHost,
     signal: AbortSignal,
   ) {
@@ -67,7 +66,7 @@ export class InputViews {
         source.kind === 'files' ? await this.#stored(source, columns) : await this.#exchanged(source, columns)
       // DuckDB answers max() over one scan from its statistics, where can_have_nan puts NaN. A union makes it read the rows.
       const isParquet = source.kind === 'files' && source.scan.format === 'parquet'
-      if (this.#mayCallMax && isParquet && columns.some(({ type }) => type === 'DOUBLE' || type === 'FLOAT'))
+      if (this.#mayCallMax && isParquet && columns.some(({ type }) => type.kind === 'float'))
         selects.push(noRows(columns))
       const rows = selects.join(' UNION ALL ') || noRows(columns, placeholderOf)
       const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
@@ -97,7 +96,10 @@ export class InputViews {
     return this.#scans.some(({ hasChecks }) => hasChecks)
   }
 
-  async #exchanged({ parent, buckets }: Source<'exchange'>, columns: readonly Column[]): Promise<string[]> {
+  async #exchanged(
+    { parent, buckets }: Source<'exchange'>,
+    columns: readonly TypedColumn[],
+  ): Promise<string[]> {
     const paths: string[] = []
     for (const bucket of ofPart(buckets, this.#host.partition)) {
       let isOpen = false
@@ -114,7 +116,7 @@ export class InputViews {
   }
 
   /** One SELECT for each run of ranges that are read in the same way. */
-  async #stored({ scan, ranges }: Source<'files'>, columns: readonly Column[]): Promise<string[]> {
+  async #stored({ scan, ranges }: Source<'files'>, columns: readonly TypedColumn[]): Promise<string[]> {
     const wanted = this.#wantedOf(scan)
     const stored = columns.filter(({ name }) => !scan.constants.includes(name))
     const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
@@ -216,7 +218,11 @@ export class InputViews {
   }
 
   /** A query that wants all columns must not miss a key, and any other is warned of a nested key that it needs. */
-  async #checkKeys(staged: readonly Staged[], reading: Reading, columns: readonly Column[]): Promise<void> {
+  async #checkKeys(
+    staged: readonly Staged[],
+    reading: Reading,
+    columns: readonly TypedColumn[],
+  ): Promise<void> {
     const wantsAll = reading.names.every(name => columns.some(each => each.name === name))
     const structs = columns.filter(hasStruct).map(({ name }) => folded(name))
     const used =
@@ -259,7 +265,11 @@ interface RangeGroup {
 }
 
 /** Groups adjacent small files of the same kind. Every other range is its own group. */
-function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly Column[]): RangeGroup[] {
+function groupsOf(
+  scan: Scan,
+  ranges: readonly ScannedRange[],
+  columns: readonly TypedColumn[],
+): RangeGroup[] {
   const used = scan.constants.map(constant => columns.some(({ name }) => name === constant))
   const groups: RangeGroup[] = []
   let joinedKind: string | undefined
@@ -274,6 +284,6 @@ function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly
   return groups
 }
 
-function hasStruct({ type }: Column): boolean {
-  return type.includes('STRUCT(')
+function hasStruct({ type }: TypedColumn): boolean {
+  return containsKind(type, 'struct')
 }

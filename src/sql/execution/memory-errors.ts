@@ -1,6 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { Fragment, Scan } from '../../rdd/plan/fragment.ts'
+import type { Scan } from '../../rdd/plan/fragment.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
+import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { namesGroupRows } from './written-files.ts'
 
 /** TASK_MEMORY errors. DuckDB does not name the operator that ran out, so the message lists the query's candidates. */
@@ -30,7 +31,7 @@ export function inputTooLarge({ format, files }: Scan, operator: string, limitBy
 
 /** @param isComputed The query has given all its rows, so its operators are not the cause. */
 export function queryTooLarge(
-  { sql, output, splitBy = [] }: Fragment,
+  { sql, output, splitBy = [] }: TypedFragment,
   operator: string,
   { limitBytes, isComputed }: { limitBytes: number; isComputed: boolean },
 ): ShoalError {

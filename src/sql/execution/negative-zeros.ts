@@ -1,8 +1,8 @@
-import type { Column } from '../../rdd/plan/fragment.ts'
+import { containsKind, isScalar, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { fitsTable, negativeZeroOptions } from '../duckdb/exchange-types.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
-import { withLists, type SqlType } from '../duckdb/sql-types.ts'
+import { withLists } from '../duckdb/sql-types.ts'
 
 const FOUND = 'a negative zero needs a file without dictionaries'
 
@@ -13,12 +13,12 @@ const FOUND = 'a negative zero needs a file without dictionaries'
  */
 export async function withNegativeZeros<T>(
   sql: string,
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   write: (sql: string, options: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const options = negativeZeroOptions(columns)
   if (options.length === 0) return await write(sql, [])
-  if (columns.some(({ type }) => !fitsTable(type) || type.includes('UNION(')))
+  if (columns.some(({ type }) => !fitsTable(type) || containsKind(type, 'union')))
     return await write(sql, options)
   const items = columns.map(column => {
     const name = identifier(column.name)
@@ -37,13 +37,12 @@ export async function withNegativeZeros<T>(
 }
 
 /** A condition; undefined for types without floats. */
-function hasNegativeZero(value: string, type: SqlType, depth: number): string | undefined {
-  const inList = (list: string, item: SqlType): string | undefined => {
+function hasNegativeZero(value: string, type: DataType, depth: number): string | undefined {
+  const inList = (list: string, item: DataType): string | undefined => {
     const found = hasNegativeZero(`__z${depth}`, item, depth + 1)
     return found && `list_contains(list_transform(${list}, lambda __z${depth}: ${found}), true)`
   }
-  if (type.kind === 'scalar')
-    return /^(?:FLOAT|DOUBLE)$/.test(type.text) ? `(${value} = 0 AND signbit(${value}))` : undefined
+  if (isScalar(type)) return type.kind === 'float' ? `(${value} = 0 AND signbit(${value}))` : undefined
   if (type.kind === 'list') return inList(value, type.item)
   const parts =
     type.kind === 'map'

@@ -1,6 +1,15 @@
 import type { DuckDBType } from '@duckdb/node-api'
-import type { Column, RowOptions } from '../../rdd/plan/fragment.ts'
+import type { RowOptions } from '../../rdd/plan/fragment.ts'
 import { objectBuilder } from '../../rows/codec/row-builder.ts'
+import {
+  containsType,
+  isUnnamedStruct,
+  transformType,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { loadBindings } from '../duckdb/library.ts'
@@ -13,32 +22,61 @@ export type ValueKind = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'b
 
 /** Undefined for UNION and VARIANT, whose values are of several kinds. */
 export function kindOf(
-  type: string,
+  type: DataType,
   { integers, decimals, dates, asText }: RowOptions,
 ): ValueKind | undefined {
   // For an unnamed struct such as (1, 2), the library would return only the last field.
-  if (asText === true || /STRUCT\([A-Z_]+(?:[,()[]| WITH TIME)/.test(type)) return 'string'
-  if (type.endsWith(']')) return 'array'
-  if (/^(?:STRUCT|MAP)\(/.test(type)) return 'object'
-  if (/^(?:UNION\(|VARIANT$)/.test(type)) return undefined
-  if (/^(?:U?(?:TINYINT|SMALLINT|INTEGER)|FLOAT|DOUBLE)$/.test(type)) return 'number'
-  if (/^(?:U?(?:BIGINT|HUGEINT)|BIGNUM)$/.test(type)) return integers ?? 'bigint'
-  if (type.startsWith('DECIMAL')) return decimals ?? 'number'
-  if (type === 'DATE' || type.startsWith('TIMESTAMP')) return dates ?? 'date'
-  return type === 'BOOLEAN' ? 'boolean' : type === 'BLOB' ? 'bytes' : 'string'
+  if (asText === true || containsType(type, isUnnamedStruct)) return 'string'
+  switch (type.kind) {
+    case 'boolean':
+      return 'boolean'
+    case 'integer':
+      return type.bits <= 32 ? 'number' : (integers ?? 'bigint')
+    case 'bignum':
+      return integers ?? 'bigint'
+    case 'float':
+      return 'number'
+    case 'decimal':
+      return decimals ?? 'number'
+    case 'date':
+    case 'timestamp':
+    case 'timestamptz':
+      return dates ?? 'date'
+    case 'blob':
+      return 'bytes'
+    case 'list':
+      return 'array'
+    case 'map':
+    case 'struct':
+      return 'object'
+    case 'union':
+    case 'variant':
+      return undefined
+    case 'text':
+    case 'json':
+    case 'uuid':
+    case 'enum':
+    case 'time':
+    case 'timetz':
+    case 'interval':
+    case 'bit':
+    case 'null':
+    case 'opaque':
+      return 'string'
+  }
 }
 
 /** Streams a query's rows as objects, one DuckDB chunk at a time. Only the host's `fields` are converted. */
 export async function* rowsOf(
   database: Database,
   sql: string,
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   options: RowOptions,
   host: Pick<FragmentHost, 'warn' | 'fields'>,
 ): AsyncGenerator<unknown[], void> {
   const items = columns.map(({ name, type }) => {
     const fetched = fetchedType(type, options)
-    return identifier(name) + (fetched === type ? '' : `::${fetched}`)
+    return identifier(name) + (isSameType(fetched, type) ? '' : `::${sqlName(fetched)}`)
   })
   const indexes = [...columns.keys()].filter(at => host.fields?.includes(columns[at]!.name) !== false)
   const names = indexes.map(at => columns[at]!.name)
@@ -59,14 +97,11 @@ export async function* rowsOf(
   })
 }
 
-/** Quoted names are matched too, so that they are skipped. */
-const ZONED_TIME = /"[^"]*"|'[^']*'|(MAP\()?TIMESTAMP WITH TIME ZONE/g
-
 /** DuckDB formats all times that become text, map keys included: only it knows the query's time zone. */
-function fetchedType(type: string, options: RowOptions): string {
-  if (kindOf(type, options) === 'string') return 'VARCHAR'
-  return type.replaceAll(ZONED_TIME, (found, map: string | undefined) => {
-    const isText = !/^['"]/.test(found) && (map !== undefined || options.dates === 'string')
-    return isText ? `${map ?? ''}VARCHAR` : found
+function fetchedType(type: DataType, options: RowOptions): DataType {
+  if (kindOf(type, options) === 'string') return VARCHAR
+  return transformType(type, part => {
+    if (part.kind === 'map' && part.key.kind === 'timestamptz') return { ...part, key: VARCHAR }
+    return part.kind === 'timestamptz' && options.dates === 'string' ? VARCHAR : part
   })
 }

@@ -1,7 +1,9 @@
 import { PART_NUMBER, type Fragment } from '../../rdd/plan/fragment.ts'
+import { printColumns } from '../../rows/types/duckdb-types.ts'
 import { Database } from '../duckdb/database.ts'
 import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-space.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { parseFragment, type TypedFragment } from '../duckdb/typed-plan.ts'
 import { InputViews } from './input-views.ts'
 import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
 import { rowsOf } from './row-values.ts'
@@ -20,11 +22,12 @@ const COPIES = { diskShare: 1 / 4, bytesMax: 8_192 * MIB } as const
 
 /** Runs one task of a fragment in DuckDB, and yields the elements for its kind of output. */
 export async function* runFragment(
-  fragment: Fragment,
+  planned: Fragment,
   host: FragmentHost,
   signal: AbortSignal,
   functions: ReadonlyMap<string, UdfDefinition> = new Map(),
 ): AsyncGenerator<readonly unknown[], void> {
+  const fragment = parseFragment(planned)
   const { settings } = fragment
   await using database = await Database.open({
     version: settings.version,
@@ -73,7 +76,7 @@ export async function* runFragment(
 
 async function* outputOf(
   database: Database,
-  { sql, columns, output }: Fragment,
+  { sql, columns, output }: TypedFragment,
   host: FragmentHost,
   buffers: WriteBuffers | undefined,
 ): AsyncGenerator<readonly unknown[], void> {
@@ -81,7 +84,7 @@ async function* outputOf(
     case 'rows':
       return yield* rowsOf(database, sql, columns, output.options, host)
     case 'columns':
-      yield await database.describe(`FROM (${sql})`)
+      yield printColumns(await database.describe(`FROM (${sql})`))
       return
     case 'file': {
       const rows = yield* savedFiles(database, sql, columns, output, buffers)

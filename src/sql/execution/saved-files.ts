@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { TASK_FOLDERS_MAX, tooManyFolders } from '../../rdd/plan/inputs/sink-chunks.ts'
-import type { Column, FolderStart, FragmentOutput } from '../../rdd/plan/fragment.ts'
+import type { FolderStart, FragmentOutput } from '../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
 import { withNegativeZeros } from './negative-zeros.ts'
 import { fileStatistics } from '../duckdb/parquet/file-statistics.ts'
@@ -21,7 +22,7 @@ interface FileRows {
 export async function* savedFiles(
   database: Database,
   sql: string,
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   { options, partitionBy = [], statistics = false }: Extract<FragmentOutput, { kind: 'file' }>,
   buffers: WriteBuffers | undefined,
 ): AsyncGenerator<readonly [Uint8Array | FolderStart], number> {
@@ -56,7 +57,7 @@ export async function* savedFiles(
 async function rowsByFolder(
   database: Database,
   sql: string,
-  stored: readonly Column[],
+  stored: readonly TypedColumn[],
   partitionBy: readonly string[],
 ): Promise<FileRows[]> {
   // Numbered, so that none hides `rowid`.

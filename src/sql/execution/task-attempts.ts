@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
-import { FRAGMENT_BYTES_MIN, type Fragment } from '../../rdd/plan/fragment.ts'
+import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import { isOvercommitted, type FragmentHost } from '../duckdb/fragment-host.ts'
+import type { TypedFragment } from '../duckdb/typed-plan.ts'
 
 /** The sequence of attempts to run a fragment, each with a memory grant from the peer. */
 
@@ -23,7 +24,7 @@ export interface Attempt {
 
 /** The caller takes the next attempt after the previous one runs out of memory. */
 export async function* attemptsOf(
-  fragment: Fragment,
+  fragment: TypedFragment,
   host: FragmentHost,
   signal: AbortSignal,
 ): AsyncGenerator<Attempt, void> {
@@ -47,12 +48,12 @@ export async function* attemptsOf(
 }
 
 /** Whether the step's input exceeds one worker's share of the memory. */
-export function fillsMemory({ weightBytes = 0 }: Fragment, { native }: FragmentHost): boolean {
+export function fillsMemory({ weightBytes = 0 }: TypedFragment, { native }: FragmentHost): boolean {
   return weightBytes > Math.max(FRAGMENT_BYTES_MIN, native.tasksBytes / native.workers)
 }
 
 /** Whether the fragment only scans files, and either streams its rows or writes a single bucket. */
-export function isStreamed(fragment: Fragment): boolean {
+export function isStreamed(fragment: TypedFragment): boolean {
   const { output } = fragment
   return (
     (output.kind === 'rows' || (output.kind === 'exchange' && output.cut.by === 'nothing')) &&
@@ -60,7 +61,7 @@ export function isStreamed(fragment: Fragment): boolean {
   )
 }
 
-function readsOnlyFiles({ inputs }: Fragment): boolean {
+function readsOnlyFiles({ inputs }: TypedFragment): boolean {
   return inputs.every(({ source }) => source.kind === 'files')
 }
 

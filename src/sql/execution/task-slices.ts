@@ -1,5 +1,6 @@
-import { SLICES_MAX, type Fragment } from '../../rdd/plan/fragment.ts'
+import { SLICES_MAX } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
+import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { isOutOfMemory } from './memory-errors.ts'
 import { identifier, noRows } from '../duckdb/sql-text.ts'
 
@@ -17,7 +18,7 @@ const RESULT = '__result'
  */
 export async function computeInSlices(
   database: Database,
-  { sql, columns, splitBy = [] }: Fragment,
+  { sql, columns, splitBy = [] }: TypedFragment,
   isSplit: boolean,
 ): Promise<string> {
   await database.run(`CREATE OR REPLACE TEMP TABLE ${RESULT} AS ${noRows(columns)}`)

@@ -1,6 +1,7 @@
-import { FRAGMENT_BYTES_MIN, type Fragment } from '../../rdd/plan/fragment.ts'
+import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
 import { isOvercommitted, type FragmentHost } from '../duckdb/fragment-host.ts'
+import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { inputTooLarge, isOutOfMemory, queryTooLarge } from './memory-errors.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
@@ -28,7 +29,7 @@ const PIVOT_FILTER_THRESHOLD = '20'
 
 export interface FragmentTask {
   database: Database
-  fragment: Fragment
+  fragment: TypedFragment
   host: FragmentHost
   signal: AbortSignal
   /** The disk space that DuckDB may use for spilling. */

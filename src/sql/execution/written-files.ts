@@ -4,10 +4,10 @@ import {
   PIECE_BYTES,
   SLICES_MAX,
   type BucketRows,
-  type Column,
   type Cut,
   type ExchangeSizes,
 } from '../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { negativeZeroOptions, encodedColumn } from '../duckdb/exchange-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
@@ -92,7 +92,7 @@ export function namesGroupRows(options: readonly string[]): boolean {
 export async function writeExchange(
   database: Database,
   from: string,
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   cut: Cut,
   partition: number,
   buffers: WriteBuffers | undefined,

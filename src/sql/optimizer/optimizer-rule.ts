@@ -1,4 +1,4 @@
-import type { Column } from '../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { QueryAnalysis } from '../planner/query-analysis.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
 import type { ReadTable } from '../planner/steps/relation.ts'
@@ -24,7 +24,7 @@ export type OptimizerRule = { /** Its file name, which explain() shows. */ name:
 
 export interface RuleContext extends PlannerContext {
   /** The query's output columns. Names may repeat. */
-  columns: Column[]
+  columns: TypedColumn[]
   /** Runs all steps of another query but the last. */
   plan: (query: Query) => Promise<Step>
   /** Runs another query now. @returns a table of the catalog with its result */

@@ -1,9 +1,11 @@
 import { LRUCache } from 'lru-cache'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal, noRows } from '../duckdb/sql-text.ts'
-import type { Column, FragmentFunction } from '../../rdd/plan/fragment.ts'
+import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
 import {
@@ -42,7 +44,7 @@ export class Binder {
   /** The JavaScript functions of the query. The database knows their types, but cannot call them. */
   readonly udfs: readonly FragmentFunction[]
   readonly #printed = new Map<string, string>()
-  readonly #described = new Map<string, Column[]>()
+  readonly #described = new Map<string, TypedColumn[]>()
 
   constructor(database: Database, udfs: readonly FragmentFunction[] = []) {
     this.database = database
@@ -104,7 +106,7 @@ export class Binder {
   }
 
   /** @throws NotDistributable when it does not bind on its own */
-  async describe(query: Query): Promise<Column[]> {
+  async describe(query: Query): Promise<TypedColumn[]> {
     const sql = await this.print(query)
     try {
       return await this.describeText(sql.startsWith('SUMMARIZE') ? `(${sql})` : sql)
@@ -132,14 +134,14 @@ export class Binder {
   }
 
   /** @throws DuckError */
-  async describeText(sql: string): Promise<Column[]> {
+  async describeText(sql: string): Promise<TypedColumn[]> {
     const columns = this.#described.get(sql) ?? (await this.database.describe(sql))
     this.#described.set(sql, columns)
     return columns
   }
 
-  async declare(name: string, columns: readonly Column[]): Promise<void> {
-    const fields = columns.map(each => `${identifier(each.name)} ${each.type}`)
+  async declare(name: string, columns: readonly TypedColumn[]): Promise<void> {
+    const fields = columns.map(each => `${identifier(each.name)} ${sqlName(each.type)}`)
     await this.database.run(
       columns.every(({ type }) => fitsTable(type))
         ? `CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`

@@ -1,9 +1,9 @@
 import { types } from 'node:util'
 import { getOrInsert } from '../../base/maps.ts'
-import { atUtc, isDay, isUtcMidnight, marked, TIMESTAMPTZ, type SourceColumn } from '../duckdb/instants.ts'
+import { DATE, TIMESTAMPTZ, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
+import { asDates, atUtc, isDay, isUtcMidnight } from '../duckdb/instants.ts'
 import { folded, identifier, literal } from '../duckdb/sql-text.ts'
-import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
 import type { Binder } from './binder.ts'
 import { parameterOf, signature, typed, withArguments } from './nodes.ts'
 import {
@@ -14,6 +14,7 @@ import {
   queriesIn,
   replaceNode,
   walk,
+  type Expression,
   type Query,
 } from './tree.ts'
 import { inBindOrder, typeIn, withReplaced, type QueryPart } from './type-probe.ts'
@@ -33,11 +34,6 @@ export interface DaySettings {
   settings: { timeZone: string }
 }
 
-interface Field {
-  name: string
-  type: SqlType
-}
-
 const EQUALITY = /^COMPARE_(?:EQUAL|NOTEQUAL|(?:NOT_)?(?:IN|DISTINCT_FROM))$/
 const DAY = typed('epoch', 'DATE')
 
@@ -53,7 +49,7 @@ export class DayConversion {
   readonly #binder: Binder
   readonly #hasDates: boolean
   /** Long conditions repeat their columns, and each probe binds the whole query. */
-  readonly #known = new Map<Query, Map<string, Promise<SqlType | undefined>>>()
+  readonly #known = new Map<Query, Map<string, Promise<DataType | undefined>>>()
 
   constructor(query: Query, dates: readonly DateColumn[], spec: DaySettings, binder: Binder) {
     this.#query = query
@@ -65,7 +61,7 @@ export class DayConversion {
 
   /** Changes the tree. */
   async convert(): Promise<void> {
-    if (!this.#hasDates && !signature(this.#query).includes(TIMESTAMPTZ)) return
+    if (!this.#hasDates && !expressionsIn(this.#query).some(each => castsTo(each, TIMESTAMPTZ))) return
     const names = this.#instantNames()
     const mayBeInstant = ({ part, column = '' }: Operand): boolean =>
       isFrom(part) ? names.has(folded(String(column))) : this.#mayHaveInstant(part, names)
@@ -79,11 +75,11 @@ export class DayConversion {
   }
 
   /** Marks the result columns that pass `Date` values on, for the queries that read this one. */
-  async marked(columns: Column[]): Promise<SourceColumn[]> {
-    if (!this.#hasDates || !columns.some(({ type }) => type === TIMESTAMPTZ)) return columns
+  async marked(columns: TypedColumn[]): Promise<TypedColumn[]> {
+    if (!this.#hasDates || !columns.some(({ type }) => type.kind === 'timestamptz')) return columns
     const fields = fieldsOf(await typeIn(this.#query, this.#query, this.#binder, this.#asDays(this.#dates)))
     return columns.map((each, at) =>
-      marked(each, each.type === TIMESTAMPTZ && fields[at]?.type.text === 'DATE'),
+      each.type.kind === 'timestamptz' && fields[at]?.type.kind === 'date' ? asDates(each) : each,
     )
   }
 
@@ -107,7 +103,7 @@ export class DayConversion {
     return expressionsIn(part).some(
       each =>
         each.class === 'STAR' ||
-        each.cast_type?.id === TIMESTAMPTZ ||
+        castsTo(each, TIMESTAMPTZ) ||
         this.#valuesOf(each).some(types.isDate) ||
         (each.column_names ?? []).some(name => names.has(folded(name))),
     )
@@ -116,10 +112,11 @@ export class DayConversion {
   async #convertGroup(group: readonly Operand[], site: QueryPart, scope: Query): Promise<void> {
     const fields = []
     for (const operand of group) fields.push(fieldOf(await this.#typeOf(operand.part, scope), operand))
-    if (!fields.some(field => /^DATE(?:\[\])?$/.test(field?.type.text ?? ''))) return
+    if (!fields.some(field => field !== undefined && isDateOrDateList(field.type))) return
     for (const [at, operand] of group.entries()) {
-      const [{ part }, field] = [operand, fields[at]]
-      if (field?.type.text !== TIMESTAMPTZ) continue
+      const { part } = operand
+      const field = fields[at]
+      if (field?.type.kind !== 'timestamptz') continue
       const x = isExpression(part) ? `(${await this.#binder.printExpression(part)})` : identifier(field.name)
       const sql = (await this.#converted(x, operand, site)) ?? localConstant(x, part, site)
       if (sql === undefined) continue
@@ -150,7 +147,7 @@ export class DayConversion {
     if (value !== undefined) return isDay(value) ? day : undefined
     const comesFrom = async (dates: readonly DateColumn[]): Promise<boolean> =>
       fieldOf(await typeIn(this.#query, operand.part, this.#binder, this.#asDays(dates)), operand)?.type
-        .text === 'DATE'
+        .kind === 'date'
     // Trying the columns that the operand names first saves a probe for each of the others.
     const written = expressionsIn(operand.part).flatMap(each => each.column_names ?? [])
     const named = this.#dates.filter(({ name }) => written.map(folded).includes(folded(name)))
@@ -178,11 +175,11 @@ export class DayConversion {
     }
   }
 
-  async #typeOf(part: QueryPart, scope: Query): Promise<SqlType | undefined> {
+  async #typeOf(part: QueryPart, scope: Query): Promise<DataType | undefined> {
     if (this.#valueOf(part) !== undefined)
-      return this.#valuesOf(part).some(types.isDate) ? parseSqlType(TIMESTAMPTZ) : undefined
+      return this.#valuesOf(part).some(types.isDate) ? TIMESTAMPTZ : undefined
     if (isExpression(part) && part.value) return undefined
-    if (isExpression(part) && part.cast_type?.id === 'DATE') return parseSqlType('DATE')
+    if (isExpression(part) && castsTo(part, DATE)) return DATE
     return await getOrInsert(
       getOrInsert(this.#known, scope, () => new Map()),
       signature(part),
@@ -213,11 +210,19 @@ function localConstant(x: string, part: QueryPart, site: QueryPart): string | un
   return isConstant && site.type.startsWith('COMPARE_') ? `${x}::TIMESTAMP` : undefined
 }
 
-function fieldsOf(type: SqlType | undefined): Field[] {
+function castsTo(expression: Expression, type: DataType): boolean {
+  return expression.cast_type?.id === sqlName(type)
+}
+
+function isDateOrDateList(type: DataType): boolean {
+  return (type.kind === 'list' ? type.item : type).kind === 'date'
+}
+
+function fieldsOf(type: DataType | undefined): readonly TypedColumn[] {
   return type?.kind === 'struct' ? type.fields : []
 }
 
-function fieldOf(type: SqlType | undefined, { column }: Operand): Field | undefined {
+function fieldOf(type: DataType | undefined, { column }: Operand): TypedColumn | undefined {
   if (column === undefined) return type && { name: '', type }
   return typeof column === 'number'
     ? fieldsOf(type)[column]

@@ -1,7 +1,16 @@
 import { literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { Functions } from './functions.ts'
-import { expressionsIn, fromsIn, queriesIn, walk, type Expression, type From, type Query } from './tree.ts'
+import {
+  expressionsIn,
+  fromsIn,
+  mentionsKind,
+  queriesIn,
+  walk,
+  type Expression,
+  type From,
+  type Query,
+} from './tree.ts'
 
 /** Aggregates that do not depend on the order of their rows. */
 const ORDER_FREE = new Set([
@@ -79,7 +88,7 @@ async function sumsAreExact(query: Query, binder: Binder): Promise<boolean> {
   // NaN and Infinity are not valid JSON.
   walk(JSON.parse(row![0].replaceAll(/\b(?:NaN|Infinity)\b/g, '0')), node => {
     if ('name' in node && 'arguments' in node && SUMS.has(String(node.name)))
-      areExact &&= !/"(?:FLOAT|DOUBLE)"/.test(JSON.stringify(node.arguments))
+      areExact &&= !mentionsKind(node.arguments, 'float')
   })
   return areExact
 }

@@ -1,5 +1,12 @@
 import { getOrInsert } from '../../base/maps.ts'
-import { TIMESTAMPTZ, type SourceColumn } from '../duckdb/instants.ts'
+import {
+  containsType,
+  TIMESTAMP,
+  transformType,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from './binder.ts'
 import { argumentsOf } from './nodes.ts'
 import { isExpression, isFrom, replaceNode, type Expression, type Query } from './tree.ts'
@@ -13,17 +20,16 @@ import { inBindOrder, typeIn, withReplaced } from './type-probe.ts'
  */
 export async function keepFormerInstants(
   query: Query,
-  schemas: ReadonlyMap<string, readonly SourceColumn[]>,
+  schemas: ReadonlyMap<string, readonly TypedColumn[]>,
   binder: Binder,
 ): Promise<Set<string>> {
   const formerValues = new Map<string, { key: string; value: Expression }[]>()
   for (const [table, columns] of schemas)
-    for (const { name, formerType } of columns)
-      if (formerType !== undefined)
-        getOrInsert(formerValues, table, () => []).push({
-          key: name,
-          value: await binder.expression(`NULL::${formerType}`),
-        })
+    for (const { name, type } of columns.filter(column => containsType(column.type, isJsonTime))) {
+      const formerType = transformType(type, part => (isJsonTime(part) ? TIMESTAMP : part))
+      const value = await binder.expression(`NULL::${sqlName(formerType)}`)
+      getOrInsert(formerValues, table, () => []).push({ key: name, value })
+    }
   const asBefore = (node: object): object | undefined =>
     isFrom(node) && node.type === 'BASE_TABLE'
       ? withReplaced(node, formerValues.get(node.table_name) ?? [])
@@ -33,8 +39,8 @@ export async function keepFormerInstants(
     if (!isExpression(call) || call.function_name !== 'timezone') continue
     const [zone, time] = argumentsOf(call)
     if (time === undefined || !/^(?:etc\/)?(?:utc|gmt)$/i.test(String(zone?.value?.value))) continue
-    if ((await typeIn(query, time, binder))?.text !== TIMESTAMPTZ) continue
-    if ((await typeIn(query, time, binder, asBefore))?.text !== 'TIMESTAMP') continue
+    if ((await typeIn(query, time, binder))?.kind !== 'timestamptz') continue
+    if ((await typeIn(query, time, binder, asBefore))?.kind !== 'timestamp') continue
     const sql = await binder.printExpression(time)
     warnings.add(
       `${sql} comes from JSON times with a zone, so it is an instant already, and AT TIME ZONE 'UTC' leaves it one: ` +
@@ -43,4 +49,8 @@ export async function keepFormerInstants(
     replaceNode(call, { ...time, alias: call.alias })
   }
   return warnings
+}
+
+function isJsonTime(type: DataType): boolean {
+  return type.kind === 'timestamptz' && type.meaning === 'json-time'
 }

@@ -1,3 +1,5 @@
+import type { DataType } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from './binder.ts'
 import { argumentsOf, parameterOf } from './nodes.ts'
 import { isExpression, ownExpressions, replaceNode, type Expression, type Query } from './tree.ts'
@@ -22,12 +24,15 @@ export async function rewriteListParameters(
     const items = list && values.get(parameterOf(list))
     if (!list || !x || !Array.isArray(items)) continue
     const hasText = items.some(item => typeof item === 'string')
-    const own = isMistyped ? (await typeIn(query, x, binder))?.text : undefined
-    if (own !== undefined && hasText !== /^(?:VARCHAR|STRING_LITERAL)$/.test(own)) {
-      const type = hasText ? `${own}[]` : (await typeIn(query, list, binder))?.text.slice(0, -'[]'.length)
+    const own = isMistyped ? await typeIn(query, x, binder) : undefined
+    if (own !== undefined && hasText !== (own.kind === 'text')) {
+      // The side with text takes the type of the other.
       const text = hasText ? list : x
-      if (type !== undefined && !/^"?NULL|^ENUM/.test(type))
-        replaceNode(text, await binder.expression(`${await sqlOf(text)}::${type.replace('_LITERAL', '')}`))
+      const type = hasText ? own : itemOf(await typeIn(query, list, binder))
+      if (type !== undefined && type.kind !== 'null' && type.kind !== 'enum') {
+        const target = sqlName(hasText ? { kind: 'list', item: type } : type)
+        replaceNode(text, await binder.expression(`${await sqlOf(text)}::${target}`))
+      }
     }
     // Like the search, list_distinct ignores the NULLs of the list.
     if (items.length > SEARCHED_MAX && test.class === 'FUNCTION' && takesSubquery(scope, test))
@@ -36,6 +41,10 @@ export async function rewriteListParameters(
         await binder.expression(`${await sqlOf(x)} IN (SELECT unnest(list_distinct(${await sqlOf(list)})))`),
       )
   }
+}
+
+function itemOf(list: DataType | undefined): DataType | undefined {
+  return list?.kind === 'list' ? list.item : undefined
 }
 
 /** The list and the value of `x IN list` or `x = ANY(list)`. */

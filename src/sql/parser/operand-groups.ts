@@ -1,5 +1,5 @@
-import { argumentsOf, fieldsOf, leavesOf, signature, typed } from './nodes.ts'
-import { isExpression, type Expression } from './tree.ts'
+import { argumentsOf, fieldsOf, leavesOf, typed } from './nodes.ts'
+import { isExpression, mentionsKind, type Expression } from './tree.ts'
 import type { QueryPart } from './type-probe.ts'
 
 /** An expression, or a column of a table or inner query by its name or position. */
@@ -45,8 +45,7 @@ function groupsIn(expression: Expression): Expression[][] {
   if (rows[0]) return fieldsOf(rows[0]).map((_, at) => rows.flatMap(row => fieldsOf(row)[at] ?? []))
   if (input && lower && upper) return [lower, upper].map(bound => [input, bound])
   if (checks && otherwise) return [[...checks.map(check => check.then_expr), otherwise]]
-  const isDateCast =
-    expression.function_name === 'date' || signature(expression.cast_type ?? null).includes('id:"DATE"')
+  const isDateCast = expression.function_name === 'date' || mentionsKind(expression.cast_type, 'date')
   if (isDateCast) return [[...(child ? [child] : argumentsOf(expression)), typed('epoch', 'DATE')]]
   return COMBINING.test(expression.function_name ?? expression.type) ? [argumentsOf(expression)] : []
 }

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
-import { TIMESTAMPTZ, withZones, type SourceColumn } from '../duckdb/instants.ts'
+import { withZones } from '../duckdb/instants.ts'
 import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
-import { copied, tablesIn, walk, type Query } from './tree.ts'
+import { copied, mentionsKind, tablesIn, walk, type Query } from './tree.ts'
 import { DayConversion, type DateColumn, type DaySettings } from './day-conversion.ts'
 
 /** Times at which the year or the month differs between UTC and a zone on either side of it, in winter and in summer. */
@@ -26,7 +27,7 @@ const call = z.object({
 interface UtcQuery {
   tree: Query
   /** By the tables' names in the tree. */
-  schemas: ReadonlyMap<string, readonly SourceColumn[]>
+  schemas: ReadonlyMap<string, readonly TypedColumn[]>
   dates: readonly DateColumn[]
   /** The expressions such as `current_date` that it has read. */
   clocks: readonly string[]
@@ -73,7 +74,7 @@ async function dependsOnZone(
   const trials = new Set(clocks.filter(clock => /date|today|local/.test(clock)))
   walk(JSON.parse(plan![0].replaceAll(/(?<="value":)-?(?:Infinity|NaN)/g, 'null')), node => {
     const trial = trialOf(node)
-    if (trial?.includes(TIMESTAMPTZ)) trials.add(trial)
+    if (trial !== undefined) trials.add(trial)
   })
   const resultIn = async (timeZone: string, trial: string): Promise<unknown> => {
     await database.set('TimeZone', timeZone)
@@ -87,10 +88,18 @@ async function dependsOnZone(
   return false
 }
 
+/** Undefined unless the node is a cast from or to TIMESTAMPTZ, or a call with such an argument. */
 function trialOf(node: object): string | undefined {
-  const [{ data: converted }, { data: called }] = [cast.safeParse(node), call.safeParse(node)]
-  if (converted) return `CAST(${sampleOf(converted.child)} AS ${converted.return_type.id})`
-  return called && `${identifier(called.name)}(${called.children.map(sampleOf).join(', ')})`
+  const converted = cast.safeParse(node).data
+  if (converted && (isZoned(converted) || isZoned(converted.child)))
+    return `CAST(${sampleOf(converted.child)} AS ${converted.return_type.id})`
+  const called = call.safeParse(node).data
+  if (!called?.children.some(isZoned)) return undefined
+  return `${identifier(called.name)}(${called.children.map(sampleOf).join(', ')})`
+}
+
+function isZoned({ value, return_type: type = value?.type }: z.infer<typeof operand>): boolean {
+  return mentionsKind(type, 'timestamptz')
 }
 
 /** A text constant stays, because it names a unit, a format or an offset. */

@@ -1,3 +1,6 @@
+import type { DataType } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
+
 /** The subset of DuckDB's syntax tree that the planner uses. Copies preserve the undeclared fields. */
 
 export interface Expression {
@@ -250,4 +253,13 @@ export function rewritten<Tree>(
 export function replaceNode(node: object, other: object): void {
   for (const key of Object.keys(node)) Reflect.deleteProperty(node, key)
   Object.assign(node, other)
+}
+
+/** Whether DuckDB's JSON for some types has a scalar of this kind, at any depth. */
+export function mentionsKind(types: unknown, kind: DataType['kind']): boolean {
+  let isFound = false
+  walk(types, node => {
+    if ('id' in node && typeof node.id === 'string') isFound ||= parseSqlType(node.id).kind === kind
+  })
+  return isFound
 }

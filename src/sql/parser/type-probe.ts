@@ -1,4 +1,5 @@
-import { parseSqlType, type SqlType } from '../duckdb/sql-types.ts'
+import type { DataType } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from './binder.ts'
 import { column, derivedTable, select, star, withArguments } from './nodes.ts'
 import { copied, isExpression, isFrom, isQuery, type Expression, type From, type Query } from './tree.ts'
@@ -29,7 +30,7 @@ export async function typeIn(
   part: QueryPart,
   binder: Binder,
   substitute?: (node: object) => object | undefined,
-): Promise<SqlType | undefined> {
+): Promise<DataType | undefined> {
   for (const probe of await probesOf(part, binder)) {
     const probed = copied(query, node => (node === part ? probe : undefined))
     const failure = await binder.failureOf(substitute ? copied(probed, substitute) : probed)

@@ -1,5 +1,6 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { Column, ValueCheck } from '../../rdd/plan/fragment.ts'
+import type { ValueCheck } from '../../rdd/plan/fragment.ts'
 import type { Relation } from './steps/relation.ts'
 import { allOf, type Input } from './steps/step.ts'
 import { isOrderByAll, isPlainStar } from '../parser/nodes.ts'
@@ -57,11 +58,11 @@ export class NeededColumns {
   }
 
   /** Returns at least one column, to preserve the row count. */
-  of(table: BaseTable, relation: Relation): Column[] {
+  of(table: BaseTable, relation: Relation): TypedColumn[] {
     const { columns } = relation
     const needed = columns.filter(({ name }) => this.#entire.has(table) || this.#names.has(folded(name)))
     if (needed.length > 0) return needed
-    const fractionOf = ({ name }: Column): number =>
+    const fractionOf = ({ name }: TypedColumn): number =>
       relation.kind === 'stored' ? (relation.columnFractions?.get(folded(name)) ?? 0) : 0
     return [columns.reduce((least, each) => (fractionOf(each) < fractionOf(least) ? each : least))]
   }

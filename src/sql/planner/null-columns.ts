@@ -1,3 +1,5 @@
+import type { DataType } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from '../parser/binder.ts'
 import { column, isNullLiteral, select, star, table } from '../parser/nodes.ts'
 import { queriesIn, type Query, type Select } from '../parser/tree.ts'
@@ -19,12 +21,14 @@ export async function standInFor(
   { binder, catalog }: PlannerContext,
 ): Promise<Select> {
   const types = hasBareNull(query) ? await boundTypes(query, binder) : []
-  if (!types.includes('"NULL"')) return select([star()], table(result))
+  if (!types.some(({ kind }) => kind === 'null')) return select([star()], table(result))
   const nothing = await binder.expression('NULL')
   return select(
     catalog.relations
       .get(result)!
-      .columns.map(({ name }, at) => (types[at] === '"NULL"' ? { ...nothing, alias: name } : column(name))),
+      .columns.map(({ name }, at) =>
+        types[at]?.kind === 'null' ? { ...nothing, alias: name } : column(name),
+      ),
     table(result),
   )
 }
@@ -34,10 +38,10 @@ export function hasBareNull(query: Query): boolean {
 }
 
 /** DESCRIBE would say INTEGER. */
-async function boundTypes(query: Query, binder: Binder): Promise<string[]> {
+async function boundTypes(query: Query, binder: Binder): Promise<DataType[]> {
   const noRows = `FROM (${await binder.print(query)}) LIMIT 0`
   const [types] = await binder.database.rows<string[]>(
     `SELECT typeof(COLUMNS(q.*)) FROM (SELECT 1) LEFT JOIN (${noRows}) q ON true`,
   )
-  return types!
+  return types!.map(parseSqlType)
 }

@@ -1,5 +1,6 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import { FRAGMENT_BYTES_MIN, type Column, type Cut } from '../../rdd/plan/fragment.ts'
+import { FRAGMENT_BYTES_MIN, type Cut } from '../../rdd/plan/fragment.ts'
 import {
   bytesOf,
   weightOf,
@@ -32,7 +33,7 @@ export class QueryCatalog {
   }
 
   /** Declares a table whose relation is supplied later. */
-  async declare(columns: readonly Column[]): Promise<string> {
+  async declare(columns: readonly TypedColumn[]): Promise<string> {
     const name = `__t${++this.#named}`
     await this.#binder.declare(name, columns)
     return name

@@ -1,3 +1,4 @@
+import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { keyType } from './steps/step.ts'
 import { isUnnest, resultsOf, type Functions } from '../parser/functions.ts'
@@ -112,7 +113,7 @@ export class QueryAnalysis {
       for (const { from, to, isNullSafe } of this.links) {
         if (isNullSafe || !isOrigin(from) || !isOrigin(to) || !isSameOrigin(from, member)) continue
         const isNew = joinGroup.every(({ occurrence }) => occurrence !== to.occurrence)
-        if (isNew && keyType(from.column.type) === keyType(to.column.type)) joinGroup.push(to)
+        if (isNew && isSameType(keyType(from.column.type), keyType(to.column.type))) joinGroup.push(to)
       }
     }
     return joinGroup

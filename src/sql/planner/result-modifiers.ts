@@ -1,5 +1,6 @@
+import { DOUBLE, INTEGER, type TypedColumn } from '../../rows/types/data-type.ts'
 import { folded, identifier, nameList, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
-import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
+import { PART_NUMBER } from '../../rdd/plan/fragment.ts'
 import { weightOf, weightOfAll, type Exchange } from './steps/relation.ts'
 import { keyText, reading, ROWS, type Step } from './steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
@@ -19,7 +20,7 @@ import { partitionByRange, hasSortKey, isHeavy, sampleOf, sortKey, tieBreaker } 
 
 /** A query's DISTINCT, ORDER BY and LIMIT. Each task applies them partially, and one task merges a small remainder. */
 export interface ResultModifiers {
-  columns: Column[]
+  columns: TypedColumn[]
   /** ORDER BY and DISTINCT ON expressions that are not in the result. They are appended as extra columns. */
   hidden: Expression[]
   isDistinct: boolean
@@ -75,7 +76,7 @@ export function directionOf({ type, null_order: nulls }: Order): string {
  * The output column that a term of ORDER BY or DISTINCT ON names. It takes precedence over an input column.
  * @throws NotDistributable if several have the name
  */
-export function outputPosition(term: Expression, columns: readonly Column[]): number | undefined {
+export function outputPosition(term: Expression, columns: readonly TypedColumn[]): number | undefined {
   const name = folded(bareName(term) ?? '')
   const [first, second] = columns.flatMap((each, at) => (folded(each.name) === name ? [at] : []))
   if (second !== undefined) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
@@ -85,7 +86,7 @@ export function outputPosition(term: Expression, columns: readonly Column[]): nu
 function placeOf(
   expression: Expression,
   query: Query,
-  named: readonly Column[],
+  named: readonly TypedColumn[],
   { hidden, isDistinct }: ResultModifiers,
 ): number {
   const items = query.type === 'SELECT_NODE' ? query.select_list : []
@@ -180,8 +181,8 @@ async function limited(
     what: 'counts of the sorted rows',
     sql: `SELECT ${PART_NUMBER}::INTEGER, count(*)::DOUBLE FROM ${ROWS}`,
     columns: [
-      { name: 'part', type: 'INTEGER' },
-      { name: 'rows', type: 'DOUBLE' },
+      { name: 'part', type: INTEGER },
+      { name: 'rows', type: DOUBLE },
     ],
   })
   if (counts === undefined) return sort
@@ -245,7 +246,7 @@ function merged(parts: Exchange, modifiers: ResultModifiers): Step {
 }
 
 /** The per-task DISTINCT and top-N. @param all Includes the hidden columns. */
-function partialText(from: string, all: readonly Column[], modifiers: ResultModifiers): string {
+function partialText(from: string, all: readonly TypedColumn[], modifiers: ResultModifiers): string {
   const { distinctOn, orders, limit, offset } = modifiers
   const rows = `${selectText(all, modifiers)} * FROM ${from}`
   if (limit !== undefined) return `${rows}${orderText(all, orders)} LIMIT ${limit + offset}`
@@ -259,7 +260,7 @@ function partialText(from: string, all: readonly Column[], modifiers: ResultModi
   )
 }
 
-function lastText(from: string, all: readonly Column[], modifiers: ResultModifiers): string {
+function lastText(from: string, all: readonly TypedColumn[], modifiers: ResultModifiers): string {
   const { columns, orders, limit, offset } = modifiers
   return (
     `${selectText(all, modifiers)} ${nameList(all.slice(0, columns.length))} FROM ${from}${orderText(all, orders)}` +
@@ -268,12 +269,12 @@ function lastText(from: string, all: readonly Column[], modifiers: ResultModifie
   )
 }
 
-function selectText(all: readonly Column[], { isDistinct, distinctOn }: ResultModifiers): string {
+function selectText(all: readonly TypedColumn[], { isDistinct, distinctOn }: ResultModifiers): string {
   if (distinctOn.length > 0) return `SELECT DISTINCT ON (${nameList(distinctOn.map(at => all[at]!))})`
   return isDistinct ? 'SELECT DISTINCT' : 'SELECT'
 }
 
-function orderText(all: readonly Column[], orders: ResultModifiers['orders']): string {
+function orderText(all: readonly TypedColumn[], orders: ResultModifiers['orders']): string {
   const terms = orders.map(({ position, direction }) => `${identifier(all[position]!.name)} ${direction}`)
   return terms.length === 0 ? '' : ` ORDER BY ${terms.join(', ')}`
 }

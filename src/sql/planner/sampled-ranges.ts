@@ -1,5 +1,14 @@
+import {
+  containsKind,
+  DOUBLE,
+  isScalar,
+  UBIGINT,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
 import { blobLiteral, identifier, literal, nameList, renamed } from '../duckdb/sql-text.ts'
-import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
+import { PART_NUMBER } from '../../rdd/plan/fragment.ts'
 import { bytesOfSplits, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
 import { evenSplits, evenRuns } from './steps/scan-assignment.ts'
 import { checkExchangeable } from './steps/step-runner.ts'
@@ -83,13 +92,13 @@ export function isSkewed(sample: Sample, planning: PlannerContext): boolean {
 }
 
 /** ORDER BY compares some types in another form than their sort keys have. */
-export function hasSortKey({ type }: Pick<Column, 'type'>): boolean {
-  return type === 'INTERVAL' || !/\b(?:INTERVAL|TIME WITH TIME ZONE|BIT|BIGNUM|VARIANT)\b/.test(type)
+export function hasSortKey({ type }: Pick<TypedColumn, 'type'>): boolean {
+  return type.kind === 'interval' || !containsKind(type, 'interval', 'timetz', 'bit', 'bignum', 'variant')
 }
 
 export interface SortTerm {
   text: string
-  type: string
+  type: DataType
   /** @default 'ASC NULLS LAST' */
   direction?: string
 }
@@ -99,15 +108,15 @@ export function sortKey(terms: readonly SortTerm[]): string {
   if (terms.length === 0) return blobLiteral('')
   const items = terms.map(({ text, type, direction = 'ASC NULLS LAST' }) => {
     // `1 month` equals `30 days`.
-    return `${type === 'INTERVAL' ? `normalized_interval(${text})` : text}, ${literal(direction)}`
+    return `${type.kind === 'interval' ? `normalized_interval(${text})` : text}, ${literal(direction)}`
   })
   // The empty string forces a BLOB. DuckDB would return a key of up to eight bytes as a number.
   return `create_sort_key(${items.join(', ')}, '', 'ASC NULLS LAST')`
 }
 
 /** A key suffix that lets tied rows fall into different ranges. */
-export function tieBreaker(columns: readonly Column[]): string {
-  return sortKey([{ text: `hash(${nameList(columns)})`, type: 'UBIGINT' }])
+export function tieBreaker(columns: readonly TypedColumn[]): string {
+  return sortKey([{ text: `hash(${nameList(columns)})`, type: UBIGINT }])
 }
 
 /**
@@ -206,10 +215,10 @@ function runSample(
     ...source,
     what: `a sample of ${source.what}`,
     columns: [
-      { name: 'key', type: 'VARCHAR' },
-      { name: 'group', type: 'VARCHAR' },
-      { name: 'shown', type: 'VARCHAR' },
-      { name: 'bytes', type: 'DOUBLE' },
+      { name: 'key', type: VARCHAR },
+      { name: 'group', type: VARCHAR },
+      { name: 'shown', type: VARCHAR },
+      { name: 'bytes', type: DOUBLE },
     ],
     sql:
       `SELECT left(hex(${key}), ${2 * KEY_BYTES_MAX}), hash(${group})::VARCHAR, (${shown})::VARCHAR, ` +
@@ -224,10 +233,11 @@ function rangesFor({ source, weight }: Sample, planning: PlannerContext): number
 }
 
 /** SQL that estimates a value's size in memory. */
-function bytesText({ name, type }: Column): string {
-  if (!/^(?:VARCHAR|JSON|BLOB|STRUCT|MAP)|\]$/.test(type)) return String(2 * VALUE_BYTES)
+function bytesText({ name, type }: TypedColumn): string {
+  const hasFixedSize = isScalar(type) && !containsKind(type, 'text', 'json', 'blob')
+  if (hasFixedSize) return String(2 * VALUE_BYTES)
   const length =
-    type === 'BLOB' ? `octet_length(${identifier(name)})` : `strlen(${identifier(name)}::VARCHAR)`
+    type.kind === 'blob' ? `octet_length(${identifier(name)})` : `strlen(${identifier(name)}::VARCHAR)`
   return `${2 * VALUE_BYTES} + coalesce(${length}, 0)`
 }
 

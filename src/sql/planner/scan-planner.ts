@@ -1,6 +1,8 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literalList, nameList } from '../duckdb/sql-text.ts'
-import type { Column, Cut } from '../../rdd/plan/fragment.ts'
+import type { Cut } from '../../rdd/plan/fragment.ts'
 import { peersHolding } from './steps/locality.ts'
 import { bytesOf, weightOfAll, type Exchange, type ReadTable } from './steps/relation.ts'
 import type { ScanAssignment } from './steps/scan-assignment.ts'
@@ -68,7 +70,7 @@ export class ScanPlanner {
       if (conditions.length === 0) continue
       const items = constants.map((name, at) => {
         const { type } = relation.columns.find(each => each.name === name)!
-        return `unnest(${literalList(files.map(file => file.constants[at] ?? null))})::${type} AS ${identifier(name)}`
+        return `unnest(${literalList(files.map(file => file.constants[at] ?? null))})::${sqlName(type)} AS ${identifier(name)}`
       })
       const all = `SELECT unnest(range(${files.length}))::INTEGER AS __file, ${items.join(', ')}`
       const sql = `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`
@@ -162,7 +164,7 @@ export class ScanPlanner {
    * Pushed predicates normally stay in the query, because DuckDB orders joins by them. They are removed only if there
    * is at most one join, and their otherwise unused columns make up most of the bytes.
    */
-  #projection(occurrence: TableOccurrence): Column[] {
+  #projection(occurrence: TableOccurrence): TypedColumn[] {
     const { table, relation, conditions, columns } = occurrence
     if (this.#analysis.occurrences.length > 2) return columns
     const conjuncts = conditions.map(({ conjunct }) => conjunct)
@@ -172,7 +174,7 @@ export class ScanPlanner {
   }
 
   /** Finds small, probably selective tables in which a column of this table must have a match. */
-  #reducersOf(occurrence: TableOccurrence): { by: ColumnOrigin; column: Column }[] {
+  #reducersOf(occurrence: TableOccurrence): { by: ColumnOrigin; column: TypedColumn }[] {
     const bytesMax = Math.min(REDUCER_FRACTION_MAX * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
     return this.#analysis.occurrences
       .filter(

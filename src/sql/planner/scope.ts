@@ -1,5 +1,5 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
 import type { Relation } from './steps/relation.ts'
 import type { View } from './steps/step.ts'
 import { argumentsOf, column, withArguments } from '../parser/nodes.ts'
@@ -16,7 +16,7 @@ export interface TableOccurrence extends View {
 /** The table column that a value comes from, unchanged or null-supplied. */
 export interface ColumnOrigin {
   occurrence: TableOccurrence
-  column: Column
+  column: TypedColumn
 }
 
 /** Like `ColumnOrigin`, for an expression over one row. `own` uses the table's column names. */
@@ -78,7 +78,7 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
   if (isMerged || having.length > 0) {
     const term = isMerged ? merged.get(first) : having.length === 1 ? having[0]!.columns.get(name) : undefined
     if (fields.length === 0) return term
-    if (!isOrigin(term) || !term.column.type.startsWith('STRUCT(')) return undefined
+    if (!isOrigin(term) || term.column.type.kind !== 'struct') return undefined
     return {
       occurrence: term.occurrence,
       own: { ...column(''), column_names: [term.column.name, ...fields] },

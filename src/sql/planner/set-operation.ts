@@ -1,5 +1,6 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { identifier, renamed } from '../duckdb/sql-text.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
 import { weightOfAll } from './steps/relation.ts'
 import { keyText, type Input, type Step } from './steps/step.ts'
 import type { Query, SetOperation } from '../parser/tree.ts'
@@ -57,8 +58,8 @@ function sidesOf(query: Query, top: SetOperation): Query[] {
   return query === top || isLink ? [query.left, query.right].flatMap(side => sidesOf(side, top)) : [query]
 }
 
-function asSide(step: Step, columns: Column[], isDistinct: boolean): Step {
-  const items = columns.map(({ name, type }) => `${identifier(name)}::${type}`)
+function asSide(step: Step, columns: TypedColumn[], isDistinct: boolean): Step {
+  const items = columns.map(({ name, type }) => `${identifier(name)}::${sqlName(type)}`)
   return {
     ...step,
     columns,

@@ -1,6 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
+import { containsKind } from '../../rows/types/data-type.ts'
 import type { Add } from '../delta/log/actions.ts'
-import { duckTypeOf, fieldNamed, type Field } from '../delta/log/schema.ts'
+import { columnOfField, fieldNamed, type Field } from '../delta/log/schema.ts'
 import { decodedPath, type Snapshot } from '../delta/log/snapshot.ts'
 import { isMissing } from '../delta/log/table-files.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
@@ -79,10 +80,10 @@ function changedFiles(table: Snapshot, commits: readonly Commit[]): Snapshot {
 function differenceSql(fields: readonly Field[]): string {
   const columns = fields.map(({ name }) => identifier(name)).join(', ')
   // Grouping by values alone would take −0 for 0.
-  const signs = fields.flatMap(({ name, type }) => {
+  const signs = fields.map(columnOfField).flatMap(({ name, type }) => {
     const value = identifier(name)
-    if (type === 'double' || type === 'float') return `${value} = 0 AND signbit(${value})`
-    return /\b(?:DOUBLE|FLOAT)\b/.test(duckTypeOf(type)) ? `replace(${value}::TEXT, '-nan', 'nan')` : []
+    if (type.kind === 'float') return `${value} = 0 AND signbit(${value})`
+    return containsKind(type, 'float') ? `replace(${value}::TEXT, '-nan', 'nan')` : []
   })
   return `SELECT ${columns}, unnest(repeat([if(b._change_type > 0, 'insert', 'delete')], abs(b._change_type))) AS _change_type, _commit_version
     FROM (SELECT ${columns}, sum(if(_change_type = 'insert', 1, -1))::BIGINT AS _change_type, _commit_version

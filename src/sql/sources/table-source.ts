@@ -1,4 +1,4 @@
-import type { SourceColumn } from '../duckdb/instants.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Relation } from '../planner/steps/relation.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
@@ -6,13 +6,9 @@ import type { Binder } from '../parser/binder.ts'
 import type { Expression } from '../parser/tree.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 
-export interface TableColumn extends SourceColumn {
+export interface TableColumn extends TypedColumn {
   /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */
   isField?: boolean
-  /** Its DOUBLE values, also nested ones, are JavaScript numbers, so integers become text without `.0`. */
-  hasJsNumbers?: boolean
-  /** Its type, or a nested one, was inferred from only nulls or empty objects and arrays. */
-  lacksValues?: boolean
 }
 
 /** A table that a query can read. Its schema is known before its rows are computed. */

@@ -1,10 +1,9 @@
 import { fieldNamed } from '../delta/log/schema.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
-import { checkDeclared, schemaFor } from '../delta/write/delta-types.ts'
+import { checkDeclared, schemaFor } from '../delta/write/table-schema.ts'
 import { schemaOf } from '../delta/write/table-layout.ts'
 import { Transaction } from '../delta/write/transaction.ts'
 import { checkWritable } from '../delta/write/writer-features.ts'
-import { parseSqlType } from '../duckdb/sql-types.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
 import { parseDropColumns, parseRenameColumn } from './alter-columns.ts'
 import { emptyQuery, parseColumn } from './create.ts'
@@ -70,7 +69,7 @@ function parseAddColumns(cursor: Cursor, target: Target): ParsedStatement {
       const snapshot = await target.snapshot(session)
       checkWritable(snapshot, false)
       const given = await session.withQuery(query, rows => rows.columns())
-      for (const { name, type } of given) checkDeclared(parseSqlType(type), name)
+      for (const { name, type } of given) checkDeclared(type, name)
       const { fields, partitionFields } = schemaOf(snapshot)
       const taken = given.filter(({ name }) => fieldNamed(fields, name) !== undefined)
       if (taken.length > 0 && !mayExist)

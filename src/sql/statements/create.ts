@@ -1,8 +1,7 @@
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import { checkDeclared } from '../delta/write/delta-types.ts'
+import { checkDeclared } from '../delta/write/table-schema.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import { parseSqlType } from '../duckdb/sql-types.ts'
 import { checkName, findStored, storeView, viewPath, writablePath } from '../sources/catalog/catalog.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isWord } from '../parser/tokens.ts'
@@ -129,7 +128,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
       }
       const written = await session.withQuery(query, async rows => {
         const given = await rows.columns()
-        if (!hasQuery) for (const column of given) checkDeclared(parseSqlType(column.type), column.name)
+        if (!hasQuery) for (const column of given) checkDeclared(column.type, column.name)
         const partitionBy = spelledAs(given, partitions)
         return await rows.write(path, { mode, partitionBy, notNull, txn })
       })

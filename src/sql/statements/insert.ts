@@ -1,5 +1,7 @@
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
-import { duckTypeOf, fieldNamed } from '../delta/log/schema.ts'
+import { BIGINT, containsType, isScalar, type DataType } from '../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { dataTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { isDay } from '../duckdb/instants.ts'
@@ -135,9 +137,9 @@ function rowsOf(cursor: Cursor): Tokens[][] {
   return rows.flat().some(({ length }) => length === 0) ? [] : rows
 }
 
-function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (string | undefined)[] {
+function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (DataType | undefined)[] {
   const wanted = names?.map(name => fields.find(field => folded(field.name) === folded(name))) ?? fields
-  return wanted.map(field => field && duckTypeOf(field.type))
+  return wanted.map(field => field && dataTypeOf(field.type))
 }
 
 /**
@@ -145,7 +147,11 @@ function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (s
  * to 1e3 would be rounded, and a string next to a number fails. Such items are passed as text, which the write casts
  * and checks.
  */
-function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (string | undefined)[]): Edit[] {
+function castsOf(
+  script: Script,
+  rows: readonly Tokens[][],
+  types: readonly (DataType | undefined)[],
+): Edit[] {
   const isText = ([token, next]: Tokens): boolean =>
     next === undefined &&
     (token!.kind === 'text' || token!.kind === 'parameter') &&
@@ -164,21 +170,25 @@ function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (str
     const others = values.filter(item => !isText(item))
     // A column of NULLs would be an INTEGER.
     if (type !== undefined && values.length === 0)
-      return items.flatMap(item => wrapping(item, 'CAST(', ` AS ${type})`))
+      return items.flatMap(item => wrapping(item, 'CAST(', ` AS ${sqlName(type)})`))
     // The write converts a single value itself, and warns of a number.
-    if (type === 'VARCHAR' && values.length === 1) return []
-    if (type === 'VARCHAR')
+    if (type?.kind === 'text' && values.length === 1) return []
+    if (type?.kind === 'text')
       return others.flatMap(item =>
         isNested(item)
           ? wrapping(item, 'CAST(to_json(', ') AS VARCHAR)')
           : wrapping(item, 'CAST(', ' AS VARCHAR)'),
       )
     // As text, a Date would have the time of day of the query's zone.
-    if (type === 'DATE' && others.length < values.length && others.every(isBoundDay))
+    if (type?.kind === 'date' && others.length < values.length && others.every(isBoundDay))
       return others.flatMap(item => wrapping(item, 'CAST(CAST(', ' AS DATE) AS VARCHAR)'))
-    const mayChange = /^(?:STRUCT|MAP)|\]$/.test(type ?? '')
-      ? /\b(?:VARCHAR|BIGINT)\b/.test(type!) && others.some(hasFraction)
-      : /^(?:BIGINT|DECIMAL)/.test(type ?? '') && !others.every(isNumeral) && !others.every(isBoundNumber)
+    const mayChange =
+      type !== undefined && !isScalar(type)
+        ? containsType(type, part => part.kind === 'text' || isSameType(part, BIGINT)) &&
+          others.some(hasFraction)
+        : (isSameType(BIGINT, type) || type?.kind === 'decimal') &&
+          !others.every(isNumeral) &&
+          !others.every(isBoundNumber)
     const needsText = (mayChange && others.length > 1) || others.length < values.length
     return needsText ? others.flatMap(item => wrapping(item, 'CAST(', ' AS VARCHAR)')) : []
   })

@@ -1,4 +1,4 @@
-import { INSTANT, type Field } from '../delta/log/schema.ts'
+import { INSTANT_MARK, type Field } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { TableSchema } from '../delta/write/table-layout.ts'
 import type { Transaction } from '../delta/write/transaction.ts'
@@ -24,5 +24,5 @@ export async function rewriteFiles(
 
 /** Texts are copied as they are, even if they do not have their declared length. */
 function withoutLengths(field: Field): Field {
-  return { ...field, metadata: { [INSTANT]: field.metadata[INSTANT] } }
+  return { ...field, metadata: { [INSTANT_MARK]: field.metadata[INSTANT_MARK] } }
 }

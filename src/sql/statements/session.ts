@@ -1,10 +1,11 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
 import type { Transaction, WriteContext } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
 import type { WriteTxn } from '../delta/write/write-txn.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
-import type { Column, TableVersion } from '../../rdd/plan/fragment.ts'
+import type { TableVersion } from '../../rdd/plan/fragment.ts'
 import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
@@ -59,7 +60,7 @@ export interface StatementReport {
 
 /** A query of a script, with the actions that statements run on it. */
 export interface ScriptQuery {
-  columns(): Promise<readonly Column[]>
+  columns(): Promise<readonly TypedColumn[]>
   /** Like `columns`, but marks the fields of objects and the JavaScript numbers. */
   givenColumns(): Promise<readonly TableColumn[]>
   origins(): Promise<RowOrigins>
@@ -126,6 +127,6 @@ export function counted(count: number, thing: string): string {
 }
 
 /** Restores the exact case of column names, because SQL is case-insensitive and saves are not. */
-export function spelledAs(columns: readonly Column[], names: readonly string[]): string[] {
+export function spelledAs(columns: readonly TypedColumn[], names: readonly string[]): string[] {
   return names.map(name => columns.find(each => folded(each.name) === folded(name))?.name ?? name)
 }

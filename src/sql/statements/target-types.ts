@@ -1,5 +1,7 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { duckTypeOf, fieldNamed, isInstant, type Field } from '../delta/log/schema.ts'
+import { isJsNumber } from '../../rows/types/data-type.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
+import { dataTypeOf, fieldNamed, holdsText, zonedField, type Field } from '../delta/log/schema.ts'
 import { storedValue } from '../delta/write/table-layout.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
@@ -37,17 +39,18 @@ export async function withTargetTypes<T>(
   const shapes = await datasetsIn(session, query.sql, fields)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
   const comparisons = comparisonsIn(conditions)
-  const lacksOwnType: Choice = ({ name, type, hasJsNumbers }, field, { onlyNull, asJson, isCsvReader }) =>
+  const lacksOwnType: Choice = ({ name, type }, field, { onlyNull, asJson, isCsvReader }) =>
     onlyNull.includes(name) ||
     (asJson.includes(name) && typeof field.type !== 'string') ||
-    (hasJsNumbers === true &&
-      type === 'DOUBLE' &&
-      field.type === 'string' &&
+    (isJsNumber(type) &&
+      holdsText(field.type) &&
       !(isCsvReader && readsAsText(name)) &&
       comparisons.get(folded(name)) === 'equality')
   // As text, 9 would be greater than 10.
   const isText: Choice = ({ name, type }, field) =>
-    /^(?:VARCHAR|JSON)$/.test(type) || (field.type === 'string' && comparisons.get(folded(name)) !== 'order')
+    type.kind === 'text' ||
+    type.kind === 'json' ||
+    (holdsText(field.type) && comparisons.get(folded(name)) !== 'order')
   const ctesFor = (choice: Choice): string =>
     [...shapes].flatMap(([name, shape]) => converted(name, shape, fields, choice)).join(', ')
   const errors: ShoalError[] = []
@@ -59,7 +62,8 @@ export async function withTargetTypes<T>(
       errors.push(error)
     }
   }
-  const [first, plain] = [errors[0]!, errors[1]]
+  const first = errors[0]!
+  const plain = errors[1]
   if (!isGuessed || plain === undefined) throw first
   // The error without conversions says how to declare the columns of an empty RDD.
   const message = `${withoutLine(plain)}. The columns of the target do not suffice: ${first.message}`
@@ -102,13 +106,17 @@ async function datasetsIn(
 function converted(name: string, shape: DatasetShape, fields: readonly Field[], isChosen: Choice): string[] {
   const table = identifier(name)
   if (shape.isUnknown) {
-    const columns = fields.map(field => ({ name: field.name, type: duckTypeOf(unconstrained(field).type) }))
+    const columns = fields.map(field => ({ name: field.name, type: dataTypeOf(unconstrained(field).type) }))
     const declared = shape.columns.filter(column => fieldNamed(fields, column.name) === undefined)
     return [`${table} AS (${noRows([...columns, ...declared])})`]
   }
   const items = shape.columns.flatMap(column => {
     const field = fieldNamed(fields, column.name)
-    if (field === undefined || duckTypeOf(field.type) === column.type || !isChosen(column, field, shape))
+    if (
+      field === undefined ||
+      isSameType(dataTypeOf(field.type), column.type) ||
+      !isChosen(column, field, shape)
+    )
       return []
     const value = identifier(column.name)
     return `${storedValue(value, column, unconstrained(field), false)} AS ${value}`
@@ -118,7 +126,7 @@ function converted(name: string, shape: DatasetShape, fields: readonly Field[], 
 
 /** Only the values that get stored have to satisfy NOT NULL and declared lengths. Instants stay so in every zone. */
 function unconstrained(field: Field): Field {
-  return { name: field.name, type: isInstant(field) ? 'timestamp' : field.type, nullable: true, metadata: {} }
+  return { name: field.name, type: zonedField(field).type, nullable: true, metadata: {} }
 }
 
 function shadowed(query: EditedText, ctes: string): EditedText {

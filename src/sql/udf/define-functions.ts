@@ -2,9 +2,11 @@ import type { DuckDBType } from '@duckdb/node-api'
 import { invariant } from '../../base/errors.ts'
 import { jsonText } from '../../rdd/io/formats/json-text.ts'
 import { Mismatch, writerOf } from '../../rdd/io/formats/parquet/writer/column-writers.ts'
-import { parseColumnType, SQL_NAMES, type ColumnType } from '../../rdd/io/formats/schema/column-types.ts'
 import { abbreviate, failedWith } from '../../rdd/task/failed-element.ts'
 import { isPromise, notAwaited } from '../../rows/values/awaited.ts'
+import { containsKind, containsType, isUnnamedStruct, type DataType } from '../../rows/types/data-type.ts'
+import { parseDeclaredType, type DeclaredType } from '../../rows/types/declared-types.ts'
+import { parseSqlType, sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import type { VectorFunction } from '../duckdb/function-slots.ts'
@@ -21,8 +23,6 @@ type Host = Pick<FragmentHost, 'warn'>
 const ROWS = Array.from({ length: 2_048 }, (_, row) => row)
 /** How many texts of a vector `isRepeatable` may try. */
 const TRIALS_MAX = 8
-/** Rows have the first three as text, which only a cast in SQL can produce. The library cannot read the others. */
-const NEEDS_CAST = /STRUCT\("" |MAP\(TIMESTAMP WITH TIME ZONE|^GEOMETRY|MAP\(.*SQLNULL|SQLNULL\[\d/
 
 /** Lets queries call the functions that the database was opened with. A statement fails with whatever one throws. */
 export function defineFunctions(db: Database, given: ReadonlyMap<string, UdfDefinition>, host: Host): void {
@@ -44,7 +44,7 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
     throw sqlFailed(cannotGet(`${String(value)}, which no ${holder} holds exactly`))
   })
   const reader = { duckdb, api, convert, slicesText: true }
-  const returns = parseColumnType(label, udf.returns)
+  const returns = parseDeclaredType(label, udf.returns)
   const toJson = (value: unknown): string => jsonText(value, label.replace(/\(\)$/, ''))
   const { leaves, add } = writerOf(returns, {
     path: [label],
@@ -113,7 +113,7 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
     const vectors = ROWS.slice(0, api.data_chunk_get_column_count(input)).map(at => {
       const handle = api.data_chunk_get_vector(input, at)
       const type = duckdb.DuckDBLogicalType.create(api.vector_get_column_type(handle)).asType()
-      if (NEEDS_CAST.test(String(type))) throw sqlFailed(cannotGet(`the type ${String(type)}`))
+      if (needsCast(parseSqlType(String(type)))) throw sqlFailed(cannotGet(`the type ${String(type)}`))
       return { handle, type, size }
     })
     const isText = vectors.length === 1 && vectors[0]!.type.typeId === duckdb.DuckDBTypeId.VARCHAR
@@ -127,14 +127,51 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
   return { type: duckType(duckdb, returns), call }
 }
 
-function duckType(duckdb: Library, type: ColumnType): DuckDBType {
-  const of = (inner: ColumnType): DuckDBType => duckType(duckdb, inner)
-  if (type.kind === 'list') return duckdb.LIST(of(type.item))
-  if (type.kind === 'map') return duckdb.MAP(of(type.key), of(type.value))
-  if (type.kind === 'decimal') return duckdb.DECIMAL(type.precision, type.scale)
-  if (type.kind === 'struct')
-    return new duckdb.DuckDBStructType([...type.fields.keys()], Array.from(type.fields.values(), of))
-  const name = SQL_NAMES[type.name]
-  if (name === 'JSON') return duckdb.DuckDBVarCharType.create(name)
-  return duckdb[name === 'TIMESTAMP WITH TIME ZONE' ? 'TIMESTAMPTZ' : name]
+/** Whether a function cannot get values of this type in the form that rows have. */
+function needsCast(type: DataType): boolean {
+  // Rows have these as text, which only a cast in SQL can produce.
+  const isText = (part: DataType): boolean =>
+    isUnnamedStruct(part) || (part.kind === 'map' && part.key.kind === 'timestamptz')
+  // The library reads maps and fixed-size arrays, and fails on a NULL without a type.
+  const isUnreadable = (part: DataType): boolean =>
+    (part.kind === 'map' || (part.kind === 'list' && part.size !== undefined)) && containsKind(part, 'null')
+  return type.kind === 'opaque' || containsType(type, part => isText(part) || isUnreadable(part))
+}
+
+/** The library's object for a type. */
+function duckType(duckdb: Library, type: DeclaredType): DuckDBType {
+  const of = (inner: DeclaredType): DuckDBType => duckType(duckdb, inner)
+  switch (type.kind) {
+    case 'list':
+      return duckdb.LIST(of(type.item))
+    case 'map':
+      return duckdb.MAP(of(type.key), of(type.value))
+    case 'struct':
+      return new duckdb.DuckDBStructType(
+        type.fields.map(field => field.name),
+        type.fields.map(field => of(field.type)),
+      )
+    case 'boolean':
+      return duckdb.BOOLEAN
+    case 'integer':
+      return { 8: duckdb.TINYINT, 16: duckdb.SMALLINT, 32: duckdb.INTEGER, 64: duckdb.BIGINT }[type.bits]
+    case 'float':
+      return type.bits === 32 ? duckdb.FLOAT : duckdb.DOUBLE
+    case 'decimal':
+      return duckdb.DECIMAL(type.precision, type.scale)
+    case 'text':
+      return duckdb.VARCHAR
+    case 'json':
+      return duckdb.DuckDBVarCharType.create(sqlName(type))
+    case 'uuid':
+      return duckdb.UUID
+    case 'blob':
+      return duckdb.BLOB
+    case 'date':
+      return duckdb.DATE
+    case 'timestamp':
+      return duckdb.TIMESTAMP
+    case 'timestamptz':
+      return duckdb.TIMESTAMPTZ
+  }
 }

@@ -1,7 +1,8 @@
 import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import type { LeafColumn } from '../../rdd/io/formats/parquet/writer/leaf-column.ts'
-import { sqlName, type ColumnType, type LeafType } from '../../rdd/io/formats/schema/column-types.ts'
+import { isInstant } from '../../rows/types/data-type.ts'
+import type { DeclaredScalar, DeclaredType } from '../../rows/types/declared-types.ts'
 import { ENTRY_BYTES, INLINED_BYTES_MAX } from '../duckdb/vector-values.ts'
 
 /** Fills DuckDB's vectors from the leaves of a Parquet column writer, which has checked and encoded the values. */
@@ -17,7 +18,7 @@ interface Target {
 const TOP = { entry: 0, definition: 0, repetition: 0 }
 
 /** @param leaves Those of the type are removed from its start. @internal */
-export function fillVector(target: Target, type: ColumnType, leaves: LeafColumn[], depth = TOP): void {
+export function fillVector(target: Target, type: DeclaredType, leaves: LeafColumn[], depth = TOP): void {
   const { api, vector } = target
   const { definition, repetition } = depth
   const sources = sourcesOf(leaves[0]!, depth, target.picks)
@@ -29,8 +30,8 @@ export function fillVector(target: Target, type: ColumnType, leaves: LeafColumn[
   }
   if (type.kind === 'struct') {
     const inner = { ...depth, definition: definition + 1 }
-    for (const [at, field] of [...type.fields.values()].entries())
-      fillVector({ ...target, vector: api.struct_vector_get_child(vector, at) }, field, leaves, inner)
+    for (const [at, field] of type.fields.entries())
+      fillVector({ ...target, vector: api.struct_vector_get_child(vector, at) }, field.type, leaves, inner)
   } else if (type.kind === 'list' || type.kind === 'map') {
     copyValues(target, listEntries(target, leaves[0]!, depth), sources, ENTRY_BYTES)
     const items = api.list_vector_get_child(vector)
@@ -71,21 +72,24 @@ function listEntries({ api, vector }: Target, leaf: LeafColumn, depth: typeof TO
   return words.buffer
 }
 
-function fillLeaf(target: Target, type: LeafType, leaf: LeafColumn, sources: Int32Array): void {
+function fillLeaf(target: Target, type: DeclaredScalar, leaf: LeafColumn, sources: Int32Array): void {
   const { bytes, view, length, values, place } = leaf
   if (values === 0) return
   if (place.element.type === 'BYTE_ARRAY')
     return copyValues(target, stringEntries(target, leaf), sources, ENTRY_BYTES)
-  const name = sqlName(type)
   const step = length / values
-  if (place.element.converted_type === 'TIMESTAMP_MILLIS')
+  if (isInstant(type))
     for (let at = 0; at < length; at += step) view.setBigInt64(at, 1_000n * view.getBigInt64(at, true), true)
   // Parquet's 128-bit values are big-endian. DuckDB flips the first bit of a UUID, to sort it as a signed integer.
-  if (name === 'UUID') for (let at = 0; at < length; at += step) bytes[at]! ^= 0x80
+  if (type.kind === 'uuid') for (let at = 0; at < length; at += step) bytes[at]! ^= 0x80
   if (step === 16) for (let at = 0; at < length; at += step) bytes.subarray(at, at + step).reverse()
-  // Parquet has no integers below 32 bits.
-  const width = name === 'TINYINT' ? 1 : /^(?:SMALLINT|DECIMAL\([1-4],)/.test(name) ? 2 : step
-  copyValues(target, bytes.buffer, sources, width, step)
+  copyValues(target, bytes.buffer, sources, widthOf(type, step), step)
+}
+
+/** The bytes of a value in DuckDB. They differ from `storedBytes` because Parquet has no integers below 32 bits. */
+function widthOf(type: DeclaredScalar, storedBytes: number): number {
+  if (type.kind === 'integer') return type.bits / 8
+  return type.kind === 'decimal' && type.precision <= 4 ? 2 : storedBytes
 }
 
 /** Gives DuckDB the bytes of all strings as one, which the vector then owns, and returns entries that point into it. */

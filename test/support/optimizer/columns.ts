@@ -1,4 +1,4 @@
-import type { ParquetType } from '../../../src/rdd/io/formats/schema/column-types.ts'
+import type { ParquetType } from '../../../src/rows/types/declared-types.ts'
 import type { Draft } from './draft.ts'
 import { list, nullable, NUMBER, record, scalar, STRING, type Shape } from './shapes.ts'
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { parseSqlType } from '../../../src/rows/types/duckdb-types.ts'
 import { cellsOf, ResultReader, withScale } from '../../../src/web/page/model/result-rows.ts'
 import { faultRange, lastStatement, mayWrite, suggestions } from '../../../src/web/page/model/sql-text.ts'
 
@@ -14,7 +15,9 @@ test.each([
   ['50.0', 'DECIMAL(9,0)', '50'],
   ['13.7', 'DOUBLE', '13.7'],
   [null, 'DECIMAL(9,2)', null],
-])('%s of type %s is shown as %s', (cell, type, shown) => expect(withScale(cell, type)).toBe(shown))
+])('%s of type %s is shown as %s', (cell, type, shown) =>
+  expect(withScale(cell, parseSqlType(type))).toBe(shown),
+)
 
 test.each([
   ['],"warnings":["w"]}', { warnings: ['w'] }],

@@ -1,5 +1,7 @@
 import { insideOf, sketch, type RDD } from '../../../rdd/client.ts'
 import { counted } from '../../../base/units.ts'
+import { isNumeric } from '../../../rows/types/data-type.ts'
+import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
 import { NOTEBOOK } from '../config.ts'
 import { dagOf } from './dag.ts'
 import { element, html, NO_FORMULAS, preBox, remark, type Markup } from './markup.ts'
@@ -11,8 +13,6 @@ import type { Table } from '../../../sql/client.ts'
 const PLAN_CAPTION =
   'This is a plan: showing it runs no job. An action runs it, such as .take(5), .count() or .collect()'
 const QUERY_CAPTION = 'The DAG for all rows, planned from estimated sizes:'
-
-const NUMBER_TYPE = /^(?:\w*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\(.*\))$/
 
 /** The DAG of an RDD, and its plan as text. */
 export async function rddBundle(rdd: RDD<unknown>, signal: AbortSignal): Promise<Bundle> {
@@ -39,7 +39,7 @@ export async function tableBundle(table: Table, signal: AbortSignal): Promise<Bu
   const columns = await table.columns({ signal })
   const rows = rowsBundle(await table.take(NOTEBOOK.tableRowsMax + 1, { signal }), {
     columns: columns.map(({ name }) => name),
-    numeric: columns.filter(({ type }) => NUMBER_TYPE.test(type)).map(({ name }) => name),
+    numeric: columns.filter(({ type }) => isNumeric(parseSqlType(type))).map(({ name }) => name),
     moreRows: 'more rows: await mesh.sql(…).collect() gives all',
   })
   const dag = await drawn(table, signal).then(

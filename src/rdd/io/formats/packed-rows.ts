@@ -1,11 +1,11 @@
 import { types } from 'node:util'
 import { decodeRows, RowEncoder } from '../../../rows/index.ts'
+import { declaresNested } from '../../../rows/types/declared-types.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
 import { hasToJson } from './json-text.ts'
 import { OPERATOR, parquetValue, warnOfTypedArray, type Warner } from './json-values.ts'
-import { isNestedType } from './schema/column-types.ts'
 import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './schema/row-schema.ts'
 
 /**
@@ -29,7 +29,7 @@ export class RowPacker {
 
   constructor(format: RowFormat, operator: string, inference: Inference | undefined, task: Warner) {
     const { types: declared = {}, nested = false } = inference ?? {}
-    const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, isNestedType(type)]))
+    const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, declaresNested(type)]))
     const convert = (value: unknown, column: string): unknown => {
       if (isNested.get(column) ?? nested) return nestedValue(value, column)
       // The job that writes these rows reports no warnings.

@@ -1,9 +1,10 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
+import { parseDeltaScalar } from '../../../rows/types/delta-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Add, Metadata, Protocol } from './actions.ts'
 import { vectorPath } from './deletion-vectors.ts'
-import { fieldNamed, isPrimitive, typeChangesOf, type DeltaType, type Field } from './schema.ts'
+import { fieldNamed, typeChangesOf, type DeltaType, type Field } from './schema.ts'
 
 /**
  * Reader protocol checks. Each throws BAD_CONTENT naming the cause. Together they guarantee that:
@@ -56,7 +57,7 @@ function checkType(table: string, type: DeltaType, names: readonly string[]): vo
   const column = `column "${names.join('.')}"`
   if (typeof type === 'string') {
     if (type === 'variant') throw unsupported(table, `the feature variantType (${column})`)
-    if (!isPrimitive(type)) throw unsupported(table, `the type ${type} (${column})`)
+    if (parseDeltaScalar(type) === undefined) throw unsupported(table, `the type ${type} (${column})`)
   } else if (type.type === 'array') checkType(table, type.elementType, names)
   else if (type.type === 'map')
     for (const part of [type.keyType, type.valueType]) checkType(table, part, names)

@@ -1,9 +1,12 @@
 import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
+import { INSTANT, TIMESTAMPTZ, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { deltaName, parseDeltaScalar, type DeltaScalar } from '../../../rows/types/delta-types.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 
-/** Parses a Delta schema and maps it to SQL types. Guarantees well-formed nesting, and non-empty names without NUL. */
+/** Parses the schema in a Delta log. Guarantees well-formed nesting, and non-empty names without NUL. */
 
+/** A type as the log has it, with the constraints and metadata that a commit must preserve. `dataTypeOf` interprets it. */
 export type DeltaType =
   | string
   | { type: 'struct'; fields: Field[] }
@@ -19,25 +22,8 @@ export interface Field {
   physicalName?: string
 }
 
-const PRIMITIVES = new Map([
-  ['boolean', 'BOOLEAN'],
-  ['byte', 'TINYINT'],
-  ['short', 'SMALLINT'],
-  ['integer', 'INTEGER'],
-  ['long', 'BIGINT'],
-  ['float', 'FLOAT'],
-  ['double', 'DOUBLE'],
-  ['string', 'VARCHAR'],
-  ['binary', 'BLOB'],
-  ['date', 'DATE'],
-  ['timestamp', 'TIMESTAMP WITH TIME ZONE'],
-  ['timestamp_ntz', 'TIMESTAMP'],
-  // DuckDB describes a column of NULL in the same way.
-  ['void', 'INTEGER'],
-])
-const DECIMAL_DIGITS_MAX = 38
 /** The metadata key that marks a `timestamp_ntz` column that holds instants, as their time in UTC. */
-export const INSTANT = 'shoal.instant'
+export const INSTANT_MARK = 'shoal.instant'
 
 const deltaType: z.ZodType<DeltaType> = z.lazy(() =>
   z.union([
@@ -76,31 +62,48 @@ export function fieldsOf(table: string, schemaString: string): Field[] {
   }
 }
 
-export function isInstant({ type, metadata }: Field): boolean {
-  return type === 'timestamp_ntz' && metadata[INSTANT] === true
+/** Whether a column is a TIMESTAMP of instants. */
+export function holdsInstants(field: Field): boolean {
+  return field.metadata[INSTANT_MARK] === true && dataTypeOf(field.type).kind === 'timestamp'
 }
 
-/** Undefined for other types. */
-export function decimalOf(type: DeltaType): { precision: number; scale: number } | undefined {
-  const match = typeof type === 'string' ? /^decimal\(\s*(\d+)\s*,\s*(\d+)\s*\)$/.exec(type) : null
-  if (match === null) return undefined
-  const [precision, scale] = [Number(match[1]), Number(match[2])]
-  return precision >= Math.max(1, scale) && precision <= DECIMAL_DIGITS_MAX ? { precision, scale } : undefined
+/** A field as a column, with the meaning that its metadata records. */
+export function columnOfField(field: Field): TypedColumn {
+  return { name: field.name, type: holdsInstants(field) ? INSTANT : dataTypeOf(field.type) }
 }
 
-export function isPrimitive(type: string): boolean {
-  return PRIMITIVES.has(type) || decimalOf(type) !== undefined
+/** A column of instants as a TIMESTAMPTZ, which a statement outside UTC reads and writes. */
+export function zonedField(field: Field): Field {
+  return holdsInstants(field) ? { ...field, type: deltaName(TIMESTAMPTZ)! } : field
 }
 
-/** @param type Must come from a snapshot, which has validated it. */
-export function duckTypeOf(type: DeltaType): string {
-  if (typeof type === 'string') {
-    const decimal = decimalOf(type)
-    return decimal ? `DECIMAL(${decimal.precision},${decimal.scale})` : PRIMITIVES.get(type)!
+/** Undefined for a list, map or struct. */
+export function scalarOf(type: DeltaType): DeltaScalar | undefined {
+  return typeof type === 'string' ? parseDeltaScalar(type) : undefined
+}
+
+export function holdsText(type: DeltaType): boolean {
+  return scalarOf(type)?.kind === 'text'
+}
+
+export function dataTypeOf(type: DeltaType): DataType {
+  if (typeof type === 'string') return parseDeltaScalar(type) ?? { kind: 'opaque', name: type }
+  switch (type.type) {
+    case 'array':
+      return { kind: 'list', item: dataTypeOf(type.elementType) }
+    case 'map':
+      return { kind: 'map', key: dataTypeOf(type.keyType), value: dataTypeOf(type.valueType) }
+    case 'struct':
+      return {
+        kind: 'struct',
+        fields: type.fields.map(field => ({ name: field.name, type: dataTypeOf(field.type) })),
+      }
   }
-  if (type.type === 'array') return `${duckTypeOf(type.elementType)}[]`
-  if (type.type === 'map') return `MAP(${duckTypeOf(type.keyType)}, ${duckTypeOf(type.valueType)})`
-  return `STRUCT(${type.fields.map(field => `${identifier(field.name)} ${duckTypeOf(field.type)}`).join(', ')})`
+}
+
+/** The name of a type in SQL. @param type Must come from a snapshot, which has validated it. */
+export function duckTypeOf(type: DeltaType): string {
+  return sqlName(dataTypeOf(type))
 }
 
 /** All fields in a type, each with its path. The steps into lists and maps are `element`, `key` and `value`. */

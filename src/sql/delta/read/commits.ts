@@ -3,7 +3,7 @@ import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import { actionsOf, type Add } from '../log/actions.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
-import { fieldsByPath, isInstant, type Field } from '../log/schema.ts'
+import { fieldsByPath, holdsInstants, type Field } from '../log/schema.ts'
 import { decodedPath, LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { contentsOf, filesBelow } from '../log/table-files.ts'
 
@@ -60,7 +60,7 @@ function faultOf(before: Snapshot, after: Snapshot): string | undefined {
 function formsOf({ fields }: Snapshot): Map<string, string> {
   const keys = ['type', 'elementType', 'keyType', 'valueType']
   const formOf = (field: Field): string =>
-    JSON.stringify([field.type, isInstant(field), field.physicalName ?? field.name], keys)
+    JSON.stringify([field.type, holdsInstants(field), field.physicalName ?? field.name], keys)
   const all = fieldsByPath({ type: 'struct', fields })
   return new Map(all.map(([path, field]) => [path.map(identifier).join('.'), formOf(field)]))
 }

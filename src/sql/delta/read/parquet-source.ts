@@ -16,8 +16,9 @@ import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'
 import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
+import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
-import { duckTypeOf, fieldNamed, isInstant, type DeltaType, type Field } from '../log/schema.ts'
+import { columnOfField, fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, isWidened, locateFiles, partitionFields } from './data-files.ts'
 import { tableOrFiles } from './delta-path.ts'
@@ -77,21 +78,17 @@ export function parquetSource(
     const all =
       fields === undefined
         ? await typesOfFiles(lineage.marks.files ?? [], resolver, { signal })
-        : Object.fromEntries(
-            fields.map(field => [
-              field.name,
-              isInstant(field) ? 'TIMESTAMP' : rowTypeOf(duckTypeOf(field.type)),
-            ]),
-          )
+        : fields.map(columnOfField).map(({ name, type }) => ({ name, type: rowTypeOf(type) }))
     // The value in a folder's name replaces that of a file.
     const [first] = options.folderColumns === true && fields === undefined ? (lineage.marks.files ?? []) : []
     const folders = folderColumns(first?.path ?? '')
-    const isRead = (name: string, type: string): boolean =>
+    const isRead = ({ name, type }: TypedColumn): boolean =>
       !Object.hasOwn(folders, name) &&
       options.columns?.includes(name) !== false &&
-      !(options.binary === 'string' && /\bBLOB\b/.test(type))
-    const read = Object.entries(all).filter(([name, type]) => isRead(name, type))
-    return Object.fromEntries(read.map(([name, type]) => [name, valueTypeOf(type, asValues ? options : {})]))
+      !(options.binary === 'string' && containsKind(type, 'blob'))
+    return all
+      .filter(isRead)
+      .map(({ name, type }) => ({ name, type: valueTypeOf(type, asValues ? options : {}) }))
   }
   return { lineage, types }
 }

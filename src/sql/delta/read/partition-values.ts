@@ -1,14 +1,9 @@
 import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
-import { decimalOf, type DeltaType, type Field } from '../log/schema.ts'
+import type { DecimalType } from '../../../rows/types/data-type.ts'
+import { scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 
 /** Normalizes partition values, which the log stores as text in writer-specific formats. */
 
-const INTEGER_BITS = new Map([
-  ['byte', 8],
-  ['short', 16],
-  ['integer', 32],
-  ['long', 64],
-])
 const NUMBER = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,3}))?$/i
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(\.\d{1,6})?0*(Z|[+-]\d\d:\d\d)?$/
 
@@ -19,35 +14,35 @@ export function partitionTextOf(values: Record<string, string | null>, { name }:
 
 /** The text of a `timestamp` column if it has no offset. It is read as UTC, but to its writer it was a local time. */
 export function localTimeOf(values: Record<string, string | null>, column: Field): string | undefined {
-  const text = column.type === 'timestamp' ? partitionTextOf(values, column) : null
+  const text = scalarOf(column.type)?.kind === 'timestamptz' ? partitionTextOf(values, column) : null
   return text && !/(?:Z|[+-]\d\d:\d\d)$/.test(text) ? text : undefined
 }
 
 /** The canonical text of a value, whose cast is independent of the session's time zone. Undefined if invalid. */
-export function canonicalValue(type: DeltaType, text: string): string | undefined {
-  if (typeof type !== 'string') return undefined
-  const bits = INTEGER_BITS.get(type)
-  if (bits !== undefined)
-    return /^[+-]?\d+$/.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text)
-      ? String(BigInt(text))
-      : undefined
-  switch (type) {
-    case 'string':
+export function canonicalValue(stored: DeltaType, text: string): string | undefined {
+  const type = scalarOf(stored)
+  if (type === undefined) return undefined
+  switch (type.kind) {
+    case 'integer':
+      return /^[+-]?\d+$/.test(text) && BigInt.asIntN(type.bits, BigInt(text)) === BigInt(text)
+        ? String(BigInt(text))
+        : undefined
+    case 'text':
+    case 'json':
       return text
     case 'boolean':
       return /^(?:true|false)$/i.test(text) ? text.toLowerCase() : undefined
     case 'float':
-    case 'double':
       return fractionOf(text)
     case 'date':
       return dateMs(text) === undefined ? undefined : text
     case 'timestamp':
-    case 'timestamp_ntz':
+    case 'timestamptz':
       // The column may have been widened from a date.
-      return timestampOf(dateMs(text) === undefined ? text : `${text} 00:00:00`, type === 'timestamp')
-    case 'binary':
+      return timestampOf(dateMs(text) === undefined ? text : `${text} 00:00:00`, type.kind === 'timestamptz')
+    case 'blob':
       return bytesOf(text).toString('hex').replaceAll(/../g, '\\x$&')
-    default:
+    case 'decimal':
       return decimalValue(type, text)
   }
 }
@@ -81,10 +76,9 @@ function bytesOf(text: string): Buffer {
     : Buffer.from(text)
 }
 
-function decimalValue(type: string, text: string): string | undefined {
-  const decimal = decimalOf(type)
+function decimalValue(decimal: DecimalType, text: string): string | undefined {
   const [match, sign, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? []
-  if (decimal === undefined || match === undefined) return undefined
+  if (match === undefined) return undefined
   const shift = decimal.scale + Number(exponent) - fraction.length
   const [digits, power] = [BigInt(whole + fraction), 10n ** BigInt(Math.abs(shift))]
   if (shift < 0 && digits % power !== 0n) return undefined

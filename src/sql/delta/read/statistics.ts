@@ -2,8 +2,10 @@ import { getOrInsert } from '../../../base/maps.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import type { RowOptions } from '../../../rdd/plan/fragment.ts'
 import { textKey, type FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
+import { INSTANT, isDateOrTimestamp, isNumeric } from '../../../rows/types/data-type.ts'
+import type { DeltaScalar } from '../../../rows/types/delta-types.ts'
 import type { Add } from '../log/actions.ts'
-import { decimalOf, INSTANT, typeChangesOf, type Field } from '../log/schema.ts'
+import { INSTANT_MARK, scalarOf, typeChangesOf, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
 
 /** Per-file min/max statistics for data skipping. Writers round and truncate them, so the bounds are widened. */
@@ -44,11 +46,11 @@ export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
 export function fieldStatistics(field: Field, add: Add, options: RowOptions): FieldStatistics | undefined {
   const { min, max, hasNoNulls, hasOnlyNulls } = statisticsOf(field)(add)
   if (hasOnlyNulls) return { values: [null] }
-  const { type } = field
-  if (typeof type !== 'string' || (min ?? max) === undefined) return undefined
-  if (options.decimals === 'string' && decimalOf(type)) return undefined
-  const values = [...(hasNoNulls ? [] : [null]), ...(type === 'float' || type === 'double' ? [NaN] : [])]
-  const kind = type === 'string' ? 'string' : /^(?:date|timestamp)/.test(type) ? 'date' : 'number'
+  const type = scalarOf(field.type)
+  if (type === undefined || (min ?? max) === undefined) return undefined
+  if (options.decimals === 'string' && type.kind === 'decimal') return undefined
+  const values = [...(hasNoNulls ? [] : [null]), ...(type.kind === 'float' ? [NaN] : [])]
+  const kind = type.kind === 'text' ? 'string' : isDateOrTimestamp(type) ? 'date' : 'number'
   return { values, range: { type: kind, min, max } }
 }
 
@@ -59,12 +61,13 @@ export function rowCountOf({ stats = '' }: Add): number | undefined {
 }
 
 function columnStatistics(field: Field, { stats }: Add): ColumnStatistics {
-  const { type: read, metadata, physicalName: name = field.name } = field
+  const { metadata, physicalName: name = field.name } = field
+  const read = scalarOf(field.type)
   // Instants are stored without a zone, however they are read.
-  const type = read === 'timestamp' && metadata[INSTANT] === true ? 'timestamp_ntz' : read
+  const type = read?.kind === 'timestamptz' && metadata[INSTANT_MARK] === true ? INSTANT : read
   // The shortest digits of a float are not those of the double that it was widened to.
   const wasFloat = 'delta.typeChanges' in metadata && typeChangesOf(field).includes('float to double')
-  if (typeof type !== 'string' || wasFloat) return { hasNoNulls: false, hasOnlyNulls: false }
+  if (type === undefined || wasFloat) return { hasNoNulls: false, hasOnlyNulls: false }
   const all = parsed(stats)
   const nulls = member(member(all, 'nullCount'), name)
   return {
@@ -85,22 +88,20 @@ function member(object: unknown, name: string): unknown {
     : undefined
 }
 
-function boundOf(type: string, value: unknown, side: Side): Key | undefined {
+function boundOf(type: DeltaScalar, value: unknown, side: Side): Key | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? numberBound(type, value, side) : undefined
   if (typeof value !== 'string') return undefined
-  if (type === 'date') return dateMs(value)
-  if (type.startsWith('timestamp')) return timestampBound(type === 'timestamp', value, side)
-  if (type !== 'string' || !value.isWellFormed()) return undefined
+  if (type.kind === 'date') return dateMs(value)
+  if (isDateOrTimestamp(type)) return timestampBound(type.kind === 'timestamptz', value, side)
+  if (type.kind !== 'text' || !value.isWellFormed()) return undefined
   // A maximum may be a truncated prefix, optionally followed by a sentinel. The byte FF sorts above all UTF-8.
   return side < 0 ? textKey(value) : `${textKey(value.replace(/[\u007F\uFFFD]$/, ''))}\u00FF`
 }
 
-function numberBound(type: string, value: number, side: Side): number | undefined {
-  if (type === 'double') return value
-  if (type === 'float') return Math.fround(value)
-  const isInteger = /^(?:byte|short|integer|long)$/.test(type)
-  if (isInteger && Number.isSafeInteger(value)) return value
-  return isInteger || decimalOf(type) ? value + side * Math.abs(value) * RELATIVE_ERROR : undefined
+function numberBound(type: DeltaScalar, value: number, side: Side): number | undefined {
+  if (type.kind === 'float') return type.bits === 32 ? Math.fround(value) : value
+  if (type.kind === 'integer' && Number.isSafeInteger(value)) return value
+  return isNumeric(type) ? value + side * Math.abs(value) * RELATIVE_ERROR : undefined
 }
 
 function timestampBound(hasZone: boolean, value: string, side: Side): number | undefined {

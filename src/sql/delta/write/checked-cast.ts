@@ -1,10 +1,23 @@
-import { dayOf, isUtcMidnight, TIMESTAMPTZ } from '../../duckdb/instants.ts'
+import {
+  isAnyTimestamp,
+  isDateOrTimestamp,
+  isJsNumber,
+  isNumeric,
+  isScalar,
+  scaleOf,
+  transformType,
+  VARCHAR,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
+import { lengthLimitsIn, type DeltaScalar, type LengthLimit } from '../../../rows/types/delta-types.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
+import { dayOf, isUtcMidnight } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
-import { parseSqlType, withLists, type SqlType } from '../../duckdb/sql-types.ts'
-import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
-import { DECLARED_TYPE, typesIn } from './delta-types.ts'
-import { jsonValue } from './json-value.ts'
+import { withLists } from '../../duckdb/sql-types.ts'
+import { jsonValue } from '../../duckdb/json-value.ts'
+import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
+import { DECLARED_TYPE, typesIn } from './table-schema.ts'
 
 /**
  * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if the cast is
@@ -14,7 +27,7 @@ import { jsonValue } from './json-value.ts'
 /** An expression, and its type. */
 interface Source {
   value: string
-  type: SqlType
+  type: DataType
 }
 
 /** The destination column or nested field. */
@@ -25,34 +38,29 @@ interface Target extends CastOptions {
   nullable: boolean
   /** The number of enclosing lambdas, used to make parameter names unique. */
   depth: number
-  /** How each string in `type` was declared, in the order of `typesIn`: `string`, `varchar(3)` or `char(3)`. */
-  strings: readonly string[]
+  /** The declared length of each string in `type`, in the order of `typesIn`. */
+  strings: readonly (LengthLimit | undefined)[]
 }
 
 export interface CastOptions {
-  /** DOUBLE values are JavaScript numbers, so integers become text without `.0`. */
-  hasJsNumbers?: boolean | undefined
   /** Returns SQL that warns of a lost leading zero in this column or field, and is true. */
   warnOfZero?: ((name: string) => string) | undefined
 }
 
 type Nested = Exclude<DeltaType, string>
 
-const TEXT = parseSqlType('VARCHAR')
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
-const JSON_PART: SqlType = { kind: 'scalar', text: 'a part of JSON' }
+const JSON_PART: DataType = { kind: 'opaque', name: 'a part of JSON' }
 /** As in the postal code 01067. Two digits are left out, because months, days and hours are written so. */
 const LEADING_ZERO = String.raw`^\s*0\d\d`
-const NOT_NUMBERS = new Set(['boolean', 'binary', 'date', 'timestamp', 'timestamp_ntz'])
 const SHOWN_CHARACTERS_MAX = 80
-const DECLARED_STRINGS = /(?<=^|[<,:] ?)(?:string(?: collate \w+)?|(?:var)?char\(\d+\))(?=$|[,>])/g
-/** The relative error allowed when casting a float to a decimal: a few ULPs. */
-const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
+/** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
+const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const
 
 /** @throws SQL_INVALID where no value could fit */
-export function checkedCast(value: string, type: string, field: Field, options: CastOptions): string {
+export function checkedCast(value: string, type: DataType, field: Field, options: CastOptions): string {
   const declared = field.metadata[DECLARED_TYPE]
-  const strings = typeof declared === 'string' ? (declared.match(DECLARED_STRINGS) ?? []) : []
+  const strings = typeof declared === 'string' ? lengthLimitsIn(declared) : []
   return `(${castValue(withLists(value, type), { ...field, depth: 0, strings, ...options })})::${duckTypeOf(field.type)}`
 }
 
@@ -66,28 +74,29 @@ export function castFailure(name: string, type: DeltaType, value: string, reason
 function castValue(given: Source, target: Target): string {
   const { name, type, nullable } = target
   const source = fromJson(given, type)
-  const cast = typeof type === 'string' ? castScalar(source, target, type) : castNested(source, target, type)
-  const result = type === 'string' ? withDeclaredLength(cast, target) : cast
+  const cast =
+    typeof type === 'string' ? castScalar(source, target, scalarOf(type)!) : castNested(source, target, type)
+  const result = holdsText(type) ? withDeclaredLength(cast, target) : cast
   if (nullable) return result
   const failure = literal(`column "${name}" is NOT NULL, and a row has no value for it`)
   return `CASE WHEN ${source.value} IS NULL THEN error(${failure}) ELSE ${result} END`
 }
 
 /** As in Spark, excess trailing spaces are dropped, and `char(n)` is padded. */
-function withDeclaredLength(text: string, { name, strings: [declared = ''] }: Target): string {
-  const [, kind, length] = /^(\w+)\((\d+)\)$/.exec(declared) ?? []
-  if (length === undefined) return text
-  const failure = castFailure(name, 'string', `(${text})`, `is too long for its declared type ${declared}`)
-  const fitted = kind === 'char' ? `rpad(${text}, ${length}, ' ')` : `left(${text}, ${length})`
+function withDeclaredLength(text: string, { name, type, strings: [limit] }: Target): string {
+  if (limit === undefined) return text
+  const { length, isPadded } = limit
+  const failure = castFailure(name, type, `(${text})`, `is too long for its declared type ${limit.name}`)
+  const fitted = isPadded ? `rpad(${text}, ${length}, ' ')` : `left(${text}, ${length})`
   return `CASE WHEN length(rtrim(${text}, ' ')) > ${length} THEN ${failure} ELSE ${fitted} END`
 }
 
 /** JSON's null becomes NULL, and its scalars are read as text. */
 function fromJson(source: Source, to: DeltaType): Source {
   const { value, type } = source
-  if (type !== JSON_PART && (type.text !== 'JSON' || to === 'string')) return source
+  if (type !== JSON_PART && (type.kind !== 'json' || holdsText(to))) return source
   return typeof to === 'string'
-    ? { value: `json_extract_string(${value}, '$')`, type: TEXT }
+    ? { value: `json_extract_string(${value}, '$')`, type: VARCHAR }
     : { value: `(CASE WHEN json_type(${value}) <> 'NULL' THEN ${value} END)`, type: JSON_PART }
 }
 
@@ -103,23 +112,27 @@ function checked(
   return `CASE WHEN ${value} IS NULL THEN NULL::${duckTypeOf(type)} WHEN ${fits} THEN ${result} ELSE ${failure} END`
 }
 
-function castScalar(source: Source, target: Target, type: string): string {
-  const { value } = source
-  const from = source.type.text
-  const to = duckTypeOf(type)
-  const isTime = /^(?:DATE|TIMESTAMP)/.test(to)
-  if (from === to) return isTime ? checked(source, target, `isfinite(${value})`, value) : value
-  if (to === 'VARCHAR' && source.type.kind !== 'scalar')
-    return `${jsonValue(value, source.type, target.depth)}::VARCHAR`
-  if (to === 'VARCHAR' && from === 'DOUBLE' && target.hasJsNumbers)
-    return `regexp_replace(${value}::VARCHAR, '[.]0$', '')`
-  if (to === 'VARCHAR') return `${value}::VARCHAR`
-  if (source.type.kind !== 'scalar') return checked(source, target, 'false', 'NULL')
-  if (from.startsWith('ENUM(')) return castScalar({ value: `${value}::VARCHAR`, type: TEXT }, target, type)
-  const { cast, isExact } = from === 'VARCHAR' ? parsed(value, to) : converted(value, from, to)
+function castScalar(source: Source, target: Target, to: DeltaScalar): string {
+  const { value, type: from } = source
+  const isTime = isDateOrTimestamp(to)
+  if (isSameType(from, to)) return isTime ? checked(source, target, `isfinite(${value})`, value) : value
+  if (to.kind === 'text') return asText(source, target.depth)
+  if (isContainer(from)) return checked(source, target, 'false', 'NULL')
+  if (from.kind === 'enum') return castScalar({ value: `${value}::VARCHAR`, type: VARCHAR }, target, to)
+  const { cast, isExact } = from.kind === 'text' ? parsed(value, to) : converted(value, from, to)
   const fits = `${isTime ? `isfinite(${cast})` : `${cast} IS NOT NULL`} AND ${isExact}`
-  const mayLoseZero = from === 'VARCHAR' && !NOT_NUMBERS.has(type)
+  const mayLoseZero = from.kind === 'text' && isNumeric(to)
   return checked(source, target, fits, mayLoseZero ? withZeroWarning(value, cast, target) : cast)
+}
+
+function asText({ value, type }: Source, depth: number): string {
+  if (isContainer(type)) return `${jsonValue(value, type, depth)}::VARCHAR`
+  return isJsNumber(type) ? `regexp_replace(${value}::VARCHAR, '[.]0$', '')` : `${value}::VARCHAR`
+}
+
+/** A UNION is cast as its present member is. */
+function isContainer(type: DataType): boolean {
+  return !isScalar(type) && type.kind !== 'union'
 }
 
 function withZeroWarning(text: string, number: string, { name, warnOfZero }: Target): string {
@@ -135,51 +148,65 @@ interface Conversion {
   isExact: string
 }
 
-function converted(value: string, from: string, to: string): Conversion {
-  if (from === TIMESTAMPTZ && to === 'DATE')
+function converted(value: string, from: DataType, to: DeltaScalar): Conversion {
+  if (from.kind === 'timestamptz' && to.kind === 'date')
     return { cast: dayOf(value), isExact: `(${isUtcMidnight(value)} OR ${dayOf(value)} = ${value})` }
-  const tolerance = TOLERANCES[from]
-  if (tolerance !== undefined && to.startsWith('DECIMAL')) {
+  if (from.kind === 'float' && to.kind === 'decimal') {
+    const tolerance = TOLERANCES[from.bits]
     // The shortest text of a float is the number that was meant: 19.99, not 19.98999977.
-    const cast = `TRY_CAST(${value}::VARCHAR AS ${to})`
+    const cast = `TRY_CAST(${value}::VARCHAR AS ${sqlName(to)})`
     return {
       cast,
       isExact: `abs(${cast}::DOUBLE - ${value}::DOUBLE) <= abs(${value}::DOUBLE) * ${tolerance}`,
     }
   }
-  const cast = `TRY_CAST(${value} AS ${to})`
-  if (to in TOLERANCES && (tolerance !== undefined || /^DECIMAL.*, ?[1-9]\d*\)$/.test(from)))
-    return { cast, isExact: 'true' }
+  const cast = `TRY_CAST(${value} AS ${sqlName(to)})`
+  if (to.kind === 'float' && (from.kind === 'float' || scaleOf(from) > 0)) return { cast, isExact: 'true' }
   // Sums of integers are stored as such decimals.
-  if (to in TOLERANCES && from.startsWith('DECIMAL')) return parsed(`${value}::VARCHAR`, to)
+  if (to.kind === 'float' && from.kind === 'decimal') return parsed(`${value}::VARCHAR`, to)
   // Time zones convert as in any cast. Daylight saving transitions would break a round-trip check.
-  if (from.startsWith('TIMESTAMP') && to.startsWith('TIMESTAMP')) {
-    const plain = from.includes('ZONE') ? value : `TRY_CAST(${value} AS TIMESTAMP)`
-    const isExact = from === 'TIMESTAMP_NS' ? `epoch_ns(${value}) % 1000 = 0` : 'true'
-    return { cast: `TRY_CAST(${plain} AS ${to})`, isExact }
+  if (isAnyTimestamp(from) && isAnyTimestamp(to)) {
+    const plain = from.kind === 'timestamptz' ? value : `TRY_CAST(${value} AS TIMESTAMP)`
+    const isExact = from.kind === 'timestamp' && from.unit === 'ns' ? `epoch_ns(${value}) % 1000 = 0` : 'true'
+    return { cast: `TRY_CAST(${plain} AS ${sqlName(to)})`, isExact }
   }
-  return { cast, isExact: `TRY_CAST(${cast} AS ${from}) = ${value}` }
+  return { cast, isExact: `TRY_CAST(${cast} AS ${sqlName(from)}) = ${value}` }
 }
 
-function parsed(text: string, to: string): Conversion {
-  const cast = `TRY_CAST(${text} AS ${to})`
+function parsed(text: string, to: DeltaScalar): Conversion {
+  const cast = `TRY_CAST(${text} AS ${sqlName(to)})`
+  return { cast, isExact: isParsedExactly(text, cast, to) }
+}
+
+/** The condition that `cast` has lost nothing of `text`. */
+function isParsedExactly(text: string, cast: string, to: DeltaScalar): string {
   const lacks = (pattern: string): string => `NOT regexp_matches(${text}, ${literal(pattern)})`
-  const exact = (isExact: string): Conversion => ({ cast, isExact })
-  if (to in TOLERANCES) {
-    // JSON spells a large double as its shortest digits, followed by zeros.
-    const wholes = `TRY_CAST(${cast} AS HUGEINT), TRY_CAST(${cast}::VARCHAR AS DECIMAL(38,0))::HUGEINT`
-    const keepsDigits = `${lacks(String.raw`^\s*[+-]?\d+\s*$`)} OR TRY_CAST(${text} AS HUGEINT) IN (${wholes})`
-    return exact(`(NOT isinf(${cast}) OR contains(lower(${text}), 'inf')) AND (${keepsDigits})`)
-  }
   const nanoseconds = String.raw`\.\d{6}\d*[1-9]`
-  if (to === 'DATE') return exact(`${cast} = TRY_CAST(${text} AS TIMESTAMP) AND ${lacks(nanoseconds)}`)
-  if (to === 'TIMESTAMP') return exact(lacks(String.raw`${nanoseconds}|:\d\d(\.\d*)?\s*[+-][0:]*[1-9]`))
-  if (to.startsWith('TIMESTAMP')) return exact(lacks(nanoseconds))
-  if (to === 'BOOLEAN' || to === 'BLOB') return exact('true')
-  // Doubles compare numbers with exponents, and the pattern finds fractions that are too long for a double.
-  const scale = /, ?(\d+)\)$/.exec(to)?.[1] ?? '0'
-  const fraction = String.raw`\.\d{${scale}}\d*[1-9]\d*\s*$`
-  return exact(`TRY_CAST(${text} AS DOUBLE) = ${cast}::VARCHAR::DOUBLE AND ${lacks(fraction)}`)
+  switch (to.kind) {
+    case 'float': {
+      // JSON spells a large double as its shortest digits, followed by zeros.
+      const wholes = `TRY_CAST(${cast} AS HUGEINT), TRY_CAST(${cast}::VARCHAR AS DECIMAL(38,0))::HUGEINT`
+      const keepsDigits = `${lacks(String.raw`^\s*[+-]?\d+\s*$`)} OR TRY_CAST(${text} AS HUGEINT) IN (${wholes})`
+      return `(NOT isinf(${cast}) OR contains(lower(${text}), 'inf')) AND (${keepsDigits})`
+    }
+    case 'integer':
+    case 'decimal': {
+      // Doubles compare numbers with exponents, and the pattern finds fractions that are too long for a double.
+      const fraction = String.raw`\.\d{${scaleOf(to)}}\d*[1-9]\d*\s*$`
+      return `TRY_CAST(${text} AS DOUBLE) = ${cast}::VARCHAR::DOUBLE AND ${lacks(fraction)}`
+    }
+    case 'date':
+      return `${cast} = TRY_CAST(${text} AS TIMESTAMP) AND ${lacks(nanoseconds)}`
+    case 'timestamp':
+      return lacks(String.raw`${nanoseconds}|:\d\d(\.\d*)?\s*[+-][0:]*[1-9]`)
+    case 'timestamptz':
+      return lacks(nanoseconds)
+    case 'boolean':
+    case 'blob':
+    case 'text':
+    case 'json':
+      return 'true'
+  }
 }
 
 function castNested(source: Source, target: Target, to: Nested): string {
@@ -190,9 +217,9 @@ function castNested(source: Source, target: Target, to: Nested): string {
       to.type === 'struct' ? '; mergeSchema adds fields only from structs, as with nested: true' : ''
     return checked(source, target, fits, castNested(opened, target, to), advice)
   }
-  if (type.text === 'VARCHAR') {
-    const shape = duckTypeOf(withTextLeaves(to))
-    const opened = { value: `TRY(${value}::${shape})`, type: parseSqlType(shape) }
+  if (type.kind === 'text') {
+    const shape = transformType(dataTypeOf(to), part => (isScalar(part) ? VARCHAR : part))
+    const opened = { value: `TRY(${value}::${sqlName(shape)})`, type: shape }
     return checked(source, target, `${opened.value} IS NOT NULL`, castNested(opened, target, to))
   }
   const item = `__v${target.depth}`
@@ -200,7 +227,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
   // The parts are cast in the order of their types, and each takes its own strings.
   const remaining = [...target.strings]
   const inner = (part: Source, name: string, partType: DeltaType, nullable: boolean): string => {
-    const strings = remaining.splice(0, typesIn(partType).filter(each => each === 'string').length)
+    const strings = remaining.splice(0, typesIn(partType).filter(holdsText).length)
     return castValue(part, { ...target, name: target.name + name, type: partType, nullable, depth, strings })
   }
   if (type.kind === 'list' && to.type === 'array') {
@@ -208,7 +235,8 @@ function castNested(source: Source, target: Target, to: Nested): string {
     return each === item ? value : `list_transform(${value}, lambda ${item}: ${each})`
   }
   if (type.kind === 'map' && to.type === 'map') {
-    const [key, entry] = [`${item}['key']`, `${item}['value']`]
+    const key = `${item}['key']`
+    const entry = `${item}['value']`
     const newKey = inner({ value: key, type: type.key }, '.key', to.keyType, true)
     const newEntry = inner({ value: entry, type: type.value }, '.value', to.valueType, to.valueContainsNull)
     if (newKey === key && newEntry === entry) return value
@@ -221,7 +249,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
     const at = indexes[position]!
     const part =
       at < 0
-        ? { value: 'NULL::VARCHAR', type: TEXT }
+        ? { value: 'NULL::VARCHAR', type: VARCHAR }
         : { value: `struct_extract_at(${value}, ${at + 1})`, type: type.fields[at]!.type }
     const member = inner(part, `.${field.name}`, field.type, field.nullable)
     isSame &&= member === part.value && type.fields[position]?.name === field.name
@@ -247,11 +275,10 @@ function fieldIndexes(
 
 /** The outermost level of JSON as a list, map or struct of its parts. */
 function openedJson(value: string, to: Nested): { fits: string; opened: Source } {
-  const text = ''
   if (to.type === 'array')
     return {
       fits: `json_type(${value}) = 'ARRAY'`,
-      opened: { value: `json_extract(${value}, '$[*]')`, type: { text, kind: 'list', item: JSON_PART } },
+      opened: { value: `json_extract(${value}, '$[*]')`, type: { kind: 'list', item: JSON_PART } },
     }
   const isObject = `json_type(${value}) = 'OBJECT'`
   if (to.type === 'map')
@@ -259,7 +286,7 @@ function openedJson(value: string, to: Nested): { fits: string; opened: Source }
       fits: isObject,
       opened: {
         value: `${value}::MAP(VARCHAR, JSON)`,
-        type: { text, kind: 'map', key: TEXT, value: JSON_PART },
+        type: { kind: 'map', key: VARCHAR, value: JSON_PART },
       },
     }
   const names = to.fields.map(({ name }) => name)
@@ -271,15 +298,7 @@ function openedJson(value: string, to: Nested): { fits: string; opened: Source }
     fits: `${isObject} AND list_has_all(${literalList(names)}, json_keys(${value}))`,
     opened: {
       value: `struct_pack(${members.join(', ')})`,
-      type: { text, kind: 'struct', fields: names.map(name => ({ name, type: JSON_PART })) },
+      type: { kind: 'struct', fields: names.map(name => ({ name, type: JSON_PART })) },
     },
   }
-}
-
-function withTextLeaves(type: DeltaType): DeltaType {
-  if (typeof type === 'string') return 'string'
-  if (type.type === 'array') return { ...type, elementType: withTextLeaves(type.elementType) }
-  if (type.type === 'map')
-    return { ...type, keyType: withTextLeaves(type.keyType), valueType: withTextLeaves(type.valueType) }
-  return { ...type, fields: type.fields.map(field => ({ ...field, type: withTextLeaves(field.type) })) }
 }

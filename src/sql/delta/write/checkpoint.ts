@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode } from '../../../base/errors.ts'
+import { parseColumns } from '../../../rows/types/duckdb-types.ts'
 import { Database } from '../../duckdb/database.ts'
 import { columnsOption, literal } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
@@ -98,9 +99,10 @@ function stateOf(snapshot: Snapshot): Action[] {
 
 async function parquetOf(actions: readonly Action[], options: AbortOptions): Promise<Uint8Array> {
   await using database = await Database.open(options)
-  const [json, parquet] = [database.newPath(), database.newPath()]
+  const json = database.newPath()
+  const parquet = database.newPath()
   await writeFile(json, actionLines(actions), options)
-  const rows = `read_json(${literal(json)}, format = 'newline_delimited', hive_partitioning = false, ${columnsOption(COLUMNS)})`
+  const rows = `read_json(${literal(json)}, format = 'newline_delimited', hive_partitioning = false, ${columnsOption(parseColumns(COLUMNS))})`
   await database.run(`COPY (FROM ${rows}) TO ${literal(parquet)} (format parquet)`)
   return await readFile(parquet, options)
 }

@@ -1,11 +1,12 @@
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
+import { DOUBLE, isScalar, type DataType } from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { contains, fieldStep, type FileValue, type RowOrigins } from '../../duckdb/file-values.ts'
-import { fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
+import { fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 
 /** Finds the values of CSV and JSON files that a write stores as text, although another type was inferred for them. */
 
 interface TypedValue extends FileValue {
-  type: SqlType
+  type: DataType
   /** Its path, with the names as the files spell them. */
   spelledPath: string[]
 }
@@ -14,13 +15,13 @@ interface StoredText extends TypedValue {
   /** The table's column that it is stored in, perhaps as a nested value. */
   field: Field
   /** The inferred type of all that `field` gets. */
-  givenType: string
+  givenType: DataType
   /** Reading it as text changes nothing else. */
   isReadable: boolean
 }
 
 /** Inferred types whose values SQL spells as files do, with rare exceptions. */
-const SPELLED_ALIKE = new Set(['BIGINT', 'HUGEINT', 'DATE', 'UUID', 'JSON'])
+const SPELLED_ALIKE = new Set<DataType['kind']>(['integer', 'date', 'uuid', 'json'])
 
 const DECLARATIONS = {
   csv: `as 'VARCHAR' in read_csv(path, types = {…}), or in a DataFrame's option schema`,
@@ -50,12 +51,12 @@ export async function storedTexts(
 function textsFor(value: FileValue, field: Field | undefined): Omit<StoredText, 'isReadable'>[] {
   const given = withType(value)
   if (given === undefined || field === undefined) return []
-  return textsIn(given, field.type).map(text => ({ ...text, field, givenType: given.type.text }))
+  return textsIn(given, field.type).map(text => ({ ...text, field, givenType: given.type }))
 }
 
 /** Undefined unless its path leads through structs. */
 function withType({ column, path }: FileValue): TypedValue | undefined {
-  let type = parseSqlType(column.type)
+  let type = column.type
   const spelledPath: string[] = []
   for (const step of path) {
     const field =
@@ -70,8 +71,9 @@ function withType({ column, path }: FileValue): TypedValue | undefined {
 /** The parts of a value that are text in the stored type, and not in its own. */
 function textsIn(value: TypedValue, stored: DeltaType | undefined): TypedValue[] {
   const { column, path, spelledPath, type } = value
-  if (typeof stored !== 'object') return stored === 'string' && type.text !== 'VARCHAR' ? [value] : []
-  const part = (inner: SqlType, step: string, spelled = step): TypedValue => ({
+  if (typeof stored !== 'object')
+    return stored !== undefined && holdsText(stored) && type.kind !== 'text' ? [value] : []
+  const part = (inner: DataType, step: string, spelled = step): TypedValue => ({
     column,
     type: inner,
     path: [...path, step],
@@ -91,12 +93,12 @@ export function rewriteWarning(
   table: string,
   { column, spelledPath, type, field }: StoredText,
 ): string | undefined {
-  if (type.kind !== 'scalar' || (SPELLED_ALIKE.has(type.text) && !column.hasDateFormat)) return undefined
+  if (!isScalar(type) || (SPELLED_ALIKE.has(type.kind) && !column.hasDateFormat)) return undefined
   // These were no text in the file.
-  if (column.reader === 'json' && (type.text === 'DOUBLE' || type.text === 'BOOLEAN')) return undefined
+  if (column.reader === 'json' && (isSameType(type, DOUBLE) || type.kind === 'boolean')) return undefined
   const name = column.name + spelledPath.join('')
   return (
-    `column "${field.name}" of ${table} holds text, but "${name}" of the files was inferred as ${type.text} for the steps ` +
+    `column "${field.name}" of ${table} holds text, but "${name}" of the files was inferred as ${sqlName(type)} for the steps ` +
     `before this write, so the stored text may differ from that of the files: to keep it, declare "${name}" ${DECLARATIONS[column.reader]}`
   )
 }

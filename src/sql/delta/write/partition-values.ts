@@ -1,39 +1,53 @@
+import { FLOAT, isAnyTimestamp } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
+import { atUtc } from '../../duckdb/instants.ts'
 import type { Add } from '../log/actions.ts'
-import { decimalOf, duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
+import { dataTypeOf, duckTypeOf, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 import { canonicalValue, localTimeOf, partitionTextOf } from '../read/partition-values.ts'
 import { castFailure } from './checked-cast.ts'
 
 /** The values of partition columns, which a log holds as text. */
 
-const TIME_FORMATS: Record<string, string> = {
-  date: '%Y-%m-%d',
-  timestamp: '%Y-%m-%dT%H:%M:%S.%fZ',
-  timestamp_ntz: '%Y-%m-%d %H:%M:%S.%f',
+/** SQL that serializes a partition value. @throws SQL_INVALID for an unsupported type */
+export function partitionText(value: string, field: Field): string {
+  switch (scalarOf(field.type)?.kind) {
+    case 'boolean':
+    case 'integer':
+      return `${value}::VARCHAR`
+    case 'float':
+      return `CASE WHEN isnan(${value}) THEN 'NaN' ELSE replace(${value}::VARCHAR, 'inf', 'Infinity') END`
+    case 'decimal':
+      return String.raw`regexp_replace(${value}::VARCHAR, '^(-?)\.', '\10.')`
+    case 'text':
+    case 'json':
+      return checkedText(value, field)
+    case 'date':
+      return timeText(value, '%Y-%m-%d', field)
+    case 'timestamp':
+      return timeText(value, '%Y-%m-%d %H:%M:%S.%f', field)
+    case 'timestamptz':
+      return timeText(atUtc(value), '%Y-%m-%dT%H:%M:%S.%fZ', field)
+    case 'blob':
+    case undefined:
+      throw sqlInvalid(
+        `column "${field.name}" is ${duckTypeOf(field.type)}, so it cannot be a partition column: cast it to VARCHAR`,
+      )
+  }
 }
 
-/** SQL that serializes a partition value. @throws SQL_INVALID for an unsupported type */
-export function partitionText(value: string, { name, type, nullable }: Field): string {
-  if (typeof type !== 'string' || type === 'binary')
-    throw sqlInvalid(
-      `column "${name}" is ${duckTypeOf(type)}, so it cannot be a partition column: cast it to VARCHAR`,
-    )
-  const format = TIME_FORMATS[type]
-  if (format !== undefined) {
-    const time = type === 'timestamp' ? `timezone('UTC', ${value})` : value
-    const failure = castFailure(
-      name,
-      type,
-      value,
-      'is outside the years 1 to 9999, so it cannot name a partition',
-    )
-    return `CASE WHEN year(${time}) NOT BETWEEN 1 AND 9999 THEN ${failure} ELSE strftime(${time}, '${format}') END`
-  }
-  if (type === 'float' || type === 'double')
-    return `CASE WHEN isnan(${value}) THEN 'NaN' ELSE replace(${value}::VARCHAR, 'inf', 'Infinity') END`
-  if (decimalOf(type) !== undefined) return String.raw`regexp_replace(${value}::VARCHAR, '^(-?)\.', '\10.')`
-  if (type !== 'string') return `${value}::VARCHAR`
+function timeText(time: string, format: string, { name, type }: Field): string {
+  const failure = castFailure(
+    name,
+    type,
+    time,
+    'is outside the years 1 to 9999, so it cannot name a partition',
+  )
+  return `CASE WHEN year(${time}) NOT BETWEEN 1 AND 9999 THEN ${failure} ELSE strftime(${time}, '${format}') END`
+}
+
+function checkedText(value: string, { name, nullable }: Field): string {
   const failure = (reason: string): string => `error(${literal(`partition column "${name}" ${reason}`)})`
   // The protocol reads an empty text as NULL.
   const empty = nullable ? 'NULL' : failure('is NOT NULL, and an empty text would be stored as NULL')
@@ -58,7 +72,7 @@ export function partitionKey(values: Record<string, string | null>, columns: rea
  * with an offset is null, because their rows cannot be told apart once they are rewritten.
  */
 export function localTimesIn(files: readonly Add[], column: Field): Map<string, string | null> {
-  if (column.type !== 'timestamp') return new Map()
+  if (scalarOf(column.type)?.kind !== 'timestamptz') return new Map()
   const times = new Map<string, string | null>()
   for (const [key, same] of Map.groupBy(files, file => partitionKey(file.partitionValues, [column]))) {
     const local = same.flatMap(file => localTimeOf(file.partitionValues, column) ?? [])
@@ -67,11 +81,12 @@ export function localTimesIn(files: readonly Add[], column: Field): Map<string, 
   return times
 }
 
-function canonical(text: string, type: DeltaType): string {
-  const value = canonicalValue(type, text)
+function canonical(text: string, stored: DeltaType): string {
+  const value = canonicalValue(stored, text)
   if (value === undefined) return text
-  if (type === 'float') return String(Math.fround(Number(value)))
-  if (type !== 'timestamp' && type !== 'timestamp_ntz') return value
+  const type = dataTypeOf(stored)
+  if (isSameType(type, FLOAT)) return String(Math.fround(Number(value)))
+  if (!isAnyTimestamp(type)) return value
   const [, time = value, fraction = '', zone = ''] = /^(.{19})(?:\.(\d*?)0*)?(Z|[+-].*)?$/.exec(value) ?? []
   return `${Date.parse(time + (zone || 'Z'))} ${fraction}`
 }

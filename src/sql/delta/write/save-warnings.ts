@@ -2,14 +2,16 @@ import { z } from 'zod'
 import { ignoring } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { BLOB, BOOLEAN, DOUBLE, INSTANT, VARCHAR } from '../../../rows/types/data-type.ts'
+import { deltaName } from '../../../rows/types/delta-types.ts'
 import { actionsOf, type Txn } from '../log/actions.ts'
 import { commitInfoOf } from '../log/history.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
-import { duckTypeOf, fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
+import { duckTypeOf, fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { statisticsOf } from '../read/statistics.ts'
-import { DECLARED_TYPE, typesIn } from './delta-types.ts'
+import { DECLARED_TYPE, typesIn } from './table-schema.ts'
 import type { GivenColumn } from './table-layout.ts'
 
 /** Warnings for saves that follow their options, with an effect that is rarely wanted. */
@@ -18,7 +20,7 @@ import type { GivenColumn } from './table-layout.ts'
 const SEARCHED_COMMITS_MAX = 1_000
 const SHOWN_COLUMNS_MAX = 10
 /** The types that ordinary JavaScript values get without a declaration. */
-const INFERRED_TYPES = new Set(['string', 'double', 'boolean', 'binary', 'timestamp_ntz'])
+const INFERRED_TYPES = new Set([VARCHAR, DOUBLE, BOOLEAN, BLOB, INSTANT].map(deltaName))
 
 const operationParameters = z.record(z.string(), z.unknown()).catch({})
 
@@ -51,9 +53,7 @@ export function overwriteWarning(
 /** A column that had only nulls became VARCHAR for lack of a better type. */
 export function isUntyped(field: Field, { files }: Snapshot): boolean {
   const statistics = statisticsOf(field)
-  return (
-    field.type === 'string' && files.size > 0 && files.values().every(add => statistics(add).hasOnlyNulls)
-  )
+  return holdsText(field.type) && files.size > 0 && files.values().every(add => statistics(add).hasOnlyNulls)
 }
 
 /**
@@ -61,8 +61,8 @@ export function isUntyped(field: Field, { files }: Snapshot): boolean {
  * @param mayLackValues A VARCHAR may stand for any inferred type. Statistics cannot rule that out for nested values.
  */
 function isAlike(before: DeltaType, after: DeltaType, mayLackValues = true): boolean {
-  if (mayLackValues && before === 'string') return true
-  if (mayLackValues && after === 'string')
+  if (mayLackValues && holdsText(before)) return true
+  if (mayLackValues && holdsText(after))
     return typesIn(before).every(type => typeof type !== 'string' || INFERRED_TYPES.has(type))
   if (typeof before === 'string' || typeof after === 'string') return before === after
   if (before.type === 'array') return after.type === 'array' && isAlike(before.elementType, after.elementType)

@@ -1,12 +1,20 @@
 import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
+import { isInstant, VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import { parseSqlType } from '../../duckdb/sql-types.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
-import { duckTypeOf, fieldNamed, INSTANT, isInstant, type Field } from '../log/schema.ts'
+import {
+  columnOfField,
+  dataTypeOf,
+  duckTypeOf,
+  fieldNamed,
+  holdsInstants,
+  INSTANT_MARK,
+  zonedField,
+  type Field,
+} from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { atUtc, type SourceColumn } from '../../duckdb/instants.ts'
-import { mergedField, schemaFor } from './delta-types.ts'
+import { atUtc, holdsDates } from '../../duckdb/instants.ts'
+import { mergedField, schemaFor } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 import { leadingZeroWarning } from './text-warnings.ts'
@@ -24,10 +32,10 @@ export interface TableSchema {
 export interface TableFiles {
   format: 'delta'
   /** The data columns, followed by the partition columns as text. */
-  columns: Column[]
+  columns: TypedColumn[]
   partitionBy: string[]
   /** The columns that get values, with the type of these before any cast. */
-  given: { field: Field; type: string }[]
+  given: { field: Field; type: DataType }[]
   /** The table's column for each column of the query, if it is stored. */
   targets: (Field | undefined)[]
   /** The warnings that `select` may raise. */
@@ -38,9 +46,7 @@ export interface TableFiles {
   select(sql: string): string
 }
 
-export interface GivenColumn extends SourceColumn {
-  /** Its DOUBLE values, also nested ones, are JavaScript numbers. */
-  hasJsNumbers?: boolean
+export interface GivenColumn extends TypedColumn {
   /** An option of the save has given its type. */
   isDeclared?: boolean
 }
@@ -71,7 +77,8 @@ export function newSchema(
   notNull: readonly string[],
 ): TableSchema {
   const fields = schemaFor(columns)
-  for (const [at, field] of fields.entries()) if (columns[at]!.isInstant) field.metadata[INSTANT] = true
+  for (const [at, field] of fields.entries())
+    if (isInstant(columns[at]!.type)) field.metadata[INSTANT_MARK] = true
   for (const name of notNull) named(fields, name, 'the query').nullable = false
   return partitionedSchema(fields, partitionBy)
 }
@@ -99,9 +106,7 @@ export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[
   const given = new Map(columns.map(({ name, type }) => [name.toLowerCase(), type]))
   const merged = schema.fields.map(field => {
     const type = given.get(field.name.toLowerCase())
-    return type === undefined || typeof field.type === 'string'
-      ? field
-      : mergedField(field, parseSqlType(type))
+    return type === undefined || typeof field.type === 'string' ? field : mergedField(field, type)
   })
   const added = columns.filter(({ name }) => fieldNamed(schema.fields, name) === undefined)
   return { ...schema, fields: [...merged, ...newSchema(added, [], []).fields] }
@@ -133,8 +138,7 @@ export function tableFiles(
       return raiseWarning(warnings.length - 1)
     }
     const value = (index: number): string => {
-      const isWallClock = field.type === 'timestamp_ntz' && !isInstant(field)
-      if (isWallClock && columns[index]!.isZonedInstant) localized.add(field.name)
+      if (becomesLocalTime(columns[index]!.type, field)) localized.add(field.name)
       return storedValue(`__c${index}`, columns[index]!, field, isZoned, warnOfZero)
     }
     const cases = (updatesOf.get(field) ?? []).map(
@@ -152,8 +156,8 @@ export function tableFiles(
   return {
     format: 'delta',
     columns: [
-      ...stored.map(({ name, type }) => ({ name, type: duckTypeOf(type) })),
-      ...partitionFields.map(({ name }) => ({ name, type: 'VARCHAR' })),
+      ...stored.map(({ name, type }) => ({ name, type: dataTypeOf(type) })),
+      ...partitionFields.map(({ name }) => ({ name, type: VARCHAR })),
     ],
     partitionBy: partitionFields.map(({ name }) => name),
     given: targets.map((field, at) => ({ field, type: columns[at]!.type })),
@@ -167,24 +171,35 @@ export function tableFiles(
   }
 }
 
+/** Whether the `Date` values of a query outside UTC go to a column of wall-clock times. */
+function becomesLocalTime(given: DataType, field: Field): boolean {
+  const { type } = columnOfField(field)
+  return (
+    given.kind === 'timestamptz' &&
+    holdsDates(given) &&
+    type.kind === 'timestamp' &&
+    type.meaning === 'wall-clock'
+  )
+}
+
 /** SQL that converts a value to a column's type, and fails if that would change it. */
 export function storedValue(
   value: string,
-  { type, hasJsNumbers }: GivenColumn,
+  { type }: GivenColumn,
   field: Field,
   isZoned: boolean,
   warnOfZero?: CastOptions['warnOfZero'],
 ): string {
-  if (isZoned && isInstant(field) && type !== 'DATE')
-    return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }, {}))
-  return checkedCast(value, type, field, { hasJsNumbers, warnOfZero })
+  if (isZoned && holdsInstants(field) && type.kind !== 'date')
+    return atUtc(checkedCast(value, type, zonedField(field), {}))
+  return checkedCast(value, type, field, { warnOfZero })
 }
 
 /** The field of each column. */
 function targetsOf(
   table: string,
   fields: Field[],
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   match: Exclude<ColumnMatch, Updates>,
 ): Field[] {
   const names = match === 'name' ? columns.map(({ name }) => name) : match

@@ -1,9 +1,10 @@
+import { INTEGER, isNumeric, type DataType } from '../../../rows/types/data-type.ts'
+import { deltaName } from '../../../rows/types/delta-types.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
-import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
-import { schemaFor } from './delta-types.ts'
+import { duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 
-const NUMBER_OR_BOOLEAN = /^(?:[A-Z]*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\([\d,]+\)|BOOLEAN)$/
+/** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
 
 type Columns = Record<'fields' | 'partitionFields', readonly Field[]>
 
@@ -12,13 +13,13 @@ export function numbersWarning(
   path: string,
   schema: Columns,
   field: Field,
-  type: string,
+  type: DataType,
 ): string | undefined {
   const own = duckTypeOf(field.type)
-  const better = duckTypeOf(retyped(field.type, parseSqlType(type), false))
+  const better = duckTypeOf(retyped(field.type, type, false))
   if (better === own) return undefined
   return (
-    `column "${field.name}" of ${path} is ${own}, so its new ${type} values are stored as text, in which '9' > '100': ` +
+    `column "${field.name}" of ${path} is ${own}, so its new ${sqlName(type)} values are stored as text, in which '9' > '100': ` +
     `write strings, or change its type with ${retyping(path, schema, field, better)}. ` +
     `The option types declares a column that is null in the first save`
   )
@@ -34,13 +35,11 @@ export function leadingZeroWarning(path: string, schema: Columns, field: Field, 
 }
 
 /** The stored type, with the given type wherever a number or boolean becomes text. */
-function retyped(stored: DeltaType, given: SqlType | undefined, isInner = true): DeltaType {
+function retyped(stored: DeltaType, given: DataType | undefined, isInner = true): DeltaType {
   if (typeof stored === 'string') {
     // Inner INTEGERs may be those of `[]` or `{a: NULL}`, which no statistics tell from values.
-    if (stored !== 'string' || given === undefined || (isInner && given.text === 'INTEGER')) return stored
-    return NUMBER_OR_BOOLEAN.test(given.text)
-      ? schemaFor([{ name: 'value', type: given.text }])[0]!.type
-      : stored
+    if (!holdsText(stored) || given === undefined || (isInner && isSameType(given, INTEGER))) return stored
+    return isNumeric(given) || given.kind === 'boolean' ? deltaName(given)! : stored
   }
   if (stored.type === 'array' && given?.kind === 'list')
     return { ...stored, elementType: retyped(stored.elementType, given.item) }
@@ -57,7 +56,8 @@ function retyped(stored: DeltaType, given: SqlType | undefined, isInner = true):
 
 /** A statement that changes the type of one column, and keeps NOT NULL and the partitioning. */
 function retyping(path: string, { fields, partitionFields }: Columns, field: Field, type: string): string {
-  const [table, column] = [literal(path), identifier(field.name)]
+  const table = literal(path)
+  const column = identifier(field.name)
   const names = fields.map(({ name, nullable }) => identifier(name) + (nullable ? '' : ' NOT NULL'))
   const list = fields.every(({ nullable }) => nullable) ? '' : ` (${names.join(', ')})`
   const keys = partitionFields.map(({ name }) => identifier(name)).join(', ')

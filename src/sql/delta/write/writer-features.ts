@@ -1,8 +1,9 @@
+import { containsKind } from '../../../rows/types/data-type.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Protocol } from '../log/actions.ts'
-import { fieldsByPath, type Field } from '../log/schema.ts'
+import { dataTypeOf, fieldsByPath, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { typesIn } from './delta-types.ts'
+import { typesIn } from './table-schema.ts'
 
 /**
  * Writer protocol checks. They guarantee that no write bypasses a constraint, generated column, change feed or other
@@ -113,7 +114,7 @@ export function columnNeedingNtz(
   { writerFeatures = [] }: Protocol,
 ): Field | undefined {
   if (writerFeatures.includes(NTZ)) return undefined
-  return fields.find(({ type }) => typesIn(type).includes('timestamp_ntz'))
+  return fields.find(({ type }) => containsKind(dataTypeOf(type), 'timestamp'))
 }
 
 function unwritable(table: string, what: string): Error {

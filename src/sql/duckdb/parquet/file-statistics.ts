@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
+import { scaleOf, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { integerOf, ParquetFooter } from './parquet-footer.ts'
 
 /** The statistics of a file in a Delta table's log, from the footer that DuckDB has written. */
@@ -12,7 +13,7 @@ const LAST_CHARACTER = '\u{10FFFF}'
 type Side = 'min' | 'max'
 
 /** @returns JSON. A bound that is unknown, or that JSON cannot hold, is left out. */
-export async function fileStatistics(path: string, columns: readonly Column[]): Promise<string> {
+export async function fileStatistics(path: string, columns: readonly TypedColumn[]): Promise<string> {
   const footer = await ParquetFooter.readLocal(path)
   const all = footer.scalarStatistics()
   const members: Record<Side | 'nulls', string[]> = { min: [], max: [], nulls: [] }
@@ -35,27 +36,32 @@ export async function fileStatistics(path: string, columns: readonly Column[]): 
 }
 
 /** The outermost of the bounds of all row groups, as JSON. */
-function boundOf(bounds: Buffer[], type: string, side: Side): string | undefined {
+function boundOf(bounds: Buffer[], type: DataType, side: Side): string | undefined {
   const outermost = <T>(values: T[], compare: (a: T, b: T) => number): T =>
     values.sort(compare).at(side === 'min' ? 0 : -1)!
-  if (type === 'VARCHAR')
-    return textBound(
-      outermost(bounds, (a, b) => a.compare(b)),
-      side,
-    )
-  if (type === 'FLOAT' || type === 'DOUBLE') {
-    const values = bounds.map(bytes => (type === 'FLOAT' ? bytes.readFloatLE() : bytes.readDoubleLE()))
-    return values.every(Number.isFinite) ? JSON.stringify(outermost(values, (a, b) => a - b)) : undefined
+  const integer = (): bigint => outermost(bounds.map(integerOf), (a, b) => Number(a - b))
+  switch (type.kind) {
+    case 'text':
+      return textBound(
+        outermost(bounds, (a, b) => a.compare(b)),
+        side,
+      )
+    case 'float': {
+      const values = bounds.map(bytes => (type.bits === 32 ? bytes.readFloatLE() : bytes.readDoubleLE()))
+      return values.every(Number.isFinite) ? JSON.stringify(outermost(values, (a, b) => a - b)) : undefined
+    }
+    case 'integer':
+    case 'decimal':
+      return decimalText(integer(), scaleOf(type))
+    case 'date':
+      return timeBound(integer() * 86_400_000_000n, text => text.slice(0, 10))
+    case 'timestamp':
+      return timeBound(integer(), text => text)
+    case 'timestamptz':
+      return timeBound(integer(), text => `${text}Z`)
+    default:
+      return undefined
   }
-  if (!/^(?:TINYINT|SMALLINT|INTEGER|BIGINT|DECIMAL|DATE|TIMESTAMP)\b/.test(type)) return undefined
-  const value = outermost(bounds.map(integerOf), (a, b) => Number(a - b))
-  if (type === 'DATE') return timeBound(value * 86_400_000_000n, text => text.slice(0, 10))
-  if (type.startsWith('TIMESTAMP'))
-    return timeBound(value, text => (type === 'TIMESTAMP' ? text : `${text}Z`))
-  const scale = Number(/, ?(\d+)\)$/.exec(type)?.[1] ?? 0)
-  if (scale === 0) return String(value)
-  const digits = String(value < 0n ? -value : value).padStart(scale + 1, '0')
-  return `${value < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
 }
 
 function timeBound(micros: bigint, shown: (text: string) => string): string | undefined {

@@ -1,7 +1,6 @@
 import { createReadStream, statSync } from 'node:fs'
 import { collect } from '../../../base/body.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
 import {
   CHUNK_METADATA,
   ELEMENT,
@@ -12,6 +11,7 @@ import {
 } from '../../../rdd/io/formats/parquet/footer-fields.ts'
 import { integerBytes, structListHead, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
 import { withoutUndefinedBounds } from '../../../rdd/io/formats/parquet/undefined-bounds.ts'
+import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 
 /** Bytes [start, end). */
 export interface Extent {

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
+import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import type { ExpressionNode } from '../compiler/expression-tree.ts'
 import { shapeOf } from '../compiler/shape.ts'
@@ -237,7 +237,7 @@ for (const [name, method] of Object.entries(METHODS))
 export function udfCall(definition: UdfDefinition, operands: readonly unknown[]): Expr<never> {
   const node = callNode(definition.fn.name || 'udf', operands, (terms, context) => ({
     sql: `${context.nameOf(definition)}(${sqlList(terms.map(nested))})`,
-    shape: shapeOf(sqlTypeOf('', definition.returns)),
+    shape: shapeOf(parseDeclaredType('', definition.returns)),
   }))
   return new Expr(node)
 }

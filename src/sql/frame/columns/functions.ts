@@ -1,5 +1,6 @@
+import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 import { asText } from '../compiler/conversions.ts'
 import type { Term } from '../compiler/expression-tree.ts'
 import { shapeOf } from '../compiler/shape.ts'
@@ -113,13 +114,13 @@ export function denseRank(): WindowFunction<number> {
 
 /** Any expression of DuckDB's, cast to `type`: ``sql('DOUBLE')`ln(${e.x})` ``. Values are bound, and backslashes stay. */
 export function sql<Type extends string>(type: Type): Template<SqlTypeValue<Type>> {
-  const target = sqlTypeOf('sql()', type)
+  const target = parseDeclaredType('sql()', type)
   return (text, ...operands) => {
     checkArgument(Array.isArray(text?.raw), `sql('${type}')`, 'a template without parentheses', text)
     // The line break ends a comment in the template.
     const sqlOf = (terms: readonly Term[]): string => `(${String.raw(text, ...terms.map(x => x.sql))}\n)`
     const node = callNode('sql', operands, terms => ({
-      sql: `CAST(${sqlOf(terms)} AS ${target})`,
+      sql: `CAST(${sqlOf(terms)} AS ${sqlName(target)})`,
       shape: shapeOf(target),
     }))
     return new Expr({ ...node, role: 'template' })

@@ -1,5 +1,7 @@
 import { types } from 'node:util'
-import { parseColumnType, sqlName } from '../../../rdd/io/formats/schema/column-types.ts'
+import { isInstant } from '../../../rows/types/data-type.ts'
+import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { isDay } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
@@ -206,14 +208,13 @@ export function oneOf(name: string, ...operands: unknown[]): CallNode {
 }
 
 function converting(name: string, type: string, keyword: CastKeyword): CallNode['render'] {
-  const declared = parseColumnType(`${name}()`, type)
+  const declared = parseDeclaredType(`${name}()`, type)
   const target = sqlName(declared)
-  const shape = shapeOf(target)
-  // TIMESTAMP_NTZ has the same name in DuckDB, but asks for the time as it is written.
-  const isInstant = declared.kind === 'scalar' && declared.name === 'TIMESTAMP'
+  const shape = shapeOf(declared)
   return ([x], { isZoned }) => {
     if (shape === 'text') return { sql: asText(x!), shape }
-    if (isInstant && x!.shape === 'text') return { sql: asTimestamp(x!.sql, keyword, isZoned), shape }
+    if (isInstant(declared) && x!.shape === 'text')
+      return { sql: asTimestamp(x!.sql, keyword, isZoned), shape }
     return { sql: `${keyword}(${x!.sql} AS ${target})`, shape }
   }
 }

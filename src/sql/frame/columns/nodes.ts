@@ -1,4 +1,6 @@
 import { inspect, types } from 'node:util'
+import { DOUBLE, type DataType } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { asCommon, asNumber } from '../compiler/conversions.ts'
@@ -16,10 +18,13 @@ export function nodeOf(operand: unknown): ExpressionNode {
   const node = NODES.get(Object(operand)) ?? { kind: 'value', value: copied(operand) }
   // Numbers beyond 32 bits are bound as BIGINT, and those in a list would arrive as bigints.
   let item = node.kind === 'value' ? valueShape(node.value) : 'other'
-  let type = 'DOUBLE'
-  for (; typeof item === 'object'; item = itemShape(item)) type += '[]'
-  if (item !== 'wide' || type === 'DOUBLE') return node
-  const render = ([x]: readonly Term[]): Term => ({ sql: `CAST(${x!.sql} AS ${type})`, shape: shapeOf(type) })
+  let type: DataType = DOUBLE
+  for (; typeof item === 'object'; item = itemShape(item)) type = { kind: 'list', item: type }
+  if (item !== 'wide' || type.kind !== 'list') return node
+  const render = ([x]: readonly Term[]): Term => ({
+    sql: `CAST(${x!.sql} AS ${sqlName(type)})`,
+    shape: shapeOf(type),
+  })
   return { kind: 'call', name: 'lit', role: 'scalar', operands: [node], render }
 }
 

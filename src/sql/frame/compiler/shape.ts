@@ -1,5 +1,5 @@
+import type { DataType } from '../../../rows/types/data-type.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 
 /**
  * What a DataFrame must know of a value's type at run time, so that rows arrive as their TypeScript type says. DuckDB
@@ -27,21 +27,42 @@ type ScalarShape =
   | 'other'
 
 /** The shape of a stored or declared SQL type. */
-export function shapeOf(type: string): Shape {
-  return parsedShape(parseSqlType(type))
-}
-
-function parsedShape(type: SqlType): Shape {
-  if (type.kind === 'list') return { item: parsedShape(type.item) }
-  if (type.kind === 'map') return { item: parsedShape(type.value), isMap: true }
-  if (type.kind === 'struct')
-    return { fields: new Map(type.fields.map(field => [field.name, parsedShape(field.type)])) }
-  if (/^(?:U?(?:BIGINT|HUGEINT)|BIGNUM)$/.test(type.text)) return 'bigint'
-  if (/^U?(?:TINYINT|SMALLINT|INTEGER)$/.test(type.text)) return 'integer'
-  if (type.text.startsWith('DECIMAL')) return 'decimal'
-  if (type.text === 'DOUBLE' || type.text === 'FLOAT') return 'double'
-  if (type.text === 'VARCHAR') return 'text'
-  return type.text === 'DATE' ? 'date' : 'other'
+export function shapeOf(type: DataType): Shape {
+  switch (type.kind) {
+    case 'list':
+      return { item: shapeOf(type.item) }
+    case 'map':
+      return { item: shapeOf(type.value), isMap: true }
+    case 'struct':
+      return { fields: new Map(type.fields.map(field => [field.name, shapeOf(field.type)])) }
+    case 'integer':
+      return type.bits > 32 ? 'bigint' : 'integer'
+    case 'bignum':
+      return 'bigint'
+    case 'float':
+      return 'double'
+    case 'text':
+      return type.meaning === 'no-values' ? 'empty' : 'text'
+    case 'decimal':
+    case 'date':
+      return type.kind
+    case 'boolean':
+    case 'json':
+    case 'uuid':
+    case 'enum':
+    case 'blob':
+    case 'bit':
+    case 'time':
+    case 'timetz':
+    case 'timestamp':
+    case 'timestamptz':
+    case 'interval':
+    case 'union':
+    case 'variant':
+    case 'null':
+    case 'opaque':
+      return 'other'
+  }
 }
 
 /** The shape of a bound value. */

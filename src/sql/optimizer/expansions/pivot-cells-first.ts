@@ -1,5 +1,5 @@
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planner-context.ts'
@@ -82,7 +82,7 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
       ),
     )
   }
-  const passed: Column[] = await binder.describe(cells)
+  const passed: TypedColumn[] = await binder.describe(cells)
   const view = { name: await catalog.declare(passed), columns: passed }
   const overCells = { source: table(view.name), aggregates, pivots, groups: groups.map(({ alias }) => alias) }
   const rows = select([star()], { ...pivot, ...overCells, column_name_alias: [] })

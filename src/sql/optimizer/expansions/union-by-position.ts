@@ -1,5 +1,6 @@
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { column, derivedTable, select } from '../../parser/nodes.ts'
 import type { Query, SetOperation } from '../../parser/tree.ts'
@@ -38,10 +39,10 @@ function isLink(query: Query, isAll: boolean): query is SetOperation {
   return query.setop_type === 'UNION_BY_NAME' && query.setop_all === isAll
 }
 
-async function aligned(side: Query, columns: readonly Column[], binder: Binder): Promise<Query> {
+async function aligned(side: Query, columns: readonly TypedColumn[], binder: Binder): Promise<Query> {
   const own = new Set((await binder.describe(side)).map(({ name }) => folded(name)))
   const items = columns.map(async ({ name, type }) => ({
-    ...(own.has(folded(name)) ? column(name) : await binder.expression(`NULL::${type}`)),
+    ...(own.has(folded(name)) ? column(name) : await binder.expression(`NULL::${sqlName(type)}`)),
     alias: name,
   }))
   return select(await Promise.all(items), derivedTable(side))

@@ -11,6 +11,7 @@
  * aggregates qualify only if they return NULL for empty input.
  */
 import { hasCode } from '../../../base/errors.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type TableOccurrence } from '../../planner/scope.ts'
@@ -144,7 +145,7 @@ async function sidesOf(
   const [isLeft, isRight] = [a, b].map(term => tablesIn(query.from_table).includes(term.occurrence.table))
   if (isLeft === isRight) return undefined
   // '1' and '01' are two groups, and both equal 1.
-  if (keyType(await typeOf(a, binder)) !== keyType(await typeOf(b, binder)))
+  if (!isSameType(keyType(await typeOf(a, binder)), keyType(await typeOf(b, binder))))
     throw new NotDistributable('its keys have two types')
   return isLeft ? { inner: left!, outer: right! } : { inner: right!, outer: left! }
 }

@@ -12,6 +12,7 @@
  * never true if s contains a NULL. The scalar subquery runs once, and reports whether s is empty or has a NULL. For row
  * values, DuckDB treats a NULL in any field as a NULL value.
  */
+import { isScalar, type DataType } from '../../../rows/types/data-type.ts'
 import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
 import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
@@ -22,7 +23,9 @@ import { expressionOf, named } from '../trees.ts'
 import { estimatePartitioning, readBy } from './partitioning-estimate.ts'
 
 /** `=` and IN treat NULLs inside nested types differently. */
-const NESTED = /^(?:STRUCT|MAP|UNION|VARIANT)|\]$/
+function isNested(type: DataType): boolean {
+  return !isScalar(type) || type.kind === 'variant'
+}
 
 export const inAsExists: OptimizerRule = {
   name: 'in-as-exists',
@@ -61,7 +64,7 @@ async function asExists(
   for (const [at, operand] of operands.entries()) {
     const term = termOf(operand, scope)
     const type = term && (await comparedType(await typeOf(term, binder), columns[at]!.type, binder))
-    if (type === undefined || NESTED.test(type)) return undefined
+    if (type === undefined || isNested(type)) return undefined
   }
   const inner = operands.map(() => catalog.freshName('y'))
   const outer = operands.map((_, at) => `x${at}`)

@@ -1,3 +1,14 @@
+import {
+  DOUBLE,
+  FLOAT,
+  isDateOrTimestamp,
+  isNumeric,
+  TIME,
+  TIMESTAMP,
+  UHUGEINT,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { isMethodCall } from '../../planner/scope.ts'
@@ -14,7 +25,7 @@ export interface Quantile {
   /** The argument. NULL for rows that the FILTER drops. */
   value: Expression
   /** The result type. */
-  type: string
+  type: DataType
   fractions: number[]
   /** The ranks that the formula needs, as SQL. */
   ranks: string[]
@@ -37,8 +48,6 @@ const KINDS = new Map<string | undefined, Kind>([
   ['quantile_cont', 'continuous'],
 ])
 
-const NUMBER = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|DOUBLE)$/
-const OTHER_TYPE = /^(?:FLOAT|DECIMAL\(\d+,\d+\)|DATE|TIME|INTERVAL|TIMESTAMP(?:_\w+| WITH TIME ZONE)?)$/
 /** The highest precision of a 64-bit DECIMAL. */
 const NARROW_DIGITS = 18
 
@@ -70,8 +79,7 @@ export async function quantileOf(call: Expression, from: From, binder: Binder): 
   const [result] = await binder.describe(select([call], from))
   const [values] = await binder.describe(select([argument], from))
   checkExchangeable([result!])
-  if (!NUMBER.test(values!.type) && !OTHER_TYPE.test(values!.type))
-    throw new NotDistributable(`it has ${name}() of ${values!.type}`)
+  if (!hasFormula(values!.type)) throw new NotDistributable(`it has ${name}() of ${sqlName(values!.type)}`)
   const fractions = fraction ? await fractionsOf(fraction, binder) : [{ number: 0.5, text: '0.5::DOUBLE' }]
   const points = fractions.map(({ text }) => pointOf(kind, text, values!.type))
   return {
@@ -83,35 +91,42 @@ export async function quantileOf(call: Expression, from: From, binder: Binder): 
     ranks: points.flatMap(({ ranks }) => ranks),
     formula: at => {
       const items = points.map(point => point.formula(at)).join(', ')
-      return `${result!.type.endsWith('[]') ? `[${items}]` : `(${items})`}::${result!.type}`
+      return `${result!.type.kind === 'list' ? `[${items}]` : `(${items})`}::${sqlName(result!.type)}`
     },
   }
+}
+
+function hasFormula(type: DataType): boolean {
+  if (isNumeric(type)) return !isSameType(type, UHUGEINT)
+  return isDateOrTimestamp(type) || isSameType(type, TIME) || type.kind === 'interval'
 }
 
 /** @throws NotDistributable */
 async function fractionsOf(expression: Expression, binder: Binder): Promise<Fraction[]> {
   if (!isConstant(expression)) throw new NotDistributable('the fraction of its quantile is not constant')
-  const [{ type } = { type: '' }] = await binder.describe(select([expression]))
+  const { type } = (await binder.describe(select([expression])))[0]!
   const text = await binder.printExpression(expression)
   const rows = await binder.database.rows<[string, number | null]>(
-    `SELECT f::VARCHAR, TRY_CAST(f AS DOUBLE) FROM unnest(${type.endsWith(']') ? text : `[${text}]`}) t(f)`,
+    `SELECT f::VARCHAR, TRY_CAST(f AS DOUBLE) FROM unnest(${type.kind === 'list' ? text : `[${text}]`}) t(f)`,
   )
-  const [decimal, digits] = /^DECIMAL\((\d+),\d+\)/.exec(type) ?? []
+  const item = type.kind === 'list' ? type.item : type
+  const decimal = item.kind === 'decimal' ? item : undefined
   // A negative fraction counts from the other end.
   if (
     rows.length === 0 ||
-    Number(digits) > NARROW_DIGITS ||
+    (decimal?.precision ?? 0) > NARROW_DIGITS ||
     rows.some(([, number]) => number === null || number < 0)
   )
     throw new NotDistributable('the fraction of its quantile is odd')
   return rows.map(([shown, number]) => ({
     number: number!,
-    text: decimal === undefined ? `${literal(String(number))}::DOUBLE` : `${literal(shown)}::${decimal}`,
+    text:
+      decimal === undefined ? `${literal(String(number))}::DOUBLE` : `${literal(shown)}::${sqlName(decimal)}`,
   }))
 }
 
 /** @throws NotDistributable */
-function pointOf(kind: Kind, fraction: string, type: string): Pick<Quantile, 'ranks' | 'formula'> {
+function pointOf(kind: Kind, fraction: string, type: DataType): Pick<Quantile, 'ranks' | 'formula'> {
   if (kind === 'discrete') {
     const rank = `(greatest(1, __n - floor(__n - __n * ${fraction})::BIGINT) - 1)`
     return { ranks: [rank], formula: at => at(rank) }
@@ -131,29 +146,29 @@ function pointOf(kind: Kind, fraction: string, type: string): Pick<Quantile, 'ra
 }
 
 /** Linear interpolation at the fraction `d` between two values. @throws NotDistributable */
-function interpolation(type: string, d: string): (low: string, high: string) => string {
+function interpolation(type: DataType, d: string): (low: string, high: string) => string {
   const weighted = (low: string, high: string): string =>
     `((${low})::DOUBLE * (1 - ${d}) + (${high})::DOUBLE * ${d})`
-  if (NUMBER.test(type)) return weighted
-  if (type === 'FLOAT') return (low, high) => `${low} + ((${high} - ${low}) * ${d})::FLOAT`
-  if (/^(?:DATE|TIMESTAMP(?: WITH TIME ZONE)?)$/.test(type)) {
-    const make = type.endsWith('ZONE') ? 'make_timestamptz' : 'make_timestamp'
+  if (type.kind === 'integer' || isSameType(type, DOUBLE)) return weighted
+  if (isSameType(type, FLOAT)) return (low, high) => `${low} + ((${high} - ${low}) * ${d})::FLOAT`
+  if (type.kind === 'date' || type.kind === 'timestamptz' || isSameType(type, TIMESTAMP)) {
+    const make = type.kind === 'timestamptz' ? 'make_timestamptz' : 'make_timestamp'
     // Infinity is stored as the greatest number of microseconds.
     const micros = (value: string): string =>
       `coalesce(epoch_us(${value}), if(${value} > DATE '1970-01-01', 1, -1) * 9223372036854775807)`
     return (low, high) =>
       `if(${low} = ${high} AND isinf(${low}), ${low}, ${make}(round(${weighted(micros(low), micros(high))})::BIGINT))`
   }
-  const [, digits, scale] = /^DECIMAL\((\d+),(\d+)\)$/.exec(type)?.map(Number) ?? []
-  if (digits === undefined || scale === undefined)
-    throw new NotDistributable(`it interpolates values of the type ${type}`)
+  if (type.kind !== 'decimal')
+    throw new NotDistributable(`it interpolates values of the type ${sqlName(type)}`)
+  const { precision, scale } = type
   const units = (value: string): string => `replace(${value}::VARCHAR, '.', '')::HUGEINT`
   const unit = scale === 0 ? '1' : `'0.${'1'.padStart(scale, '0')}'::DECIMAL(${scale},${scale})`
   return (low, high) => {
     const found =
-      digits <= NARROW_DIGITS
+      precision <= NARROW_DIGITS
         ? `${units(low)} + trunc((${units(high)} - ${units(low)})::DOUBLE * ${d})::HUGEINT`
         : `trunc(${weighted(units(low), units(high))})::HUGEINT`
-    return `((${found})::DECIMAL(38,0) * ${unit})::${type}`
+    return `((${found})::DECIMAL(38,0) * ${unit})::${sqlName(type)}`
   }
 }

@@ -1,5 +1,6 @@
+import { BIGINT, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal, renamed } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
 import { sampleOf, sortKey, type SampledRow, type Sample } from '../../planner/sampled-ranges.ts'
 import type { Exchange } from '../../planner/steps/relation.ts'
@@ -35,9 +36,9 @@ export async function selectQuantiles(
   { runner }: PlannerContext,
 ): Promise<Exchange> {
   const [group, value] = [source.columns[0]!, source.columns[1]!]
-  const counts = (...names: string[]): Column[] => names.map(name => ({ name, type: 'BIGINT' }))
+  const counts = (...names: string[]): TypedColumn[] => names.map(name => ({ name, type: BIGINT }))
   const run = (step: Step): Promise<Exchange> => runner.exchange(step, { by: 'nothing' })
-  const merge = (what: string, from: Exchange, sql: string, columns: Column[]): Promise<Exchange> =>
+  const merge = (what: string, from: Exchange, sql: string, columns: TypedColumn[]): Promise<Exchange> =>
     run({ ...reading(from, what), sql, columns })
   const range = rangeText(
     sampled,
@@ -83,7 +84,7 @@ export async function selectQuantiles(
 }
 
 /** SQL for the range number of `__v`, given its group's hash `__h`. It is monotonic in `__v` within a group. */
-function rangeText(sampled: readonly SampledRow[], fractions: readonly number[], type: string): string {
+function rangeText(sampled: readonly SampledRow[], fractions: readonly number[], type: DataType): string {
   const groups = [
     ...Map.groupBy(
       sampled.filter(({ shown }) => shown !== null),
@@ -96,7 +97,7 @@ function rangeText(sampled: readonly SampledRow[], fractions: readonly number[],
     const search = (from: number, to: number): string => {
       if (from === to) return String(from)
       const middle = Math.floor((from + to) / 2)
-      return `CASE WHEN __v < TRY_CAST(${literal(bounds[middle]!)} AS ${type}) THEN ${search(from, middle)} ELSE ${search(middle + 1, to)} END`
+      return `CASE WHEN __v < TRY_CAST(${literal(bounds[middle]!)} AS ${sqlName(type)}) THEN ${search(from, middle)} ELSE ${search(middle + 1, to)} END`
     }
     return { hash, text: search(0, bounds.length) }
   })

@@ -1,3 +1,4 @@
+import { DOUBLE, UUID } from '../../../rows/types/data-type.ts'
 import { renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { planModifiers, resultModifiersOf } from '../../planner/result-modifiers.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
@@ -44,7 +45,7 @@ export async function planRandomProjection(query: Select, context: RuleContext):
   const values = source.columns.map(({ type }, at) => ({ name: `__v${at}`, type }))
   const randomColumns = calls.map((call, at) => ({
     name: `__r${at}`,
-    type: call === 'random' ? 'DOUBLE' : 'UUID',
+    type: call === 'random' ? DOUBLE : UUID,
   }))
   const name = await catalog.declare([...values, ...randomColumns])
   outer.from_table = table(name)

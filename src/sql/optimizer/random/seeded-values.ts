@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { nameList } from '../../duckdb/sql-text.ts'
-import { PART_NUMBER, type Column } from '../../../rdd/plan/fragment.ts'
+import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
 import { isRandomCall } from '../../parser/functions.ts'
 import { expressionsIn } from '../../parser/tree.ts'
 
@@ -14,9 +15,9 @@ export const ROW_NUMBER = `(${PART_NUMBER}::UBIGINT << 44) + (row_number() OVER 
  * Rows are numbered in value order. Floats only break ties, because their sums may differ in the last digits.
  * @param keepsOrder Restores the input order afterwards.
  */
-export function numberedByValues(rows: string, columns: readonly Column[], keepsOrder: boolean): string {
+export function numberedByValues(rows: string, columns: readonly TypedColumn[], keepsOrder: boolean): string {
   const { floats = [], exact = [] } = Object.groupBy(columns, ({ type }) =>
-    type === 'FLOAT' || type === 'DOUBLE' ? 'floats' : 'exact',
+    type.kind === 'float' ? 'floats' : 'exact',
   )
   const terms = [exact.length > 0 && `hash(${nameList(exact)})`, nameList(floats)].filter(Boolean)
   const placed = keepsOrder ? `(SELECT *, row_number() OVER () AS __place FROM ${rows})` : rows

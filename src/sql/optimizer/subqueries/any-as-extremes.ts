@@ -8,6 +8,8 @@
  * If any value satisfies `<`, `<=`, `>`, `>=` or `<>`, the minimum or the maximum does. A plain MIN/MAX is wrong for
  * NULLs and for empty input; the GROUP BY preserves both. The parser has already turned ALL into NOT ANY.
  */
+import { isNumeric, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
 import { expressionsIn } from '../../parser/tree.ts'
@@ -16,10 +18,6 @@ import { selectOf } from '../trees.ts'
 
 /** Two extremes and two NULLs. */
 const RESULT_ROWS_MAX = 4
-
-/** Types whose order survives any implicit cast in a comparison. */
-const ORDERED_TYPE =
-  /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|DATE|TIMESTAMP WITH TIME ZONE)$/
 
 export const anyAsExtremes: OptimizerRule = {
   name: 'any-as-extremes',
@@ -49,9 +47,11 @@ export const anyAsExtremes: OptimizerRule = {
   },
 }
 
-/** Across a daylight saving gap, a later TIMESTAMP may cast to an earlier instant. */
-async function isOrdered(type: string, { database }: Binder): Promise<boolean> {
-  if (type !== 'TIMESTAMP') return ORDERED_TYPE.test(type)
+/** Whether the order of a type survives any implicit cast in a comparison. */
+async function isOrdered(type: DataType, { database }: Binder): Promise<boolean> {
+  if (!isSameType(type, TIMESTAMP))
+    return isNumeric(type) || type.kind === 'text' || type.kind === 'date' || type.kind === 'timestamptz'
+  // Across a daylight saving gap, a later TIMESTAMP may cast to an earlier instant.
   const [zone] = await database.rows<[string]>(`SELECT current_setting('TimeZone')`)
   return zone![0] === 'UTC'
 }

@@ -1,4 +1,5 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { weightOfAll } from '../steps/relation.ts'
 import { checkExchangeable } from '../steps/step-runner.ts'
 import { allOf, isPartitioned, type Step } from '../steps/step.ts'
@@ -14,7 +15,7 @@ import { bucketsFor, byKey, hashCut, fitsOneMerge, type PlannerContext } from '.
 /** An aggregate query without its result modifiers, and the placement of its tables. */
 export interface Aggregation {
   query: Select
-  columns: Column[]
+  columns: TypedColumn[]
   grouping: Grouping
   placement: Placement
   /** A WITH that computes the query's only table from all inputs of the placement. */
@@ -24,7 +25,7 @@ export interface Aggregation {
 interface BoundPhases extends AggregationPhases {
   mode: PartialMode
   /** The result of the first phase, as the second one reads it. */
-  view: { name: string; columns: Column[] }
+  view: { name: string; columns: TypedColumn[] }
 }
 
 /** Two-phase aggregation: runs the partial phase. @returns the final step @throws NotDistributable */
@@ -140,6 +141,8 @@ function inputsOf(query: Query, { inputs }: Placement): Placement['inputs'] {
   return inputs.filter(({ name }) => names.has(name))
 }
 
-export function haveSameTypes(some: readonly Column[], others: readonly Column[]): boolean {
-  return some.length === others.length && some.every(({ type }, index) => type === others[index]!.type)
+export function haveSameTypes(some: readonly TypedColumn[], others: readonly TypedColumn[]): boolean {
+  return (
+    some.length === others.length && some.every(({ type }, index) => isSameType(type, others[index]!.type))
+  )
 }

@@ -1,5 +1,6 @@
+import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import { keyText, keyType } from '../steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { ownExpressions } from '../../parser/tree.ts'
@@ -17,7 +18,7 @@ export interface HashKey {
   /** Shown by `explain()`. */
   title: string
   /** Absent if it is computed. */
-  column?: Column
+  column?: TypedColumn
   /** False for the rows whose key is NULL. Absent if the table is known to have none. */
   isPresent?: string
 }
@@ -167,13 +168,15 @@ async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Pr
 }
 
 /** @throws NotDistributable */
-async function keyOf(term: Term, own: string, compared: string, binder: Binder): Promise<HashKey> {
+async function keyOf(term: Term, own: DataType, compared: DataType, binder: Binder): Promise<HashKey> {
   const { occurrence } = term
-  const casts = [...new Set([own, compared, keyType(compared)])].slice(1).map(type => `::${type}`)
+  const casts = [...new Set([own, compared, keyType(compared)].map(sqlName))]
+    .slice(1)
+    .map(type => `::${type}`)
   if (isOrigin(term)) {
     const { column } = term
     const name = identifier(column.name)
-    const isWidened = keyType(own) === keyType(compared)
+    const isWidened = isSameType(keyType(own), keyType(compared))
     return {
       occurrence,
       column,
@@ -204,6 +207,6 @@ export function nullOnError(text: string, column: string): string {
   return `CASE WHEN ${column} IS NULL THEN TRY(${text}) ELSE TRY(${text}) END`
 }
 
-function mayBeNull({ relation }: TableOccurrence, { name }: Column): boolean {
+function mayBeNull({ relation }: TableOccurrence, { name }: TypedColumn): boolean {
   return relation.kind !== 'stored' || !relation.splits.every(split => split.bounds?.has(folded(name)))
 }

@@ -1,5 +1,5 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import { bytesOfSplits, RANGED_TYPE, type InputSplit } from '../steps/relation.ts'
+import { bytesOfSplits, hasIntegerBounds, type InputSplit } from '../steps/relation.ts'
 import { evenSplits } from '../steps/scan-assignment.ts'
 import { hashOf, keyText, type Input } from '../steps/step.ts'
 import type { ColumnOrigin } from '../scope.ts'
@@ -25,7 +25,8 @@ export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined 
   const bounded = boundedSplits(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
   const starts = [...new Set(evenSplits(bounded, parts).map(([first]) => first!.min))]
   if (starts.length < 2 || starts.length <= parts / 2) return undefined
-  if (key.column.type === 'DATE' && starts.some(days => days > DAYS_MAX || days < -DAYS_MAX)) return undefined
+  if (key.column.type.kind === 'date' && starts.some(days => days > DAYS_MAX || days < -DAYS_MAX))
+    return undefined
   const ranges = starts.map((min, at) => ({
     min: at === 0 ? -(2n ** 63n) : min,
     max: (starts[at + 1] ?? 2n ** 63n) - 1n,
@@ -84,7 +85,7 @@ export function inputsByRange(
 function conditionsOf({ name, type }: ColumnOrigin['column'], ranges: readonly Range[]): string[] {
   const borders = ranges
     .slice(1)
-    .map(({ min }) => (type === 'DATE' ? `DATE '1970-01-01' + (${min})` : String(min)))
+    .map(({ min }) => (type.kind === 'date' ? `DATE '1970-01-01' + (${min})` : String(min)))
   const test = (sign: string, border: string | undefined): string[] =>
     border === undefined ? [] : [`${identifier(name)} ${sign} ${border}`]
   return ranges.map((_, at) => [...test('>=', borders[at - 1]), ...test('<', borders[at])].join(' AND '))
@@ -105,7 +106,7 @@ function boundedSplits({
 }: ColumnOrigin): (InputSplit & Range)[] | undefined {
   if (
     relation.kind !== 'stored' ||
-    !RANGED_TYPE.test(column.type) ||
+    !hasIntegerBounds(column.type) ||
     relation.scan.constants.includes(column.name)
   )
     return undefined

@@ -1,3 +1,11 @@
+import {
+  isDateOrTimestamp,
+  isNumeric,
+  scaleOf,
+  UHUGEINT,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { select, table } from '../../parser/nodes.ts'
@@ -6,31 +14,34 @@ import { isOrigin, type Term } from '../scope.ts'
 
 /** Equal values have equal hashes only in one type, so both sides of an equality are hashed in the type in which DuckDB compares them. */
 
-const NUMBER = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
-const MOMENT = /^(?:DATE|TIMESTAMP(?:_S|_MS|_NS| WITH TIME ZONE)?)$/
-
 /** @throws NotDistributable where it does not bind over its table alone */
-export async function typeOf(term: Term, binder: Binder): Promise<string> {
+export async function typeOf(term: Term, binder: Binder): Promise<DataType> {
   if (isOrigin(term)) return term.column.type
   return (await binder.describe(select([term.own], table(term.occurrence.name))))[0]!.type
 }
 
 /** The type in which `=` compares values of two types. Undefined where that is not certain. */
-export async function comparedType(a: string, b: string, binder: Binder): Promise<string | undefined> {
-  if (keyType(a) === keyType(b)) return keyType(a)
-  if (a === 'VARCHAR' || b === 'VARCHAR') {
-    const other = a === 'VARCHAR' ? b : a
-    return NUMBER.test(other) || MOMENT.test(other) || other === 'UUID' || other === 'BOOLEAN'
+export async function comparedType(a: DataType, b: DataType, binder: Binder): Promise<DataType | undefined> {
+  if (isSameType(keyType(a), keyType(b))) return keyType(a)
+  if (a.kind === 'text' || b.kind === 'text') {
+    const other = a.kind === 'text' ? b : a
+    return isComparableNumber(other) ||
+      isDateOrTimestamp(other) ||
+      other.kind === 'uuid' ||
+      other.kind === 'boolean'
       ? other
       : undefined
   }
-  if (![NUMBER, MOMENT].some(kind => kind.test(a) && kind.test(b))) return undefined
-  const columns = await binder.describeText(`SELECT coalesce(NULL::${a}, NULL::${b})`).catch(ignoreDuckError)
+  if (![isComparableNumber, isDateOrTimestamp].some(test => test(a) && test(b))) return undefined
+  const columns = await binder
+    .describeText(`SELECT coalesce(NULL::${sqlName(a)}, NULL::${sqlName(b)})`)
+    .catch(ignoreDuckError)
   const type = columns?.[0]?.type
   // Beyond 38 digits coalesce() gives up decimal places, which `=` keeps.
-  return type?.startsWith('DECIMAL') && scaleOf(type) < Math.max(scaleOf(a), scaleOf(b)) ? undefined : type
+  return type?.kind === 'decimal' && scaleOf(type) < Math.max(scaleOf(a), scaleOf(b)) ? undefined : type
 }
 
-function scaleOf(type: string): number {
-  return Number(/,(\d+)\)$/.exec(type)?.[1] ?? 0)
+/** No type holds both a UHUGEINT and a signed number exactly. */
+function isComparableNumber(type: DataType): boolean {
+  return isNumeric(type) && !isSameType(type, UHUGEINT)
 }

@@ -1,3 +1,4 @@
+import { printColumns } from '../../../rows/types/duckdb-types.ts'
 import { fitsTable } from '../../duckdb/exchange-types.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type {
@@ -20,7 +21,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   let fetchedBytes = 0
   const inputs = step.inputs.map((input): FragmentInput => {
     const { name, columns, where } = input
-    const view = { name, columns, ...(where !== undefined && { where }) }
+    const view = { name, columns: printColumns(columns), ...(where !== undefined && { where }) }
     if ('splits' in input)
       return {
         ...view,
@@ -48,7 +49,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   const peers = plannedPeers(step)
   const fragment = {
     sql: step.sql,
-    columns: step.columns,
+    columns: printColumns(step.columns),
     inputs,
     fetchedBytes,
     weightBytes,

@@ -1,6 +1,8 @@
+import { BIGINT, INTEGER, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
-import type { Column, Cut, ExchangeSizes, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Cut, ExchangeSizes, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import type { FileRange } from '../../../rdd/plan/stored-file.ts'
@@ -22,17 +24,19 @@ export interface InputSplit extends FileRange {
 }
 
 /** Types whose footer statistics can be used without conversion. */
-export const RANGED_TYPE = /^(?:INTEGER|BIGINT|DATE)$/
+export function hasIntegerBounds(type: DataType): boolean {
+  return isSameType(type, INTEGER) || isSameType(type, BIGINT) || type.kind === 'date'
+}
 
 export interface StoredTable {
   kind: 'stored'
-  columns: Column[]
+  columns: TypedColumn[]
   scan: Scan
   splits: InputSplit[]
   /** Inference warnings about ambiguous values. */
   warnings: readonly string[]
   /** For JSON: readings that check only the nested values in use. Other checks would cost time and fail needlessly. */
-  readingsFor?: (mayUse: (check: ValueCheck) => boolean) => Reading[]
+  readingsFor?: (mayUse: (value: Pick<ValueCheck, 'column' | 'path'>) => boolean) => Reading[]
   /** Each column's fraction of the stored bytes, by folded name. Absent for text, which is always read in full. */
   columnFractions?: ReadonlyMap<string, number>
   /** The bytes that each column takes in memory for each stored byte of the table. Absent for text. */
@@ -46,7 +50,7 @@ export interface StoredTable {
 /** The shuffle output of a step, stored on the peers that ran it. */
 export interface Exchange extends ExchangeSizes {
   kind: 'exchange'
-  columns: Column[]
+  columns: TypedColumn[]
   /** Its partitions are the buckets, and their elements chunks of Parquet files. */
   lineage: Lineage
   cut: Cut
@@ -61,11 +65,11 @@ export type Relation = StoredTable | Exchange
 /** A table, and those of its columns that are read. */
 export interface ReadTable {
   relation: Relation
-  columns: readonly Column[]
+  columns: readonly TypedColumn[]
 }
 
 /** A table without files. @param paths The paths that the query names, if any. */
-export function emptyTable(columns: Column[], paths?: string[]): StoredTable {
+export function emptyTable(columns: TypedColumn[], paths?: string[]): StoredTable {
   const noFiles = { files: [], readings: [], constants: [], guessedWhole: [] }
   const scan: Scan = { format: 'parquet', encoding: 'utf-8', ...(paths && { paths }), ...noFiles }
   return { kind: 'stored', columns, splits: [], warnings: [], scan }
@@ -76,13 +80,13 @@ export function bytesOfSplits(splits: readonly FileRange[]): number {
 }
 
 /** The stored bytes read for these columns. */
-export function bytesOf(relation: Relation, columns: readonly Column[]): number {
+export function bytesOf(relation: Relation, columns: readonly TypedColumn[]): number {
   if (relation.kind === 'exchange') return relation.bytes
   return readFractionOf(relation, columns) * bytesOfSplits(relation.splits)
 }
 
 /** The fraction of the table's bytes that is read for these columns. */
-export function readFractionOf({ columnFractions }: StoredTable, columns: readonly Column[]): number {
+export function readFractionOf({ columnFractions }: StoredTable, columns: readonly TypedColumn[]): number {
   return columnFractions === undefined
     ? 1
     : columns.reduce((sum, { name }) => sum + (columnFractions.get(folded(name)) ?? 0), 0)
@@ -105,12 +109,12 @@ export const VALUE_BYTES = 8
 const TEXT_WEIGHT = { plain: 2, compressed: 8 } as const
 
 /** The weight of columns is their estimated in-memory size. It underestimates long dictionary-encoded values. */
-export function weightOf(relation: Relation, columns: readonly Column[]): number {
+export function weightOf(relation: Relation, columns: readonly TypedColumn[]): number {
   if (relation.kind === 'exchange') return relation.bytes + VALUE_BYTES * relation.rows * columns.length
   const { weights, splits, scan } = relation
   const isCompressed = /\.(?:gz|zst)$/i.test(scan.files[0]?.path ?? '')
   const ofText = TEXT_WEIGHT[isCompressed ? 'compressed' : 'plain'] / relation.columns.length
-  const ofColumn = ({ name }: Column): number => (weights ? (weights.get(folded(name)) ?? 0) : ofText)
+  const ofColumn = ({ name }: TypedColumn): number => (weights ? (weights.get(folded(name)) ?? 0) : ofText)
   return columns.reduce((sum, each) => sum + ofColumn(each), 0) * bytesOfSplits(splits)
 }
 

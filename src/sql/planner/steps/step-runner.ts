@@ -1,3 +1,5 @@
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { parseColumns, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { combined, namedByContent, steps, VALUES } from '../../../rdd/lineage/builders.ts'
 import { freeze, type FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
@@ -94,9 +96,10 @@ export class StepRunner {
   }
 
   /** Runs a step only to obtain its schema. */
-  async columnsOf(step: Step): Promise<Column[]> {
+  async columnsOf(step: Step): Promise<TypedColumn[]> {
     const lineage = fragmentOf(step, { kind: 'columns' }, this.#settings)
-    return await this.#collect<Column>(lineage, [0], { label: 'sql: columns', step: lineage.step })
+    const job = { label: 'sql: columns', step: lineage.step }
+    return parseColumns(await this.#collect<Column>(lineage, [0], job))
   }
 
   /** Collects a step's small result for the planner, in any order. Undefined in a dry run. */
@@ -150,8 +153,8 @@ function bucketsOf(cut: Cut, parts: number): number {
 }
 
 /** @throws NotDistributable for column types that cannot be shuffled */
-export function checkExchangeable(columns: readonly Column[]): void {
+export function checkExchangeable(columns: readonly TypedColumn[]): void {
   const odd = columns.find(({ type }) => !isExchangeable(type))
   if (odd !== undefined)
-    throw new NotDistributable(`values of the type ${odd.type} cannot be shuffled between peers`)
+    throw new NotDistributable(`values of the type ${sqlName(odd.type)} cannot be shuffled between peers`)
 }

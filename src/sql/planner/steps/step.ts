@@ -1,5 +1,7 @@
+import { BIGINT, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import type { ByPart, Column } from '../../../rdd/plan/fragment.ts'
+import type { ByPart } from '../../../rdd/plan/fragment.ts'
 import type { Exchange, InputSplit, Relation, StoredTable } from './relation.ts'
 
 /** An amount of input. */
@@ -44,7 +46,7 @@ export interface SqlStep {
 /** A table as a step reads it. */
 export interface View {
   name: string
-  columns: Column[]
+  columns: TypedColumn[]
 }
 
 export type Input = View & {
@@ -61,7 +63,7 @@ export type Input = View & {
 /** A plan fragment whose output is not yet chosen. */
 export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts'> {
   sql: string
-  columns: Column[]
+  columns: TypedColumn[]
   inputs: Input[]
 }
 
@@ -73,7 +75,7 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
 }
 
 /** One task that runs a whole query. */
-export function wholeStep(what: string, sql: string, columns: Column[], inputs: Input[]): Step {
+export function wholeStep(what: string, sql: string, columns: TypedColumn[], inputs: Input[]): Step {
   return { how: 'whole', what, parts: 1, sql, columns, inputs }
 }
 
@@ -137,12 +139,12 @@ export function hashOf(keys: readonly string[]): string {
 }
 
 /** Equal values have equal hashes only when they are of one type. */
-export function keyType(type: string): string {
-  return /^U?(?:TINYINT|SMALLINT|INTEGER)$/.test(type) ? 'BIGINT' : type
+export function keyType(type: DataType): DataType {
+  return type.kind === 'integer' && type.bits < 64 ? BIGINT : type
 }
 
-export function keyText({ name, type }: Column): string {
-  return `${identifier(name)}::${keyType(type)}`
+export function keyText({ name, type }: TypedColumn): string {
+  return `${identifier(name)}::${sqlName(keyType(type))}`
 }
 
 /** Undefined if task placement is left to the scheduler. */

@@ -1,5 +1,6 @@
+import { BLOB, BOOLEAN, INTEGER, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { nameList } from '../../duckdb/sql-text.ts'
-import { PART_NUMBER, type Column } from '../../../rdd/plan/fragment.ts'
+import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
 import type { View } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { bareName } from '../../parser/nodes.ts'
@@ -35,7 +36,7 @@ export interface MovingFrames {
 export async function movingFrames(
   body: Select,
   { driving, inQuery, inTable }: RangeKeys,
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   { rows }: QueryAnalysis,
   { binder, catalog }: PlannerContext,
 ): Promise<MovingFrames> {
@@ -44,9 +45,9 @@ export async function movingFrames(
     name: catalog.freshName('edges'),
     columns: [
       ...columns,
-      { name: '__edge_key', type: 'BLOB' },
-      { name: '__edge_part', type: 'INTEGER' },
-      { name: '__is_last', type: 'BOOLEAN' },
+      { name: '__edge_key', type: BLOB },
+      { name: '__edge_part', type: INTEGER },
+      { name: '__is_last', type: BOOLEAN },
     ],
   }
   if (columns.some(({ name }) => /^__(?:edge_|is_last)/i.test(name)))

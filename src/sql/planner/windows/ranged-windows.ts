@@ -1,4 +1,4 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { weightOfAll } from '../steps/relation.ts'
 import { allOf, type Input, type Step } from '../steps/step.ts'
 import { isUnnest, windowsOf } from '../../parser/functions.ts'
@@ -38,7 +38,7 @@ import { isWorthSampling, rangeKeysOf, type RangeKeys } from './window-keys.ts'
 export interface Windowed {
   /** Without the result modifiers, but with their hidden columns. */
   body: Select
-  columns: Column[]
+  columns: TypedColumn[]
   modifiers: ResultModifiers
   analysis: QueryAnalysis
   scanPlanner: ScanPlanner

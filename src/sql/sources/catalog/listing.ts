@@ -1,16 +1,17 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { toWire } from '../../../base/errors.ts'
+import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { inBatches } from '../../delta/log/table-files.ts'
 import { literal, literalList, nameList, noRows } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { candidateNames, findStored, tablePath } from './catalog.ts'
 
-const BRIEF = ['name', 'type', 'path'].map(name => ({ name, type: 'VARCHAR' }))
-const DETAILS = [
-  { name: 'column_names', type: 'VARCHAR[]' },
-  { name: 'column_types', type: 'VARCHAR[]' },
-  { name: 'error', type: 'VARCHAR' },
+const BRIEF = ['name', 'type', 'path'].map(name => ({ name, type: VARCHAR }))
+const DETAILS: TypedColumn[] = [
+  { name: 'column_names', type: { kind: 'list', item: VARCHAR } },
+  { name: 'column_types', type: { kind: 'list', item: VARCHAR } },
+  { name: 'error', type: VARCHAR },
 ]
 
 export interface ListedName {
@@ -39,7 +40,7 @@ export async function storedNames(files: FileResolver, options: AbortOptions): P
  */
 export async function listingSql(
   names: readonly ListedName[],
-  columnsOf: ((name: string) => Promise<Column[]>) | undefined,
+  columnsOf: ((name: string) => Promise<TypedColumn[]>) | undefined,
   { signal }: AbortOptions,
 ): Promise<string> {
   const columns = columnsOf === undefined ? BRIEF : [...BRIEF, ...DETAILS]
@@ -49,7 +50,11 @@ export async function listingSql(
     if (type === 'registered') return ['NULL', 'NULL', 'NULL']
     try {
       const own = await columnsOf(name)
-      return [literalList(own.map(each => each.name)), literalList(own.map(each => each.type)), 'NULL']
+      return [
+        literalList(own.map(each => each.name)),
+        literalList(own.map(each => sqlName(each.type))),
+        'NULL',
+      ]
     } catch (error) {
       signal?.throwIfAborted()
       return ['NULL', 'NULL', literal(toWire(error).message.replaceAll('\0', ''))]
@@ -57,7 +62,7 @@ export async function listingSql(
   }
   const rows = await inBatches(names, async each => {
     const items = [...[each.name, each.type, each.path].map(literal), ...(await detailsOf(each))]
-    return `(${items.map((item, index) => `${item}::${columns[index]!.type}`).join(', ')})`
+    return `(${items.map((item, index) => `${item}::${sqlName(columns[index]!.type)}`).join(', ')})`
   })
   return `FROM (VALUES ${rows.join(', ')}) AS tables(${nameList(columns)})`
 }

@@ -2,8 +2,11 @@ import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
-import type { Column, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
+import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
+import { parseCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { withoutDeletedRows } from '../files/deletion-filter.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
@@ -22,7 +25,7 @@ const PATH = '__path'
 /** NaN is the largest number in SQL, but pyarrow leaves it out of the statistics by which DuckDB skips row groups. */
 const WITH_NAN = 'can_have_nan = true'
 
-type Found = TypeMismatch & { staging: Staging; type: string; verdict: string }
+type Found = TypeMismatch & { staging: Staging; type: DataType; verdict: string }
 
 /** Staged files that one call of a reader reads. The SELECT over them checks the values that the query uses. */
 export class CheckedScan {
@@ -30,10 +33,10 @@ export class CheckedScan {
   readonly #scan: Scan
   readonly #reading: Reading
   readonly #options: readonly string[]
-  readonly #columns: readonly Column[]
+  readonly #columns: readonly TypedColumn[]
   readonly #values: ReadonlyMap<string, string> | undefined
   /** By folded name. */
-  readonly #checks: Map<string, ValueCheck[]>
+  readonly #checks: Map<string, TypedCheck[]>
 
   /**
    * @param columns The table columns that the query uses.
@@ -43,7 +46,7 @@ export class CheckedScan {
     scan: Scan,
     reading: Reading,
     options: readonly string[],
-    columns: readonly Column[],
+    columns: readonly TypedColumn[],
     values?: ReadonlyMap<string, string>,
   ) {
     this.#values = values
@@ -54,7 +57,7 @@ export class CheckedScan {
     const used = new Set(columns.map(({ name }) => folded(name)))
     for (const name of scan.constants) used.delete(folded(name))
     this.#checks = Map.groupBy(
-      (reading.checks ?? []).filter(({ column }) => used.has(folded(column))),
+      (reading.checks ?? []).filter(({ column }) => used.has(folded(column))).map(parseCheck),
       ({ column }) => folded(column),
     )
   }
@@ -65,7 +68,8 @@ export class CheckedScan {
 
   select(): string {
     const items = this.#columns.map(
-      (column, index) => `(${this.#valueOf(column, index)})::${column.type} AS ${identifier(column.name)}`,
+      (column, index) =>
+        `(${this.#valueOf(column, index)})::${sqlName(column.type)} AS ${identifier(column.name)}`,
     )
     return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}${withoutDeletedRows(this.files)}`
   }
@@ -133,14 +137,14 @@ export class CheckedScan {
       if (check === undefined) continue
       const raw = identifier(name)
       const isText = check.kind === 'parsed' && check.path.length === 0
-      items.push(`${isText ? parsed(check, raw) : `TRY_CAST(${raw} AS ${type})`} AS ${typed(index)}`)
+      items.push(`${isText ? parsed(check, raw) : `TRY_CAST(${raw} AS ${sqlName(type)})`} AS ${typed(index)}`)
       if (isLenient && format === 'csv') conditions.push(`${typed(index)} IS NOT NULL OR ${raw} IS NULL`)
     }
     const where = conditions.map(condition => `(${condition})`).join(' AND ')
     return `(SELECT ${items.join(', ')} FROM ${read}${where && ` WHERE ${where}`})`
   }
 
-  #valueOf({ name }: Column, index: number): string {
+  #valueOf({ name }: TypedColumn, index: number): string {
     const { constants, guessedWhole } = this.#scan
     const ofFile = (values: (string | null)[]): string =>
       values.length === 1 ? literal(values[0]!) : `${literalList(values)}[file_index::BIGINT + 1]`
@@ -163,7 +167,7 @@ export class CheckedScan {
     )
   }
 
-  #verdict(check: ValueCheck, index: number): string {
+  #verdict(check: TypedCheck, index: number): string {
     return verdictOf(check, identifier(check.column), typed(index), this.#reading.isLenient === true)
   }
 

@@ -1,9 +1,20 @@
+import {
+  BIGINT,
+  DOUBLE,
+  isDateOrTimestamp,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { columnsOption, folded, reader } from '../../duckdb/sql-text.ts'
-import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Reading } from '../../../rdd/plan/fragment.ts'
+import { printCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { commonColumns, type Schema } from '../inference/common-columns.ts'
 import { checkOf, classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
 import { DeclaredColumns } from '../inference/declared-columns.ts'
+import { isTemporal } from '../inference/type-families.ts'
 import type { Dialect } from './csv-dialect.ts'
 import { declaredIn } from './declared-dialect.ts'
 import { withSampleErrors, type InspectionContext, type InspectionResult } from '../files/file-inspection.ts'
@@ -34,7 +45,7 @@ export async function csvColumns(
   const schemas: Schema[] = []
   for (const group of filled.length > 0 ? filled : groups) {
     const texts =
-      filled.length > 1 ? inferredColumns.get(group)!.filter(({ type }) => type === 'VARCHAR') : []
+      filled.length > 1 ? inferredColumns.get(group)!.filter(({ type }) => type.kind === 'text') : []
     const seen = await withSampleErrors(
       'csv',
       group.path,
@@ -60,10 +71,13 @@ export async function csvColumns(
   const [{ path, sample } = groups[0]!] = filled
   const typeWarnings = await withSampleErrors('csv', path, sample.path, verifyTypes(all, verification))
   for (const { column, type } of all) types.set(folded(column), type)
-  const typed = ({ name, type }: Column): Column => ({ name, type: types.get(folded(name)) ?? type })
+  const typed = ({ name, type }: TypedColumn): TypedColumn => ({
+    name,
+    type: types.get(folded(name)) ?? type,
+  })
   const columns = common.columns.map(typed)
   const hasText = [...all, ...declaredColumns].some(
-    ({ type, isEmpty }) => type === 'VARCHAR' && isEmpty !== true,
+    ({ type, isEmpty }) => type.kind === 'text' && isEmpty !== true,
   )
   const forms = groups.flatMap(group =>
     [...group.warnings, ...formWarnings(group, inferredColumns.get(group) ?? [], hasText)].map(
@@ -93,7 +107,7 @@ export async function csvColumns(
 }
 
 function textSampleOf(group: HeaderGroup): TextSample {
-  const asText = columnsOption(group.columns.map(({ name }) => ({ name, type: 'VARCHAR' })))
+  const asText = columnsOption(group.columns.map(({ name }) => ({ name, type: VARCHAR })))
   return {
     path: group.path,
     rows: reader('csv', [group.sample.path], [...group.options, ...group.headOptions, asText]),
@@ -115,8 +129,8 @@ function declaredColumnsOf(group: HeaderGroup, sample: TextSample, options: Read
 }
 
 /** The format of a type's values, unless it is ISO 8601. */
-function localFormat({ formats }: HeaderGroup, type: string): string | undefined {
-  const format = formats.get(type)
+function localFormat({ formats }: HeaderGroup, type: DataType): string | undefined {
+  const format = formats.get(type.kind)
   return format === '%Y-%m-%d' ? undefined : format
 }
 
@@ -127,7 +141,7 @@ function inferredColumnsOf(group: HeaderGroup, sample: TextSample, options: Read
   return group.columns.flatMap(({ name, type }): InferredColumn[] => {
     if (declared.has(name) || hasNamedFormat(type, options)) return []
     const format = localFormat(group, type)
-    const isNumber = /^(?:BIGINT|DOUBLE|VARCHAR)$/.test(type)
+    const isNumber = [BIGINT, DOUBLE, VARCHAR].some(each => isSameType(each, type))
     return [
       {
         sample,
@@ -142,15 +156,15 @@ function inferredColumnsOf(group: HeaderGroup, sample: TextSample, options: Read
 }
 
 /** Applies the table's types. A column that was empty also gets the date format of the other files. */
-function adoptTypes(inferredColumns: readonly InferredColumn[], types: ReadonlyMap<string, string>): void {
+function adoptTypes(inferredColumns: readonly InferredColumn[], types: ReadonlyMap<string, DataType>): void {
   for (const [name, alike] of Map.groupBy(inferredColumns, ({ column }) => folded(column))) {
     const type = types.get(name)!
     const format = alike.find(inferred => inferred.format !== undefined)?.format
-    const isTime = /^(?:DATE|TIME)/.test(type)
+    const isTime = isTemporal(type)
     for (const inferred of alike) {
       if (isTime) delete inferred.marks
       if (!isTime) delete inferred.format
-      else if (inferred.type === 'VARCHAR' && format !== undefined) inferred.format = format
+      else if (inferred.type.kind === 'text' && format !== undefined) inferred.format = format
       inferred.type = type
     }
   }
@@ -182,40 +196,44 @@ function formWarnings(
 }
 
 /** With %Y in a user's format, 25/03/24 would be read as the year 24. */
-function yearChecks(group: HeaderGroup, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
+function yearChecks(
+  group: HeaderGroup,
+  columns: readonly TypedColumn[],
+  options: ReaderOptions,
+): TypedCheck[] {
   const declared = declaredIn(columns, options)
-  return columns.flatMap(({ name, type }, index): ValueCheck[] => {
+  return columns.flatMap(({ name, type }, index): TypedCheck[] => {
     const format = localFormat(group, type)
-    const isNamed = hasNamedFormat(type, options) && group.columns[index]!.type === type
+    const isNamed = hasNamedFormat(type, options) && isSameType(group.columns[index]!.type, type)
     return isNamed && !declared.has(name) && format?.includes('%Y')
       ? [{ column: name, path: [], kind: 'parsed', type, format }]
       : []
   })
 }
 
-function hasNamedFormat(type: string, { passed }: ReaderOptions): boolean {
-  const names = type === 'DATE' ? DATE_OPTIONS : type.startsWith('TIMESTAMP') ? TIMESTAMP_OPTIONS : []
+function hasNamedFormat(type: DataType, { passed }: ReaderOptions): boolean {
+  const names = type.kind === 'date' ? DATE_OPTIONS : isDateOrTimestamp(type) ? TIMESTAMP_OPTIONS : []
   return names.some(name => passed.has(name))
 }
 
 function readingOf(
   group: HeaderGroup,
-  columns: readonly Column[],
-  checks: ValueCheck[],
+  columns: readonly TypedColumn[],
+  checks: TypedCheck[],
   options: ReaderOptions,
 ): Reading {
   const { isLenient, skipsEmptyRows, footerLines } = options
   const asText = new Set(checks.map(({ column }) => column))
-  const read = columns.map(({ name, type }) => ({ name, type: asText.has(name) ? 'VARCHAR' : type }))
+  const read = columns.map(({ name, type }) => ({ name, type: asText.has(name) ? VARCHAR : type }))
   return {
     names: columns.map(({ name }) => name),
     options: [...group.options, columnsOption(read)],
     headOptions: group.headOptions,
     quoting: group.quoting,
     headLines: group.headLines,
-    checks,
+    checks: checks.map(printCheck),
     isLenient,
-    ...(columns.length === 1 && columns[0]!.type !== 'VARCHAR' && { spacesAreNull: true }),
+    ...(columns.length === 1 && columns[0]!.type.kind !== 'text' && { spacesAreNull: true }),
     ...(skipsEmptyRows !== undefined && { skipsEmptyRows }),
     ...(footerLines !== undefined && { footerLines }),
   }

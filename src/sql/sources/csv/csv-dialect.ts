@@ -1,8 +1,10 @@
 import { createReadStream } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
+import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
+import { parseColumns } from '../../../rows/types/duckdb-types.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
-import type { Column, Reading } from '../../../rdd/plan/fragment.ts'
+import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { hasDates, withCheckedHeader } from './csv-header.ts'
 import { withSampleErrors, type InspectionContext } from '../files/file-inspection.ts'
 import { DATE_OPTIONS, passedOn, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
@@ -11,12 +13,12 @@ import type { Sample } from '../files/text-sample.ts'
 
 /** The dialect of a CSV file, fully specified so that all its blocks are parsed alike. */
 export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions' | 'quoting'>> {
-  columns: Column[]
+  columns: TypedColumn[]
   /** Lines before the first record. */
   headLines: number
   hasHeader: boolean
   /** The sniffed formats of DATE and TIMESTAMP. */
-  formats: ReadonlyMap<string, string>
+  formats: ReadonlyMap<DataType['kind'], string>
   /** A space follows each delimiter. */
   isSpaced: boolean
   warnings: string[]
@@ -86,7 +88,9 @@ export async function sniffDialect(
   const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
   const usual = /[,;\t|]/.exec(firstLine)?.[0]
   const [sniffed] = await withSampleErrors('csv', path, sample, database.rows<Sniffed>(sql))
-  const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, columns, date, timestamp] = sniffed!
+  const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, seenColumns, date, timestamp] =
+    sniffed!
+  const columns = parseColumns(seenColumns)
   const comment = seenComment.replace('(empty)', '')
   // A record may begin with # as well, so only the lines above the header are taken for comments.
   if (comment !== '' && !passed.has('comment'))
@@ -147,15 +151,14 @@ export async function sniffDialect(
   const guessesHeader = hasHeader && passed.has('columns') && !passed.has('header')
   if (guessesHeader && hasDates(lines[header] ?? '', delimiter, columns))
     return await sniffWith({ header: 'false' })
+  const formats = new Map<DataType['kind'], string>()
+  if (date !== null) formats.set('date', date)
+  if (timestamp !== null) formats.set('timestamp', timestamp)
   const dialect: Dialect = {
     columns,
     headLines: hasHeader ? Math.max(header, skip) + 1 : skip,
     hasHeader,
-    formats: new Map(
-      Object.entries({ DATE: date, TIMESTAMP: timestamp }).flatMap(([type, format]) =>
-        format === null ? [] : [[type, format]],
-      ),
-    ),
+    formats,
     isSpaced:
       columns.length > 1 &&
       !hasDelimiter &&

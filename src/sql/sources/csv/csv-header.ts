@@ -1,9 +1,9 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { typeFamily } from '../inference/type-families.ts'
 
 interface Sniffed {
-  columns: Column[]
+  columns: TypedColumn[]
   hasHeader: boolean
   quoting: { delimiter: string }
   warnings: string[]
@@ -39,7 +39,7 @@ export async function withCheckedHeader<Dialect extends Sniffed>(
   const below = title.length > 0 ? await sniffWith({ skip: String(skip + title.length) }) : undefined
   const skipping = `read_csv(path, skip = ${skip + title.length})`
   // Only typed columns prove a header, because DuckDB assumes one in any all-text file.
-  if (below?.hasHeader && below.columns.some(({ type }) => type !== 'VARCHAR'))
+  if (below?.hasHeader && below.columns.some(({ type }) => type.kind !== 'text'))
     return title.every(cells => cells.filter(Boolean).length < 2)
       ? below
       : warned(
@@ -75,7 +75,7 @@ export async function withCheckedHeader<Dialect extends Sniffed>(
 }
 
 /** Whether a line has a date in a column of dates, as no header has. */
-export function hasDates(line: string, delimiter: string, columns: readonly Column[]): boolean {
+export function hasDates(line: string, delimiter: string, columns: readonly TypedColumn[]): boolean {
   const [cells = []] = cellsOf([line], delimiter)
   return columns.some(
     ({ type }, place) => typeFamily(type) === 'time' && dateFormatsOf([cells[place] ?? '']).length > 0,

@@ -1,5 +1,5 @@
 import { hasCode } from '../../../base/errors.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, literal } from '../../duckdb/sql-text.ts'
 import { constantNames } from '../files/file-constants.ts'
@@ -16,7 +16,7 @@ export async function declaredDialect(
   context: InspectionContext,
 ): Promise<Dialect> {
   const { options } = context
-  const sniffAs = (columns: readonly Column[]): Promise<Dialect> => {
+  const sniffAs = (columns: readonly TypedColumn[]): Promise<Dialect> => {
     const asText = `{${columns.map(({ name }) => `${literal(name)}: 'VARCHAR'`).join(', ')}}`
     const passed = new Map(options.passed).set('columns', asText)
     return sniffDialect(path, head, sample, { ...context, options: { ...options, passed } })
@@ -44,13 +44,13 @@ export async function declaredDialect(
 
 /** The declared types of a file's columns, by their names in the file. */
 export function declaredIn(
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   { declared, passed, isAllText }: ReaderOptions,
-): Map<string, string> {
+): Map<string, DataType> {
   const byKey = new Map(declared?.columns.map(({ name, type }) => [folded(name), type]))
   // The sniffer has applied these two options.
   const areAllDeclared = isAllText || passed.has('columns')
-  const types = new Map<string, string>()
+  const types = new Map<string, DataType>()
   for (const [position, column] of columns.entries()) {
     const type = byKey.get(declared?.isByPosition ? String(position) : folded(column.name))
     if (type !== undefined || areAllDeclared) types.set(column.name, type ?? column.type)

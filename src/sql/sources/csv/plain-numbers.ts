@@ -1,7 +1,17 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { LRUCache } from 'lru-cache'
-import type { Column, Reading } from '../../../rdd/plan/fragment.ts'
+import type { Reading } from '../../../rdd/plan/fragment.ts'
+import {
+  BIGINT,
+  DOUBLE,
+  INTEGER,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { columnsOption, folded } from '../../duckdb/sql-text.ts'
+import { parseCheck } from '../../duckdb/typed-plan.ts'
 import type { Staged } from '../files/joined-files.ts'
 
 /**
@@ -9,12 +19,6 @@ import type { Staged } from '../files/joined-files.ts'
  * numbers of a range are written plainly, DuckDB's reader converts them itself.
  */
 
-/** These match only values that pass the rules of value-checks.ts. */
-const PLAIN: Readonly<Record<string, string>> = {
-  INTEGER: String.raw`(?:-?[1-9]\d{0,8}|0)?`,
-  BIGINT: String.raw`(?:-?[1-9]\d{0,17}|0)?`,
-  DOUBLE: String.raw`(?:-?(?:[1-9]\d{0,11}(?:\.\d{1,5})?|0(?:\.\d{1,18})?|[1-9]\d{0,2}\.\d{6,14}))?`,
-}
 /** With more record bytes per checked number, matching costs more than it saves. */
 const BYTES_PER_NUMBER_MAX = 12
 /** Keeps the regular expression small. */
@@ -28,21 +32,23 @@ const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
 export function withPlainNumbers(
   staging: Staged,
   reading: Reading,
-  used: readonly Column[],
+  used: readonly TypedColumn[],
 ): Reading | undefined {
   const { names, quoting, checks = [], headLines = 0, footerLines, options } = reading
   if (quoting === undefined || !/^[,;|\t]$/.test(quoting.delimiter) || names.length > COLUMNS_MAX)
     return undefined
   const wanted = new Map(used.map(({ name, type }) => [folded(name), type]))
-  const numbers = checks.filter(
-    ({ kind, type, marks, column }) =>
-      kind === 'parsed' && type in PLAIN && marks === undefined && wanted.has(folded(column)),
-  )
+  const numbers = checks
+    .filter(({ column }) => wanted.has(folded(column)))
+    .map(parseCheck)
+    .filter(
+      ({ kind, type, marks }) => kind === 'parsed' && plainPattern(type) !== undefined && marks === undefined,
+    )
   if (numbers.length === 0 || !/^"{0,2}$/.test(quoting.quote + quoting.escape)) return undefined
   const typeOf = new Map(numbers.map(({ column, type }) => [column, type]))
   const delimiter = `[${quoting.delimiter}]`
   const other = String.raw`(?:[^${quoting.delimiter}"\n]*${quoting.quote && String.raw`|"[^"\n]*"`})`
-  const record = names.map(name => PLAIN[typeOf.get(name) ?? ''] ?? other).join(delimiter)
+  const record = names.map(name => plainPattern(typeOf.get(name)) ?? other).join(delimiter)
   const { file, range, path, split } = staging
   const skipped = range.start === 0 ? headLines : 0
   const key = JSON.stringify([file.fileId, file.blocks.at(-1), range, skipped, footerLines, options, record])
@@ -54,13 +60,22 @@ export function withPlainNumbers(
   const isChecked = new Set(checks.map(({ column }) => column))
   const read = names.map(name => ({
     name,
-    type: typeOf.get(name) ?? (isChecked.has(name) ? undefined : wanted.get(folded(name))) ?? 'VARCHAR',
+    type: typeOf.get(name) ?? (isChecked.has(name) ? undefined : wanted.get(folded(name))) ?? VARCHAR,
   }))
   return {
     ...reading,
     options: options.map(option => (option.startsWith('columns = ') ? columnsOption(read) : option)),
-    checks: checks.filter(check => !numbers.includes(check)),
+    checks: checks.filter(({ column }) => !typeOf.has(column)),
   }
+}
+
+/** Matches only values that pass the rules of value-checks.ts. */
+function plainPattern(type: DataType | undefined): string | undefined {
+  if (isSameType(INTEGER, type)) return String.raw`(?:-?[1-9]\d{0,8}|0)?`
+  if (isSameType(BIGINT, type)) return String.raw`(?:-?[1-9]\d{0,17}|0)?`
+  if (isSameType(DOUBLE, type))
+    return String.raw`(?:-?(?:[1-9]\d{0,11}(?:\.\d{1,5})?|0(?:\.\d{1,18})?|[1-9]\d{0,2}\.\d{6,14}))?`
+  return undefined
 }
 
 /** False also where the records of the first chunk are longer than `recordBytesMax` on average. */

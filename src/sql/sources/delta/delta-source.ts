@@ -1,7 +1,15 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { duckTypeOf, fieldNamed, isInstant, type Field } from '../../delta/log/schema.ts'
+import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
+import {
+  columnOfField,
+  dataTypeOf,
+  fieldNamed,
+  holdsInstants,
+  zonedField,
+  type Field,
+} from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
 import { fieldStatistics, rowCountOf, statisticsOf } from '../../delta/read/statistics.ts'
@@ -9,16 +17,15 @@ import { withTrashFallback } from '../../delta/read/vacuumed-files.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { folded, noRows } from '../../duckdb/sql-text.ts'
+import { folded } from '../../duckdb/sql-text.ts'
 import { storedNames } from '../../../rdd/io/formats/parquet/stored-names.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
 import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from '../files/reader-options.ts'
-import { DAY_MS, marked } from '../../duckdb/instants.ts'
+import { DAY_MS } from '../../duckdb/instants.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
 import type { TableSource } from '../table-source.ts'
 
@@ -38,7 +45,7 @@ interface DeltaTable {
   isLatest: boolean
   /** A statement has chosen these files, and checks them for conflicts itself: they count as no read of the latest version. */
   isPinned?: boolean
-  columns: Column[]
+  columns: TypedColumn[]
   /** The column with each row's file. */
   filename: string | undefined
   resolver: FileResolver
@@ -58,14 +65,14 @@ export async function deltaSource(
   const { filename } = await readerOptions(options, database)
   if (filename !== undefined && fieldNamed(fields, filename) !== undefined)
     throw sqlInvalid(`${path} has a column "${filename}" of its own: name another, as in filename = 'path'`)
-  // The planner compares types in DuckDB's spelling.
-  const described = await database.describe(
-    noRows(fields.map(({ name, type }) => ({ name, type: duckTypeOf(type) }))),
-  )
-  const columns = described.map((each, at) => marked(each, isInstant(given.snapshot.fields[at]!)))
-  for (const [at, each] of columns.entries())
-    if (each.isZonedInstant) each.hasTimes = hasTimes(snapshot, fields[at]!)
-  if (filename !== undefined) columns.push({ name: filename, type: 'VARCHAR' })
+  const columns = fields.map((field, at): TypedColumn => {
+    if (!isZoned || !holdsInstants(given.snapshot.fields[at]!)) return columnOfField(field)
+    return {
+      name: field.name,
+      type: { kind: 'timestamptz', meaning: 'js-date', hasTimes: hasTimes(snapshot, field) },
+    }
+  })
+  if (filename !== undefined) columns.push({ name: filename, type: VARCHAR })
   const table = { ...given, snapshot, columns, filename }
   return {
     columns: async () => columns,
@@ -89,12 +96,10 @@ function hasTimes(snapshot: Snapshot, field: Field): boolean {
 
 /** Times without a zone in the files and partition values of a `timestamp` column are read as UTC. */
 function withZonedInstants(snapshot: Snapshot): Snapshot {
-  if (!snapshot.fields.some(isInstant)) return snapshot
-  const fields = snapshot.fields.map((field): Field =>
-    isInstant(field) ? { ...field, type: 'timestamp' } : field,
-  )
+  if (!snapshot.fields.some(holdsInstants)) return snapshot
+  const fields = snapshot.fields.map(zonedField)
   // Parsed partition values are cached by the map of files.
-  const files = partitionFields(snapshot).some(isInstant) ? new Map(snapshot.files) : snapshot.files
+  const files = partitionFields(snapshot).some(holdsInstants) ? new Map(snapshot.files) : snapshot.files
   return { ...snapshot, fields, files }
 }
 
@@ -114,16 +119,16 @@ async function relationOf(
   const found = await locateFiles(resolver, snapshot, live, { ...options, isLatest })
   const partitions = partitionFields(snapshot)
   const stored = snapshot.fields.filter(field => !partitions.includes(field))
-  const columnsOf = (file: FoundFile, footer: ParquetFooter): Column[] => {
+  const columnsOf = (file: FoundFile, footer: ParquetFooter): TypedColumn[] => {
     const names = footer.names()
     const storedName = storedNames(file.path, footer.elements(), mapping)
     const byName = new Map(
       stored.map(({ name, type }) => [
         storedName([name], names),
-        { name: folded(name), type: duckTypeOf(type) },
+        { name: folded(name), type: dataTypeOf(type) },
       ]),
     )
-    return names.map(name => byName.get(name) ?? { name: '', type: '' })
+    return names.map(name => byName.get(name) ?? { name: '', type: { kind: 'null' } })
   }
   const opened = await withTrashFallback(resolver, snapshot, { ...options, isLatest }, async trashed => {
     const placed = found.map((file, index) => {

@@ -1,5 +1,7 @@
 import { textKey } from '../../../rdd/plan/inputs/may-match.ts'
-import { duckTypeOf, type Field } from '../../delta/log/schema.ts'
+import { FLOAT, isDateOrTimestamp, isNumeric, type DataType } from '../../../rows/types/data-type.ts'
+import { isSameType, parseSqlType, sqlName } from '../../../rows/types/duckdb-types.ts'
+import { dataTypeOf, duckTypeOf, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { dataFilesOf, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
 import { statisticsOf, type ColumnStatistics, type Key } from '../../delta/read/statistics.ts'
@@ -34,8 +36,6 @@ const OPERATORS = new Map<string, [Operator, Operator]>([
   ['COMPARE_GREATERTHANOREQUALTO', ['>=', '<=']],
 ])
 const CONSTANTS_MAX = 1_000
-const NUMBER = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|DECIMAL\(\d+,\d+\)|DOUBLE|FLOAT)$/
-const TIME = /^(?:DATE|TIMESTAMP[A-Z_ ]*)$/
 /** Around a daylight saving transition, local times sort differently from their instants. */
 const ZONE_SLACK_MS = 86_400_000
 
@@ -143,13 +143,14 @@ class PredicateBuilder {
     if (field === undefined || given.length > CONSTANTS_MAX || columnsIn(given).size > 0) return ANY
     const query = await this.#binder.print(select(given.map(each => ({ ...each, alias: '' }))))
     const items = query.slice('SELECT '.length)
-    const type = duckTypeOf(field.type)
+    const type = dataTypeOf(field.type)
     // Several constants get one type with the column: alone, `[DATE '…', '… 12:00']` would be two dates.
-    const list = how === 'in list' ? items : given.length > 1 ? `[NULL::${type}, ${items}][2:]` : `[${items}]`
+    const list =
+      how === 'in list' ? items : given.length > 1 ? `[NULL::${sqlName(type)}, ${items}][2:]` : `[${items}]`
     const constants = await this.#constants(list, type)
     if (constants === undefined) return ANY
     const statistics = statisticsOf(field)
-    const mayHaveNaN = field.type === 'float' || field.type === 'double'
+    const mayHaveNaN = type.kind === 'float'
     return ({ add }) => {
       const bounds = statistics(add)
       if (bounds.hasOnlyNulls) return false
@@ -163,24 +164,18 @@ class PredicateBuilder {
   }
 
   /** Undefined unless DuckDB compares all of them with the column in the order of its statistics. */
-  async #constants(list: string, type: string): Promise<Constant[] | undefined> {
-    const key =
-      type === 'VARCHAR'
-        ? 'k'
-        : TIME.test(type)
-          ? 'epoch(k) * 1000'
-          : NUMBER.test(type)
-            ? 'k::DOUBLE'
-            : undefined
+  async #constants(list: string, type: DataType): Promise<Constant[] | undefined> {
+    const key = keyExpression('k', type)
     if (key === undefined) return undefined
     const values = `SELECT unnest(list_slice(${list}, 1, ${CONSTANTS_MAX + 1})) AS v`
     const rows = await this.#binder.database.rows<[string, Key | null, boolean | null]>(
-      `SELECT typeof(v), ${key}, k = v FROM (SELECT v, TRY_CAST(v AS ${type}) AS k FROM (${values}))`,
+      `SELECT typeof(v), ${key}, k = v FROM (SELECT v, TRY_CAST(v AS ${sqlName(type)}) AS k FROM (${values}))`,
     )
     const constants: Constant[] = []
-    for (const [own, value, isExact] of rows) {
+    for (const [typeName, value, isExact] of rows) {
+      const own = parseSqlType(typeName)
       if (value === null || Number.isNaN(value) || !keepsOrder(type, own)) return undefined
-      const slackMs = own.endsWith('ZONE') && !type.endsWith('ZONE') ? ZONE_SLACK_MS : 0
+      const slackMs = own.kind === 'timestamptz' && type.kind !== 'timestamptz' ? ZONE_SLACK_MS : 0
       const [low, high] =
         typeof value === 'string' ? [textKey(value), textKey(value)] : [value - slackMs, value + slackMs]
       constants.push({ low, high, isExact: isExact === true })
@@ -199,15 +194,18 @@ function columnsIn(tree: unknown): Set<string> {
   return new Set(ownExpressions(tree).flatMap(({ column_names: names }) => names?.join('.') ?? []))
 }
 
+/** SQL for a value as a `Key`. Undefined for types without statistics. */
+function keyExpression(value: string, type: DataType): string | undefined {
+  if (type.kind === 'text') return value
+  if (isDateOrTimestamp(type)) return `epoch(${value}) * 1000`
+  return isNumeric(type) ? `${value}::DOUBLE` : undefined
+}
+
 /** A string constant is cast to the column's type. A VARCHAR column would itself be cast, and FLOAT would round it. */
-function keepsOrder(column: string, constant: string): boolean {
-  if (constant === 'VARCHAR') return true
-  if (TIME.test(column)) return TIME.test(constant)
-  return (
-    NUMBER.test(column) &&
-    NUMBER.test(constant) &&
-    (constant !== 'FLOAT' || /^(?:FLOAT|DOUBLE)$/.test(column))
-  )
+function keepsOrder(column: DataType, constant: DataType): boolean {
+  if (constant.kind === 'text') return true
+  if (isDateOrTimestamp(column)) return isDateOrTimestamp(constant)
+  return isNumeric(column) && isNumeric(constant) && (!isSameType(constant, FLOAT) || column.kind === 'float')
 }
 
 /** A rounded constant is only adjacent to the real one, so strict comparisons must be relaxed. */

@@ -1,4 +1,4 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
@@ -6,8 +6,8 @@ import { literal } from '../../duckdb/sql-text.ts'
 /** The column types that an option of a reader declares. */
 export interface DeclaredTypes {
   option: string
-  /** In the order of the option, and as DESCRIBE spells them. */
-  columns: Column[]
+  /** In the order of the option. */
+  columns: TypedColumn[]
   /** The option is a list with the types of the first columns, so the names in `columns` are positions. */
   isByPosition: boolean
 }
@@ -40,8 +40,8 @@ export async function declaredTypes(
   return { option, isByPosition, columns: columns.map(({ name }, index) => ({ name, type: types[index]! })) }
 }
 
-/** Spells types as DESCRIBE does. They are user input, so they are passed as literals for DuckDB to parse. */
-export async function describedTypes(types: readonly string[], database: Database): Promise<string[]> {
+/** Lets DuckDB resolve the aliases in the names of types. They are user input, so they are passed as literals. */
+export async function describedTypes(types: readonly string[], database: Database): Promise<DataType[]> {
   const values = types.map(type => `from_json('null', ${literal(JSON.stringify(type))})`)
   return (await database.describe(`SELECT ${values.join(', ')}`)).map(({ type }) => type)
 }

@@ -1,6 +1,7 @@
 import { SUCCESS_NAME } from '../../../base/output-layout.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { VARCHAR } from '../../../rows/types/data-type.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import { emptyTable, type StoredTable } from '../../planner/steps/relation.ts'
 
@@ -33,5 +34,5 @@ export function emptySave(paths: string[], warn: (message: string) => void): Sto
     `${paths.join(', ')} was saved without rows, so it has no columns that a query could name: ` +
       `read it together with other saves, or save it as Parquet with { columns: { id: 'BIGINT' } }`,
   )
-  return emptyTable([{ name: NO_COLUMNS, type: 'VARCHAR' }], paths)
+  return emptyTable([{ name: NO_COLUMNS, type: VARCHAR }], paths)
 }

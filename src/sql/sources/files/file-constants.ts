@@ -1,12 +1,12 @@
+import { BIGINT, DATE, TIMESTAMP, VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, literal } from '../../duckdb/sql-text.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { InspectionContext } from './file-inspection.ts'
 import { describedTypes } from './declared-types.ts'
 import type { ReaderOptions } from './reader-options.ts'
 
-export interface FileConstant extends Column {
+export interface FileConstant extends TypedColumn {
   /** One value per file. */
   values: (string | null)[]
   warning?: string | undefined
@@ -14,9 +14,9 @@ export interface FileConstant extends Column {
 
 /** A Hive partition column gets the first type that fits all values. Numbers with leading zeros stay text. */
 const FOLDER_TYPES = [
-  ['BIGINT', /^(?:0|-?[1-9]\d{0,17})$/],
-  ['DATE', /^\d{4}-\d\d-\d\d$/],
-  ['TIMESTAMP', /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?$/],
+  [BIGINT, /^(?:0|-?[1-9]\d{0,17})$/],
+  [DATE, /^\d{4}-\d\d-\d\d$/],
+  [TIMESTAMP, /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?$/],
 ] as const
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]\d+)?$/
 
@@ -30,7 +30,7 @@ export async function fileConstants(
 ): Promise<FileConstant[]> {
   const constants: FileConstant[] = []
   if (options.filename !== undefined)
-    constants.push({ name: options.filename, type: 'VARCHAR', values: files.map(({ path }) => path) })
+    constants.push({ name: options.filename, type: VARCHAR, values: files.map(({ path }) => path) })
   const folders = files.map(({ path }) => folderColumns(path, true))
   const [first = 0] = filled
   const names = Object.keys(folders[first]!).sort()
@@ -54,7 +54,7 @@ export async function fileConstants(
     const type = described ?? declared?.type ?? fitting?.[0]
     const warning =
       type === undefined && options.infersFolderTypes ? fractionWarning(name, values, files) : undefined
-    constants.push({ name, type: type ?? 'VARCHAR', values, warning })
+    constants.push({ name, type: type ?? VARCHAR, values, warning })
   }
   return constants
 }

@@ -1,9 +1,10 @@
 import type { Database } from '../../duckdb/database.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { declaredTypes, TYPE_OPTIONS, type DeclaredTypes } from './declared-types.ts'
 import { flagsOf, TABLE_OPTIONS } from './reader-flags.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import type { Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Scan } from '../../../rdd/plan/fragment.ts'
 
 /** Options of `read_csv` and similar readers: parsed values for Shoal, and SQL text to pass to DuckDB. */
 export interface ReaderOptions {
@@ -22,7 +23,7 @@ export interface ReaderOptions {
   isLenient: boolean
   isAllText: boolean
   /** decimal_separator and thousands. */
-  marks: ValueCheck['marks']
+  marks: TypedCheck['marks']
   /** dateformat and timestampformat. */
   formats: { date?: string; timestamp?: string }
   /** schema, or types. */

@@ -1,24 +1,37 @@
 import { badContent } from '../../../base/content/bad-content.ts'
+import {
+  containsKind,
+  containsType,
+  DECIMAL_DIGITS_MAX,
+  decimalType,
+  DOUBLE,
+  isNumeric,
+  isScalar,
+  scaleOf,
+  transformType,
+  type DataType,
+  type ScalarType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
-import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { DIGITS_MAX } from './inferred-column.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 
 /** Files that have the same columns. */
 export interface Schema {
   /** The first file's path. */
   path: string
-  columns: readonly Column[]
+  columns: readonly TypedColumn[]
   /** The columns without values, which do not affect the common type. */
   empty: ReadonlySet<string>
 }
 
-/** Integers and decimals with more digits than a FLOAT has. */
-const WIDE_NUMBER = /\b(?:U?(?:INTEGER|BIGINT|HUGEINT)|DECIMAL)\b/
-const DECIMAL = /^DECIMAL\((\d+),(\d+)\)$/
-/** Matches a scalar type within a nested type, with its field name if it has one. */
-const LEAF = /(?:("(?:[^"]|"")*"|\w+) )?(?!STRUCT\(|MAP\()\b([A-Z][A-Z_ ]*(?:\([^)]*\))?)(?=$|[,)[])/g
-const FLOAT = /\bFLOAT(?=$|[,)[])/g
+/** The type of a column in some files, with the path of the first. */
+interface FileType {
+  path: string
+  type: DataType
+}
 
 /**
  * The columns of the first file, or of all with `union_by_name`, each in the widest type of the files that have values.
@@ -28,7 +41,7 @@ const FLOAT = /\bFLOAT(?=$|[,)[])/g
 export async function commonColumns(
   schemas: readonly Schema[],
   { database, isByName, reader }: { database: Database; isByName: boolean | undefined; reader: string },
-): Promise<{ columns: Column[]; warnings: string[] }> {
+): Promise<{ columns: TypedColumn[]; warnings: string[] }> {
   const first = schemas[0]!
   if (schemas.length === 1) return { columns: [...first.columns], warnings: [] }
   const filled = filledTypes(schemas)
@@ -36,8 +49,10 @@ export async function commonColumns(
     columns.map(({ name, type }) => {
       const types = filled.get(folded(name)) ?? []
       const own = empty.has(name) ? (types[0]?.type ?? type) : type
-      const isBeside = types.some(other => other.type !== own && WIDE_NUMBER.test(other.type))
-      return { name, type: isBeside ? withLargestScale(own.replaceAll(FLOAT, 'DOUBLE'), types) : own }
+      const isBeside = types.some(
+        other => !isSameType(other.type, own) && containsType(other.type, exceedsFloat),
+      )
+      return { name, type: isBeside ? withLargestScale(withDoubles(own), types) : own }
     }),
   )
   const all = await database.describe(
@@ -66,47 +81,62 @@ export async function commonColumns(
   }
 }
 
+/** Integers and decimals with more digits than a FLOAT has. */
+function exceedsFloat(type: DataType): boolean {
+  return type.kind === 'decimal' || (type.kind === 'integer' && type.bits >= 32)
+}
+
+function withDoubles(type: DataType): DataType {
+  return transformType(type, part => (part.kind === 'float' ? DOUBLE : part))
+}
+
 /**
  * If 38 digits cannot hold both decimals, DuckDB drops the fraction. This gives up integer digits instead, which are
  * rarely all used.
  */
-function withLargestScale(type: string, others: readonly { type: string }[]): string {
-  const [, digits, own] = DECIMAL.exec(type) ?? []
-  const scale = Math.max(...others.map(other => Number(DECIMAL.exec(other.type)?.[2] ?? 0)))
-  return Number(digits) - Number(own) + scale > DIGITS_MAX ? `DECIMAL(${DIGITS_MAX},${scale})` : type
+function withLargestScale(type: DataType, others: readonly FileType[]): DataType {
+  if (type.kind !== 'decimal') return type
+  const scale = Math.max(...others.map(other => scaleOf(other.type)))
+  return type.precision - type.scale + scale > DECIMAL_DIGITS_MAX
+    ? decimalType(DECIMAL_DIGITS_MAX, scale)
+    : type
 }
 
 /** By folded name, the distinct types of the columns that have values. */
-function filledTypes(schemas: readonly Schema[]): Map<string, { path: string; type: string }[]> {
-  const filled = new Map<string, { path: string; type: string }[]>()
+function filledTypes(schemas: readonly Schema[]): Map<string, FileType[]> {
+  const filled = new Map<string, FileType[]>()
   for (const { path, columns, empty } of schemas)
     for (const { name, type } of columns) {
       const types = filled.get(folded(name)) ?? []
-      if (!empty.has(name) && !types.some(each => each.type === type))
+      if (!empty.has(name) && !types.some(each => isSameType(each.type, type)))
         filled.set(folded(name), [...types, { path, type }])
     }
   return filled
 }
 
 /** Checks for the columns of typed files whose values the type of the table may not hold. */
-export function wideningChecks({ columns, empty }: Schema, table: ReadonlyMap<string, string>): ValueCheck[] {
+export function wideningChecks(
+  { columns, empty }: Schema,
+  table: ReadonlyMap<string, DataType>,
+): TypedCheck[] {
   return columns.flatMap(({ name, type }) => {
     const common = table.get(folded(name)) ?? type
-    return common === type || empty.has(name) || isExact(type, common)
+    return isSameType(common, type) || empty.has(name) || isExact(type, common)
       ? []
       : [{ column: name, path: [], kind: 'widened', type }]
   })
 }
 
 /** Conversions that need no check. DuckDB itself refuses an integer that is too large. */
-function isExact(from: string, to: string): boolean {
-  const isText = /\b(?:VARCHAR|JSON|BLOB)\b/.test(to) && !/\b(?:DOUBLE|FLOAT|DECIMAL|TIMESTAMP)/.test(to)
-  if (isText || (/INT(?:EGER)?$/.test(to) && /INT(?:EGER)?$/.test(from))) return true
-  return to === 'DOUBLE' ? /^(?:U?(?:TINYINT|SMALLINT|INTEGER)|FLOAT)$/.test(from) : from === 'DATE'
+function isExact(from: DataType, to: DataType): boolean {
+  const mayRound = containsKind(to, 'float', 'decimal', 'timestamp', 'timestamptz')
+  if (containsKind(to, 'text', 'json', 'blob') && !mayRound) return true
+  if (from.kind === 'integer') return to.kind === 'integer' || (isSameType(to, DOUBLE) && from.bits <= 32)
+  return isSameType(to, DOUBLE) ? from.kind === 'float' : from.kind === 'date'
 }
 
 /** Warns of columns of typed files that are numbers in one file and text in another, or the like. */
-export function mixedTypeWarnings(schemas: readonly Schema[], columns: readonly Column[]): string[] {
+export function mixedTypeWarnings(schemas: readonly Schema[], columns: readonly TypedColumn[]): string[] {
   const filled = filledTypes(schemas)
   return columns.flatMap(({ name, type }) => {
     const families = familiesOf(type)
@@ -115,20 +145,29 @@ export function mixedTypeWarnings(schemas: readonly Schema[], columns: readonly 
       ?.find(each => familiesOf(each.type).some(family => !families.includes(family)))
     if (odd === undefined) return []
     return [
-      `${odd.path}: column "${name}" is ${odd.type} here, but is read and compared as ${type}, which other files have; ` +
+      `${odd.path}: column "${name}" is ${sqlName(odd.type)} here, but is read and compared as ${sqlName(type)}, which other files have; ` +
         `read the files of each type with a read_parquet(…) of their own, and cast the column`,
     ]
   })
 }
 
-/** The type families of all leaves, each with its field name. */
-function familiesOf(type: string): string[] {
-  if (!/^(?:STRUCT|MAP)\(|\]$/.test(type)) return [familyOf(type)]
-  return Array.from(type.matchAll(LEAF), ([, field = '', leaf = '']) => `${folded(field)} ${familyOf(leaf)}`)
+/** The families of the scalars in a type, each with the name of its field. */
+function familiesOf(type: DataType, field = ''): string[] {
+  if (isScalar(type)) return [`${folded(field)} ${familyOf(type)}`]
+  switch (type.kind) {
+    case 'list':
+      return familiesOf(type.item, `${field}[]`)
+    case 'map':
+      return [type.key, type.value].flatMap(part => familiesOf(part, `${field}{}`))
+    case 'struct':
+    case 'union':
+      return type.fields.flatMap(each => familiesOf(each.type, each.name))
+  }
 }
 
-function familyOf(type: string): string {
-  if (/^(?:\w*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL.*\))$/.test(type)) return 'number'
-  if (/^(?:VARCHAR|JSON|UUID|ENUM.*\))$/s.test(type)) return 'text'
-  return /^(?:DATE|TIMESTAMP(?:_\w+)?)$/.test(type) ? 'time' : type
+/** The types of a family compare their values in the same way. */
+function familyOf(type: ScalarType): string {
+  if (isNumeric(type)) return 'number'
+  if (containsKind(type, 'text', 'json', 'uuid', 'enum')) return 'text'
+  return type.kind === 'date' || type.kind === 'timestamp' ? 'time' : sqlName(type)
 }

@@ -1,10 +1,9 @@
 import { classifyValues } from '../../../rdd/io/untidy/classifier.ts'
 import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
-import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
+import { containsType, type DataType } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
 import { literal, literalList } from '../../duckdb/sql-text.ts'
-import { withLists } from '../../duckdb/sql-types.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { fittingOrders, NO_DATE, ordersOf } from './date-orders.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
@@ -17,7 +16,7 @@ import { CHANGED, leafVerdict, matches, parsed, SUSPECT } from './value-checks.t
 /** The part of `ReaderOptions` that bears on declared columns. */
 interface NotationOptions {
   formats: { date?: string; timestamp?: string }
-  marks: ValueCheck['marks']
+  marks: TypedCheck['marks']
   declared: { option: string } | undefined
   sampleRows: number
   passed: ReadonlyMap<string, string>
@@ -62,7 +61,7 @@ export class DeclaredColumns {
     const dated = new Map<InferredColumn, Classes>()
     for (const [column, classes] of this.#classes) {
       if (!takesFormat(column) || column.format !== undefined) continue
-      const sniffed = column.sample.formats?.get(column.type)
+      const sniffed = column.sample.formats?.get(column.type.kind)
       // A column that is empty so far is likely to be written as the other dates of its file.
       if (classes.size === 0 && sniffed !== undefined) {
         column.format = sniffed
@@ -144,8 +143,8 @@ export class DeclaredColumns {
   }
 
   /** The checks that tasks apply to the files of a sample. DuckDB's reader converts the other columns. */
-  checksOf(wanted: TextSample): ValueCheck[] {
-    return this.#columns.flatMap((column): ValueCheck[] => {
+  checksOf(wanted: TextSample): TypedCheck[] {
+    return this.#columns.flatMap((column): TypedCheck[] => {
       const { sample, ...check } = column
       return sample === wanted && this.#needsCheck(column) ? [{ ...check, kind: 'parsed' }] : []
     })
@@ -159,7 +158,7 @@ export class DeclaredColumns {
     if (family === 'time' && !takesFormat(column) && namedFormat(type, this.#options) !== undefined)
       return false
     // DuckDB's CSV reader gives NULL for a TIMESTAMPTZ that it cannot parse, and has one format for all columns of a type.
-    if (format !== undefined || type === TIMESTAMPTZ || sample.formats?.has(type)) return true
+    if (format !== undefined || type.kind === 'timestamptz' || sample.formats?.has(type.kind)) return true
     // It also ignores marks in integers, and does not look where thousands separators stand.
     if (marks !== undefined && (family === 'integer' || marks.thousands !== '')) return true
     const classes: Classes = this.#classes.get(column) ?? new Map()
@@ -181,8 +180,8 @@ function withNamedNotation(column: InferredColumn, options: NotationOptions): In
   return { ...declared, ...(format && takesFormat(column) && { format }) }
 }
 
-function namedFormat(type: string, { formats }: NotationOptions): string | undefined {
-  return type === 'DATE' ? formats.date : formats.timestamp
+function namedFormat(type: DataType, { formats }: NotationOptions): string | undefined {
+  return type.kind === 'date' ? formats.date : formats.timestamp
 }
 
 /** Tasks parse by a format only whole columns. */
@@ -191,10 +190,10 @@ function takesFormat({ type, path }: InferredColumn): boolean {
 }
 
 /** Such a CSV column may have JSON with escapes. A check is a CASE, so it cannot return a fixed-size array. */
-function hasNestedText(type: string): boolean {
-  if (withLists('', type).type.text !== type) return false
+function hasNestedText(type: DataType): boolean {
+  if (containsType(type, part => part.kind === 'list' && part.size !== undefined)) return false
   const { leaves } = nestedColumns([{ name: '', type }])
-  return leaves.some(leaf => leaf.path.length > 0 && leaf.type === 'VARCHAR')
+  return leaves.some(leaf => leaf.path.length > 0 && leaf.type.kind === 'text')
 }
 
 function isAllPlain(classes: Classes): boolean {

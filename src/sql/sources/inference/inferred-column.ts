@@ -1,8 +1,10 @@
+import { DOUBLE, HUGEINT, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { leavesAt } from './value-checks.ts'
-import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
+import { isCheckedType } from './type-families.ts'
 
 /** The first records of files that share a dialect. */
 export interface TextSample {
@@ -15,11 +17,11 @@ export interface TextSample {
   /** Set for CSV with several columns. */
   delimiter?: string
   /** CSV: the formats by which DuckDB's reader would parse DATE and TIMESTAMP. */
-  formats?: ReadonlyMap<string, string>
+  formats?: ReadonlyMap<DataType['kind'], string>
 }
 
 /** The type that DuckDB has inferred for a column, or for a value nested in one. Inference corrects it in place. */
-export interface InferredColumn extends Omit<ValueCheck, 'kind'> {
+export interface InferredColumn extends Omit<TypedCheck, 'kind'> {
   sample: TextSample
   /** The sample has no value for it. */
   isEmpty?: boolean
@@ -35,13 +37,6 @@ export interface ValueClass {
 }
 
 export type Classes = Map<string, ValueClass>
-
-/** Types whose values are checked. */
-export const CHECKED_TYPE =
-  /^(?:BIGINT|HUGEINT|DOUBLE|DECIMAL\(38,\d+\)|BOOLEAN|DATE|TIME|TIMESTAMP(?: WITH TIME ZONE)?)$/
-
-/** The maximum precision of a DECIMAL. */
-export const DIGITS_MAX = 38
 
 export const OTHER = 'other'
 const EXAMPLES_MAX = 100
@@ -84,20 +79,21 @@ export async function classesOf(
 }
 
 /** The check that tasks apply to a verified column. Undefined if DuckDB's reader cannot change its values. */
-export function checkOf(inferred: InferredColumn, format: 'csv' | 'json'): ValueCheck | undefined {
+export function checkOf(inferred: InferredColumn, format: 'csv' | 'json'): TypedCheck | undefined {
   const { sample, isEmpty, isVast, ...check } = inferred
   const { type } = check
   const isNative =
     sample.isComplete &&
     check.format === undefined &&
     check.marks === undefined &&
-    !/^DECIMAL|HUGEINT/.test(type) &&
-    (format === 'csv' || type !== TIMESTAMPTZ)
+    type.kind !== 'decimal' &&
+    !isSameType(type, HUGEINT) &&
+    (format === 'csv' || type.kind !== 'timestamptz')
   if (isNative) return undefined
   if (isEmpty === true) return { ...check, kind: 'empty' }
   // Writing JSON's fractions as text again would cost more than reading the file.
-  if (format === 'json' && type === 'DOUBLE')
+  if (format === 'json' && isSameType(type, DOUBLE))
     return isVast === true ? undefined : { ...check, kind: 'double' }
-  if (!CHECKED_TYPE.test(type) || (format === 'csv' && type === 'BOOLEAN')) return undefined
-  return { ...check, kind: 'parsed', ...(type === 'TIMESTAMP' && { isWallClock: true }) }
+  if (!isCheckedType(type) || (format === 'csv' && type.kind === 'boolean')) return undefined
+  return { ...check, kind: 'parsed', ...(isSameType(type, TIMESTAMP) && { isWallClock: true }) }
 }

@@ -1,7 +1,8 @@
+import { DOUBLE } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { literal, literalList } from '../../duckdb/sql-text.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { leafVerdict, parsed } from './value-checks.ts'
-import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, type InferredColumn } from './inferred-column.ts'
 
@@ -15,7 +16,7 @@ const LONG = [
 const TOKEN = String.raw`"(?:[^"\\]|\\.)*"|-?(?:${LONG})(?:[eE][+-]?\d+)?`
 /** The maximum number of long fractions to locate in the columns. */
 const FRACTIONS_MAX = 1_000
-const AS_DOUBLE: ValueCheck = { column: '', path: [], kind: 'parsed', type: 'DOUBLE' }
+const AS_DOUBLE: TypedCheck = { column: '', path: [], kind: 'parsed', type: DOUBLE }
 
 /**
  * Warns of JSON fractions with more digits than a DOUBLE holds. DuckDB's reader rounds them whatever type it is asked for, so

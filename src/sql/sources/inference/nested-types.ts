@@ -1,28 +1,25 @@
-import { identifier } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
+import { VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 
 /** A scalar type, at any depth of a column. */
 export interface Leaf {
   column: string
   /** As in a ValueCheck. */
   path: string[]
-  type: string
+  type: DataType
 }
 
 export interface NestedColumns {
   leaves: Leaf[]
   /** The columns with another type for each leaf. */
-  mapped: (replace: (leaf: Leaf) => string) => Column[]
+  mapped: (replace: (leaf: Leaf) => DataType) => TypedColumn[]
 }
 
 /** @param columns As DESCRIBE gives them for JSON, so without fixed-size arrays. */
-export function nestedColumns(columns: readonly Column[]): NestedColumns {
-  const types = columns.map(({ type }) => parseSqlType(type))
+export function nestedColumns(columns: readonly TypedColumn[]): NestedColumns {
   const mapped: NestedColumns['mapped'] = replace =>
-    columns.map(({ name }, index) => ({
+    columns.map(({ name, type }) => ({
       name,
-      type: withLeaves(types[index]!, (type, path) => replace({ column: name, path, type })),
+      type: withLeaves(type, (leaf, path) => replace({ column: name, path, type: leaf })),
     }))
   const leaves: Leaf[] = []
   mapped(leaf => {
@@ -32,16 +29,24 @@ export function nestedColumns(columns: readonly Column[]): NestedColumns {
   return { leaves, mapped }
 }
 
-/** A type as SQL, with each type at the end of a path replaced. */
+/** A type with each type at the end of a path replaced. The keys of JSON objects are always text. */
 function withLeaves(
-  type: SqlType,
-  replace: (leaf: string, path: string[]) => string,
+  type: DataType,
+  replace: (leaf: DataType, path: string[]) => DataType,
   path: string[] = [],
-): string {
-  const below = (inner: SqlType, step: string): string => withLeaves(inner, replace, [...path, step])
-  if (type.kind === 'scalar') return replace(type.text, path)
-  if (type.kind === 'list') return `${below(type.item, '[]')}[]`
-  if (type.kind === 'map') return `MAP(VARCHAR, ${below(type.value, '{}')})`
-  const fields = type.fields.map(field => `${identifier(field.name)} ${below(field.type, `.${field.name}`)}`)
-  return `STRUCT(${fields.join(', ')})`
+): DataType {
+  const below = (inner: DataType, step: string): DataType => withLeaves(inner, replace, [...path, step])
+  switch (type.kind) {
+    case 'list':
+      return { kind: 'list', item: below(type.item, '[]') }
+    case 'map':
+      return { kind: 'map', key: VARCHAR, value: below(type.value, '{}') }
+    case 'struct':
+      return {
+        ...type,
+        fields: type.fields.map(field => ({ ...field, type: below(field.type, `.${field.name}`) })),
+      }
+    default:
+      return replace(type, path)
+  }
 }

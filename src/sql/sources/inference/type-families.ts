@@ -1,14 +1,38 @@
-import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
+import {
+  BIGINT,
+  BOOLEAN,
+  DATE,
+  DECIMAL_DIGITS_MAX,
+  DOUBLE,
+  HUGEINT,
+  isDateOrTimestamp,
+  isNumeric,
+  TIME,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 
 /** The types whose values a file can write in several notations, grouped by how they are verified. */
 type TypeFamily = 'integer' | 'fraction' | 'time'
 
-const INTEGERS = ['TINYINT', 'SMALLINT', 'INTEGER', 'BIGINT', 'HUGEINT'].flatMap(type => [type, `U${type}`])
+export function typeFamily(type: DataType): TypeFamily | undefined {
+  if (isNumeric(type)) return type.kind === 'integer' ? 'integer' : 'fraction'
+  return type.kind === 'date' || type.kind === 'timestamptz' || isSameType(type, TIMESTAMP)
+    ? 'time'
+    : undefined
+}
 
-/** @param type As DESCRIBE spells it. */
-export function typeFamily(type: string): TypeFamily | undefined {
-  if (INTEGERS.includes(type)) return 'integer'
-  if (type === 'DATE' || type === 'TIMESTAMP' || type === TIMESTAMPTZ) return 'time'
-  const isDecimal = type.startsWith('DECIMAL(') && type.endsWith(')')
-  return isDecimal || type === 'FLOAT' || type === 'DOUBLE' ? 'fraction' : undefined
+/** Whether a type is among those that inference gives, and whose values `value-checks.ts` can therefore check. */
+export function isCheckedType(type: DataType): boolean {
+  if (type.kind === 'decimal') return type.precision === DECIMAL_DIGITS_MAX
+  return [BIGINT, HUGEINT, DOUBLE, BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMPTZ].some(each =>
+    isSameType(each, type),
+  )
+}
+
+/** A date, a time of day, or both. */
+export function isTemporal(type: DataType): boolean {
+  return isDateOrTimestamp(type) || type.kind === 'time' || type.kind === 'timetz'
 }

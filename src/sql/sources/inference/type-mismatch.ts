@@ -1,12 +1,16 @@
-import type { Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Scan } from '../../../rdd/plan/fragment.ts'
 import { classifyValues, isNullMarker, TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
+import { DOUBLE, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { textHint } from './text-hints.ts'
+import { isTemporal } from './type-families.ts'
 
 /** Messages about a value that does not fit the type of its column. */
 
 export interface TypeMismatch {
-  check: ValueCheck
+  check: TypedCheck
   /** As text. */
   value: string
   /** DuckDB can convert it, although not exactly. */
@@ -18,7 +22,7 @@ const SHOWN_CHARS = 60
 const FOOTER_ADVICE = 'read_csv(path, skip_footer = 1) leaves a row of totals out'
 
 /** As users write it: item.prices[]. */
-export function nameOf({ column, path }: Pick<ValueCheck, 'column' | 'path'>): string {
+export function nameOf({ column, path }: Pick<TypedCheck, 'column' | 'path'>): string {
   return column + path.join('')
 }
 
@@ -29,7 +33,7 @@ export function shown(value: string): string {
 /** The call of the reader that gives a column this type. */
 export function typeAdvice(
   format: Scan['format'],
-  at: Pick<ValueCheck, 'column' | 'path'>,
+  at: Pick<TypedCheck, 'column' | 'path'>,
   type: string,
 ): string {
   const nested = at.path.reduceRight(
@@ -46,15 +50,15 @@ export function typeAdvice(
 }
 
 /** The error message. @param tableType The type of the whole column. */
-export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, tableType: string): string {
+export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, tableType: DataType): string {
   const { check, value, isParsed, line } = mismatch
   const name = nameOf(check)
   if (check.kind === 'widened')
     return (
-      `column "${name}" is ${check.type} here and ${tableType} in the table, which cannot hold ${shown(value)} exactly; ` +
+      `column "${name}" is ${sqlName(check.type)} here and ${sqlName(tableType)} in the table, which cannot hold ${shown(value)} exactly; ` +
       `read the files of each type with a read_parquet(…) of their own, and cast the column`
     )
-  const type = check.format === undefined ? check.type : `${check.type} (${check.format})`
+  const type = check.format === undefined ? sqlName(check.type) : `${sqlName(check.type)} (${check.format})`
   const fault = isParsed
     ? `column "${name}" has ${shown(value)}${line === undefined ? '' : ` in line ${line}`}, which its type ${type} would change`
     : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is not a valid ${type}`
@@ -69,21 +73,21 @@ export function mismatchWarning(format: Scan['format'], mismatch: TypeMismatch):
   if (check.isDeclared) return `column "${name}" (${shown(value)}): ${declaredLoss(check.type)}`
   if (check.kind === 'empty')
     return (
-      `column "${name}" is empty in the first records, so it is read as ${check.type === 'JSON' ? 'JSON ' : ''}text, ` +
+      `column "${name}" is empty in the first records, so it is read as ${check.type.kind === 'json' ? 'JSON ' : ''}text, ` +
       `but later ones have values such as ${shown(value)}: ${adviceOn(format, mismatch)}`
     )
   const fault =
     check.kind === 'double'
       ? `numbers beyond 2^53, such as ${shown(value)}, whose last digits DOUBLE may change`
-      : `more digits in ${shown(value)} than ${check.type} holds`
+      : `more digits in ${shown(value)} than ${sqlName(check.type)} holds`
   return `column "${name}" has ${fault}: name the type, as in ${typeAdvice(format, check, betterType(mismatch))}`
 }
 
 /** What a declared TIMESTAMP or integer type loses of a suspect value, and the remedy. */
-export function declaredLoss(type: string): string {
-  return type === 'TIMESTAMP'
+export function declaredLoss(type: DataType): string {
+  return isSameType(type, TIMESTAMP)
     ? 'the declared type has no time zone, so the offset is lost; declare TIMESTAMPTZ to keep the instant, or VARCHAR and cast it'
-    : `the declared type ${type} rounds fractions; declare DOUBLE to keep them, and cast it to round without this warning`
+    : `the declared type ${sqlName(type)} rounds fractions; declare DOUBLE to keep them, and cast it to round without this warning`
 }
 
 /** The hint that inference gives for a column of such values. */
@@ -109,7 +113,7 @@ function adviceOn(format: Scan['format'], mismatch: TypeMismatch): string {
 function betterType({ check: { kind, type, marks }, value }: TypeMismatch): string {
   if (marks?.decimal === ',' && value.includes('.')) return 'VARCHAR'
   const text = value.trim().replace(/^"(.*)"$/s, '$1')
-  const isTime = /^(?:DATE|TIME)/.test(type)
+  const isTime = isTemporal(type)
   if (/^\d{4}-\d\d-\d\d/.test(text) && (isTime || kind === 'empty')) {
     if (text.length === 10) return 'DATE'
     if (/\.\d{6}0*[1-9]\d*$/.test(text)) return 'TIMESTAMP_NS'
@@ -126,5 +130,5 @@ function betterType({ check: { kind, type, marks }, value }: TypeMismatch): stri
   )
     return 'VARCHAR'
   if (whole.length + fraction.length <= 15) return 'DOUBLE'
-  return `DECIMAL(38,${fraction === '' && type === 'DOUBLE' ? Math.min(6, 38 - whole.length) : fraction.length})`
+  return `DECIMAL(38,${fraction === '' && isSameType(type, DOUBLE) ? Math.min(6, 38 - whole.length) : fraction.length})`
 }

@@ -1,6 +1,7 @@
-import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
+import { isScalar, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal } from '../../duckdb/sql-text.ts'
-import { parseSqlType } from '../../duckdb/sql-types.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { typeFamily } from './type-families.ts'
 
 /**
@@ -35,7 +36,7 @@ export function matches(text: string, pattern: string): string {
 }
 
 /** The text of a number with a decimal point and no thousands separator. */
-export function plainText({ marks }: Pick<ValueCheck, 'marks'>, raw: string): string {
+export function plainText({ marks }: Pick<TypedCheck, 'marks'>, raw: string): string {
   if (marks === undefined) return raw
   const ungrouped = marks.thousands === '' ? raw : `replace(${raw}, ${literal(marks.thousands)}, '')`
   // Swapping both makes a stray point fail to parse.
@@ -43,17 +44,17 @@ export function plainText({ marks }: Pick<ValueCheck, 'marks'>, raw: string): st
 }
 
 /** SQL that yields NULL if the text is not valid for the type. */
-export function parsed(check: Pick<ValueCheck, 'type' | 'format' | 'marks'>, raw: string): string {
+export function parsed(check: Pick<TypedCheck, 'type' | 'format' | 'marks'>, raw: string): string {
   const { type, format } = check
-  if (parseSqlType(type).kind !== 'scalar') return parsedNested(type, raw)
-  return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${type})`
+  if (!isScalar(type)) return parsedNested(type, raw)
+  return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${sqlName(type)})`
 }
 
 /** A list, map or struct in CSV. DuckDB's cast also takes JSON, but reads the `\n` in its strings as `n`. */
-function parsedNested(type: string, raw: string): string {
+function parsedNested(type: DataType, raw: string): string {
   // TRY_CAST would turn only the faulty element into NULL.
-  const fromJson = `CASE WHEN contains(${raw}, '\\') AND json_valid(${raw}) THEN TRY(${raw}::JSON::${type}) END`
-  return `coalesce(${fromJson}, TRY(${raw}::${type}))`
+  const fromJson = `CASE WHEN contains(${raw}, '\\') AND json_valid(${raw}) THEN TRY(${raw}::JSON::${sqlName(type)}) END`
+  return `coalesce(${fromJson}, TRY(${raw}::${sqlName(type)}))`
 }
 
 /**
@@ -61,7 +62,7 @@ function parsedNested(type: string, raw: string): string {
  * @param value The same value, converted to the table's type.
  * @param isLenient Unparsable text passes this check.
  */
-export function leafVerdict(check: ValueCheck, raw: string, value: string, isLenient = false): string {
+export function leafVerdict(check: TypedCheck, raw: string, value: string, isLenient = false): string {
   const rules = rulesOf(check, raw, value)
   const isParsed = check.kind === 'parsed'
   const unparsed = isParsed && !isLenient ? `CASE WHEN ${raw} IS NOT NULL THEN ${CHANGED} END` : 'NULL'
@@ -70,7 +71,7 @@ export function leafVerdict(check: ValueCheck, raw: string, value: string, isLen
 }
 
 /** The worst verdict on the values at the check's path. @param raw @param value The whole column, as for `leafVerdict`. */
-export function verdictOf(check: ValueCheck, raw: string, value: string, isLenient: boolean): string {
+export function verdictOf(check: TypedCheck, raw: string, value: string, isLenient: boolean): string {
   if (!check.path.every(isField)) {
     const verdict = leafVerdict(check, ELEMENT, parsed(check, ELEMENT), isLenient)
     return `list_max(${transformed(leavesAt(check.path, raw), verdict)})`
@@ -109,18 +110,18 @@ function elements(collection: string, step: string): string {
   return step === '{}' ? `map_values(${collection})` : collection
 }
 
-function rulesOf(check: ValueCheck, raw: string, value: string): Rules {
+function rulesOf(check: TypedCheck, raw: string, value: string): Rules {
   const { kind, type, format } = check
   switch (kind) {
     case 'empty': {
       const typed = `${PLAIN_NUMBER}|${ISO_DATE}(?:[ T]\\d.*)?|${LOCAL_VALUE}`
-      return [[type === 'JSON' ? 'true' : matches(raw, typed), SUSPECT]]
+      return [[type.kind === 'json' ? 'true' : matches(raw, typed), SUSPECT]]
     }
     case 'double':
       return [[`abs(${raw}) >= ${2 ** 53} AND isfinite(${raw})`, SUSPECT]]
     case 'widened': {
       // Through text, the DOUBLE 0.1 converts to exactly the DECIMAL 0.1.
-      const back = `TRY_CAST(${value}${type.startsWith('DECIMAL') ? '::VARCHAR' : ''} AS ${type})`
+      const back = `TRY_CAST(${value}${type.kind === 'decimal' ? '::VARCHAR' : ''} AS ${sqlName(type)})`
       return [[`${back} IS DISTINCT FROM ${raw}`, CHANGED]]
     }
     case 'parsed': {
@@ -135,7 +136,7 @@ function rulesOf(check: ValueCheck, raw: string, value: string): Rules {
 }
 
 /** Where points separate thousands, 1.5 is not 15. */
-function groupingRules({ marks }: ValueCheck, raw: string): Rules {
+function groupingRules({ marks }: TypedCheck, raw: string): Rules {
   if (!marks?.thousands) return []
   const mark = `\\Q${marks.thousands}\\E`
   const grouped = matches(raw, String.raw`\s*[-+]?\d{1,3}(?:${mark}\d{2,3})*${mark}\d{3}(?:\D\d*)?\s*`)
@@ -143,7 +144,7 @@ function groupingRules({ marks }: ValueCheck, raw: string): Rules {
 }
 
 /** A declared type says that 007 is a number and that a DATE needs no time, but not that 25/03/24 is in the year 25. */
-function declaredRules({ type }: ValueCheck, text: string, value: string): Rules {
+function declaredRules({ type }: TypedCheck, text: string, value: string): Rules {
   const family = typeFamily(type)
   if (family === 'integer') {
     const mayHaveFraction = `contains(${text}, '.') OR contains(${text}, '-')`
@@ -153,11 +154,11 @@ function declaredRules({ type }: ValueCheck, text: string, value: string): Rules
   const hasOffset = matches(text, String.raw`.*:[\d.]+\s*[+-][0:]*[1-9].*`)
   return [
     [`${value} < ${EARLIEST} AND ${matches(text, String.raw`\s*\d\d?\D.*`)}`, CHANGED],
-    [type === 'TIMESTAMP' ? `strlen(${text}) > 19 AND ${hasOffset}` : 'false', SUSPECT],
+    [isSameType(type, TIMESTAMP) ? `strlen(${text}) > 19 AND ${hasOffset}` : 'false', SUSPECT],
   ]
 }
 
-function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: string): Rules {
+function inferredRules({ type, isWallClock }: TypedCheck, text: string, value: string): Rules {
   const length = `strlen(${text})`
   // 007.5, -007.5 and phone numbers. The first comparison rules out most values.
   const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`
@@ -167,9 +168,8 @@ function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: s
   ]
   const nanoseconds: Rules[number] = [matches(text, String.raw`.*\.\d{6}0*[1-9].*`), SUSPECT]
   const time = String.raw`\d\d?:\d\d?(?::\d\d?(?:\.\d*)?)?`
-  switch (type) {
-    case 'BIGINT':
-    case 'HUGEINT':
+  switch (type.kind) {
+    case 'integer':
       return [
         // The number has as many digits as the text has characters. From 0xF4240 on, so may a hexadecimal one.
         [`${value} >= ${LEAST_BY_LENGTH}[${length}] AND (${value} < 1000000 OR ${text} >= '1')`, 'NULL'],
@@ -179,7 +179,7 @@ function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: s
         [`NOT ${matches(text, String.raw`\s*-?\d(?:\.\d+)?[eE]\+?\d+\s*`)}`, CHANGED],
         [`TRY_CAST(${text} AS DOUBLE) <> ${value}`, CHANGED],
       ]
-    case 'DOUBLE': {
+    case 'float': {
       const digits = (number: string): string =>
         `trim(translate(split_part(${number}, 'e', 1), '.-+ ', ''), '0')`
       const printed = `printf('%.' || least(strlen(${digits(text)}), 400) - 1 || 'e', ${value})`
@@ -197,9 +197,9 @@ function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: s
         ['true', SUSPECT],
       ]
     }
-    case 'BOOLEAN':
+    case 'boolean':
       return [[`${text} <> 'true' AND ${text} <> 'false'`, CHANGED]]
-    case 'DATE':
+    case 'date':
       return [
         [`${length} = 10 AND ${value} >= ${EARLIEST}`, 'NULL'],
         [
@@ -207,9 +207,9 @@ function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: s
           CHANGED,
         ],
       ]
-    case 'TIME':
+    case 'time':
       return [[`${length} <= 8`, 'NULL'], [`NOT ${matches(text, `\\s*${time}\\s*`)}`, CHANGED], nanoseconds]
-    case 'TIMESTAMP': {
+    case 'timestamp': {
       const fits = (chars: number, unit: number): string =>
         `${length} <= ${chars} AND epoch_us(${value}) % ${unit} <> 0`
       const utc = String.raw`\s*(?:Z|UTC|[+-]00(?::?00)?)?\s*`
@@ -224,15 +224,16 @@ function inferredRules({ type, isWallClock }: ValueCheck, text: string, value: s
         nanoseconds,
       ]
     }
-    case 'TIMESTAMP WITH TIME ZONE':
+    case 'timestamptz':
       return [
         [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
         [`${length} <= 26`, 'NULL'],
         nanoseconds,
       ]
-    default: {
-      const scale = /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1] ?? '0'
-      return [code, [`NOT ${matches(text, String.raw`\s*-?\d*(?:\.\d{0,${scale}}0*)?\s*`)}`, CHANGED]]
-    }
+    case 'decimal':
+      return [code, [`NOT ${matches(text, String.raw`\s*-?\d*(?:\.\d{0,${type.scale}}0*)?\s*`)}`, CHANGED]]
+    default:
+      // Only the types of `isCheckedType` are inferred and parsed.
+      return []
   }
 }

@@ -1,22 +1,26 @@
+import {
+  BIGINT,
+  BOOLEAN,
+  DECIMAL_DIGITS_MAX,
+  decimalType,
+  DOUBLE,
+  HUGEINT,
+  VARCHAR,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { nameOf, mismatchWarning, typeAdvice } from './type-mismatch.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed, PLAIN_NUMBER, plainText, SUSPECT } from './value-checks.ts'
 import { fittingOrders, ordersOf, resolveOrders } from './date-orders.ts'
 import { InferenceWarnings } from './inference-warnings.ts'
-import {
-  CHECKED_TYPE,
-  classesOf,
-  DIGITS_MAX,
-  OTHER,
-  type Classes,
-  type InferredColumn,
-  type TextSample,
-} from './inferred-column.ts'
+import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
 import { classifyText, SERIAL_DATES, type TextSummary } from '../../../rdd/io/untidy/classifier.ts'
 import type { DeclaredColumns } from './declared-columns.ts'
 import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { textHint } from './text-hints.ts'
+import { isCheckedType } from './type-families.ts'
 
 export interface Verification {
   format: 'csv' | 'json'
@@ -52,9 +56,9 @@ export async function verifyTypes(
   const needsAll = (inferred: InferredColumn): boolean =>
     isText(inferred) ||
     inferred.format !== undefined ||
-    inferred.type === 'BOOLEAN' ||
-    inferred.type === 'HUGEINT'
-  const open = inferredColumns.filter(inferred => isText(inferred) || CHECKED_TYPE.test(inferred.type))
+    inferred.type.kind === 'boolean' ||
+    isSameType(inferred.type, HUGEINT)
+  const open = inferredColumns.filter(inferred => isText(inferred) || isCheckedType(inferred.type))
   const seen = new Map([
     ...(await classesOf(open.filter(needsAll), classify, database)),
     ...(await classesOf(
@@ -69,12 +73,12 @@ export async function verifyTypes(
   for (const column of byColumn(typed)) {
     const { inferred, classes } = column
     const type = await correctedType(column, verification, warnings)
-    const [rounded] = type === inferred.type ? (classes.get(`${SUSPECT}`)?.examples ?? []) : []
+    const [rounded] = isSameType(type, inferred.type) ? (classes.get(`${SUSPECT}`)?.examples ?? []) : []
     for (const each of column.inferredColumns) {
       each.type = type
       each.isVast = classes.has('vast')
       if (rounded !== undefined) each.mayRound = true
-      if (type !== 'VARCHAR') continue
+      if (type.kind !== 'text') continue
       delete each.format
       typed.delete(each)
       demoted.push(each)
@@ -101,12 +105,12 @@ export async function verifyTypes(
 }
 
 function isText({ type }: InferredColumn): boolean {
-  return type === 'VARCHAR' || type === 'JSON'
+  return type.kind === 'text' || type.kind === 'json'
 }
 
 function classOf(inferred: InferredColumn, text: string, { format, isLenient }: Verification): string {
   const { type } = inferred
-  if (type === 'BOOLEAN') return text
+  if (type.kind === 'boolean') return text
   if (isText(inferred))
     return (
       `CASE WHEN ${text} >= ':' THEN '${OTHER}' ${format === 'csv' ? `WHEN ${matches(text, String.raw`\d\d?`)} THEN 'small'` : ''} ` +
@@ -118,15 +122,15 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
   if (inferred.format !== undefined)
     return `CASE ${unparsed} WHEN true THEN ${ordersOf(inferred.format, text)} END`
   const verdict = `(${leafVerdict({ ...inferred, kind: 'parsed' }, text, value, isLenient)})::VARCHAR`
-  if (type === 'HUGEINT')
+  if (isSameType(type, HUGEINT))
     return `coalesce(${verdict}, CASE WHEN TRY_CAST(${text} AS BIGINT) IS NULL THEN 'wide' ELSE '' END)`
-  if (type !== 'BIGINT' && type !== 'DOUBLE') return `coalesce(${verdict}, '')`
+  if (!isSameType(type, BIGINT) && !isSameType(type, DOUBLE)) return `coalesce(${verdict}, '')`
   const mayBeDays = SERIAL_DATES.name.test(nameOf(inferred))
   const serialFrom = (min: number): string =>
     `WHEN ${mayBeDays ? `${value} BETWEEN ${min} AND ${SERIAL_DATES.max}` : 'false'} THEN 'serial'`
   const serial = serialFrom(SERIAL_DATES.min)
   // One pattern settles most values, for less than a cast costs.
-  if (type === 'BIGINT')
+  if (isSameType(type, BIGINT))
     return `CASE WHEN ${matches(text, String.raw`0|-?[1-9]\d{0,17}`)} THEN CASE ${serial} ELSE '' END ELSE coalesce(${verdict}, CASE ${serial} ELSE '' END) END`
   const ordinary = `strlen(${text}) <= 15 AND ${matches(text, String.raw`-?(?:0|[1-9]\d*)\.(?:\d\d?|\d{4,})`)}`
   const fraction = `WHEN ${ordinary} THEN CASE ${serialFrom(FRACTIONAL_SERIAL_MIN)} ELSE 'fraction' END`
@@ -140,7 +144,7 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
 }
 
 /** A column over all samples. */
-interface Column {
+interface MergedColumn {
   /** The first that has values. */
   inferred: InferredColumn
   inferredColumns: InferredColumn[]
@@ -149,7 +153,7 @@ interface Column {
   isNoDate: boolean
 }
 
-function byColumn(all: ReadonlyMap<InferredColumn, Classes>): Column[] {
+function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
   return Array.from(
     Map.groupBy(all, ([inferred]) => folded(inferred.column) + JSON.stringify(inferred.path)).values(),
     group => {
@@ -176,18 +180,18 @@ function byColumn(all: ReadonlyMap<InferredColumn, Classes>): Column[] {
 }
 
 async function correctedType(
-  column: Column,
+  column: MergedColumn,
   { database }: Verification,
   warnings: InferenceWarnings,
-): Promise<string> {
+): Promise<DataType> {
   const { inferred, classes, isNoDate } = column
-  if (inferred.type === 'BOOLEAN') return booleanType(inferred, [...classes.keys()], warnings)
+  if (inferred.type.kind === 'boolean') return booleanType(inferred, [...classes.keys()], warnings)
   const hasCodes = classes.has('code') || (classes.has('power') && !classes.has('fraction'))
-  if (isNoDate || hasCodes) return 'VARCHAR'
+  if (isNoDate || hasCodes) return VARCHAR
   // DuckDB takes any JSON integers of both signs for HUGEINT, which tables and Parquet files store as DECIMAL.
-  if (inferred.type === 'HUGEINT' && classes.keys().every(name => name === '')) return 'BIGINT'
+  if (isSameType(inferred.type, HUGEINT) && classes.keys().every(name => name === '')) return BIGINT
   if (!classes.has(`${CHANGED}`)) return inferred.type
-  return inferred.type === 'DOUBLE' ? await exactType(column.inferredColumns, database) : 'VARCHAR'
+  return isSameType(inferred.type, DOUBLE) ? await exactType(column.inferredColumns, database) : VARCHAR
 }
 
 /** Without its opposite, NO may as well be a country, and F a sex. */
@@ -195,36 +199,35 @@ function booleanType(
   inferred: InferredColumn,
   values: readonly string[],
   warnings: InferenceWarnings,
-): string {
+): DataType {
   const words = new Set(values.map(value => value.toLowerCase()))
   const [example] = values
-  if (example === undefined || ['true', 'false', 'yes'].some(word => words.has(word))) return 'BOOLEAN'
-  if (words.has('t') && words.has('f')) return 'BOOLEAN'
-  if (words.size > 1 || example === example.toUpperCase()) return 'VARCHAR'
+  if (example === undefined || ['true', 'false', 'yes'].some(word => words.has(word))) return BOOLEAN
+  if (words.has('t') && words.has('f')) return BOOLEAN
+  if (words.size > 1 || example === example.toUpperCase()) return VARCHAR
   warnings.add(
     inferred,
     example,
     `read as BOOLEAN, although the opposite does not occur; read_csv(path, types = {'name': 'VARCHAR'}) keeps the text, and 'BOOLEAN' confirms it`,
   )
-  return 'BOOLEAN'
+  return BOOLEAN
 }
 
 /** For numbers with more digits than a DOUBLE has. */
-async function exactType(inferredColumns: readonly InferredColumn[], database: Database): Promise<string> {
+async function exactType(inferredColumns: readonly InferredColumn[], database: Database): Promise<DataType> {
   const digitsOf = (inferred: InferredColumn, raw: string): string => {
     const text = `trim(${plainText(inferred, raw)}, '-+ ')`
     const counts = `strlen(split_part(${text}, '.', 1)) || ' ' || strlen(rtrim(split_part(${text}, '.', 2), '0'))`
-    return `CASE WHEN ${matches(text, String.raw`\d*\.?\d*`)} THEN ${counts} ELSE '${DIGITS_MAX} 1' END`
+    return `CASE WHEN ${matches(text, String.raw`\d*\.?\d*`)} THEN ${counts} ELSE '${DECIMAL_DIGITS_MAX} 1' END`
   }
   const all = [...(await classesOf(inferredColumns, digitsOf, database)).values()].flatMap(classes => [
     ...classes.keys(),
   ])
-  const [whole, scale] = [0, 1].map(part => Math.max(...all.map(name => Number(name.split(' ')[part]))))
-  return whole! + scale! > DIGITS_MAX
-    ? 'VARCHAR'
-    : scale === 0
-      ? 'HUGEINT'
-      : `DECIMAL(${DIGITS_MAX},${scale})`
+  const most = (part: number): number => Math.max(...all.map(name => Number(name.split(' ')[part])))
+  const wholeDigits = most(0)
+  const scale = most(1)
+  if (wholeDigits + scale > DECIMAL_DIGITS_MAX) return VARCHAR
+  return scale === 0 ? HUGEINT : decimalType(DECIMAL_DIGITS_MAX, scale)
 }
 
 /**
@@ -249,7 +252,7 @@ function checkText(
       examples: classes.get(OTHER)?.examples ?? [],
     }
     for (const each of column.inferredColumns) each.isEmpty = classes.size === 0
-    if (inferred.type === 'JSON') {
+    if (inferred.type.kind === 'json') {
       const [example] = [...values.examples, ...(classes.get('number')?.examples ?? [])]
       // Numbers beside lists are coordinates of GeoJSON, or the like.
       const isNested = values.examples.some(value => /^[[{]/.test(value))
@@ -286,6 +289,6 @@ function checkSerials(inferred: InferredColumn, classes: Classes, warnings: Infe
     warnings.add(
       inferred,
       day,
-      `these may be a spreadsheet's numbers for days, which DATE '1899-12-30' + n::INTEGER converts; read_csv(path, types = {'name': '${inferred.type}'}) confirms that they are numbers`,
+      `these may be a spreadsheet's numbers for days, which DATE '1899-12-30' + n::INTEGER converts; read_csv(path, types = {'name': '${sqlName(inferred.type)}'}) confirms that they are numbers`,
     )
 }

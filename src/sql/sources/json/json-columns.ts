@@ -1,13 +1,23 @@
-import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
-import { noRows } from '../../duckdb/sql-text.ts'
+import {
+  BIGINT,
+  DOUBLE,
+  INSTANT,
+  JSON_TEXT,
+  transformType,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
 import type { ReaderOptions } from '../files/reader-options.ts'
-import { CHECKED_TYPE, checkOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
+import { checkOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
 import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns, type Leaf, type NestedColumns } from '../inference/nested-types.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
+import { isCheckedType } from '../inference/type-families.ts'
 import { formatChecks, nestedFormatWarnings } from './json-dates.ts'
 import { inferInstants } from './json-instants.ts'
 import { inferMixedText } from './mixed-text.ts'
@@ -15,16 +25,16 @@ import { inferMixedText } from './mixed-text.ts'
 /** The first records of JSON files. */
 export interface JsonSample extends Omit<TextSample, 'rows'> {
   /** Returns a FROM item that reads the records with these columns. */
-  rowsAs: (columns: Column[]) => string
+  rowsAs: (columns: TypedColumn[]) => string
   /** A FROM item that reads the text of each record as `json`. */
   records: string
 }
 
 export interface JsonColumns {
-  columns: SourceColumn[]
+  columns: TypedColumn[]
   /** The columns as tasks read them: with text for the values that these checks parse. */
-  readFor: (checks: readonly ValueCheck[]) => Column[]
-  checks: ValueCheck[]
+  readFor: (checks: readonly TypedCheck[]) => TypedColumn[]
+  checks: TypedCheck[]
   warnings: string[]
 }
 
@@ -33,16 +43,16 @@ export interface JsonColumns {
  * depth of a column, and change their types in place.
  */
 export async function jsonColumns(
-  detected: readonly Column[],
+  detected: readonly TypedColumn[],
   { rowsAs, records, ...origin }: JsonSample,
   context: InspectionContext,
 ): Promise<JsonColumns> {
   const { database, options, isZoned } = context
   const shape = nestedColumns(detected)
-  const sample = { ...origin, rows: rowsAs(shape.mapped(() => 'VARCHAR')) }
-  const quotedSample = { ...origin, rows: rowsAs(shape.mapped(() => 'JSON')) }
+  const sample = { ...origin, rows: rowsAs(shape.mapped(() => VARCHAR)) }
+  const quotedSample = { ...origin, rows: rowsAs(shape.mapped(() => JSON_TEXT)) }
   const inferred = shape.leaves.filter(leaf => isInferred(leaf, options)).map(leaf => ({ ...leaf, sample }))
-  const withFractions = inferred.filter(({ type }) => type === 'DOUBLE' || type === 'JSON')
+  const withFractions = inferred.filter(({ type }) => isSameType(type, DOUBLE) || type.kind === 'json')
 
   const days = hasAny(options, TIMESTAMP_OPTIONS) ? [] : await inferInstants(inferred, database)
   const mixedWarnings = await inferMixedText(inferred, quotedSample, database)
@@ -51,8 +61,7 @@ export async function jsonColumns(
   const formatted = await applyFormats(shape.leaves, sample, context)
 
   const corrected = [...inferred, ...formatted.checks]
-  // DESCRIBE gives the types in DuckDB's own spelling.
-  const columns = await database.describe(noRows(retyped(shape, corrected)))
+  const columns = retyped(shape, corrected)
   return {
     columns: columns.map(column => typedLikeDates(column, days, isZoned)),
     readFor: checks => retyped(shape, [...corrected, ...parsedFromText(checks)]),
@@ -63,16 +72,16 @@ export async function jsonColumns(
 
 /** Whether the values decide the type of a leaf, rather than an option of the reader. */
 function isInferred({ type }: Leaf, options: ReaderOptions): boolean {
-  switch (type) {
-    case 'DATE':
+  switch (type.kind) {
+    case 'date':
       return !hasAny(options, [...DATE_OPTIONS, ...TIMESTAMP_OPTIONS])
-    case 'TIMESTAMP':
-    case TIMESTAMPTZ:
+    case 'timestamp':
+    case 'timestamptz':
       return !hasAny(options, TIMESTAMP_OPTIONS)
-    case 'JSON':
+    case 'json':
       return !options.passed.has('maximum_depth')
     default:
-      return type === 'VARCHAR' || CHECKED_TYPE.test(type)
+      return type.kind === 'text' || isCheckedType(type)
   }
 }
 
@@ -87,7 +96,7 @@ function verifyLeaves(
 ): Promise<string[]> {
   // JSON has one spelling for each of these, so the sample cannot contradict them.
   const isCertain = ({ type }: InferredColumn): boolean =>
-    type === 'BOOLEAN' || (type === 'BIGINT' && !passed.has('convert_strings_to_integers'))
+    type.kind === 'boolean' || (isSameType(type, BIGINT) && !passed.has('convert_strings_to_integers'))
   const uncertain = inferred.filter(leaf => !isCertain(leaf))
   return verifyTypes(uncertain, { format: 'json', database, isLenient, sampleRows })
 }
@@ -107,12 +116,12 @@ async function applyFormats(
 }
 
 /** The leaves that tasks read as text, to parse and check them. */
-function parsedFromText(checks: readonly ValueCheck[]): Leaf[] {
-  return checks.filter(({ kind }) => kind === 'parsed').map(check => ({ ...check, type: 'VARCHAR' }))
+function parsedFromText(checks: readonly TypedCheck[]): Leaf[] {
+  return checks.filter(({ kind }) => kind === 'parsed').map(check => ({ ...check, type: VARCHAR }))
 }
 
 /** The columns with the types of these leaves. Of several for one place, the last counts. */
-function retyped(shape: NestedColumns, leaves: readonly Leaf[]): Column[] {
+function retyped(shape: NestedColumns, leaves: readonly Leaf[]): TypedColumn[] {
   const keyOf = ({ column, path }: Leaf): string => JSON.stringify([column, path])
   const types = new Map(leaves.map(leaf => [keyOf(leaf), leaf.type]))
   return shape.mapped(leaf => types.get(keyOf(leaf)) ?? leaf.type)
@@ -120,12 +129,12 @@ function retyped(shape: NestedColumns, leaves: readonly Leaf[]): Column[] {
 
 /** A column of instants is a TIMESTAMP in UTC and a TIMESTAMPTZ elsewhere. Nested instants are always TIMESTAMPTZ. */
 function typedLikeDates(
-  { name, type }: Column,
+  { name, type }: TypedColumn,
   days: readonly InferredColumn[],
   isZoned: boolean,
-): SourceColumn {
-  if (type === TIMESTAMPTZ && !isZoned) return marked({ name, type: 'TIMESTAMP' }, true)
-  if (!type.includes(TIMESTAMPTZ)) return { name, type }
+): TypedColumn {
+  if (type.kind === 'timestamptz' && !isZoned) return { name, type: INSTANT }
   const hasTimes = !days.some(({ column }) => column === name)
-  return { ...marked({ name, type }, true), hasTimes, formerType: type.replaceAll(TIMESTAMPTZ, 'TIMESTAMP') }
+  const time: DataType = { kind: 'timestamptz', meaning: 'json-time', hasTimes }
+  return { name, type: transformType(type, part => (part.kind === 'timestamptz' ? time : part)) }
 }

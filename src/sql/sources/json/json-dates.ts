@@ -1,6 +1,14 @@
-import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import {
+  DATE,
+  isDateOrTimestamp,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+  VARCHAR,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
+import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import { InferenceWarnings } from '../inference/inference-warnings.ts'
 import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
@@ -17,16 +25,17 @@ export async function formatChecks(
   leaves: readonly Leaf[],
   passed: ReadonlyMap<string, string>,
   database: Database,
-): Promise<ValueCheck[]> {
-  const checks: ValueCheck[] = []
-  for (const [type, names] of Object.entries({ DATE: DATE_OPTIONS, TIMESTAMP: TIMESTAMP_OPTIONS })) {
+): Promise<TypedCheck[]> {
+  const checks: TypedCheck[] = []
+  for (const type of [DATE, TIMESTAMP]) {
+    const names = type.kind === 'date' ? DATE_OPTIONS : TIMESTAMP_OPTIONS
     const sql = names.map(name => passed.get(name)).find(Boolean)
     if (sql === undefined) continue
     const [[format] = ['']] = await database.rows<[string]>(`SELECT coalesce((${sql})::VARCHAR, '')`)
     const hasZone = /%z/i.test(format)
-    if (hasZone ? type === 'DATE' : !format.includes('%Y')) continue
+    if (hasZone ? type.kind === 'date' : !format.includes('%Y')) continue
     for (const leaf of leaves)
-      if (leaf.type === type)
+      if (isSameType(leaf.type, type))
         checks.push({ ...leaf, kind: 'parsed', type: hasZone ? TIMESTAMPTZ : type, format })
   }
   return checks
@@ -43,7 +52,7 @@ export async function nestedFormatWarnings(
   const warnings = new InferenceWarnings()
   for (const [inferred, classes] of await classesOf(dates, classify, database)) {
     const [time] = classes.get('')?.examples ?? []
-    if (isZoned && inferred.type === TIMESTAMPTZ && time !== undefined)
+    if (isZoned && inferred.type.kind === 'timestamptz' && time !== undefined)
       warnings.add(
         inferred,
         time,
@@ -54,7 +63,7 @@ export async function nestedFormatWarnings(
         inferred,
         example,
         `the %Y of ${inferred.format} reads a short year as one before 1000; name %y in ` +
-          `${inferred.type === 'DATE' ? 'dateformat' : 'timestampformat'}, or keep the text with read_json(path, columns = {…})`,
+          `${inferred.type.kind === 'date' ? 'dateformat' : 'timestampformat'}, or keep the text with read_json(path, columns = {…})`,
       )
   }
   return warnings.messages()
@@ -62,19 +71,19 @@ export async function nestedFormatWarnings(
 
 /** Whether all dates of a sample are in ISO 8601 without an offset, and all its timestamps are spelled alike. */
 export async function hasPlainDates(
-  detected: readonly Column[],
-  rowsAs: (columns: Column[]) => string,
+  detected: readonly TypedColumn[],
+  rowsAs: (columns: TypedColumn[]) => string,
   database: Database,
 ): Promise<boolean> {
   const { leaves, mapped } = nestedColumns(detected)
-  const sample = { path: '', isComplete: true, rows: rowsAs(mapped(() => 'VARCHAR')) }
+  const sample = { path: '', isComplete: true, rows: rowsAs(mapped(() => VARCHAR)) }
   const day = String.raw`[1-9]\d{3}-\d\d-\d\d`
   const classify = ({ type }: InferredColumn, text: string): string =>
-    type === 'DATE'
+    type.kind === 'date'
       ? `CASE WHEN ${matches(text, day)} THEN 'date' ELSE 'odd' END`
       : `CASE WHEN NOT ${matches(text, String.raw`${day}[ T]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z?`)} THEN 'odd' ` +
         `ELSE concat(contains(${text}, 'T'), contains(${text}, '.'), suffix(${text}, 'Z')) END`
-  const dates = leaves.filter(({ type }) => /DATE|TIMESTAMP/.test(type)).map(leaf => ({ ...leaf, sample }))
+  const dates = leaves.filter(({ type }) => isDateOrTimestamp(type)).map(leaf => ({ ...leaf, sample }))
   const spellings = new Set(
     (await classesOf(dates, classify, database)).values().flatMap(classes => classes.keys()),
   )

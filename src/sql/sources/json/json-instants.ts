@@ -1,5 +1,6 @@
+import { TIMESTAMP, TIMESTAMPTZ } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { TIMESTAMPTZ } from '../../duckdb/instants.ts'
 import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
 import { matches } from '../inference/value-checks.ts'
 
@@ -19,11 +20,11 @@ export async function inferInstants(
   const classify = (_: InferredColumn, text: string): string =>
     `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR TRY_CAST(${text} AS TIMESTAMP) IS NULL THEN 'text' ` +
     `WHEN ${matches(text, TIME)} THEN 'local' WHEN ${matches(text, MIDNIGHT)} THEN 'day' ELSE 'instant' END`
-  const candidates = inferredColumns.filter(({ type }) => type === 'TIMESTAMP' || type === 'VARCHAR')
+  const candidates = inferredColumns.filter(({ type }) => isSameType(type, TIMESTAMP) || type.kind === 'text')
   const days: InferredColumn[] = []
   for (const [inferred, classes] of await classesOf(candidates, classify, database)) {
     const hasZone = classes.has('instant') || classes.has('day')
-    if (hasZone && (inferred.type === 'TIMESTAMP' || !classes.has('text'))) inferred.type = TIMESTAMPTZ
+    if (hasZone && (isSameType(inferred.type, TIMESTAMP) || !classes.has('text'))) inferred.type = TIMESTAMPTZ
     if (classes.has('day') && classes.size === 1) days.push(inferred)
   }
   return days

@@ -1,7 +1,6 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import { isScalar, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, literalList } from '../../duckdb/sql-text.ts'
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 
 /**
  * Finds a key, at any depth, that the schema lacks. DuckDB checks for these only if it inferred the schema itself.
@@ -10,11 +9,10 @@ import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 export async function unknownKey(
   database: Database,
   paths: readonly string[],
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   used: readonly (readonly string[])[] = [[]],
 ): Promise<string | undefined> {
-  const fields = columns.map(({ name, type }) => ({ name, type: parseSqlType(type) }))
-  const row: SqlType = { kind: 'struct', text: 'the row', fields }
+  const row: DataType = { kind: 'struct', fields: columns }
   const open = used.filter(path => mayLackKey(row, path))
   if (open.length === 0) return undefined
   const records = `read_json_objects(${literalList(paths)}, format = 'auto', hive_partitioning = false)`
@@ -32,15 +30,15 @@ export async function unknownKey(
 }
 
 /** Whether the path leads out of the type, or to a value that has structs. */
-function mayLackKey(type: SqlType, path: readonly string[]): boolean {
-  if (type.kind === 'scalar') return false
+function mayLackKey(type: DataType, path: readonly string[]): boolean {
+  if (isScalar(type)) return false
   if (type.kind === 'list') return mayLackKey(type.item, path)
   const inner =
     type.kind === 'map' ? type.value : type.fields.find(({ name }) => folded(name) === path[0])?.type
   return inner === undefined || mayLackKey(inner, path.slice(1))
 }
 
-function* unknownIn(structure: unknown, type: SqlType): Generator<string[], void> {
+function* unknownIn(structure: unknown, type: DataType): Generator<string[], void> {
   if (typeof structure !== 'object' || structure === null) return
   if (Array.isArray(structure)) {
     if (type.kind === 'list') yield* unknownIn(structure[0], type.item)

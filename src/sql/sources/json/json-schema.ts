@@ -1,4 +1,4 @@
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { constantNames } from '../files/file-constants.ts'
@@ -12,7 +12,7 @@ import type { JsonColumns, JsonSample } from './json-columns.ts'
 
 /** Verifies the columns that the option `schema` declares, at any depth. */
 export async function jsonSchema(
-  columns: Column[],
+  columns: TypedColumn[],
   sampled: JsonSample,
   context: InspectionContext,
 ): Promise<JsonColumns> {
@@ -20,7 +20,7 @@ export async function jsonSchema(
   const { isLenient, sampleRows } = options
   const { path, isComplete } = sampled
   const { leaves, mapped } = nestedColumns(columns)
-  const asText = mapped(() => 'VARCHAR')
+  const asText = mapped(() => VARCHAR)
   const verify = async (sample: TextSample, keyWarnings: string[]): Promise<JsonColumns> => {
     const declared = new DeclaredColumns(
       leaves.map(leaf => ({ ...leaf, sample })),
@@ -33,7 +33,7 @@ export async function jsonSchema(
       warnings: [...keyWarnings, ...warnings],
       readFor: checks => {
         const checked = new Set(checks.map(nameOf))
-        return mapped(leaf => (checked.has(nameOf(leaf)) ? 'VARCHAR' : leaf.type))
+        return mapped(leaf => (checked.has(nameOf(leaf)) ? VARCHAR : leaf.type))
       },
     }
   }
@@ -49,7 +49,7 @@ export async function jsonSchema(
 
 /** A declared key may be optional, so its absence is suspect only beside a key that is not declared. */
 async function absentKeyWarnings(
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   { path, isComplete, records }: JsonSample,
   { database, options }: InspectionContext,
 ): Promise<string[]> {

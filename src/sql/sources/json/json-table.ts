@@ -1,9 +1,11 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
+import { containsType, isDateOrTimestamp, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { printCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { unknownKey } from './json-keys.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
-import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { jsonColumns } from './json-columns.ts'
 import { hasPlainDates } from './json-dates.ts'
 import { jsonSchema } from './json-schema.ts'
@@ -66,7 +68,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   const sample = {
     path: files[filled[0]!]!.path,
     isComplete: sampled.length === filled.length && samples.every(({ isComplete }) => isComplete),
-    rowsAs: (named: Column[]) => reader('json', paths, [...common, columnsOption(named)]),
+    rowsAs: (named: TypedColumn[]) => reader('json', paths, [...common, columnsOption(named)]),
     records: recordsOf(paths, context),
   }
   const isSure = isNamed || sample.isComplete
@@ -74,7 +76,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   const { columns, readFor, checks, warnings } = isUnchecked
     ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
     : await verify(detected.columns, sample, context)
-  const readingsOf = (wanted: ValueCheck[], texts: readonly FileValue[]): Reading[] =>
+  const readingsOf = (wanted: TypedCheck[], texts: readonly FileValue[]): Reading[] =>
     ['newline_delimited', 'auto'].map(format => ({
       names: columns.map(({ name }) => name),
       options: [
@@ -83,7 +85,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
         ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
       ],
       headOptions: [],
-      checks: checksBeside(texts, wanted),
+      checks: checksBeside(texts, wanted).map(printCheck),
       isLenient: options.isLenient,
       mayHaveMore: !isSure && haveKeys(columns) && !options.passed.has('ignore_errors'),
     }))
@@ -122,9 +124,9 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
 async function detect(
   paths: string[],
   { database, options, files }: InspectionContext,
-): Promise<{ columns: Column[]; common: string[] }> {
+): Promise<{ columns: TypedColumn[]; common: string[] }> {
   const { passed, declared, filename } = options
-  const commonTo = (columns: readonly Column[]): string[] => [
+  const commonTo = (columns: readonly TypedColumn[]): string[] => [
     ...passedOn(options, ['columns', 'auto_detect', 'records']),
     `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,
   ]
@@ -147,9 +149,9 @@ async function detect(
     checkColumnCount(files[0]!.path, columns.length, 'name those to read with read_json(path, columns = {…})')
     const common = commonTo(columns)
     const next = unset.shift()
-    if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
+    if (next === undefined || !columns.some(({ type }) => containsType(type, isDateOrTimestamp)))
       return { columns, common }
-    const rowsAs = (named: Column[]): string => reader('json', paths, [...common, columnsOption(named)])
+    const rowsAs = (named: TypedColumn[]): string => reader('json', paths, [...common, columnsOption(named)])
     // The digests cost more than all the rest of planning.
     const isUsual = ![...DATE_OPTIONS, ...TIMESTAMP_OPTIONS].some(name => passed.has(name))
     if (isUsual && (await hasPlainDates(columns, rowsAs, database).catch(() => false)))
@@ -169,7 +171,7 @@ function recordsOf(paths: string[], { options: { passed } }: InspectionContext):
 
 /** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */
 async function checkNames(
-  columns: Column[],
+  columns: TypedColumn[],
   paths: string[],
   { database, files }: InspectionContext,
 ): Promise<void> {
@@ -183,7 +185,7 @@ async function checkNames(
 }
 
 /** DuckDB returns a single column `json` if the values are not objects, or have too many distinct keys. */
-function haveKeys(columns: readonly Column[]): boolean {
+function haveKeys(columns: readonly TypedColumn[]): boolean {
   return columns.length > 1 || columns[0]!.name !== 'json'
 }
 

@@ -1,3 +1,4 @@
+import { VARCHAR } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { InferenceWarnings } from '../inference/inference-warnings.ts'
 import { classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
@@ -16,7 +17,7 @@ export async function inferMixedText(
   quotedSample: TextSample,
   database: Database,
 ): Promise<string[]> {
-  const mixed = inferredColumns.filter(({ type }) => type === 'JSON')
+  const mixed = inferredColumns.filter(({ type }) => type.kind === 'json')
   const quoted = mixed.map(inferred => ({ ...inferred, sample: quotedSample }))
   const found = await classesOf(quoted, (_, json) => kindOf(json), database)
   const warnings = new InferenceWarnings()
@@ -25,7 +26,7 @@ export async function inferMixedText(
     const countOf = (kind: string): number => classes.get(kind)?.count ?? 0
     if (!classes.has('string') || countOf('number') >= countOf('string') + countOf('boolean')) continue
     const [nested] = classes.get('nested')?.examples ?? []
-    if (nested === undefined) inferred.type = 'VARCHAR'
+    if (nested === undefined) inferred.type = VARCHAR
     else if (countOf('string') > countOf('nested'))
       warnings.add(
         inferred,

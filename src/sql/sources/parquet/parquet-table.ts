@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises'
+import { isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { PARQUET_MAGIC, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import { folded, reader } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import { printCheck } from '../../duckdb/typed-plan.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
 import type { InputSplit } from '../../planner/steps/relation.ts'
 import {
@@ -12,7 +13,7 @@ import {
   type InspectionResult,
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
-import { marked, withZones } from '../../duckdb/instants.ts'
+import { asDates, withZones } from '../../duckdb/instants.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
@@ -25,7 +26,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     {
       index: number
       path: string
-      columns: Column[]
+      columns: TypedColumn[]
       instants: string[]
       empty: Set<string>
       hasRows: boolean
@@ -50,14 +51,14 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
         database.describe(`FROM ${reader('parquet', [sample], options)}`),
       )
       const instants = footer.instants()
-      const columns = described.map(each => marked(each, instants.includes(each.name)))
+      const columns = described.map(each => (instants.includes(each.name) ? asDates(each) : each))
       kinds.set(
         key,
         (kind = {
           index: kinds.size,
           path: file.path,
           columns: isZoned ? withZones(columns) : columns,
-          instants: columns.filter(each => each.isInstant).map(({ name }) => folded(name)),
+          instants: columns.filter(each => isInstant(each.type)).map(({ name }) => folded(name)),
           empty: new Set(columns.map(({ name }) => name)),
           hasRows: false,
         }),
@@ -74,7 +75,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
   if (kinds.size === 0) return undefined
   // The schema of an empty file is used only if it cannot cause a mismatch error.
   const filled = kinds.values().find(({ hasRows }) => hasRows)
-  const namesOf = (columns: Column[]): string =>
+  const namesOf = (columns: TypedColumn[]): string =>
     columns
       .map(({ name }) => folded(name))
       .sort()
@@ -95,14 +96,14 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
   const instants = new Set(schemas.flatMap(kind => kind.instants))
   return {
     ...groups.sizes(),
-    columns: common.columns.map(each => marked(each, instants.has(folded(each.name)))),
+    columns: common.columns.map(each => (instants.has(folded(each.name)) ? asDates(each) : each)),
     warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
     readings: [...kinds.values()].map(kind => ({
       names: kind.columns.map(({ name }) => name),
       options,
       headOptions: [],
       ...(isZoned && kind.instants.length > 0 && { instants: kind.instants }),
-      checks: wideningChecks(kind, types),
+      checks: wideningChecks(kind, types).map(printCheck),
     })),
     readingOf,
     splits: splits.flat(),

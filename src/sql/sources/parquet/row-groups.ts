@@ -1,9 +1,9 @@
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import type { ParquetFooter, RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import {
   bytesOfSplits,
-  RANGED_TYPE,
+  hasIntegerBounds,
   VALUE_BYTES,
   type InputSplit,
   type StoredTable,
@@ -25,7 +25,7 @@ export class RowGroups {
     file: FoundFile,
     index: number,
     footer: ParquetFooter,
-    columns: readonly Column[],
+    columns: readonly TypedColumn[],
     isSplittable: boolean,
   ): InputSplit[] {
     const { groups } = footer
@@ -59,14 +59,16 @@ export class RowGroups {
 function groupSplits(
   groups: readonly RowGroup[],
   blocks: readonly InputSplit[],
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
 ): InputSplit[] {
   let block = 0
   return groups.map(({ start, end, rows, chunks }, at) => {
     while (blocks[block]!.end <= start) block++
     const known = chunks.flatMap(({ column, bounds }) => {
-      const { name = '', type = '' } = columns[column] ?? {}
-      return bounds !== undefined && RANGED_TYPE.test(type) ? [[name, bounds] as const] : []
+      const { name = '', type } = columns[column] ?? {}
+      return bounds !== undefined && type !== undefined && hasIntegerBounds(type)
+        ? [[name, bounds] as const]
+        : []
     })
     const next = groups[at + 1]?.start ?? end
     let last = block

@@ -50,7 +50,6 @@ export function sheetTable(reading: Reading): SheetTable | undefined {
   )
   const named = used.map(column => ({
     name: (isNamed && grid.get(top, column)?.text.replaceAll('\0', '').trim()) || lettersOf(column),
-    type: '',
   }))
   const columns = withUniqueNames(named).map(({ name }, index) => ({ name, column: used[index]! }))
   if (titles > 0)

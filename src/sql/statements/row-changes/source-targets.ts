@@ -23,7 +23,7 @@ export function sourceTargets(
   return source.map(({ name, type }) => {
     const isKey = keys.has(folded(name))
     // A UUID matches its text in either case, and tables may hold either.
-    if (isKey && type === 'UUID') return undefined
+    if (isKey && type.kind === 'uuid') return undefined
     const stored = assignments.filter(({ names }) => names.has(folded(name))).map(({ column }) => column)
     const targets = new Set(
       (stored.length === 0 && isKey ? [name] : stored).map(each => fieldNamed(fields, each)),

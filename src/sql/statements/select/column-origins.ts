@@ -1,5 +1,5 @@
 import { getOrInsert } from '../../../base/maps.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { argumentsOf, isCastToText } from '../../parser/nodes.ts'
 import {
@@ -35,7 +35,7 @@ const FROM_ANY = new Set(['operator_coalesce', 'greatest', 'least', 'concat', 'c
 const NULL_TESTS = new Set(['OPERATOR_IS_NULL', 'OPERATOR_IS_NOT_NULL'])
 
 interface TracedTable {
-  columns: readonly Column[]
+  columns: readonly TypedColumn[]
   origins: ColumnOrigins
 }
 
@@ -53,7 +53,7 @@ interface Traced {
  * @param sources By their names in the tree, whose CTEs have unique names.
  */
 export async function columnOrigins(
-  columns: readonly Column[],
+  columns: readonly TypedColumn[],
   tree: Query,
   sources: ReadonlyMap<string, TableSource>,
   action: ActionContext,
@@ -86,7 +86,7 @@ class QueryOrigins implements ColumnOrigins {
   readonly #fixed = new Set<FileColumn>()
   #isFollowed = true
 
-  constructor(columns: readonly Column[], tree: Query, tables: ReadonlyMap<string, TracedTable>) {
+  constructor(columns: readonly TypedColumn[], tree: Query, tables: ReadonlyMap<string, TracedTable>) {
     this.#tables = tables
     for (const { key, value } of queriesIn(tree).flatMap(({ cte_map }) => cte_map.map))
       this.#ctes.set(key, value)

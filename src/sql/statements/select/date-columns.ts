@@ -1,5 +1,6 @@
 import { getOrInsert } from '../../../base/maps.ts'
-import { holdsDates, isDay, isUtcMidnight, type SourceColumn } from '../../duckdb/instants.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { holdsDates, isDay, isUtcMidnight, mayHoldDays } from '../../duckdb/instants.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { DateColumn } from '../../parser/day-conversion.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
@@ -22,13 +23,13 @@ export async function dateColumnsOf(
   { answers = getOrInsert(knownDays, source, () => new Map<string, boolean>()), textsIn }: DaySearch,
   action: ActionContext,
 ): Promise<DateColumn[]> {
-  const holdsDays = async ({ name, hasTimes }: SourceColumn): Promise<boolean> => {
+  const holdsDays = async ({ name, type }: TypedColumn): Promise<boolean> => {
     const sql = `SELECT '' AS value FROM t WHERE NOT ${isUtcMidnight(identifier(name))} LIMIT 1`
     if (!answers.has(name))
-      answers.set(name, !hasTimes && (await textsIn(`the times in "${name}"`, sql)).length === 0)
+      answers.set(name, mayHoldDays(type) && (await textsIn(`the times in "${name}"`, sql)).length === 0)
     return answers.get(name)!
   }
-  const columns = (await source.columns(action)).filter(holdsDates)
+  const columns = (await source.columns(action)).filter(({ type }) => holdsDates(type))
   return columns.map(column => ({ table, name: column.name, holdsDays: () => holdsDays(column) }))
 }
 
@@ -45,9 +46,8 @@ export async function warnOfUnconvertedDays(
 ): Promise<void> {
   const columns = (await Promise.all(sources.map(source => source.columns(action)))).flat()
   const hasDays =
-    [...spec.parameters.values()].flat().some(isDay) ||
-    columns.some(each => holdsDates(each) && !each.hasTimes)
-  if (spec.isZoned && hasDays && columns.some(({ type }) => type === 'DATE'))
+    [...spec.parameters.values()].flat().some(isDay) || columns.some(({ type }) => mayHoldDays(type))
+  if (spec.isZoned && hasDays && columns.some(({ type }) => type.kind === 'date'))
     spec.environment.onWarning(
       `this query compares a Date at midnight UTC with a DATE as an instant in its timeZone, because ${reason}: ` +
         `write (x AT TIME ZONE 'UTC')::DATE to compare days`,

@@ -1,7 +1,9 @@
 import type { PlainScan } from '../../../rdd/optimizer/query-rule.ts'
-import type { Column, QuerySettings, RowOptions } from '../../../rdd/plan/fragment.ts'
+import type { QuerySettings, RowOptions } from '../../../rdd/plan/fragment.ts'
 import { mayMatch } from '../../../rdd/plan/inputs/may-match.ts'
 import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded, identifier, nameList, renamed } from '../../duckdb/sql-text.ts'
 import type { Functions } from '../../parser/functions.ts'
 import { argumentsOf, bareName, column, isPlainStar, select, signature } from '../../parser/nodes.ts'
@@ -49,7 +51,7 @@ export function plainScanOf(
   const [input, other] = step.inputs
   if (input?.name !== query.from_table.table_name || other || !('splits' in input)) return undefined
   const { relation } = input
-  const columnOf = (item: Expression): Column | undefined =>
+  const columnOf = (item: Expression): TypedColumn | undefined =>
     relation.columns.find(({ name }) => folded(name) === folded(bareName(item) ?? '\0'))
   // The column of the table that each output column copies, if it is not computed.
   const origins = query.select_list.flatMap(item =>
@@ -93,9 +95,11 @@ export function plainScanOf(
 }
 
 /** The step's SQL stays as it is, and sees NULL in the columns that are not read. @param columns Those to return. */
-function withNulls(step: Step, input: ScanInput, read: Column[], columns: Column[]): Step {
+function withNulls(step: Step, input: ScanInput, read: TypedColumn[], columns: TypedColumn[]): Step {
   const items = input.columns.map(({ name, type }) =>
-    read.some(each => each.name === name) ? identifier(name) : `NULL::${type} AS ${identifier(name)}`,
+    read.some(each => each.name === name)
+      ? identifier(name)
+      : `NULL::${sqlName(type)} AS ${identifier(name)}`,
   )
   const table = `${input.name} AS NOT MATERIALIZED (SELECT ${items.join(', ')} FROM __read)`
   const sql = `WITH ${table} SELECT ${nameList(columns)} FROM ${renamed(step.sql, step.columns)}`

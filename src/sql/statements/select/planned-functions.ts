@@ -1,4 +1,6 @@
 import type { FragmentFunction } from '../../../rdd/plan/fragment.ts'
+import { isInstant, TIMESTAMPTZ } from '../../../rows/types/data-type.ts'
+import { declaredName, parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { Database } from '../../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { TRY_PREFIX } from '../../duckdb/sql-text.ts'
@@ -24,7 +26,9 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
 
 /** A function that returns a `Date` returns an instant, whose type outside UTC is TIMESTAMPTZ. */
 export function zoned(udf: FragmentFunction): FragmentFunction {
-  return /^TIMESTAMP$/i.test(udf.returns) ? { ...udf, returns: 'TIMESTAMPTZ' } : udf
+  return isInstant(parseDeclaredType(udf.name, udf.returns))
+    ? { ...udf, returns: declaredName(TIMESTAMPTZ) }
+    : udf
 }
 
 /** Adds a twin of each pure function, for use inside TRY. The planner guards computed keys with TRY. */

@@ -1,8 +1,9 @@
+import { isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { Database } from '../../duckdb/database.ts'
 import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
-import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
 import type { Pins } from './pins.ts'
 import { checkNames, standInsFor } from './planned-functions.ts'
@@ -12,7 +13,7 @@ import { planQuery, planSmall } from './plan-query.ts'
 import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
-import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
+import { atUtc, withZones } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { dateColumnsOf, warnOfUnconvertedDays } from './date-columns.ts'
@@ -72,7 +73,7 @@ type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
 
 /** A query whose columns are known. */
 export interface BoundQuery {
-  columns: SourceColumn[]
+  columns: TypedColumn[]
   origins: ColumnOrigins
   /** Whether it provably gives the same rows each time. */
   isDeterministic(): Promise<boolean>
@@ -178,7 +179,7 @@ class QueryRun {
     return { resolver, database: this.#binder.database, signal: this.#action.options.signal, warn, isZoned }
   }
 
-  async #columnsOf(source: TableSource): Promise<SourceColumn[]> {
+  async #columnsOf(source: TableSource): Promise<TypedColumn[]> {
     const columns = await source.columns(this.#action)
     return this.#spec.isZoned ? withZones(columns) : columns
   }
@@ -188,7 +189,7 @@ class QueryRun {
     const { tables, tuning } = this.#spec
     const catalog = new QueryCatalog(binder)
     const declared = new Map<string, TableSource>()
-    const schemas = new Map<string, SourceColumn[]>()
+    const schemas = new Map<string, TypedColumn[]>()
     const known = new Set<string>()
     const dates: DateColumn[] = []
     wrapSummarize(tree)
@@ -252,8 +253,11 @@ class QueryRun {
   }
 
   /** A tree has lost how lambdas, intervals and IS TRUE were written, which shows in implicit column names. */
-  async #namedAsWritten(columns: Column[], sources: ReadonlyMap<string, TableSource>): Promise<Column[]> {
-    const mayDiffer = ({ name }: Column): boolean =>
+  async #namedAsWritten(
+    columns: TypedColumn[],
+    sources: ReadonlyMap<string, TableSource>,
+  ): Promise<TypedColumn[]> {
+    const mayDiffer = ({ name }: TypedColumn): boolean =>
       / -> |\bto_\w+\(CAST\(|DISTINCT FROM CAST\('[tf]'/.test(name)
     if (!columns.some(mayDiffer)) return columns
     const tables = new Map<string, string>()
@@ -276,7 +280,7 @@ class QueryRun {
       ([name, source], index, all) =>
         index === all.findIndex(other => other[1] === source && folded(other[0]) === folded(name)),
     )
-    const schemas = new Map<string, SourceColumn[]>()
+    const schemas = new Map<string, TypedColumn[]>()
     for (const [name, source] of named) schemas.set(name, await this.#columnsOf(source))
     for (const [name, columns] of schemas) await this.#binder.declare(name, columns)
     const step = async (): Promise<Step> => {
@@ -303,7 +307,7 @@ class QueryRun {
   }
 
   #bound(
-    columns: Column[],
+    columns: TypedColumn[],
     origins: ColumnOrigins,
     tree: Query | undefined,
     last: (rowsMax?: number) => Promise<Step>,
@@ -351,9 +355,9 @@ class QueryRun {
   }
 
   /** Outside UTC, converts the instants of a dataset or another query. Scans convert those of files. */
-  async #converted(relation: Relation, columns: readonly SourceColumn[]): Promise<Relation> {
+  async #converted(relation: Relation, columns: readonly TypedColumn[]): Promise<Relation> {
     const { isZoned, tuning } = this.#spec
-    const names = columns.filter(({ isInstant }) => isInstant).map(({ name }) => identifier(name))
+    const names = columns.filter(({ type }) => isInstant(type)).map(({ name }) => identifier(name))
     if (!isZoned || relation.kind === 'stored' || names.length === 0) return relation
     const step = bucketByBucket(relation, 'Dates as TIMESTAMPTZ')
     const sql = `SELECT * REPLACE (${names.map(name => `${atUtc(name)} AS ${name}`).join(', ')}) ${step.sql}`

@@ -1,3 +1,15 @@
+import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import {
+  DECIMAL_DIGITS_MAX,
+  decimalType,
+  isInstant,
+  TIMESTAMP,
+  transformType,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
@@ -6,11 +18,9 @@ import { escapeFormula } from '../../../rdd/io/formats/formulas.ts'
 import { storedColumns } from '../../../rdd/io/formats/named-files.ts'
 import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet-bytes.ts'
 import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
-import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
+import type { FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
-import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
-import { atUtc, dayOf, marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
-import { sqlTypeOf } from '../../duckdb/sql-types.ts'
+import { atUtc, dayOf } from '../../duckdb/instants.ts'
 import type { PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
 import {
   checkFolderType,
@@ -82,7 +92,7 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
 }
 
 /** @param wanted The column as the options of a Parquet save declare it. */
-function fileValue(given: SourceColumn, wanted: SourceColumn, saved: SavedFormat): SavedValue {
+function fileValue(given: TypedColumn, wanted: TypedColumn, saved: SavedFormat): SavedValue {
   switch (saved.format) {
     case 'json':
       return inJson(given)
@@ -91,27 +101,30 @@ function fileValue(given: SourceColumn, wanted: SourceColumn, saved: SavedFormat
       return saved.escapeFormulas === true ? withFormulaEscaped(value, given) : value
     }
     case 'parquet': {
-      const { name, type, isInstant } = wanted
-      return { sql: isInstant && given.type !== type ? atUtc(identifier(name)) : castTo(type, given), type }
+      const { name, type } = wanted
+      return {
+        sql: isInstant(type) && !isSameType(given.type, type) ? atUtc(identifier(name)) : castTo(type, given),
+        type,
+      }
     }
   }
 }
 
 /** @param declared The column may have another type there. */
-function folderValue(given: SourceColumn, declared: readonly SourceColumn[], saved: SavedFormat): SavedValue {
+function folderValue(given: TypedColumn, declared: readonly TypedColumn[], saved: SavedFormat): SavedValue {
   checkFolderType(given)
   const wanted = declared.find(({ name }) => name === given.name) ?? given
   return inFolder(castTo(wanted.type, given), wanted, saved.pointZeroFolders ?? [])
 }
 
-function castTo(wanted: string, { name, type }: Column): string {
-  if (wanted === type) return identifier(name)
-  return type === TIMESTAMPTZ && wanted === 'DATE'
+function castTo(wanted: DataType, { name, type }: TypedColumn): string {
+  if (isSameType(wanted, type)) return identifier(name)
+  return type.kind === 'timestamptz' && wanted.kind === 'date'
     ? dayOf(identifier(name))
-    : `${identifier(name)}::${wanted}`
+    : `${identifier(name)}::${sqlName(wanted)}`
 }
 
-function findColumn(all: readonly SourceColumn[], name: string): SourceColumn {
+function findColumn(all: readonly TypedColumn[], name: string): TypedColumn {
   const found = all.find(each => each.name === name)
   if (found !== undefined) return found
   throw sqlInvalid(
@@ -119,31 +132,38 @@ function findColumn(all: readonly SourceColumn[], name: string): SourceColumn {
   )
 }
 
-function columnsOf(all: Column[], saved: SavedFormat): SourceColumn[] {
-  const find = (name: string): SourceColumn => findColumn(all, name)
+function columnsOf(all: TypedColumn[], saved: SavedFormat): TypedColumn[] {
+  const find = (name: string): TypedColumn => findColumn(all, name)
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
-  const declared = Object.entries(saved.columns ?? {}).map(([name, type]) => {
-    const { type: given, isInstant = given === TIMESTAMPTZ } = find(name)
-    return marked({ name, type: sqlTypeOf(name, type) }, isInstant && !/NTZ/i.test(type))
+  if (saved.columns === undefined)
+    return all.map(({ name, type }) => ({ name, type: withExactIntegers(type) }))
+  return Object.entries(saved.columns).map(([name, typeName]) => {
+    const given = find(name).type
+    const declared = parseDeclaredType(name, typeName)
+    // Declaring TIMESTAMP does not turn wall-clock times into instants.
+    const hasInstants = isInstant(given) || given.kind === 'timestamptz'
+    return { name, type: isInstant(declared) && !hasInstants ? TIMESTAMP : declared }
   })
-  if (saved.columns !== undefined) return declared
-  // DuckDB would write HUGEINT, the type of all integer sums, as DOUBLE.
-  const exact = (type: string): string =>
-    type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>
-      /^['"]/.test(found) ? found : 'DECIMAL(38,0)',
-    )
-  return all.map(own => ({ ...own, type: exact(own.type) }))
 }
 
-function copyOptions(saved: SavedFormat, columns: readonly SourceColumn[] = []): string[] {
+/** DuckDB would write HUGEINT, the type of all integer sums, to Parquet as DOUBLE. */
+function withExactIntegers(type: DataType): DataType {
+  return transformType(type, part =>
+    part.kind === 'integer' && part.bits === 128 ? decimalType(DECIMAL_DIGITS_MAX, 0) : part,
+  )
+}
+
+function copyOptions(saved: SavedFormat, columns: readonly TypedColumn[] = []): string[] {
   const options = [
     `format ${literal(saved.format)}`,
     ...(saved.codec === undefined ? [] : [`compression ${literal(saved.codec.toLowerCase())}`]),
   ]
   if (saved.format === 'parquet' && saved.rowGroupRows !== undefined)
     options.push(`row_group_size ${literal(String(saved.rowGroupRows))}`)
-  const marks = columns.filter(each => each.isInstant).map(({ name }) => `${literal(INSTANT_KEY + name)}: ''`)
+  const marks = columns
+    .filter(each => isInstant(each.type))
+    .map(({ name }) => `${literal(INSTANT_KEY + name)}: ''`)
   if (saved.format === 'parquet' && marks.length > 0) options.push(`kv_metadata {${marks.join(', ')}}`)
   if (saved.format !== 'csv') return options
   const { header = true, delimiter = ',', quote = '"' } = saved

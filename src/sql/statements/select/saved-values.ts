@@ -1,41 +1,118 @@
 import { FORMULA_START, NEGATIVE_NUMBER } from '../../../rdd/io/formats/formulas.ts'
 import { WHOLE_NUMBER, type PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
-import { jsonValue } from '../../delta/write/json-value.ts'
+import {
+  containsKind,
+  isNumeric,
+  isScalar,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, literalList } from '../../duckdb/sql-text.ts'
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 import { instantText, numberText, withoutPointZero } from '../../duckdb/value-text.ts'
-import type { TableColumn } from '../../sources/table-source.ts'
+import { jsonValue } from '../../duckdb/json-value.ts'
 
 /** How a query spells its values where no type is stored: in JSON lines, in CSV and in folder names. */
 
 /** An expression, and its type. DuckDB's writer spells those that are not text yet. */
 export interface SavedValue {
   sql: string
-  type: string
+  type: DataType
 }
 
-const NUMERIC = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\([\d, ]+\))$/
+/**
+ * The groups of types that are spelled alike. Each function below switches over them, so a new type or meaning does not
+ * compile until it has a spelling everywhere. `exact-number` and `plain` keep DuckDB's, which has the offset of a TIMESTAMPTZ.
+ */
+type Spelling = 'js-number' | 'double' | 'float' | 'exact-number' | 'instant' | 'bytes' | 'nested' | 'plain'
 
-/** An instant in a TIMESTAMP gets its zone. DuckDB writes the offset of a TIMESTAMPTZ itself. */
-export function inJson({ name, type, isInstant }: TableColumn): SavedValue {
-  return isInstant ? text(instantText(identifier(name))) : { sql: identifier(name), type }
+const BY_MEANING = {
+  double: { 'js-number': 'js-number', sql: 'double' },
+  timestamp: { instant: 'instant', 'wall-clock': 'plain' },
+} as const
+
+function spellingOf(type: DataType): Spelling {
+  switch (type.kind) {
+    case 'float':
+      return type.bits === 32 ? 'float' : BY_MEANING.double[type.meaning]
+    case 'integer':
+    case 'decimal':
+    case 'bignum':
+      return 'exact-number'
+    case 'timestamp':
+      return BY_MEANING.timestamp[type.meaning]
+    case 'blob':
+      return 'bytes'
+    case 'list':
+    case 'map':
+    case 'struct':
+    case 'union':
+      return 'nested'
+    case 'boolean':
+    case 'text':
+    case 'json':
+    case 'uuid':
+    case 'enum':
+    case 'bit':
+    case 'date':
+    case 'time':
+    case 'timetz':
+    case 'timestamptz':
+    case 'interval':
+    case 'variant':
+    case 'null':
+    case 'opaque':
+      return 'plain'
+  }
+}
+
+export function inJson({ name, type }: TypedColumn): SavedValue {
+  const value = identifier(name)
+  switch (spellingOf(type)) {
+    case 'instant':
+      return text(instantText(value))
+    // JSON's 7.0 is the number 7 in JavaScript, and stays a DOUBLE for a query.
+    case 'js-number':
+    case 'double':
+    case 'float':
+    case 'exact-number':
+    case 'bytes':
+    case 'nested':
+    case 'plain':
+      return { sql: value, type }
+  }
 }
 
 /** @param isFrame A DataFrame spells all numbers, lists, maps and structs as an RDD does. */
-export function inCsv(column: TableColumn, isFrame: boolean): SavedValue {
-  const value = identifier(column.name)
-  const type = parseSqlType(column.type)
-  if (type.text === 'DOUBLE' && (isFrame || column.hasJsNumbers)) return text(numberText(value))
-  if (type.text === 'FLOAT' && isFrame) return text(withoutPointZero(value))
-  if (type.kind !== 'scalar' && isFrame && !hasBytes(type))
-    return text(`${jsonValue(value, type, 0)}::VARCHAR`)
-  return inJson(column)
+export function inCsv({ name, type }: TypedColumn, isFrame: boolean): SavedValue {
+  const value = identifier(name)
+  const unchanged = { sql: value, type }
+  switch (spellingOf(type)) {
+    case 'instant':
+      return text(instantText(value))
+    case 'js-number':
+      return text(numberText(value))
+    case 'double':
+      return isFrame ? text(numberText(value)) : unchanged
+    case 'float':
+      return isFrame ? text(withoutPointZero(value)) : unchanged
+    case 'nested': {
+      // Bytes keep DuckDB's spelling, because a column that is declared as BLOB would read base64 as its letters.
+      const isJson = isFrame && !containsKind(type, 'blob', 'union')
+      return isJson ? text(`${jsonValue(value, type, 0)}::VARCHAR`) : unchanged
+    }
+    case 'exact-number':
+    case 'bytes':
+    case 'plain':
+      return unchanged
+  }
 }
 
 /** Does in SQL what `escapeFormula` does, unless the column has numbers. */
-export function withFormulaEscaped(value: SavedValue, column: TableColumn): SavedValue {
-  if (NUMERIC.test(column.type)) return value
+export function withFormulaEscaped(value: SavedValue, column: TypedColumn): SavedValue {
+  if (isNumber(column.type)) return value
   const cell = `(${value.sql})::VARCHAR`
   const matches = ({ source }: RegExp): string => `regexp_matches(${cell}, ${literal(source)})`
   return text(
@@ -44,18 +121,18 @@ export function withFormulaEscaped(value: SavedValue, column: TableColumn): Save
 }
 
 /** @throws SQL_INVALID for bytes and nested types */
-export function checkFolderType({ name, type }: TableColumn): void {
-  if (/^(?:BLOB|STRUCT|MAP|UNION)\b|\]$/.test(type))
+export function checkFolderType({ name, type }: TypedColumn): void {
+  if (type.kind === 'blob' || !isScalar(type))
     throw sqlInvalid(
-      `partitionBy: column "${name}" is ${type}, which cannot name a folder: cast it to VARCHAR`,
+      `partitionBy: column "${name}" is ${sqlName(type)}, which cannot name a folder: cast it to VARCHAR`,
     )
 }
 
 /** What follows `=` in the name of a value's folder. @param value An expression of the column's type. */
-export function inFolder(value: string, column: TableColumn, existing: PointZeroFolders): SavedValue {
+export function inFolder(value: string, column: TypedColumn, existing: PointZeroFolders): SavedValue {
   const plain = folderText(`(${value})`, column)
   const numbers = existing.find(each => each.column === column.name)?.numbers
-  if (numbers === undefined || !NUMERIC.test(column.type)) return text(plain)
+  if (numbers === undefined || !isNumber(column.type)) return text(plain)
   const hasPointZero =
     numbers === 'all'
       ? `regexp_matches(${plain}, ${literal(WHOLE_NUMBER.source)})`
@@ -64,28 +141,28 @@ export function inFolder(value: string, column: TableColumn, existing: PointZero
 }
 
 /** Agrees with `folderValue`, so that RDDs and queries give a value the same folder. */
-function folderText(value: string, { type, isInstant }: TableColumn): string {
-  if (type === 'DOUBLE') return numberText(value)
-  if (type === 'FLOAT') return withoutPointZero(value)
-  if (isInstant) return `regexp_replace(replace(${instantText(value)}, 'T', ' '), '(?:[.]000)?Z$', '')`
-  // As in Spark, an empty string is null.
-  return `nullif(${value}::VARCHAR, '')`
-}
-
-/** Bytes keep DuckDB's spelling, because a column that is declared as BLOB would read base64 as its letters. */
-export function hasBytes(type: SqlType): boolean {
-  switch (type.kind) {
-    case 'scalar':
-      return type.text === 'BLOB'
-    case 'list':
-      return hasBytes(type.item)
-    case 'map':
-      return hasBytes(type.value)
-    case 'struct':
-      return type.fields.some(field => hasBytes(field.type))
+function folderText(value: string, { type }: TypedColumn): string {
+  switch (spellingOf(type)) {
+    case 'js-number':
+    case 'double':
+      return numberText(value)
+    case 'float':
+      return withoutPointZero(value)
+    case 'instant':
+      return `regexp_replace(replace(${instantText(value)}, 'T', ' '), '(?:[.]000)?Z$', '')`
+    case 'exact-number':
+    case 'bytes':
+    case 'nested':
+    case 'plain':
+      // As in Spark, an empty string is null.
+      return `nullif(${value}::VARCHAR, '')`
   }
 }
 
+function isNumber(type: DataType): boolean {
+  return isNumeric(type) || type.kind === 'bignum'
+}
+
 function text(sql: string): SavedValue {
-  return { sql, type: 'VARCHAR' }
+  return { sql, type: VARCHAR }
 }

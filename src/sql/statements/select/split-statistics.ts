@@ -1,9 +1,11 @@
-import type { Column, RowOptions } from '../../../rdd/plan/fragment.ts'
+import type { RowOptions } from '../../../rdd/plan/fragment.ts'
 import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
+import { TIMESTAMP, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { DAY_MS } from '../../duckdb/instants.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { kindOf, type ValueKind } from '../../execution/row-values.ts'
-import { RANGED_TYPE, type InputSplit, type StoredTable } from '../../planner/steps/relation.ts'
+import { hasIntegerBounds, type InputSplit, type StoredTable } from '../../planner/steps/relation.ts'
 
 const DAY = /^[1-9]\d{3}-\d\d-\d\d$/
 const UTC_TIME = /^[1-9]\d{3}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z$/
@@ -12,7 +14,7 @@ const UTC_TIME = /^[1-9]\d{3}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z$/
 export function splitStatistics(
   { scan, statistics }: StoredTable,
   { file, bounds }: InputSplit,
-  column: Column | undefined,
+  column: TypedColumn | undefined,
   options: RowOptions,
 ): FieldStatistics | undefined {
   if (column === undefined) return undefined
@@ -24,8 +26,8 @@ export function splitStatistics(
     return value === undefined ? undefined : { values: [value] }
   }
   // The text of numbers and dates has another order than they have.
-  if (kind === 'string' && type !== 'VARCHAR') return undefined
-  const known = RANGED_TYPE.test(type) ? bounds?.get(folded(name)) : undefined
+  if (kind === 'string' && type.kind !== 'text') return undefined
+  const known = hasIntegerBounds(type) ? bounds?.get(folded(name)) : undefined
   if (known === undefined) return statistics?.(file, name)
   const [min, max] = [known.min, known.max].map(bound =>
     kind === 'bigint' ? bound : Number(bound) * (kind === 'date' ? DAY_MS : 1),
@@ -34,13 +36,12 @@ export function splitStatistics(
 }
 
 /** The value of a partition column. Undefined if only DuckDB can tell. */
-function constantValue(text: string, type: string, kind: ValueKind | undefined): unknown {
-  if (type === 'VARCHAR') return text
-  if (type === 'DATE' && DAY.test(text)) return kind === 'date' ? new Date(text) : text
+function constantValue(text: string, type: DataType, kind: ValueKind | undefined): unknown {
+  if (type.kind === 'text') return text
+  if (type.kind === 'date' && DAY.test(text)) return kind === 'date' ? new Date(text) : text
   if (kind === 'string') return undefined
-  if (type === 'BOOLEAN' && /^(?:true|false)$/.test(text)) return text === 'true'
-  if (/^[A-Z]*INT(?:EGER)?$/.test(type) && /^-?\d+$/.test(text))
-    return kind === 'bigint' ? BigInt(text) : Number(text)
-  const time = type === 'TIMESTAMP' ? `${text}Z` : type === 'TIMESTAMP WITH TIME ZONE' ? text : ''
+  if (type.kind === 'boolean' && /^(?:true|false)$/.test(text)) return text === 'true'
+  if (type.kind === 'integer' && /^-?\d+$/.test(text)) return kind === 'bigint' ? BigInt(text) : Number(text)
+  const time = isSameType(type, TIMESTAMP) ? `${text}Z` : type.kind === 'timestamptz' ? text : ''
   return UTC_TIME.test(time) ? new Date(time) : undefined
 }

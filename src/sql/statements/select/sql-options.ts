@@ -1,9 +1,11 @@
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { loadLibrary } from '../../duckdb/library.ts'
 import { boundValue, type SqlValue } from '../../duckdb/parameters.ts'
 import { kindOf, type ValueKind } from '../../execution/row-values.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Column, RowOptions } from '../../../rdd/plan/fragment.ts'
+import type { RowOptions } from '../../../rdd/plan/fragment.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
 
 /** The JavaScript type of each kind in the option `columns`. */
@@ -114,7 +116,7 @@ export function rowOptionsOf({
 }
 
 /** @throws SQL_INVALID naming each column that differs from what was declared */
-export function checkColumns(real: readonly Column[], options: QueryOptions): void {
+export function checkColumns(real: readonly TypedColumn[], options: QueryOptions): void {
   const { columns: declared } = options
   if (declared === undefined) return
   const differences = real.flatMap(({ name, type }) => {
@@ -122,7 +124,7 @@ export function checkColumns(real: readonly Column[], options: QueryOptions): vo
     const kind = kindOf(type, options)
     if (kind === undefined || kind === declared[name]) return []
     const advice = kind === 'bigint' && declared[name] === 'number' ? ` (pass { integers: 'number' })` : ''
-    return [`"${name}" is declared as ${declared[name]}, but its ${type} gives ${kind}${advice}`]
+    return [`"${name}" is declared as ${declared[name]}, but its ${sqlName(type)} gives ${kind}${advice}`]
   })
   for (const name of Object.keys(declared))
     if (!real.some(each => each.name === name)) differences.push(`"${name}" is not in the result`)

@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { encodeRows } from '../../../rows/index.ts'
+import { BIGINT, isInstant, TIMESTAMP, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { parseDeclaredType, type ColumnTypes } from '../../../rows/types/declared-types.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { duckdbVersion } from '../../duckdb/library.ts'
@@ -10,10 +12,10 @@ import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import { withPlainScan } from '../../../rdd/optimizer/query-rule.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
-import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { withNumbers } from './frame-columns.ts'
+import { receivedType, withNumbers } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
 import type { Binding } from './pins.ts'
 import { withTwins, zoned } from './planned-functions.ts'
@@ -24,7 +26,6 @@ import { NamedTables, type SharedLookup, type TableNames } from '../../sources/c
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saved-formats.ts'
-import { marked, type SourceColumn } from '../../duckdb/instants.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptions } from './sql-options.ts'
 import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
@@ -35,8 +36,7 @@ import { planText } from '../../planner/steps/step-text.ts'
 import { bucketByBucket, reading, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
-import type { ColumnTypes } from '../../../rdd/io/formats/schema/column-types.ts'
-import { rowTypeOf, sqlTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
+import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import { QueryFunctions } from '../../udf/query-functions.ts'
 import {
@@ -78,7 +78,7 @@ export class SqlQuery implements ComputedSource {
   readonly options: QueryOptions
   readonly #store: Store
   readonly #functions: NonNullable<QueryContext['functions']>
-  #columns: SourceColumn[] | undefined
+  #columns: TypedColumn[] | undefined
   #origins = NO_ORIGINS
   #planned: Planned | undefined
   #result: Result | undefined
@@ -164,7 +164,7 @@ export class SqlQuery implements ComputedSource {
     return this.#spec.isZoned
   }
 
-  async columns(action: ActionContext): Promise<SourceColumn[]> {
+  async columns(action: ActionContext): Promise<TypedColumn[]> {
     return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
   }
 
@@ -213,14 +213,13 @@ export class SqlQuery implements ComputedSource {
    * The types that its rows keep when they are saved, or read by another query.
    * @param asValues The types that give the same JavaScript values when they are read without options.
    */
-  async rowTypes(action: ActionContext, asValues = false): Promise<ColumnTypes> {
+  async rowTypes(action: ActionContext, asValues = false): Promise<TypedColumn[]> {
     const columns = this.options.asText === true ? [] : await this.columns(action)
-    // Strings may have microseconds, which the type of a Date lacks.
-    const typeOf = ({ type, isInstant }: SourceColumn): string =>
-      isInstant && this.options.dates !== 'string' ? type : rowTypeOf(type)
-    const valuesOf = (each: SourceColumn): string =>
-      each.isNumber ? 'DOUBLE' : valueTypeOf(typeOf(each), this.options)
-    return Object.fromEntries(columns.map(each => [each.name, (asValues ? valuesOf : typeOf)(each)]))
+    return columns.map(({ name, type: own }) => {
+      // Strings may have microseconds, which the type of a Date lacks.
+      const type = isInstant(own) && this.options.dates === 'string' ? TIMESTAMP : rowTypeOf(own)
+      return { name, type: asValues ? valueTypeOf(receivedType(type), this.options) : type }
+    })
   }
 
   /** The cheapest table with the rows of this query, for a DataFrame to read. */
@@ -261,7 +260,7 @@ export class SqlQuery implements ComputedSource {
     const counting = {
       ...last,
       sql: `SELECT count(*) FROM (${last.sql})`,
-      columns: [{ name: 'rows', type: 'BIGINT' }],
+      columns: [{ name: 'rows', type: BIGINT }],
     }
     return fragmentOf(counting, { kind: 'rows', options: { integers: 'number' } }, this.#spec.settings)
   }
@@ -403,9 +402,7 @@ export function datasetSource(
   partitions: number,
   context: DatasetSpec,
 ): DatasetSource {
-  const columns = Object.entries(types).map(([name, type]) =>
-    marked({ name, type: sqlTypeOf(name, type) }, !/TZ|ZONE/i.test(type)),
-  )
+  const columns = Object.entries(types).map(([name, type]) => ({ name, type: parseDeclaredType(name, type) }))
   const filled = Array.from({ length: partitions }, (_, partition) => partition)
   const files: Exchange = {
     kind: 'exchange',
@@ -429,7 +426,7 @@ export class DatasetSource implements ComputedSource {
     this.#context = context
   }
 
-  async columns(): Promise<Column[]> {
+  async columns(): Promise<TypedColumn[]> {
     return this.#step.columns
   }
 

@@ -1,3 +1,4 @@
+import { containsType, isJsNumber, withJsNumbers } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { queriesIn, type From, type Query } from '../../parser/tree.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
@@ -17,14 +18,14 @@ export async function withObjectFields(
   const fields = new Set<string>()
   let readsNumbers = false
   for (const [table, source] of tables)
-    for (const { name, isField, hasJsNumbers = false } of await source.columns(action)) {
+    for (const { name, type, isField } of await source.columns(action)) {
       if (isField && expanded.has(table)) fields.add(folded(name))
-      readsNumbers ||= hasJsNumbers
+      readsNumbers ||= containsType(type, isJsNumber)
     }
   return columns.map(column => ({
     ...column,
     ...(fields.has(folded(column.name)) && { isField: true }),
-    ...(readsNumbers && /\bDOUBLE\b/.test(column.type) && { hasJsNumbers: true }),
+    ...(readsNumbers && { type: withJsNumbers(column.type) }),
   }))
 }
 

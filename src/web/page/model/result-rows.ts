@@ -1,3 +1,5 @@
+import type { DataType } from '../../../rows/types/data-type.ts'
+
 /** Results of queries, as `POST /api/v1/sql` sends them. Rows stay text until they are shown. */
 
 export interface ResultColumn {
@@ -30,11 +32,11 @@ export function cellsOf(line: string): Cell[] {
 }
 
 /** JSON drops the trailing zeros of a decimal. With them, the points of a column line up. */
-export function withScale(cell: Cell, type: string): Cell {
-  const scale = Number(/^DECIMAL\(\d+, ?(\d+)\)$/.exec(type)?.[1])
+export function withScale(cell: Cell, type: DataType): Cell {
+  if (type.kind !== 'decimal') return cell
   const [, integer, fraction = ''] = /^(-?\d+)(?:\.(\d+))?$/.exec(cell ?? '') ?? []
-  if (integer === undefined || Number.isNaN(scale)) return cell
-  const digits = fraction.replace(/0+$/, '').padEnd(scale, '0')
+  if (integer === undefined) return cell
+  const digits = fraction.replace(/0+$/, '').padEnd(type.scale, '0')
   return digits === '' ? integer : `${integer}.${digits}`
 }
 

@@ -1,4 +1,6 @@
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { isNumeric } from '../../../rows/types/data-type.ts'
+import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
 import type { Cell, ResultColumn } from '../model/result-rows.ts'
 import { whole } from '../model/format.ts'
 import { classes, el, type Child } from './el.ts'
@@ -10,7 +12,6 @@ const ROW_PX = 28
 const SCROLL_PX_MAX = 8_000_000
 const CELL_CHARS_MAX = 48
 const DETAIL_CHARS_MAX = 20_000
-const NUMERIC = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\([\d, ]+\))$/
 
 export interface GridProps {
   label: string
@@ -56,7 +57,7 @@ export function Grid({ label, columns, count, rowAt }: GridProps): Child {
     setActive([row, within(to[1], 0, columns.length - 1)])
   }
 
-  const kinds = columns.map(({ type }) => NUMERIC.test(type) && 'num')
+  const kinds = columns.map(({ type }) => isNumeric(parseSqlType(type)) && 'num')
   const cell = (value: Cell, row: number, column: number): Child => {
     const text = clipped(value ?? 'NULL', CELL_CHARS_MAX).replaceAll(/\r?\n|\r/g, '↵')
     const isActive = active?.[0] === row && active[1] === column

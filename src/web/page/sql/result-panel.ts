@@ -1,4 +1,5 @@
 import { h } from 'preact'
+import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
 import { cellsOf, withScale } from '../model/result-rows.ts'
 import { mayWrite } from '../model/sql-text.ts'
 import { plural, took } from '../model/format.ts'
@@ -33,7 +34,7 @@ export function resultPanel(workbench: Workbench, query: QueryRun, reason: strin
       label: 'Rows',
       columns,
       count: lines.length,
-      rowAt: row => cellsOf(lines[row]!).map((cell, at) => withScale(cell, columns[at]!.type)),
+      rowAt: row => cellsOf(lines[row]!).map((cell, at) => withScale(cell, parseSqlType(columns[at]!.type))),
     })
   }
   return [

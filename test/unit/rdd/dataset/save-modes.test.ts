@@ -136,10 +136,7 @@ describe('partitionBy', () => {
       file,
     ]
     expect([namesIn(local, '/csv'), namesIn(local, '/sql')]).toEqual([names, names])
-    expect([textOf(local, `/csv/${file}`), textOf(local, `/sql/${file}`)]).toEqual([
-      'n\n1\n3\n',
-      'n\n3\n1\n',
-    ])
+    expect([textOf(local, `/csv/${file}`), textOf(local, `/sql/${file}`)]).toEqual(['n\n1\n3\n', 'n\n3\n1\n'])
   })
 
   test('JSON lines keep the exact values of toJSON, and a column named __proto__', async () => {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { afterAll, describe, expect, test } from 'vitest'
-import type { ParquetType } from '../../../../src/rdd/io/formats/schema/column-types.ts'
+import type { ParquetType } from '../../../../src/rows/types/declared-types.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 

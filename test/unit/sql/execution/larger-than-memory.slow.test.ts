@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
+import { parseSqlType } from '../../../../src/rows/types/duckdb-types.ts'
 import { fitsTable } from '../../../../src/sql/duckdb/exchange-types.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { writeExchange, type WriteBuffers } from '../../../../src/sql/execution/written-files.ts'
@@ -156,7 +157,7 @@ describe('tasks that run out of memory', () => {
     ['STRUCT(TIMESTAMP WITH TIME ZONE)', false],
     ['STRUCT(a STRUCT(DECIMAL(4,1)))', false],
   ] as const)('are split only if a DuckDB table can store their row type: %s', ([type, isHeld]) => {
-    expect(fitsTable(type)).toBe(isHeld)
+    expect(fitsTable(parseSqlType(type))).toBe(isHeld)
   })
 
   test('can still return structs with unnamed fields', async () => {

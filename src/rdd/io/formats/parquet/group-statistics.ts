@@ -1,6 +1,7 @@
 import type { RowGroup, SchemaElement, Statistics } from 'hyparquet'
 import { textKey, type FieldStatistics } from '../../../plan/inputs/may-match.ts'
 import type { ParquetValueOptions } from './parquet-values.ts'
+import { annotationOf } from './parquet-types.ts'
 
 /** What the footer says about a top-level column in a row group, in terms of the values that rows get. */
 export function groupStatistics(
@@ -22,19 +23,19 @@ export function groupStatistics(
 /** Ignores the deprecated `min` and `max`, which compare bytes as signed, and decimals, which the library rounds. */
 function rangeOf(
   { min_value: min, max_value: max, is_max_value_exact: isExact }: Statistics,
-  { converted_type: converted, logical_type: logical }: SchemaElement,
+  element: SchemaElement,
   { binary, integers }: ParquetValueOptions,
 ): FieldStatistics['range'] {
   // Bounds before 1970 are rounded up to the millisecond, and values down.
   if (min instanceof Date && max instanceof Date) return { type: 'date', min: +min - 1, max: +max }
-  const annotation = logical?.type ?? converted ?? ''
+  const annotation = annotationOf(element)
   if (typeof min === 'string' && typeof max === 'string') {
-    const isText = annotation === '' ? binary === 'string' : /^(?:UTF8|STRING)$/.test(annotation)
+    const isText = annotation === 'none' ? binary === 'string' : annotation === 'text'
     // A truncated bound may end within a character, and a maximum may be a mere prefix.
     if (!isText || (min + max).includes('\uFFFD')) return undefined
     return { type: 'string', min: textKey(min), max: textKey(max) + (isExact === true ? '' : '\u00FF') }
   }
-  if (!/^(?:U?INT_\d+|INTEGER|)$/.test(annotation)) return undefined
+  if (annotation !== 'none' && annotation !== 'integer') return undefined
   if (typeof min === 'number' && typeof max === 'number') return { type: 'number', min, max }
   if (typeof min !== 'bigint' || typeof max !== 'bigint') return undefined
   const convert = integers === 'number' ? Number : BigInt

@@ -1,7 +1,7 @@
+import type { ColumnTypes, ParquetType } from '../../../../rows/types/declared-types.ts'
 import type { Chunks } from '../../../task/stream-step.ts'
 import { inferredTypes, inferSchema, shallowCopy } from '../schema/row-schema.ts'
 import { OPERATOR, type Warner } from '../json-values.ts'
-import type { ColumnTypes, ParquetType } from '../schema/column-types.ts'
 import type { EncodedGroup } from './writer/row-group.ts'
 
 /** The SQL types that rows get when they are saved as Parquet or to a table, or when a query reads them. */

@@ -1,4 +1,7 @@
 import type { DecodedArray } from 'hyparquet'
+import { BIGINT, type TypedColumn } from '../../../../rows/types/data-type.ts'
+import { parseDeltaScalar, type DeltaScalar } from '../../../../rows/types/delta-types.ts'
+import { isSameType } from '../../../../rows/types/duckdb-types.ts'
 import type { ColumnMapping, DeletionVector } from '../../../plan/fragment.ts'
 import { decimalOf, safeNumber, type Convert, type ParquetValueOptions } from './parquet-values.ts'
 import type { StoredName } from './stored-names.ts'
@@ -81,14 +84,16 @@ export function fileRows(
 /** Undefined for values that stay as they are. @param path As in `ColumnMapping`. */
 function fitterOf(shape: ValueShape, path: string[], fitting: Fitting): Convert | undefined {
   if (typeof shape === 'string') {
-    if (!fitting.isWidened || !/^(?:long|decimal)/.test(shape)) return undefined
+    const type = parseDeltaScalar(shape)
+    if (!fitting.isWidened || type === undefined) return undefined
+    if (type.kind !== 'decimal' && !isSameType(type, BIGINT)) return undefined
     const { options } = fitting
-    const column = { name: path.join('.'), shape }
-    const wanted = shape === 'long' ? (options.integers ?? 'bigint') : (options.decimals ?? 'number')
+    const column = { name: path.join('.'), type }
+    const wanted = type.kind === 'decimal' ? (options.decimals ?? 'number') : (options.integers ?? 'bigint')
     // The text of a narrower decimal lacks trailing zeros.
     const isNarrow = (value: unknown): boolean =>
       value !== null && (typeof value !== wanted || wanted === 'string')
-    return value => (isNarrow(value) ? primitiveOf(column, String(value), options) : value)
+    return value => (isNarrow(value) ? parseValue(column, String(value), options) : value)
   }
   if ('items' in shape) {
     const fit = fitterOf(shape.items, [...path, 'element'], fitting)
@@ -128,27 +133,43 @@ export function partitionValue(
   text: string | null,
   options: ParquetValueOptions,
 ): () => unknown {
-  const { shape } = column
-  if (text === null) return () => null
-  if (shape === 'date' || shape === 'timestamp' || shape === 'timestamp_ntz') {
-    const ms = Date.parse(shape === 'timestamp_ntz' ? `${text}Z` : text)
-    return () => new Date(ms)
-  }
-  if (shape === 'binary') {
-    const bytes = Buffer.from(text.replaceAll('\\x', ''), 'hex')
-    return () => (options.binary === 'string' ? bytes.toString() : new Uint8Array(bytes))
-  }
-  const value = primitiveOf(column, text, options)
-  return () => value
+  const { name, shape } = column
+  const type = typeof shape === 'string' ? parseDeltaScalar(shape) : undefined
+  if (text === null || type === undefined) return () => null
+  const value = parseValue({ name, type }, text, options)
+  if (value instanceof Date) return () => new Date(value.getTime())
+  return value instanceof Uint8Array ? () => new Uint8Array(value) : () => value
 }
 
-function primitiveOf({ name, shape }: TableColumn, text: string, options: ParquetValueOptions): unknown {
-  if (shape === 'string') return text
-  if (shape === 'boolean') return text === 'true'
-  if (shape === 'float') return Math.fround(Number(text))
-  if (shape === 'long') return options.integers === 'number' ? safeNumber(BigInt(text), name) : BigInt(text)
-  if (typeof shape !== 'string' || !shape.startsWith('decimal')) return Number(text)
-  const [whole, fraction = ''] = text.split('.')
-  const scale = Number(/(\d+)\s*\)$/.exec(shape)![1])
-  return decimalOf(scale, options.decimals ?? 'number', name)(BigInt(whole + fraction.padEnd(scale, '0')))
+function parseValue(
+  { name, type }: TypedColumn<DeltaScalar>,
+  text: string,
+  options: ParquetValueOptions,
+): unknown {
+  switch (type.kind) {
+    case 'text':
+    case 'json':
+      return text
+    case 'boolean':
+      return text === 'true'
+    case 'float':
+      return type.bits === 32 ? Math.fround(Number(text)) : Number(text)
+    case 'integer':
+      if (type.bits < 64) return Number(text)
+      return options.integers === 'number' ? safeNumber(BigInt(text), name) : BigInt(text)
+    case 'decimal': {
+      const [whole, fraction = ''] = text.split('.')
+      const digits = BigInt(whole + fraction.padEnd(type.scale, '0'))
+      return decimalOf(type.scale, options.decimals ?? 'number', name)(digits)
+    }
+    case 'date':
+    case 'timestamptz':
+      return new Date(text)
+    case 'timestamp':
+      return new Date(`${text}Z`)
+    case 'blob': {
+      const bytes = Buffer.from(text.replaceAll('\\x', ''), 'hex')
+      return options.binary === 'string' ? bytes.toString() : bytes
+    }
+  }
 }

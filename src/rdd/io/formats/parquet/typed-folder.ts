@@ -1,6 +1,6 @@
+import { parseDeclaredType } from '../../../../rows/types/declared-types.ts'
 import { folderValue } from '../folder-columns.ts'
 import { textOf } from '../json-text.ts'
-import { parseColumnType } from '../schema/column-types.ts'
 import { isRecord } from '../schema/row-schema.ts'
 import { Mismatch, writerOf } from './writer/column-writers.ts'
 import { rowError } from './writer/row-errors.ts'
@@ -10,8 +10,8 @@ import { rowError } from './writer/row-errors.ts'
  * @throws TypeError for a value that does not fit
  */
 export function typedFolder(column: string, text: string): (row: unknown) => unknown {
-  const type = parseColumnType(column, text)
-  const isDay = type.kind === 'scalar' && type.name === 'DATE'
+  const type = parseDeclaredType(column, text)
+  const isDay = type.kind === 'date'
   const { add, leaves } = writerOf(type, { path: [column], definition: 0, repetition: 0, toJson: String })
   return row => {
     if (!isRecord(row)) return row

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
+import { structName } from '../../../../rows/types/declared-types.ts'
 import { hasToJson, textOf } from '../json-text.ts'
-import { structType } from './column-types.ts'
 
 /** Infers the type of one column from its values. */
 
@@ -132,5 +132,5 @@ export function typeOfKind(kind: ColumnKind): string {
   if (kind.of === 'list') return `${typeOf('item')}[]`
   if (kind.of === 'map') return `MAP(${typeOf('key')}, ${typeOf('value')})`
   const names = [...kind.children.keys()]
-  return names.length === 0 ? 'JSON' : structType(names.map(name => [name, typeOf(name)]))
+  return names.length === 0 ? 'JSON' : structName(names.map(name => [name, typeOf(name)]))
 }

@@ -1,3 +1,4 @@
+import type { ColumnTypes } from '../../../../rows/types/declared-types.ts'
 import type { StreamFunction } from '../../../task/stream-step.ts'
 import {
   commonKind,
@@ -10,7 +11,6 @@ import {
   type ColumnKind,
   type ScalarKind,
 } from './column-kinds.ts'
-import type { ColumnTypes } from './column-types.ts'
 
 export { isRecord }
 

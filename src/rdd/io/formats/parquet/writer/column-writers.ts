@@ -1,9 +1,12 @@
 import { types } from 'node:util'
 import type { SchemaElement } from 'hyparquet'
+import { isScalar, type TypedColumn } from '../../../../../rows/types/data-type.ts'
+import type { DeclaredScalar, DeclaredType } from '../../../../../rows/types/declared-types.ts'
+import { sqlName } from '../../../../../rows/types/duckdb-types.ts'
 import { isRecord } from '../../schema/row-schema.ts'
+import { parquetElement } from '../parquet-types.ts'
 import { LeafColumn } from './leaf-column.ts'
 import { encoderOf } from './leaf-encoders.ts'
-import { sqlName, type ColumnType, type LeafType } from '../../schema/column-types.ts'
 
 /** Splits values into the leaves of their type, with the definition and repetition levels of the Parquet standard. */
 
@@ -86,8 +89,8 @@ function checkUnknown(record: Record<string, unknown>, field: string): void {
     throw Object.assign(new Mismatch(record, `the struct has no field "${field}"`), { field })
 }
 
-export function writerOf(type: ColumnType, place: SchemaPlace): ColumnWriter {
-  if (type.kind === 'scalar' || type.kind === 'decimal') return leafWriter(type, place, 'OPTIONAL')
+export function writerOf(type: DeclaredType, place: SchemaPlace): ColumnWriter {
+  if (isScalar(type)) return leafWriter(type, place, 'OPTIONAL')
   const inner = { ...place, definition: place.definition + 1 }
   const { elements, leaves, add } =
     type.kind === 'struct'
@@ -98,7 +101,7 @@ export function writerOf(type: ColumnType, place: SchemaPlace): ColumnWriter {
   const name = type.kind === 'list' ? 'LIST' : 'MAP'
   const group: Partial<SchemaElement> =
     type.kind === 'struct'
-      ? { num_children: type.fields.size }
+      ? { num_children: type.fields.length }
       : { num_children: 1, converted_type: name, logical_type: { type: name } }
   return {
     elements: [{ name: place.path.at(-1)!, repetition_type: 'OPTIONAL', ...group }, ...elements],
@@ -110,13 +113,17 @@ export function writerOf(type: ColumnType, place: SchemaPlace): ColumnWriter {
   }
 }
 
-function leafWriter(type: LeafType, place: SchemaPlace, presence: 'OPTIONAL' | 'REQUIRED'): ColumnWriter {
+function leafWriter(
+  type: DeclaredScalar,
+  place: SchemaPlace,
+  presence: 'OPTIONAL' | 'REQUIRED',
+): ColumnWriter {
   const { path, definition, toJson } = place
-  const { element: stored, put } = encoderOf(type)
-  const element = { name: path.at(-1)!, repetition_type: presence, ...stored }
+  const put = encoderOf(type)
+  const element = { name: path.at(-1)!, repetition_type: presence, ...parquetElement(type) }
   const definitionMax = presence === 'OPTIONAL' ? definition + 1 : definition
   const leaf = new LeafColumn({ element, path, definitionMax, repetitionMax: place.repetition })
-  const isJson = type.kind === 'scalar' && type.name === 'JSON'
+  const isJson = type.kind === 'json'
   return {
     elements: [element],
     leaves: [leaf],
@@ -128,12 +135,12 @@ function leafWriter(type: LeafType, place: SchemaPlace, presence: 'OPTIONAL' | '
   }
 }
 
-function structWriter(fields: ReadonlyMap<string, ColumnType>, place: SchemaPlace): ColumnWriter {
+function structWriter(fields: readonly TypedColumn<DeclaredType>[], place: SchemaPlace): ColumnWriter {
   const placeOf = (name: string): SchemaPlace => ({ ...place, path: [...place.path, name] })
-  return recordWriter(new Map(fields.entries().map(([name, type]) => [name, writerOf(type, placeOf(name))])))
+  return recordWriter(new Map(fields.map(({ name, type }) => [name, writerOf(type, placeOf(name))])))
 }
 
-function listWriter(type: ColumnType, place: SchemaPlace): ColumnWriter {
+function listWriter(type: DeclaredType, place: SchemaPlace): ColumnWriter {
   const inner = repeated(place, 'list', 'element')
   const { elements, leaves, add } = writerOf(type, inner)
   return {
@@ -154,12 +161,12 @@ function listWriter(type: ColumnType, place: SchemaPlace): ColumnWriter {
   }
 }
 
-function mapWriter(keyType: LeafType, valueType: ColumnType, place: SchemaPlace): ColumnWriter {
+function mapWriter(keyType: DeclaredScalar, valueType: DeclaredType, place: SchemaPlace): ColumnWriter {
   const keys = leafWriter(keyType, repeated(place, 'key_value', 'key'), 'REQUIRED')
   const values = writerOf(valueType, repeated(place, 'key_value', 'value'))
   const leaves = [...keys.leaves, ...values.leaves]
   const keyLeaf = keys.leaves[0]!
-  const keyOf = keyParser(sqlName(keyType))
+  const keyOf = keyParser(keyType)
   return {
     elements: [
       { name: 'key_value', repetition_type: 'REPEATED', num_children: 2 },
@@ -190,10 +197,10 @@ function mapWriter(keyType: LeafType, valueType: ColumnType, place: SchemaPlace)
 }
 
 /** Maps are read as objects, whose keys are text. Text that is no such key stays as it is, and then does not fit. */
-function keyParser(type: string): (key: string) => unknown {
-  if (/INT/.test(type)) return key => (/^(?:0|-?[1-9]\d*)$/.test(key) ? BigInt(key) : key)
-  if (/^(?:FLOAT|DOUBLE)$/.test(type)) return key => (String(Number(key)) === key ? Number(key) : key)
-  return type === 'BOOLEAN' ? key => (/^(?:true|false)$/.test(key) ? key === 'true' : key) : key => key
+function keyParser({ kind }: DeclaredScalar): (key: string) => unknown {
+  if (kind === 'integer') return key => (/^(?:0|-?[1-9]\d*)$/.test(key) ? BigInt(key) : key)
+  if (kind === 'float') return key => (String(Number(key)) === key ? Number(key) : key)
+  return kind === 'boolean' ? key => (/^(?:true|false)$/.test(key) ? key === 'true' : key) : key => key
 }
 
 /** The place of the items of a list or map. */

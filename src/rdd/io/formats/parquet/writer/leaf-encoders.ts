@@ -1,14 +1,11 @@
-import type { SchemaElement } from 'hyparquet'
+import type { DecimalType } from '../../../../../rows/types/data-type.ts'
+import type { DeclaredScalar } from '../../../../../rows/types/declared-types.ts'
 import { textOf } from '../../json-text.ts'
+import { parquetElement } from '../parquet-types.ts'
 import type { LeafColumn } from './leaf-column.ts'
-import type { LeafType, ScalarType } from '../../schema/column-types.ts'
 
-/** How the values of a scalar type are stored. */
-export interface LeafEncoder {
-  element: Omit<SchemaElement, 'name'>
-  /** Adds a value that is not null. Returns false, and adds nothing, if the type would change it. */
-  put: (leaf: LeafColumn, value: unknown) => boolean
-}
+/** Adds a value that is not null to a leaf. Returns false, and adds nothing, if its type would change the value. */
+type LeafEncoder = (leaf: LeafColumn, value: unknown) => boolean
 
 const DAY_MS = 86_400_000
 const UUID = /^[\da-f]{8}-?(?:[\da-f]{4}-?){3}[\da-f]{12}$/i
@@ -21,95 +18,87 @@ const EXACT_BELOW = 1e15
 /** The rounding error that arithmetic may have left in a number, as for writes to tables: 0.1 + 0.2 is 0.3. */
 const TOLERANCE = 2e-15
 
-const SCALARS: Record<ScalarType, LeafEncoder> = {
-  BOOLEAN: {
-    element: { type: 'BOOLEAN' },
-    put(leaf, value) {
-      if (typeof value !== 'boolean') return false
-      const at = leaf.reserve(1)
-      leaf.bytes[at] = value ? 1 : 0
-      return true
-    },
-  },
-  TINYINT: integers(8, { type: 'INT32', converted_type: 'INT_8' }),
-  SMALLINT: integers(16, { type: 'INT32', converted_type: 'INT_16' }),
-  INT32: integers(32, { type: 'INT32' }),
-  INT64: {
-    element: { type: 'INT64' },
-    put(leaf, value) {
-      const isNumber = typeof value === 'number' && Number.isSafeInteger(value)
-      if (!isNumber && (typeof value !== 'bigint' || BigInt.asIntN(64, value) !== value)) return false
-      leaf.addInt64(value)
-      return true
-    },
-  },
-  FLOAT: {
-    element: { type: 'FLOAT' },
-    put(leaf, value) {
-      const number = numberOf(value)
-      if (number === undefined || Number.isFinite(number) !== Number.isFinite(Math.fround(number)))
-        return false
-      const at = leaf.reserve(4)
-      leaf.view.setFloat32(at, number, true)
-      return true
-    },
-  },
-  DOUBLE: {
-    element: { type: 'DOUBLE' },
-    put(leaf, value) {
-      const number = numberOf(value)
-      if (number === undefined) return false
-      const at = leaf.reserve(8)
-      leaf.view.setFloat64(at, number, true)
-      return true
-    },
-  },
-  STRING: { element: { type: 'BYTE_ARRAY', converted_type: 'UTF8' }, put: putText },
-  /** It is given JSON text. Many readers know only the converted type. */
-  JSON: {
-    element: { type: 'BYTE_ARRAY', converted_type: 'JSON', logical_type: { type: 'JSON' } },
-    put: putText,
-  },
-  BYTE_ARRAY: {
-    element: { type: 'BYTE_ARRAY' },
-    put(leaf, value) {
-      if (value instanceof Uint8Array) leaf.addBytes(value)
-      return value instanceof Uint8Array
-    },
-  },
-  DATE: {
-    element: { type: 'INT32', converted_type: 'DATE', logical_type: { type: 'DATE' } },
-    put(leaf, value) {
-      const days = millisecondsOf(value) / DAY_MS
-      if (Number.isInteger(days)) leaf.addInt32(days)
-      return Number.isInteger(days)
-    },
-  },
-  TIMESTAMP: {
-    element: { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
-    put(leaf, value) {
-      const ms = millisecondsOf(value)
-      if (!Number.isNaN(ms)) leaf.addInt64(ms)
-      return !Number.isNaN(ms)
-    },
-  },
-  TIMESTAMPTZ: microseconds(true),
-  TIMESTAMP_NTZ: microseconds(false),
-  UUID: {
-    element: { type: 'FIXED_LEN_BYTE_ARRAY', type_length: 16, logical_type: { type: 'UUID' } },
-    put(leaf, value) {
-      const isText = typeof value === 'string' && UUID.test(value)
-      const bytes = isText ? Buffer.from(value.replaceAll('-', ''), 'hex') : value
-      if (!(bytes instanceof Uint8Array) || bytes.length !== 16) return false
-      const at = leaf.reserve(16)
-      leaf.bytes.set(bytes, at)
-      return true
-    },
-  },
+/** The encoder of JSON is given JSON text. */
+export function encoderOf(type: DeclaredScalar): LeafEncoder {
+  switch (type.kind) {
+    case 'boolean':
+      return putBoolean
+    case 'integer':
+      return type.bits === 64 ? putInt64 : integers(type.bits)
+    case 'float':
+      return type.bits === 64 ? putDouble : putFloat
+    case 'decimal':
+      return decimals(type)
+    case 'text':
+    case 'json':
+      return putText
+    case 'blob':
+      return putBytes
+    case 'uuid':
+      return putUuid
+    case 'date':
+      return putDays
+    case 'timestamp':
+      return type.meaning === 'instant' ? putMilliseconds : microseconds({ acceptsOffset: false })
+    case 'timestamptz':
+      return microseconds({ acceptsOffset: true })
+  }
 }
 
-export function encoderOf(type: LeafType): LeafEncoder {
-  return type.kind === 'scalar' ? SCALARS[type.name] : decimals(type)
+function putBoolean(leaf: LeafColumn, value: unknown): boolean {
+  if (typeof value !== 'boolean') return false
+  const at = leaf.reserve(1)
+  leaf.bytes[at] = value ? 1 : 0
+  return true
+}
+
+function putInt64(leaf: LeafColumn, value: unknown): boolean {
+  const isNumber = typeof value === 'number' && Number.isSafeInteger(value)
+  if (!isNumber && (typeof value !== 'bigint' || BigInt.asIntN(64, value) !== value)) return false
+  leaf.addInt64(value)
+  return true
+}
+
+function putFloat(leaf: LeafColumn, value: unknown): boolean {
+  const number = numberOf(value)
+  if (number === undefined || Number.isFinite(number) !== Number.isFinite(Math.fround(number))) return false
+  const at = leaf.reserve(4)
+  leaf.view.setFloat32(at, number, true)
+  return true
+}
+
+function putDouble(leaf: LeafColumn, value: unknown): boolean {
+  const number = numberOf(value)
+  if (number === undefined) return false
+  const at = leaf.reserve(8)
+  leaf.view.setFloat64(at, number, true)
+  return true
+}
+
+function putBytes(leaf: LeafColumn, value: unknown): boolean {
+  if (value instanceof Uint8Array) leaf.addBytes(value)
+  return value instanceof Uint8Array
+}
+
+function putUuid(leaf: LeafColumn, value: unknown): boolean {
+  const isText = typeof value === 'string' && UUID.test(value)
+  const bytes = isText ? Buffer.from(value.replaceAll('-', ''), 'hex') : value
+  if (!(bytes instanceof Uint8Array) || bytes.length !== 16) return false
+  const at = leaf.reserve(16)
+  leaf.bytes.set(bytes, at)
+  return true
+}
+
+function putDays(leaf: LeafColumn, value: unknown): boolean {
+  const days = millisecondsOf(value) / DAY_MS
+  if (Number.isInteger(days)) leaf.addInt32(days)
+  return Number.isInteger(days)
+}
+
+function putMilliseconds(leaf: LeafColumn, value: unknown): boolean {
+  const ms = millisecondsOf(value)
+  if (!Number.isNaN(ms)) leaf.addInt64(ms)
+  return !Number.isNaN(ms)
 }
 
 function putText(leaf: LeafColumn, value: unknown): boolean {
@@ -123,37 +112,27 @@ function numberOf(value: unknown): number | undefined {
   return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : undefined
 }
 
-function integers(bits: number, element: LeafEncoder['element']): LeafEncoder {
+function integers(bits: number): LeafEncoder {
   const unused = 32 - bits
-  return {
-    element,
-    put(leaf, value) {
-      const number = numberOf(value)
-      if (number === undefined || (number << unused) >> unused !== number) return false
-      leaf.addInt32(number)
-      return true
-    },
+  return (leaf, value) => {
+    const number = numberOf(value)
+    if (number === undefined || (number << unused) >> unused !== number) return false
+    leaf.addInt32(number)
+    return true
   }
 }
 
-function microseconds(isAdjustedToUTC: boolean): LeafEncoder {
-  return {
-    element: {
-      type: 'INT64',
-      ...(isAdjustedToUTC && { converted_type: 'TIMESTAMP_MICROS' }),
-      logical_type: { type: 'TIMESTAMP', unit: 'MICROS', isAdjustedToUTC },
-    },
-    put(leaf, value) {
-      const {
-        ms,
-        micros = 0,
-        offsetMs = 0,
-      } = value instanceof Date ? { ms: value.getTime() } : parseTime(value)
-      if (Number.isNaN(ms) || (offsetMs !== 0 && !isAdjustedToUTC)) return false
-      const total = 1_000 * ms + micros
-      leaf.addInt64(Math.abs(total) < 2 ** 52 ? total : 1_000n * BigInt(ms) + BigInt(micros))
-      return true
-    },
+function microseconds({ acceptsOffset }: { acceptsOffset: boolean }): LeafEncoder {
+  return (leaf, value) => {
+    const {
+      ms,
+      micros = 0,
+      offsetMs = 0,
+    } = value instanceof Date ? { ms: value.getTime() } : parseTime(value)
+    if (Number.isNaN(ms) || (offsetMs !== 0 && !acceptsOffset)) return false
+    const total = 1_000 * ms + micros
+    leaf.addInt64(Math.abs(total) < 2 ** 52 ? total : 1_000n * BigInt(ms) + BigInt(micros))
+    return true
   }
 }
 
@@ -178,31 +157,21 @@ function parseTime(value: unknown): { ms: number; micros?: number; offsetMs?: nu
   return { ms: date.getTime() - offsetMs + Math.floor(micros / 1_000), micros: micros % 1_000, offsetMs }
 }
 
-/** The physical types are those that Spark and DuckDB choose. */
-function decimals({ precision, scale }: LeafType & { kind: 'decimal' }): LeafEncoder {
-  const type = precision <= 9 ? 'INT32' : precision <= 18 ? 'INT64' : 'FIXED_LEN_BYTE_ARRAY'
+function decimals(decimal: DecimalType): LeafEncoder {
+  const { precision, scale } = decimal
+  const { type } = parquetElement(decimal)
   const limit = 10n ** BigInt(precision)
-  return {
-    element: {
-      type,
-      ...(type === 'FIXED_LEN_BYTE_ARRAY' && { type_length: 16 }),
-      converted_type: 'DECIMAL',
-      precision,
-      scale,
-      logical_type: { type: 'DECIMAL', precision, scale },
-    },
-    put(leaf, value) {
-      const digits = unscaled(value, scale)
-      if (digits === undefined || digits >= limit || -digits >= limit) return false
-      if (type === 'INT32') leaf.addInt32(Number(digits))
-      else if (type === 'INT64') leaf.addInt64(digits)
-      else {
-        const at = leaf.reserve(16)
-        leaf.view.setBigInt64(at, BigInt(digits) >> 64n)
-        leaf.view.setBigUint64(at + 8, BigInt.asUintN(64, BigInt(digits)))
-      }
-      return true
-    },
+  return (leaf, value) => {
+    const digits = unscaled(value, scale)
+    if (digits === undefined || digits >= limit || -digits >= limit) return false
+    if (type === 'INT32') leaf.addInt32(Number(digits))
+    else if (type === 'INT64') leaf.addInt64(digits)
+    else {
+      const at = leaf.reserve(16)
+      leaf.view.setBigInt64(at, BigInt(digits) >> 64n)
+      leaf.view.setBigUint64(at + 8, BigInt.asUintN(64, BigInt(digits)))
+    }
+    return true
   }
 }
 

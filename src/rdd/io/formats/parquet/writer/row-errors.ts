@@ -1,7 +1,8 @@
+import { isDateOrTimestamp, isNumeric, isScalar, type DataType } from '../../../../../rows/types/data-type.ts'
+import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/declared-types.ts'
 import { abbreviate } from '../../../../task/failed-element.ts'
 import type { Mismatch } from './column-writers.ts'
 import { listTypeOf, OPERATOR, writtenText } from '../../json-values.ts'
-import { isNestedType, type ColumnTypes } from '../../schema/column-types.ts'
 
 /** The call that writes the rows. */
 export interface RowTarget {
@@ -21,13 +22,14 @@ export function rowError({ value, path, field, message }: Mismatch, target: RowT
         ? `${operator}(): rows must be objects, their columns by name; of pairs map(([key, value]) => ({ key, value })) makes them`
         : `${operator}(): a row has a column "${field}" that ${target.option === 'columns' ? 'is not among the columns' : 'the first rows lack'}: declare its type, ${example(target, field, 'VARCHAR')}`,
     )
-  const type = columns[column] ?? ''
+  const typeName = columns[column] ?? ''
+  const type = parseDeclaredType(String(column), typeName)
   const steps = inside.map(step => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
   const remedy = `convert the value, or name a type that holds all values, ${example(target, column, suggestedType(type, value))}`
   const isInferred = target.option === 'types'
-  const reason = !isNestedType(type) ? remedy : isInferred ? `${message}; ${remedy}` : message
+  const reason = isScalar(type) ? remedy : isInferred ? `${message}; ${remedy}` : message
   return new TypeError(
-    `${operator}(): column "${column}" is ${type} but a row has ${described(value)} ${steps === '' ? 'in it' : `at ${column}${steps}`}: ${reason}`,
+    `${operator}(): column "${column}" is ${typeName} but a row has ${described(value)} ${steps === '' ? 'in it' : `at ${column}${steps}`}: ${reason}`,
   )
 }
 
@@ -38,14 +40,13 @@ function example({ operator, option }: RowTarget, column: string | number, type:
 }
 
 /** JSON accepts mixed values. */
-function suggestedType(type: string, value: unknown): string {
-  if (isNestedType(type)) return 'JSON'
-  const isNumeric = /INT|FLOAT|DOUBLE|DECIMAL/i.test(type)
-  if (isNumeric && typeof value === 'number') return 'DOUBLE'
-  if (isNumeric && typeof value === 'bigint')
+function suggestedType(type: DataType, value: unknown): string {
+  if (!isScalar(type)) return 'JSON'
+  if (isNumeric(type) && typeof value === 'number') return 'DOUBLE'
+  if (isNumeric(type) && typeof value === 'bigint')
     return BigInt.asIntN(64, value) === value ? 'BIGINT' : 'DECIMAL(38,0)'
-  if (/^DATE/i.test(type) && value instanceof Date) return 'TIMESTAMP'
-  if (/^(?:DATE|TIMESTAMP|UUID)/i.test(type) && typeof value === 'string') return 'VARCHAR'
+  if (type.kind === 'date' && value instanceof Date) return 'TIMESTAMP'
+  if ((isDateOrTimestamp(type) || type.kind === 'uuid') && typeof value === 'string') return 'VARCHAR'
   return listTypeOf(value) ?? 'JSON'
 }
 

@@ -1,9 +1,9 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import type { SchemaElement } from 'hyparquet'
 import { snappyCompressor } from 'hysnappy'
+import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/declared-types.ts'
 import { jsonText } from '../../json-text.ts'
 import { OPERATOR, warnOfTypedArray, writtenText, type Warner } from '../../json-values.ts'
-import { parseColumnType, type ColumnTypes } from '../../schema/column-types.ts'
 import { encodeChunk, type Compression, type EncodedChunk } from './column-chunk.ts'
 import { Mismatch, recordWriter, writerOf, type ColumnWriter, type SchemaPlace } from './column-writers.ts'
 import type { LeafColumn } from './leaf-column.ts'
@@ -75,7 +75,7 @@ export class RowGroupWriter {
     for (const [name, type] of Object.entries(types)) {
       let writer = type === this.#options.columns[name] ? this.#columns.get(name) : undefined
       if (writer === undefined) {
-        writer = writerOf(parseColumnType(name, type), { ...this.#place, path: [name] })
+        writer = writerOf(parseDeclaredType(name, type), { ...this.#place, path: [name] })
         for (let row = 0; row < this.rows; row++) writer.add(null, 0)
       }
       columns.set(name, writer)

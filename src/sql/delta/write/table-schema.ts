@@ -1,46 +1,21 @@
 import { isDeepStrictEqual } from 'node:util'
+import { containsKind, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { deltaName } from '../../../rows/types/delta-types.ts'
+import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
-import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
 import { fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
+
+/** Derives and extends the schema of a Delta table from the columns that are written to it. */
 
 /** The metadata key under which Spark keeps a declared type with lengths, such as `array<varchar(3)>`. */
 export const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
 
-/** Lossless mappings, except for HUGEINT and nanosecond timestamps, whose values are checked on write. */
-const SCALARS = new Map([
-  ['BOOLEAN', 'boolean'],
-  ['TINYINT', 'byte'],
-  ['SMALLINT', 'short'],
-  ['INTEGER', 'integer'],
-  ['"NULL"', 'integer'],
-  ['BIGINT', 'long'],
-  ['UTINYINT', 'short'],
-  ['USMALLINT', 'integer'],
-  ['UINTEGER', 'long'],
-  ['UBIGINT', 'decimal(20,0)'],
-  ['HUGEINT', 'decimal(38,0)'],
-  ['UHUGEINT', 'decimal(38,0)'],
-  ['FLOAT', 'float'],
-  ['DOUBLE', 'double'],
-  ['VARCHAR', 'string'],
-  ['JSON', 'string'],
-  ['UUID', 'string'],
-  ['BLOB', 'binary'],
-  ['DATE', 'date'],
-  ['TIMESTAMP', 'timestamp_ntz'],
-  ['TIMESTAMP_S', 'timestamp_ntz'],
-  ['TIMESTAMP_MS', 'timestamp_ntz'],
-  ['TIMESTAMP_NS', 'timestamp_ntz'],
-  ['TIMESTAMP WITH TIME ZONE', 'timestamp'],
-])
-
 /** The schema of a table for these columns. @throws SQL_INVALID for types and names that Delta Lake lacks */
-export function schemaFor(columns: readonly Column[]): Field[] {
-  return structFields(columns.map(({ name, type }) => ({ name, type: parseSqlType(type) })))
+export function schemaFor(columns: readonly TypedColumn[]): Field[] {
+  return structFields(columns)
 }
 
-function structFields(members: readonly { name: string; type: SqlType }[], column?: string): Field[] {
+function structFields(members: readonly TypedColumn[], column?: string): Field[] {
   const names = new Map<string, string>()
   return members.map(({ name, type }) => {
     if (name === '')
@@ -53,7 +28,7 @@ function structFields(members: readonly { name: string; type: SqlType }[], colum
   })
 }
 
-function deltaTypeOf(type: SqlType, column: string): DeltaType {
+function deltaTypeOf(type: DataType, column: string): DeltaType {
   switch (type.kind) {
     case 'list':
       return { type: 'array', elementType: deltaTypeOf(type.item, column), containsNull: true }
@@ -66,20 +41,22 @@ function deltaTypeOf(type: SqlType, column: string): DeltaType {
       }
     case 'struct':
       return { type: 'struct', fields: structFields(type.fields, column) }
-    case 'scalar': {
-      const { text } = type
-      if (text.startsWith('DECIMAL(')) return text.toLowerCase()
-      const scalar = text.startsWith('ENUM(') ? 'string' : SCALARS.get(text)
+    default: {
+      const scalar = type.kind === 'union' ? undefined : deltaName(type)
       if (scalar !== undefined) return scalar
       const advice =
-        text === 'INTERVAL' ? 'cast it to VARCHAR, or store its seconds with epoch()' : 'cast it to VARCHAR'
-      throw sqlInvalid(`column "${column}" has the type ${text}, which Delta Lake tables lack: ${advice}`)
+        type.kind === 'interval'
+          ? 'cast it to VARCHAR, or store its seconds with epoch()'
+          : 'cast it to VARCHAR'
+      throw sqlInvalid(
+        `column "${column}" has the type ${sqlName(type)}, which Delta Lake tables lack: ${advice}`,
+      )
     }
   }
 }
 
 /** A column whose structs have gained the fields of `given` that they lack. @throws SQL_INVALID, SQL_REFUSED */
-export function mergedField(field: Field, given: SqlType, column = field.name): Field {
+export function mergedField(field: Field, given: DataType, column = field.name): Field {
   const type = mergedType(field.type, given, column)
   if (isDeepStrictEqual(type, field.type)) return field
   if (DECLARED_TYPE in field.metadata)
@@ -88,7 +65,7 @@ export function mergedField(field: Field, given: SqlType, column = field.name): 
 }
 
 /** The keys of a map stay as they are, so that lookups keep finding them. */
-function mergedType(stored: DeltaType, given: SqlType, column: string): DeltaType {
+function mergedType(stored: DeltaType, given: DataType, column: string): DeltaType {
   if (typeof stored === 'string') return stored
   if (stored.type === 'array' && given.kind === 'list')
     return { ...stored, elementType: mergedType(stored.elementType, given.item, column) }
@@ -104,17 +81,12 @@ function mergedType(stored: DeltaType, given: SqlType, column: string): DeltaTyp
 }
 
 /** Rejects declared types that a table would store as text and could not enforce. @throws SQL_INVALID */
-export function checkDeclared(type: SqlType, column: string): void {
-  if (type.kind === 'list') checkDeclared(type.item, column)
-  else if (type.kind === 'map') for (const part of [type.key, type.value]) checkDeclared(part, column)
-  else if (type.kind === 'struct') for (const field of type.fields) checkDeclared(field.type, column)
-  else {
-    const [name] = /^(?:ENUM|UUID|JSON)\b/.exec(type.text) ?? []
-    if (name !== undefined)
+export function checkDeclared(type: DataType, column: string): void {
+  for (const kind of ['enum', 'uuid', 'json'] as const)
+    if (containsKind(type, kind))
       throw sqlInvalid(
-        `column "${column}" has the type ${name}, which Delta Lake tables lack: declare it as VARCHAR`,
+        `column "${column}" has the type ${kind.toUpperCase()}, which Delta Lake tables lack: declare it as VARCHAR`,
       )
-  }
 }
 
 /** A type, and all types in it. */

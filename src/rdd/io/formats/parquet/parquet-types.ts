@@ -1,0 +1,140 @@
+import type { SchemaElement, SchemaTree } from 'hyparquet'
+import {
+  BIGINT,
+  BLOB,
+  BOOLEAN,
+  DATE,
+  decimalType,
+  DOUBLE,
+  FLOAT,
+  INSTANT,
+  INTEGER,
+  JSON_TEXT,
+  SMALLINT,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+  TINYINT,
+  UUID,
+  VARCHAR,
+  type DataType,
+  type DecimalType,
+  type ScalarType,
+  type TypedColumn,
+} from '../../../../rows/types/data-type.ts'
+import type { DeclaredScalar } from '../../../../rows/types/declared-types.ts'
+
+/** Types as a Parquet schema has them: a physical type, and an annotation in its old (converted) or new (logical) form. */
+
+/** With a column's name, the key of Parquet metadata that marks a TIMESTAMP which DuckDB wrote as one of instants. */
+export const INSTANT_KEY = 'shoal.instant.'
+
+type LeafElement = Omit<SchemaElement, 'name'>
+
+/** By annotation, or else by physical type. */
+const BY_NAME: Readonly<Record<string, DeclaredScalar>> = {
+  BOOLEAN,
+  INT_8: TINYINT,
+  INT_16: SMALLINT,
+  INT_32: INTEGER,
+  INT32: INTEGER,
+  INT_64: BIGINT,
+  INT64: BIGINT,
+  FLOAT,
+  DOUBLE,
+  BYTE_ARRAY: BLOB,
+  UTF8: VARCHAR,
+  STRING: VARCHAR,
+  JSON: JSON_TEXT,
+  UUID,
+  DATE,
+  TIMESTAMP_MILLIS: INSTANT,
+  TIMESTAMP_MICROS: TIMESTAMP,
+}
+
+/** The columns of a schema, except those of a type that the writer lacks. */
+export function parquetColumns(fields: readonly SchemaTree[]): TypedColumn[] {
+  return fields.flatMap(field => {
+    const type = field.element.repetition_type === 'REPEATED' ? undefined : typeOf(field)
+    return type === undefined ? [] : [{ name: field.element.name, type }]
+  })
+}
+
+function typeOf({ element, children }: SchemaTree): DataType | undefined {
+  if (children.length === 0) return leafType(element)
+  const annotation = element.converted_type ?? element.logical_type?.type
+  const members = annotation === undefined ? children : children[0]!.children
+  const fields = parquetColumns(members)
+  if (fields.length < members.length) return undefined
+  if (annotation === undefined) return { kind: 'struct', fields }
+  const [first, second, third] = fields.map(({ type }) => type)
+  if (annotation === 'LIST' && first && !second) return { kind: 'list', item: first }
+  // Keys are read as text, from which bytes cannot be restored.
+  if (annotation === 'MAP' && first && second && !third && first.kind !== 'blob')
+    return { kind: 'map', key: first, value: second }
+  return undefined
+}
+
+function leafType(element: SchemaElement): ScalarType | undefined {
+  const { type, converted_type: converted, logical_type: logical, precision = 0, scale = 0 } = element
+  if (logical?.type === 'DECIMAL') return decimalType(logical.precision, logical.scale)
+  if (converted === 'DECIMAL') return decimalType(precision, scale)
+  if (logical?.type !== 'TIMESTAMP') return BY_NAME[converted ?? logical?.type ?? type ?? '']
+  if (logical.unit === 'NANOS') return undefined
+  return logical.isAdjustedToUTC ? TIMESTAMPTZ : TIMESTAMP
+}
+
+/** What the annotation of a leaf makes of its bytes or digits. Unlike `parquetColumns`, this covers unsigned integers. */
+export function annotationOf(element: SchemaElement): 'none' | 'text' | 'integer' | 'other' {
+  const name = element.logical_type?.type ?? element.converted_type
+  if (name === undefined) return 'none'
+  if (name === 'UTF8' || name === 'STRING') return 'text'
+  return /^(?:U?INT_\d+|INTEGER)$/.test(name) ? 'integer' : 'other'
+}
+
+/** How the writer declares a scalar type. */
+export function parquetElement(type: DeclaredScalar): LeafElement {
+  switch (type.kind) {
+    case 'boolean':
+      return { type: 'BOOLEAN' }
+    case 'integer':
+      if (type.bits === 32 || type.bits === 64) return { type: `INT${type.bits}` }
+      return { type: 'INT32', converted_type: `INT_${type.bits}` }
+    case 'float':
+      return { type: type.bits === 32 ? 'FLOAT' : 'DOUBLE' }
+    case 'decimal':
+      return decimalElement(type)
+    case 'text':
+      return { type: 'BYTE_ARRAY', converted_type: 'UTF8' }
+    case 'json':
+      // Many readers know only the converted type.
+      return { type: 'BYTE_ARRAY', converted_type: 'JSON', logical_type: { type: 'JSON' } }
+    case 'blob':
+      return { type: 'BYTE_ARRAY' }
+    case 'uuid':
+      return { type: 'FIXED_LEN_BYTE_ARRAY', type_length: 16, logical_type: { type: 'UUID' } }
+    case 'date':
+      return { type: 'INT32', converted_type: 'DATE', logical_type: { type: 'DATE' } }
+    case 'timestamp':
+      if (type.meaning === 'instant') return { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' }
+      return { type: 'INT64', logical_type: { type: 'TIMESTAMP', unit: 'MICROS', isAdjustedToUTC: false } }
+    case 'timestamptz':
+      return {
+        type: 'INT64',
+        converted_type: 'TIMESTAMP_MICROS',
+        logical_type: { type: 'TIMESTAMP', unit: 'MICROS', isAdjustedToUTC: true },
+      }
+  }
+}
+
+/** The physical types are those that Spark and DuckDB choose. */
+function decimalElement({ precision, scale }: DecimalType): LeafElement {
+  const type = precision <= 9 ? 'INT32' : precision <= 18 ? 'INT64' : 'FIXED_LEN_BYTE_ARRAY'
+  return {
+    type,
+    ...(type === 'FIXED_LEN_BYTE_ARRAY' && { type_length: 16 }),
+    converted_type: 'DECIMAL',
+    precision,
+    scale,
+    logical_type: { type: 'DECIMAL', precision, scale },
+  }
+}
