@@ -1,10 +1,12 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import { parseDeltaScalar } from '../../../rows/types/delta-types.ts'
+import { DOUBLE } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Add, Metadata, Protocol } from './actions.ts'
 import { vectorPath } from './deletion-vectors.ts'
-import { fieldNamed, typeChangesOf, type DeltaType, type Field } from './schema.ts'
+import { fieldNamed, typeChangesOf, type DeltaType, type Field, type TypeChange } from './schema.ts'
 
 /**
  * Reader protocol checks. Each throws BAD_CONTENT naming the cause. Together they guarantee that:
@@ -17,11 +19,6 @@ const READER_VERSION_MAX = 3
 /** Writers declare variants long before using them. `checkType` detects actual use. */
 const WITH_PREVIEW = ['typeWidening', 'variantType', 'variantShredding']
 const SUPPORTED = ['columnMapping', 'deletionVectors', 'timestampNtz', 'v2Checkpoint', 'vacuumProtocolCheck']
-const WIDENINGS = [
-  /^(?:byte|short|integer) to (?:short|integer|long|double)$/,
-  /^(?:byte|short|integer|long|decimal\(.*\)) to decimal\(/,
-  /^(?:float to double|date to timestamp_ntz)$/,
-]
 const OUTSIDE = /^\/|(?:^|\/)\.\.(?:\/|$)/
 
 export function unsupported(table: string, what: string): ShoalError<'BAD_CONTENT'> {
@@ -69,11 +66,28 @@ function checkType(table: string, type: DeltaType, names: readonly string[]): vo
       if (seen.has(folded(field.name)))
         throw badContent(table, `its schema has column "${inner.join('.')}" twice`)
       seen.add(folded(field.name))
-      const change = typeChangesOf(field).find(each => !WIDENINGS.some(known => known.test(each)))
+      const change = typeChangesOf(field).find(each => !isWidening(each))
       if (change !== undefined)
-        throw unsupported(table, `the feature typeWidening (column "${inner.join('.')}", ${change})`)
+        throw unsupported(table, `the feature typeWidening (column "${inner.join('.')}", ${change.text})`)
       checkType(table, field.type, inner)
     }
+  }
+}
+
+/** The changes that the feature typeWidening allows. */
+function isWidening({ from, to }: TypeChange): boolean {
+  switch (from?.kind) {
+    case 'integer':
+      if (to?.kind === 'integer') return from.bits <= to.bits
+      return to?.kind === 'decimal' || (from.bits < 64 && isSameType(DOUBLE, to))
+    case 'decimal':
+      return to?.kind === 'decimal'
+    case 'float':
+      return isSameType(DOUBLE, to)
+    case 'date':
+      return to?.kind === 'timestamp'
+    default:
+      return false
   }
 }
 

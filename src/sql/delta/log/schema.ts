@@ -118,10 +118,22 @@ export function fieldsByPath(type: DeltaType, path: string[] = []): [path: strin
   })
 }
 
-/** The changes of a field's type, such as `short to long`. Older files keep the former type. */
-export function typeChangesOf({ metadata }: Field): string[] {
+/** A change of a field's type. Older files keep the former type. A side is undefined if Shoal does not know its type. */
+export interface TypeChange {
+  from: DeltaScalar | undefined
+  to: DeltaScalar | undefined
+  /** For messages: `short to long`. */
+  text: string
+}
+
+export function typeChangesOf({ metadata }: Field): TypeChange[] {
   const { data } = typeChanges.safeParse(metadata['delta.typeChanges'])
-  return data?.map(({ fromType, toType }) => `${fromType} to ${toType}`) ?? ['malformed']
+  if (data === undefined) return [{ from: undefined, to: undefined, text: 'malformed' }]
+  return data.map(({ fromType, toType }) => ({
+    from: scalarOf(fromType),
+    to: scalarOf(toType),
+    text: `${fromType} to ${toType}`,
+  }))
 }
 
 /** Delta column names are case-insensitive. An exact match wins. */

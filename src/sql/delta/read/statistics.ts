@@ -66,7 +66,8 @@ function columnStatistics(field: Field, { stats }: Add): ColumnStatistics {
   // Instants are stored without a zone, however they are read.
   const type = read?.kind === 'timestamptz' && metadata[INSTANT_MARK] === true ? INSTANT : read
   // The shortest digits of a float are not those of the double that it was widened to.
-  const wasFloat = 'delta.typeChanges' in metadata && typeChangesOf(field).includes('float to double')
+  const wasFloat =
+    'delta.typeChanges' in metadata && typeChangesOf(field).some(({ from }) => from?.kind === 'float')
   if (type === undefined || wasFloat) return { hasNoNulls: false, hasOnlyNulls: false }
   const all = parsed(stats)
   const nulls = member(member(all, 'nullCount'), name)

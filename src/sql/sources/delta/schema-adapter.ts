@@ -53,9 +53,10 @@ export class SchemaAdapter {
       })
     const { path } = staged.file
     const storedName = storedNames(path, staged.footer?.elements() ?? [], this.#mapping)
+    const fieldAt = fieldFinder(stored)
     for (const { name, type } of this.#columns) {
       const place = { path, names: [name], storedName, isMapped: this.#mapping !== undefined }
-      const own = fieldAt(stored, place)
+      const own = fieldAt(place)
       if (own !== undefined) values.set(name, adaptedValue(identifier(own.name), own.type, type, place))
     }
     return { kind: [sqlName(stored), ...values].join(), names, values }
@@ -78,8 +79,9 @@ function adaptedValue(value: string, from: DataType, to: DataType, place: Place)
   const below = (name: string): Place => ({ ...place, names: [...place.names, name] })
   const item = `__v${place.names.length}`
   if (from.kind === 'struct' && to.kind === 'struct') {
+    const fieldAt = fieldFinder(from)
     const fields = to.fields.map(({ name, type }) => {
-      const own = fieldAt(from, below(name))
+      const own = fieldAt(below(name))
       const field =
         own && adaptedValue(`struct_extract(${value}, ${literal(own.name)})`, own.type, type, below(name))
       return `${literal(name)}: ${field ?? 'NULL'}`
@@ -129,11 +131,10 @@ function convertedScalar(value: string, from: DataType, to: DataType): string | 
   return undefined
 }
 
-function fieldAt(struct: DataType, { names, storedName }: Place): TypedColumn | undefined {
-  if (struct.kind !== 'struct') return undefined
-  const name = storedName(
-    names,
-    struct.fields.map(field => field.name),
-  )
-  return struct.fields.find(field => field.name === name)
+/** Finds the fields of the table in a struct of a file. */
+function fieldFinder(struct: DataType): (place: Place) => TypedColumn | undefined {
+  const fields = struct.kind === 'struct' ? struct.fields : []
+  const stored = fields.map(field => field.name)
+  const byName = new Map<string | undefined, TypedColumn>(fields.map(field => [field.name, field]))
+  return ({ names, storedName }) => byName.get(storedName(names, stored))
 }

@@ -12,12 +12,12 @@ test('a task looks at the type of each column of a data file a constant number o
   let lookups = 0
   const typeOf = Reflect.get(Database.prototype, 'typeOf')
   vi.spyOn(Database.prototype, 'typeOf').mockImplementation(async function (this: Database, sql) {
-    return new Proxy(await typeOf.call(this, sql), {
-      get(type, key) {
-        if (key === 'entryTypes') lookups++
-        return Reflect.get(type, key)
-      },
-    })
+    const row = await typeOf.call(this, sql)
+    const get = (field: object, key: string) => {
+      lookups++
+      return Reflect.get(field, key)
+    }
+    return { ...row, fields: row.fields.map(field => new Proxy(field, { get })) }
   })
   expect(await mesh.table('t').collect()).toMatchObject([{ c0: 0, c99: 99 }])
   expect(lookups).toBeGreaterThan(0)

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { DOUBLE, VARCHAR } from '../../../../src/rows/types/data-type.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { PART_NUMBER } from '../../../../src/rdd/plan/fragment.ts'
 import { numberedByValues } from '../../../../src/sql/optimizer/random/seeded-values.ts'
@@ -68,8 +69,8 @@ test.for([
 
 test('numbering rows by value gives the same numbers for any input order', async () => {
   const columns = [
-    { name: 'kind', type: 'VARCHAR' },
-    { name: 'total', type: 'DOUBLE' },
+    { name: 'kind', type: VARCHAR },
+    { name: 'total', type: DOUBLE },
   ]
   const numbers = (order: string, error: number): Promise<unknown> => {
     const given = `(select kind, id % 7 + ${error} as total from m where id < 50 order by ${order})`
