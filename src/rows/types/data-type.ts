@@ -81,7 +81,8 @@ export interface TimestampType {
 
 /** A point in time. */
 export type TimestampTzType =
-  | { kind: 'timestamptz'; meaning: 'sql' }
+  /** `local-text`: parsed, in the time zone of the query, from text whose sample has no zones. */
+  | { kind: 'timestamptz'; meaning: 'sql' | 'local-text' }
   | {
       kind: 'timestamptz'
       /** `Date` values, or the times with a zone in JSON files. Either may stand for a day by midnight UTC. */

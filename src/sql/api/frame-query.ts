@@ -143,11 +143,13 @@ class FrameQuery extends SqlQuery {
   ): Promise<T> {
     // Signed and unsigned integers of 32 bits combine to a BIGINT.
     const numbers = this.compiled.columns.filter(({ shape }) => shape === 'wide' || shape === 'integer')
+    // Outside UTC, instants are TIMESTAMPTZ.
+    const instants = this.compiled.columns.filter(({ shape }) => shape === 'instant' && !this.isZoned)
     let isBound = false
     try {
       return await super.bind(action, query => {
         isBound = true
-        const marked = withFrameColumns(query, numbers)
+        const marked = withFrameColumns(query, { numbers, instants })
         return use(this.options.asText === true ? withNumbersAsText(marked) : marked)
       })
     } catch (error) {

@@ -8,7 +8,7 @@ import { parseDeclaredType } from '../../rows/types/declared-types.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
-import type { Expr } from '../frame/columns/expr.ts'
+import { declaredColumn, type Expr } from '../frame/columns/expr.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type { ObjectRow, SchemaRow } from '../frame/source-types.ts'
 import type { StoredName, StoredRow, StoredTables } from '../frame/stored-tables.ts'
@@ -198,7 +198,9 @@ function frameOf<Row extends object>(
   const step = { op: 'source', source: tableSource(name, table), inputs: [], ...call } as const
   if (schema === undefined) return new DataFrame(context, step)
   const selected = new DataFrame<UntypedRow>(context, step).select((e: Record<string, Expr<unknown>>) =>
-    Object.fromEntries(Object.entries(schema).map(([column, type]) => [column, e[column]!.cast(type)])),
+    Object.fromEntries(
+      Object.entries(schema).map(([column, type]) => [column, declaredColumn(e[column]!, column, type)]),
+    ),
   )
   return new DataFrame(context, { ...partsOf(selected).step, ...call })
 }

@@ -21,12 +21,12 @@ export function asDates(column: TypedColumn): TypedColumn {
 }
 
 export function holdsDates(type: DataType): boolean {
-  return isInstant(type) || (type.kind === 'timestamptz' && type.meaning !== 'sql')
+  return isInstant(type) || (type.kind === 'timestamptz' && 'hasTimes' in type)
 }
 
 /** Whether a type holds `Date` values, of which none is known to have another time than midnight UTC. */
 export function mayHoldDays(type: DataType): boolean {
-  return isInstant(type) || (type.kind === 'timestamptz' && type.meaning !== 'sql' && !type.hasTimes)
+  return isInstant(type) || (type.kind === 'timestamptz' && 'hasTimes' in type && !type.hasTimes)
 }
 
 /** The columns as a query outside UTC sees them. */

@@ -5,7 +5,7 @@ import type { UdfDefinition } from '../../udf/definition.ts'
 import type { ExpressionNode } from '../compiler/expression-tree.ts'
 import { shapeOf } from '../compiler/shape.ts'
 import type { SqlTypeValue } from '../sql-type.ts'
-import { METHODS, type TimeUnit } from './methods.ts'
+import { declaring, METHODS, type TimeUnit } from './methods.ts'
 import { callNode, nested, nodeOf, NODES, nodeText, sqlList } from './nodes.ts'
 import type { Alternative, Arithmetic, Coalesced, Comparable, Equal, Equatable } from './value-types.ts'
 import type { IfZero, ItemOf, KeyOf, Numeric, Operand, Part, Stored, Strict, Typed } from './value-types.ts'
@@ -240,4 +240,9 @@ export function udfCall(definition: UdfDefinition, operands: readonly unknown[])
     shape: shapeOf(parseDeclaredType('', definition.returns)),
   }))
   return new Expr(node)
+}
+
+/** A column in the type that the option `schema` declares for it. */
+export function declaredColumn(column: Expr<unknown>, name: string, type: string): Expr<unknown> {
+  return new Expr(callNode('cast', [column], declaring(name, type)))
 }

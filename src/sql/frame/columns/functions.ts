@@ -3,7 +3,7 @@ import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import { asText } from '../compiler/conversions.ts'
 import type { Term } from '../compiler/expression-tree.ts'
-import { shapeOf } from '../compiler/shape.ts'
+import { castShape } from '../compiler/shape.ts'
 import type { SqlTypeValue } from '../sql-type.ts'
 import { Expr, type WindowFunction } from './expr.ts'
 import { oneOf, summary } from './methods.ts'
@@ -121,7 +121,7 @@ export function sql<Type extends string>(type: Type): Template<SqlTypeValue<Type
     const sqlOf = (terms: readonly Term[]): string => `(${String.raw(text, ...terms.map(x => x.sql))}\n)`
     const node = callNode('sql', operands, terms => ({
       sql: `CAST(${sqlOf(terms)} AS ${sqlName(target)})`,
-      shape: shapeOf(target),
+      shape: castShape(target),
     }))
     return new Expr({ ...node, role: 'template' })
   }

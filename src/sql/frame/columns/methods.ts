@@ -8,7 +8,7 @@ import { literal } from '../../duckdb/sql-text.ts'
 import { asText, asTimestamp, type CastKeyword } from '../compiler/conversions.ts'
 import type { CallNode, ExpressionNode, RenderContext, Term } from '../compiler/expression-tree.ts'
 import { NULL } from '../compiler/select.ts'
-import { itemShape, shapeOf, type Shape } from '../compiler/shape.ts'
+import { castShape, itemShape, type Shape } from '../compiler/shape.ts'
 import {
   alternative,
   callNode,
@@ -210,12 +210,23 @@ export function oneOf(name: string, ...operands: unknown[]): CallNode {
 function converting(name: string, type: string, keyword: CastKeyword): CallNode['render'] {
   const declared = parseDeclaredType(`${name}()`, type)
   const target = sqlName(declared)
-  const shape = shapeOf(declared)
+  const shape = castShape(declared)
   return ([x], { isZoned }) => {
     if (shape === 'text') return { sql: asText(x!), shape }
     if (isInstant(declared) && x!.shape === 'text')
       return { sql: asTimestamp(x!.sql, keyword, isZoned), shape }
     return { sql: `${keyword}(${x!.sql} AS ${target})`, shape }
+  }
+}
+
+/** The conversion of the option `schema`. It is a cast, except that instants that are declared as TIMESTAMP stay instants. */
+export function declaring(column: string, type: string): CallNode['render'] {
+  const declared = parseDeclaredType(column, type)
+  const cast = converting('cast', type, 'CAST')
+  return (terms, context) => {
+    const value = terms[0]!
+    if (!isInstant(declared) || value.shape !== 'instant') return cast(terms, context)
+    return context.isZoned ? value : { ...cast(terms, context), shape: 'instant' }
   }
 }
 

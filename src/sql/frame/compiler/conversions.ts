@@ -1,7 +1,7 @@
 import { literal } from '../../duckdb/sql-text.ts'
 import { withoutPointZero } from '../../duckdb/value-text.ts'
 import type { Term } from './expression-tree.ts'
-import type { Shape } from './shape.ts'
+import { fieldShape, itemShape, type Shape } from './shape.ts'
 
 /** The conversions of a DataFrame that differ from DuckDB's casts, which would change what a value means. */
 
@@ -28,9 +28,33 @@ export function asNumber(sql: string, advice = 'compute it from BIGINT or DOUBLE
  * @param subject What a message calls all these values.
  */
 export function asCommon(term: Term, common: Shape, subject: string): string {
-  if (common === 'double' && term.shape === 'bigint')
-    return asNumber(term.sql, `cast ${subject} to BIGINT, or to DOUBLE to round`)
-  return common === 'text' && term.shape === 'double' ? asText(term) : term.sql
+  if (common === 'text' && term.shape === 'double') return asText(term)
+  const checked = checkedBigints(term, common, `cast ${subject} to BIGINT, or to DOUBLE to round`)
+  if (checked === undefined) return term.sql
+  // DuckDB converts a nested value itself. The condition only makes it evaluate the checks.
+  return common === 'double' ? checked : `(CASE WHEN isnan(${checked}) THEN NULL ELSE ${term.sql} END)`
+}
+
+/** Whether `asCommon` checks such values, which repeats their SQL. */
+export function needsCheck(shape: Shape, common: Shape): boolean {
+  return checkedBigints({ sql: '', shape }, common, '') !== undefined
+}
+
+/** The greatest of the bigints in a value that become numbers, each through `asNumber`. Undefined if it has none. */
+function checkedBigints({ sql, shape }: Term, common: Shape, advice: string): string | undefined {
+  if (typeof shape === 'string')
+    return shape === 'bigint' && common === 'double' ? asNumber(sql, advice) : undefined
+  if ('item' in shape) {
+    const item = checkedBigints({ sql: '__item', shape: shape.item }, itemShape(common), advice)
+    return (
+      item && `list_max(list_transform(${shape.isMap ? `map_values(${sql})` : sql}, lambda __item: ${item}))`
+    )
+  }
+  const fields = [...shape.fields].flatMap(([name, field]) => {
+    const term = { sql: `struct_extract(${sql}, ${literal(name)})`, shape: field }
+    return checkedBigints(term, fieldShape(common, name), advice) ?? []
+  })
+  return fields.length === 0 ? undefined : `greatest(${fields.join(', ')})`
 }
 
 /**

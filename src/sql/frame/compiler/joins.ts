@@ -1,4 +1,4 @@
-import { asCommon } from './conversions.ts'
+import { asCommon, needsCheck } from './conversions.ts'
 import { columnNode } from './expression-tree.ts'
 import { NULL, selectAll, STAGE, type Item, type Select } from './select.ts'
 import { commonShape, type Shape } from './shape.ts'
@@ -27,7 +27,8 @@ export function joined(
     const mustWrap = padsSide(type, side) && (computes || (type === 'full' && select.where.length > 0))
     return mustWrap ? scope.wrapped(select) : select
   })
-  const [left, right] = [sides[0]!, sides[1]!]
+  const left = sides[0]!
+  const right = sides[1]!
   const pairs = keys.map(name => [name, scope.column(left, name), scope.column(right, name)] as const)
   const filtersOnly = type === 'semi' || type === 'anti'
   // The filters of a side decide only which of its rows match, unless the join keeps that side.
@@ -83,8 +84,8 @@ export function united(allowsMissing: boolean, inputs: readonly Select[], scope:
           'pass { allowMissingColumns: true } to fill it with NULL',
       )
     // A conversion may repeat its operand, which must then be cheap.
-    const converted = columns.filter(
-      ({ name, shape }) => shape === 'double' && input.columns.get(name)?.shape === 'bigint',
+    const converted = columns.filter(({ name, shape }) =>
+      needsCheck(input.columns.get(name)?.shape ?? 'null', shape),
     )
     const select = scope.opened(
       input,

@@ -1,4 +1,4 @@
-import type { DataType } from '../../../rows/types/data-type.ts'
+import { isInstant, TIMESTAMP, transformType, type DataType } from '../../../rows/types/data-type.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 
 /**
@@ -10,6 +10,7 @@ import type { SqlValue } from '../../duckdb/parameters.ts'
  * - `integer`: an integer of at most 32 bits, which arithmetic must widen
  * - `double`: a DOUBLE or FLOAT, whose whole values become text without `.0`
  * - `decimal`, `date`, `text`: a DECIMAL, a DATE, a VARCHAR
+ * - `instant`: a TIMESTAMP or TIMESTAMPTZ that is known to hold points in time
  * - `null`: the constant NULL, which takes the type of the values beside it
  * - `empty`: a field that is null in all objects of an RDD; it is stored as text, but used like the constant NULL
  */
@@ -21,6 +22,7 @@ type ScalarShape =
   | 'double'
   | 'decimal'
   | 'date'
+  | 'instant'
   | 'text'
   | 'null'
   | 'empty'
@@ -46,6 +48,10 @@ export function shapeOf(type: DataType): Shape {
     case 'decimal':
     case 'date':
       return type.kind
+    case 'timestamp':
+      return type.meaning === 'instant' ? 'instant' : 'other'
+    case 'timestamptz':
+      return type.meaning === 'local-text' ? 'other' : 'instant'
     case 'boolean':
     case 'json':
     case 'uuid':
@@ -54,8 +60,6 @@ export function shapeOf(type: DataType): Shape {
     case 'bit':
     case 'time':
     case 'timetz':
-    case 'timestamp':
-    case 'timestamptz':
     case 'interval':
     case 'union':
     case 'variant':
@@ -63,6 +67,11 @@ export function shapeOf(type: DataType): Shape {
     case 'opaque':
       return 'other'
   }
+}
+
+/** The shape of a cast's result. Only TIMESTAMPTZ turns a wall-clock time into an instant. */
+export function castShape(type: DataType): Shape {
+  return shapeOf(transformType(type, part => (isInstant(part) ? TIMESTAMP : part)))
 }
 
 /** The shape of a bound value. */
@@ -79,11 +88,26 @@ export function valueShape(value: SqlValue): Shape {
 /** The shape of values that come from either of two columns. Bigints among numbers become numbers. */
 export function commonShape(a: Shape, b: Shape): Shape {
   if (a === b || b === 'null' || b === 'empty') return a
-  if (typeof a === 'object') return 'item' in a && a.item === 'null' ? b : a
+  if (typeof a === 'object') return 'item' in a && a.item === 'null' ? b : withDoublesOf(a, b)
   if (a === 'null' || a === 'empty' || typeof b === 'object') return b
   // Beside a number, a constant text becomes a number, but a column of text stays text.
   if (a === 'double' || b === 'double') return a === 'text' || b === 'text' ? 'other' : 'double'
   return [a, b].some(each => each === 'bigint' || each === 'wide') ? 'wide' : 'other'
+}
+
+/** A nested shape in which bigints have become numbers wherever the other shape has numbers. */
+function withDoublesOf(own: Shape, other: Shape): Shape {
+  if (typeof own === 'string') return own === 'bigint' && other === 'double' ? other : own
+  if ('item' in own) return { ...own, item: withDoublesOf(own.item, itemShape(other)) }
+  const fields = Array.from(
+    own.fields,
+    ([name, field]) => [name, withDoublesOf(field, fieldShape(other, name))] as const,
+  )
+  return { fields: new Map(fields) }
+}
+
+export function fieldShape(struct: Shape, name: string): Shape {
+  return (typeof struct === 'object' && 'fields' in struct ? struct.fields.get(name) : undefined) ?? 'other'
 }
 
 /** The shape of a list's elements, or of a map's values. */

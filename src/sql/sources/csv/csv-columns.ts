@@ -75,7 +75,7 @@ export async function csvColumns(
     name,
     type: types.get(folded(name)) ?? type,
   })
-  const columns = common.columns.map(typed)
+  const columns = common.columns.map(column => declared.withMeaning(typed(column)))
   const hasText = [...all, ...declaredColumns].some(
     ({ type, isEmpty }) => type.kind === 'text' && isEmpty !== true,
   )

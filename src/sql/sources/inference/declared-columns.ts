@@ -1,8 +1,8 @@
 import { classifyValues } from '../../../rdd/io/untidy/classifier.ts'
 import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
-import { containsType, type DataType } from '../../../rows/types/data-type.ts'
+import { containsType, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { literal, literalList } from '../../duckdb/sql-text.ts'
+import { folded, literal, literalList } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { fittingOrders, NO_DATE, ordersOf } from './date-orders.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
@@ -28,6 +28,8 @@ const PLAIN = 'plain'
 const CONVERTED = 'converted'
 /** The class of values of which the type loses a part, such as 1.9 as an INTEGER. */
 const LOSSY = 'lossy'
+/** A time that ends in `Z`, an offset or the name of a zone. */
+const ZONED_TIME = /:\d\d[.\d]*\s*(?![AP]M\s*$)(?:[+-]\d|[A-Z])/i
 
 /**
  * The columns whose types the user has declared. A type does not say how a file writes its values, so their *notation*, the
@@ -140,6 +142,15 @@ export class DeclaredColumns {
       warnings.add(column, example, declaredLoss(column.type))
       column.mayRound = true
     }
+  }
+
+  /** Marks a column that is declared as TIMESTAMPTZ, although its sampled times have no zone. */
+  withMeaning({ name, type }: TypedColumn): TypedColumn {
+    if (type.kind !== 'timestamptz') return { name, type }
+    const own = this.#columns.filter(({ column }) => folded(column) === folded(name))
+    const classes = own.flatMap(column => [...(this.#classes.get(column)?.values() ?? [])])
+    const hasZone = classes.some(({ examples }) => examples.some(text => ZONED_TIME.test(text)))
+    return { name, type: own.length === 0 || hasZone ? type : { kind: 'timestamptz', meaning: 'local-text' } }
   }
 
   /** The checks that tasks apply to the files of a sample. DuckDB's reader converts the other columns. */

@@ -28,7 +28,7 @@ export async function jsonSchema(
     )
     const warnings = await verifyTypes([], { format: 'json', database, isLenient, sampleRows, declared })
     return {
-      columns,
+      columns: columns.map(column => declared.withMeaning(column)),
       checks: declared.checksOf(sample),
       warnings: [...keyWarnings, ...warnings],
       readFor: checks => {

@@ -1,4 +1,12 @@
-import { BIGINT, DOUBLE, VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import {
+  BIGINT,
+  DOUBLE,
+  INSTANT,
+  TIMESTAMP,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier, literal, renamed } from '../../duckdb/sql-text.ts'
 import { withoutPointZero } from '../../duckdb/value-text.ts'
@@ -12,15 +20,20 @@ export function receivedType(type: DataType): DataType {
   return type.kind === 'integer' && type.meaning === 'js-number' ? DOUBLE : type
 }
 
-/**
- * Marks the columns of a DataFrame's query, so that INSERT and MERGE match them by name.
- * @param numbers Those typed as numbers. Large integers among them are saved as BIGINT, as in Spark.
- */
-export function withFrameColumns(query: BoundQuery, numbers: readonly { name: string }[]): BoundQuery {
-  const columns = query.columns.map(({ name, type }) => {
-    const isCount = type.kind === 'integer' && type.bits > 32 && numbers.some(each => each.name === name)
-    return { name, type: isCount ? COUNT : type, isField: true }
-  })
+/** The columns whose meaning only a DataFrame's compiler knows. */
+interface Meanings {
+  /** Large integers among them are saved as BIGINT, as in Spark. */
+  numbers: readonly { name: string }[]
+  instants: readonly { name: string }[]
+}
+
+/** Gives the columns of a DataFrame's query their meanings, and lets INSERT and MERGE match them by name. */
+export function withFrameColumns(query: BoundQuery, { numbers, instants }: Meanings): BoundQuery {
+  const typeOf = ({ name, type }: TypedColumn): DataType => {
+    if (type.kind === 'integer' && type.bits > 32 && numbers.some(each => each.name === name)) return COUNT
+    return isSameType(type, TIMESTAMP) && instants.some(each => each.name === name) ? INSTANT : type
+  }
+  const columns = query.columns.map(column => ({ name: column.name, type: typeOf(column), isField: true }))
   return { ...query, columns, plan: convertedPlan(query, columns, value => value) }
 }
 

@@ -220,8 +220,7 @@ class QueryRun {
     await days?.convert()
     await warnOfRunZone({ tree, schemas, dates, clocks: [...clocks.keys()] }, this.#spec, binder)
     const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
-    const zoned = await (days?.marked(described) ??
-      withInstants(await binder.print(tree), described, schemas, binder))
+    const zoned = await (days?.marked(described) ?? withInstants(tree, described, schemas, binder))
     const columns = await withObjectFields(zoned, tree, declared, this.#action)
     const origins = await columnOrigins(columns, tree, declared, this.#action)
     return this.#bound(columns, origins, tree, async rowsMax => {

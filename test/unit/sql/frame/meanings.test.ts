@@ -1,0 +1,58 @@
+import { afterAll, describe, expect, test } from 'vitest'
+import { createLocal, udf } from '../../../../src/index.ts'
+
+const mesh = createLocal()
+afterAll(() => mesh[Symbol.asyncDispose]())
+
+const ISO = '2025-06-01T23:30:00.000Z'
+const jsonOf = async rows => JSON.parse(Buffer.concat(await Array.fromAsync(rows.bytes('json'))).toString())
+
+describe('a schema that declares TIMESTAMP', () => {
+  const schema = { zoned: 'TIMESTAMP', local: 'TIMESTAMP' }
+
+  test.each([
+    ['csv', 'saveAsCsv'],
+    ['json', 'saveAsJsonLines'],
+    ['parquet', 'saveAsParquet'],
+  ])('keeps the instants and the wall-clock times of %s', async (format, save) => {
+    const row = { zoned: new Date(ISO), local: new Date(ISO) }
+    await mesh
+      .parallelize([row], 1)
+      .toDF({ types: { local: 'TIMESTAMP_NTZ' } })
+      [save](`/${format}`)
+
+    const inBerlin = mesh.read[format](`/${format}`, { schema, timeZone: 'Europe/Berlin' })
+    const withHours = inBerlin.withColumns(e => ({ zonedHour: e.zoned.hour(), localHour: e.local.hour() }))
+    expect(await withHours.collect()).toEqual([{ ...row, zonedHour: 1, localHour: 23 }])
+
+    const inUtc = mesh.read[format](`/${format}`, { schema }).withColumns(e => ({
+      cast: e.zoned.cast('TIMESTAMP'),
+    }))
+    await inUtc.saveAsJsonLines(`/${format}-again`)
+    expect(await mesh.jsonLines(`/${format}-again`).collect()).toEqual([
+      { zoned: ISO, local: '2025-06-01 23:30:00', cast: '2025-06-01 23:30:00' },
+    ])
+  })
+})
+
+test("a udf's Date is saved with its zone", async () => {
+  const functions = {
+    instant: udf('TIMESTAMP', text => new Date(text)),
+    wall: udf('TIMESTAMP_NTZ', text => new Date(text)),
+  }
+  const text = `select instant(s) as a, max(try(instant(s))) as b, max(wall(s)) as c from (select '${ISO}' as s) group by instant(s)`
+  expect(await jsonOf(mesh.sql(text, { functions }))).toEqual({ a: ISO, b: ISO, c: '2025-06-01 23:30:00' })
+})
+
+test('a union does not round a long id inside lists and structs', async () => {
+  const numbers = mesh.parallelize([{ items: [{ ids: [1] }] }], 1).toDF()
+  const withId = id => mesh.sql(`select [{ids: [${id}::bigint, null]}, null] as items`).toDF()
+  const long = withId('1234567890123456789')
+  for (const union of [long.unionByName(numbers), numbers.unionByName(long)])
+    await expect(union.collect()).rejects.toThrow('cast column "items" of both DataFrames to BIGINT')
+  expect(await withId(7).unionByName(numbers).collect()).toContainEqual({ items: [{ ids: [7, null] }, null] })
+  const cast = numbers.withColumns(e => ({ items: e.items.cast('STRUCT(ids BIGINT[])[]') }))
+  expect(await long.unionByName(cast).collect()).toContainEqual({
+    items: [{ ids: [1234567890123456789n, null] }, null],
+  })
+})
