@@ -70,8 +70,17 @@ export async function* runFragment(
     )
       throw diskFull(host, 0, 'has filled the disk of its peer')
     if (!(error instanceof DuckError)) throw error
-    throw (await views.asFileError(error)) ?? sqlFailed(error.reason)
+    throw (await views.asFileError(error)) ?? sqlFailed(withJsonAdvice(error.reason))
   }
+}
+
+/** A column of JSON files may be inferred as JSON in one batch, and as text in the next. */
+function withJsonAdvice(reason: string): string {
+  if (!reason.startsWith('Malformed JSON at byte')) return reason
+  return (
+    `${reason}. If the column is plain text, as JSON strings with a few numbers among them are, use it without ` +
+    `->> and JSON functions, or read it as JSON with read_json(path, columns = {'name': 'JSON', …})`
+  )
 }
 
 async function* outputOf(

@@ -32,6 +32,12 @@ test.each([
   expect(declared.warnings).toEqual([])
 })
 
+test('a JSON operator on such text fails with a remedy that works', async () => {
+  const extracted = from => read(['a', 'b', 1], `(select v ->> '$' as v from ${from})`)
+  await expect(extracted(`'/t.json'`)).rejects.toThrow(`columns = {'name': 'JSON'`)
+  expect((await extracted(`read_json('/t.json', columns = {'v': 'JSON'})`)).values).toEqual(['a', 'b', '1'])
+})
+
 test(`the titles of Vega's movies are text`, async () => {
   const files = { '/movies.json': readFileSync('node_modules/vega-datasets/data/movies.json') }
   const sql = `select count(*) as n from '/movies.json' where Title like 'The%'`
