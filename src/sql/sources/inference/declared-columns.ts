@@ -11,7 +11,7 @@ import { nestedColumns } from './nested-types.ts'
 import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { typeFamily } from './type-families.ts'
 import { declaredLoss } from './type-mismatch.ts'
-import { CHANGED, leafVerdict, matches, parsed, SUSPECT } from './value-checks.ts'
+import { CHANGED, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
 
 /** The part of `ReaderOptions` that bears on declared columns. */
 interface NotationOptions {
@@ -218,8 +218,10 @@ function classOf(column: InferredColumn, text: string): string {
   const family = typeFamily(column.type)
   if (family === 'fraction') return `CASE WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
   const isPlain = family === 'integer' ? matches(text, String.raw`0|-?[1-9]\d*`) : `${verdict(false)} IS NULL`
+  // In the sample, `inferMarks` decides what 1.000 means.
+  const isLossy = `${verdict(true)} = ${SUSPECT} AND NOT ${matches(text, WHOLE_THOUSANDS)}`
   return (
     `CASE WHEN ${isPlain} THEN '${PLAIN}' WHEN ${verdict(true)} = ${CHANGED} THEN '${OTHER}' ` +
-    `WHEN ${verdict(true)} = ${SUSPECT} THEN '${LOSSY}' ELSE '${CONVERTED}' END`
+    `WHEN ${isLossy} THEN '${LOSSY}' ELSE '${CONVERTED}' END`
   )
 }

@@ -19,6 +19,8 @@ export interface TypeMismatch {
 }
 
 const SHOWN_CHARS = 60
+const GROUPED = /^\s*-?[1-9]\d{0,2}\.\d{3}$/
+const GROUPED_ADVICE = `If the point separates thousands, use read_csv(path, decimal_separator = ',', thousands = '.')`
 const FOOTER_ADVICE = 'read_csv(path, skip_footer = 1) leaves a row of totals out'
 
 /** As users write it: item.prices[]. */
@@ -70,7 +72,10 @@ export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, ta
 export function mismatchWarning(format: Scan['format'], mismatch: TypeMismatch): string {
   const { check, value } = mismatch
   const name = nameOf(check)
-  if (check.isDeclared) return `column "${name}" (${shown(value)}): ${declaredLoss(check.type)}`
+  if (check.isDeclared) {
+    const mayBeGrouped = format === 'csv' && check.marks === undefined && GROUPED.test(value)
+    return `column "${name}" (${shown(value)}): ${declaredLoss(check.type)}${mayBeGrouped ? `. ${GROUPED_ADVICE}` : ''}`
+  }
   if (check.kind === 'empty')
     return (
       `column "${name}" is empty in the first records, so it is read as ${check.type.kind === 'json' ? 'JSON ' : ''}text, ` +

@@ -19,6 +19,8 @@ type Rules = [condition: string, verdict: Verdict][]
 
 export const PLAIN_NUMBER = String.raw`\s*-?(?:(?:0|[1-9]\d*)(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?\s*`
 export const ISO_DATE = String.raw`\s*\d{4}[-/]\d\d?[-/]\d\d?`
+/** 1.000 is an integer whether its point is decimal or separates thousands. */
+export const WHOLE_THOUSANDS = String.raw`\s*-?[1-9]\d{0,2}\.000`
 /** 9,50 and 25/03/2024, which sort wrongly as text as well. */
 const LOCAL_VALUE = String.raw`\s*-?\d[\d.]*,\d+(?:\.\d+)?\s*|\s*\d\d?[-./]\d\d?[-./]\d{4}(?: \d.*)?`
 /** Above this, a DOUBLE loses cents or the last digits of an id, not just the end of a long fraction. */
@@ -144,11 +146,15 @@ function groupingRules({ marks }: TypedCheck, raw: string): Rules {
 }
 
 /** A declared type says that 007 is a number and that a DATE needs no time, but not that 25/03/24 is in the year 25. */
-function declaredRules({ type }: TypedCheck, text: string, value: string): Rules {
+function declaredRules({ type, marks }: TypedCheck, text: string, value: string): Rules {
   const family = typeFamily(type)
   if (family === 'integer') {
     const mayHaveFraction = `contains(${text}, '.') OR contains(${text}, '-')`
-    return [[`(${mayHaveFraction}) AND TRY_CAST(${text} AS DOUBLE) % 1 <> 0`, SUSPECT]]
+    const mayBeThousands = `suffix(${text}, '.000') AND ${matches(text, WHOLE_THOUSANDS)}`
+    return [
+      [`(${mayHaveFraction}) AND TRY_CAST(${text} AS DOUBLE) % 1 <> 0`, SUSPECT],
+      [marks === undefined ? mayBeThousands : 'false', SUSPECT],
+    ]
   }
   if (family !== 'time') return []
   const hasOffset = matches(text, String.raw`.*:[\d.]+\s*[+-][0:]*[1-9].*`)

@@ -33,6 +33,7 @@ test.each([
   ['v;p\n1.200;9,50\n', as('INTEGER', { decimal: ',' }), 1200],
   ['v;p\n1.200,5;9,50\n', as('DECIMAL(9,2)', { decimal: ',' }), 1200.5],
   ['k,v\na,007\n', as('INTEGER'), 7],
+  ['k,v\na,7.000\n', as('INTEGER'), 7],
   ['k,v\na,7.0\n', as('INTEGER'), 7],
   ['k,v\na,1.200\n', as('DOUBLE'), 1.2],
   ['k,v\n2024-01-01,2024-01-22 10:00:00\n', as('DATE'), DAY],
@@ -132,6 +133,17 @@ test.each([
     expect(await read(text, { ...named, schema })).toEqual({ values: ['/t/a'], warnings: [] })
   const schema = { v: 'DOUBLE', k: 'INT' }
   expect(await read(text, { ...options, schema }, '/t/v=9.5/a')).toEqual({ values: [9.5], warnings: [] })
+})
+
+test('1.000 after a sample of plain integers gives a warning whose remedy works', async () => {
+  const late = options =>
+    read(
+      `k;v\n${'a;0\n'.repeat(6_000)}a;1.000\n`,
+      `select max(v) as v from read_csv('/t', schema = {v: 'INT'}, sample_size = 100, ${options})`,
+    )
+  const remedy = `decimal_separator = ',', thousands = '.'`
+  expect(await late('header = true')).toEqual({ values: [1], warnings: [expect.stringContaining(remedy)] })
+  expect(await late(remedy)).toEqual({ values: [1000], warnings: [] })
 })
 
 test('a file without a header may repeat the column of its folder', async () => {
