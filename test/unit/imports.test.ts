@@ -205,7 +205,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     {
       write:
-        'save-warnings table-layout table-schema table-write transaction vacuum write-txn writer-features',
+        'save-warnings table-layout table-schema table-write text-warnings transaction vacuum write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
     {

@@ -3,6 +3,7 @@ import { BIGINT, containsType, isScalar, type DataType } from '../../rows/types/
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
+import { schemaOf } from '../delta/write/table-layout.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { isDay } from '../duckdb/instants.ts'
 import { folded, nameList } from '../duckdb/sql-text.ts'
@@ -73,7 +74,8 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
         if (warning !== undefined) session.warn(warning)
         return written
       }
-      const { version, rowCount, skipped } = await withTargetTypes(session, query, { fields }, typed =>
+      const table = { path: target.path, schema: schemaOf(snapshot), fields }
+      const { version, rowCount, skipped } = await withTargetTypes(session, query, table, typed =>
         session.withQuery(typed, insert),
       )
       if (skipped) return target.skipped(version)

@@ -1,18 +1,23 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { isJsNumber } from '../../rows/types/data-type.ts'
+import { isJsNumber, isNumeric } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed, holdsText, zonedField, type Field } from '../delta/log/schema.ts'
-import { storedValue } from '../delta/write/table-layout.ts'
-import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
+import { storedValue, type TableSchema } from '../delta/write/table-layout.ts'
+import { LEADING_ZERO, leadingZeroWarning } from '../delta/write/text-warnings.ts'
+import { folded, identifier, literal, noRows } from '../duckdb/sql-text.ts'
 import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
 import { opensTable } from '../parser/table-names.ts'
 import { isWord, tokensOf, type Token } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
+import { generated } from './script.ts'
 import type { DatasetShape, Session } from './session.ts'
 
 /** Gives the RDDs that a statement reads the types of the table that it writes. */
 
 interface TargetColumns {
+  path: string
+  schema: TableSchema
+  /** The columns that the statement may write. */
   fields: readonly Field[]
   /** The conditions of a MERGE, as SQL. */
   conditions?: readonly string[]
@@ -33,9 +38,10 @@ type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolea
 export async function withTargetTypes<T>(
   session: Session,
   query: EditedText,
-  { fields, conditions = [], readsAsText = () => false }: TargetColumns,
+  target: TargetColumns,
   bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
 ): Promise<T> {
+  const { fields, conditions = [], readsAsText = () => false } = target
   const shapes = await datasetsIn(session, query.sql, fields)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
   const comparisons = comparisonsIn(conditions)
@@ -54,9 +60,13 @@ export async function withTargetTypes<T>(
   const ctesFor = (choice: Choice): string =>
     [...shapes].flatMap(([name, shape]) => converted(name, shape, fields, choice)).join(', ')
   const errors: ShoalError[] = []
-  for (const ctes of new Set([ctesFor(lacksOwnType), '', ctesFor(isText)])) {
+  const withTextConverted = ctesFor(isText)
+  for (const ctes of new Set([ctesFor(lacksOwnType), '', withTextConverted])) {
     try {
-      return await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
+      const warnings = ctes === withTextConverted ? await zeroWarnings(session, shapes, target) : []
+      const bound = await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
+      for (const warning of warnings) session.warn(warning)
+      return bound
     } catch (error) {
       if (!hasCode(error, 'SQL_INVALID')) throw error
       errors.push(error)
@@ -68,6 +78,32 @@ export async function withTargetTypes<T>(
   // The error without conversions says how to declare the columns of an empty RDD.
   const message = `${withoutLine(plain)}. The columns of the target do not suffice: ${first.message}`
   throw new ShoalError(first.code, first.details, message)
+}
+
+/** The write cannot see the leading zeros of texts that were converted before it, so this searches the computed RDDs. */
+async function zeroWarnings(
+  session: Session,
+  shapes: ReadonlyMap<string, DatasetShape>,
+  { path, schema, fields }: TargetColumns,
+): Promise<string[]> {
+  const warnings: string[] = []
+  for (const [table, { columns, onlyNull, isUnknown }] of shapes) {
+    const numbers = columns
+      .filter(({ name, type }) => type.kind === 'text' && !onlyNull.includes(name))
+      .flatMap(({ name }) => fieldNamed(fields, name) ?? [])
+      .filter(field => isNumeric(dataTypeOf(field.type)))
+    if (isUnknown || numbers.length === 0) continue
+    const tests = numbers.map(
+      ({ name }, at) =>
+        `count_if(regexp_matches(${identifier(name)}, ${literal(LEADING_ZERO)})) AS zero${at}`,
+    )
+    const search = generated(`SELECT ${tests.join(', ')} FROM ${identifier(table)}`, 0)
+    const [row = {}] = await session.withQuery(search, query => query.rows())
+    const counts = Object.values(row)
+    for (const [at, field] of numbers.entries())
+      if (Number(counts[at]) > 0) warnings.push(leadingZeroWarning(path, schema, field, field.name))
+  }
+  return warnings
 }
 
 /** How conditions compare each folded name: by `order` if one of its terms has `<`, `>` or BETWEEN. */

@@ -18,6 +18,7 @@ import { withLists } from '../../duckdb/sql-types.ts'
 import { jsonValue } from '../../duckdb/json-value.ts'
 import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 import { DECLARED_TYPE, typesIn } from './table-schema.ts'
+import { LEADING_ZERO } from './text-warnings.ts'
 
 /**
  * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if the cast is
@@ -51,8 +52,6 @@ type Nested = Exclude<DeltaType, string>
 
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: DataType = { kind: 'opaque', name: 'a part of JSON' }
-/** As in the postal code 01067. Two digits are left out, because months, days and hours are written so. */
-const LEADING_ZERO = String.raw`^\s*0\d\d`
 const SHOWN_CHARACTERS_MAX = 80
 /** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
 const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const

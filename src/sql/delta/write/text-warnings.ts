@@ -6,6 +6,9 @@ import { duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema
 
 /** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
 
+/** As in the postal code 01067. Two digits are left out, because months, days and hours are written so. */
+export const LEADING_ZERO = String.raw`^\s*0\d\d`
+
 type Columns = Record<'fields' | 'partitionFields', readonly Field[]>
 
 /** The warning for a column that gets values of this type, if numbers or booleans among them are stored as text. */

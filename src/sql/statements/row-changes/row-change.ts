@@ -136,6 +136,8 @@ export class RowChangeStatement implements ParsedStatement {
     const isOneTable =
       this.#prefix === '' && this.#source.every(token => !isSign(token, '(') && !isWord(token, 'join'))
     const target = {
+      path: this.#target.path,
+      schema: schemaOf(snapshot),
       fields: snapshot.fields,
       conditions: expressionsOf(written).conditions,
       readsAsText: (column: string) => isOneTable && isOnlyCompared(written, column),

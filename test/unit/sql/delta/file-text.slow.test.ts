@@ -115,6 +115,22 @@ test('a declared type is kept, without that warning', async () => {
   expect(warnings).toEqual([])
 })
 
+test('a column that is declared as JSON keeps the quotes of its strings', async () => {
+  const { mesh, stored } = await local()
+  await mesh.execute(`insert into t by name from read_json('/b.json', columns = {id: 'INT', v: 'JSON'})`)
+  expect(await stored()).toEqual([{ v: '"1.10"', due: null }])
+})
+
+test.each([
+  ['DATE', '25.03.2024', '2024-03-25'],
+  ['VARCHAR', '03/04/2024', '03/04/2024'],
+])('a day that is declared as %s is stored without a warning', async (type, day, v) => {
+  const { mesh, warnings, stored } = await local(TABLE, { '/b.csv': `id,v\n2,${day}\n` })
+  await mesh.execute(`insert into t by name from read_csv('/b.csv', types = {v: '${type}'})`)
+  expect(await stored()).toEqual([{ v, due: null }])
+  expect(warnings).toEqual([])
+})
+
 test('the rows of a DataFrame keep their types after a save, and cached ones are saved as they are', async () => {
   const { mesh, warnings } = await local()
   const rows = frame(mesh).select('id', 'v')
@@ -192,6 +208,13 @@ describe('a lost leading zero', () => {
       'mesh.csv': append(mesh => mesh.csv('/b.csv', { header: true })),
       INSERT: run(`insert into t select distinct * from '/b.csv'`),
       MERGE: run(`merge into t using '/b.csv' s on true ${UPSERT}`),
+      'MERGE that needs numbers': run(
+        'merge into t using s on true when matched then update set id = s.id, zip = coalesce(s.zip, t.zip), month = s.month, share = s.share',
+        mesh => mesh.csv('/b.csv', { header: true }),
+      ),
+      'INSERT that needs numbers': run('insert into t from s where id > 1', mesh =>
+        mesh.csv('/b.csv', { header: true }),
+      ),
     }),
   )('gives a warning whose statement keeps the next one: %s', async (_, write) => {
     const { mesh, warnings, stored } = await local(create, files)
