@@ -1,4 +1,5 @@
 import type { AnyNode } from 'acorn'
+import { getOrInsert } from '../../base/maps.ts'
 import { MUTATING_METHODS } from './mutations.ts'
 import { childrenOf, memberName, namesOf } from './simple-syntax.ts'
 
@@ -15,31 +16,56 @@ interface Site {
   owner: AnyNode
 }
 
+/** An index of some sites, which spares a search of them for each change. */
+interface SiteIndex {
+  /** The declarators and parameters of each variable. */
+  declarations: Map<string, Site[]>
+  /** The paths that are used as values, joined with dots. */
+  handedOn: Set<string>
+  /** The offsets of `yield`. */
+  yields: number[]
+}
+
 export function reusesObjects(program: AnyNode): boolean {
   const sites = sitesBelow({ node: program, parent: undefined, owner: program })
-  const hasGenerator = sites.some(({ node }) => node.type === 'YieldExpression')
+  const all = indexOf(sites)
+  const sitesByOwner = Map.groupBy(sites, ({ owner }) => owner)
+  const indexes = new Map<AnyNode, SiteIndex>()
   return sites.some(change => {
     const path = pathOf(changedBy(change))
     if (path === undefined) return false
     const [variable = '', ...properties] = path
-    const own = sites.filter(({ owner }) => owner === change.owner)
-    const declaration = own.findLast(site => site.node.start < change.node.start && declares(site, variable))
+    const own = getOrInsert(indexes, change.owner, () => indexOf(sitesByOwner.get(change.owner)!))
+    const declaration = own.declarations.get(variable)?.findLast(site => site.node.start < change.node.start)
     // Without a generator, only the variables of an outer function last from one row to the next.
-    if (!hasGenerator) return declaration === undefined && own.some(site => handsOn(site, path))
+    if (all.yields.length === 0) return declaration === undefined && handsOn(own, path)
     // Another variable may refer to such an object.
     if (properties.length > 0 || variable === 'this') return true
     if (declaration !== undefined && !holdsNewObject(declaration)) return true
     if (declaration !== undefined && !mayYieldBetween(declaration, change, own)) return false
-    return sites.some(site => handsOn(site, path))
+    return handsOn(all, path)
   })
 }
 
-function sitesBelow(parent: Site): Site[] {
+function sitesBelow(parent: Site, found: Site[] = []): Site[] {
   const owner = 'params' in parent.node ? parent.node : parent.owner
-  return childrenOf(parent.node).flatMap(node => {
+  for (const node of childrenOf(parent.node)) {
     const site = { node, parent, owner }
-    return [site, ...sitesBelow(site)]
-  })
+    found.push(site)
+    sitesBelow(site, found)
+  }
+  return found
+}
+
+function indexOf(sites: readonly Site[]): SiteIndex {
+  const index: SiteIndex = { declarations: new Map(), handedOn: new Set(), yields: [] }
+  for (const site of sites) {
+    for (const name of declaredBy(site)) getOrInsert(index.declarations, name, () => []).push(site)
+    const path = isValue(site) ? pathOf(site.node) : undefined
+    if (path !== undefined) index.handedOn.add(path.join('.'))
+    if (site.node.type === 'YieldExpression') index.yields.push(site.node.start)
+  }
+  return index
 }
 
 /** The object that changes at this site: `row` in `row.n++`, `row.push(1)` or `Object.assign(row, more)`. */
@@ -73,19 +99,21 @@ function pathOf(node: AnyNode | undefined): string[] | undefined {
   return pathOf(member.object)?.concat(isLookup ? '' : memberName(member))
 }
 
-/** Whether the site uses the object at this path, or one that contains it, as a value. */
-function handsOn({ node, parent }: Site, path: readonly string[]): boolean {
-  const around = parent?.node
-  if (around?.type === 'MemberExpression') return false
-  if (around?.type === 'VariableDeclarator' && around.id === node) return false
-  return pathOf(node)?.every((name, index) => name === path[index]) === true
+/** Whether the object at this path, or one that contains it, is used as a value. */
+function handsOn({ handedOn }: SiteIndex, path: readonly string[]): boolean {
+  return path.some((_, last) => handedOn.has(path.slice(0, last + 1).join('.')))
 }
 
-/** Whether the site is the declarator or parameter of the variable. */
-function declares({ node, owner }: Site, variable: string): boolean {
+function isValue({ node, parent }: Site): boolean {
+  const around = parent?.node
+  return around?.type === 'VariableDeclarator' ? around.id !== node : around?.type !== 'MemberExpression'
+}
+
+/** The variables of a declarator or parameter. */
+function declaredBy({ node, owner }: Site): string[] {
   const pattern =
     node.type === 'VariableDeclarator' ? node.id : parametersOf(owner).find(each => each === node)
-  return pattern !== undefined && namesOf(pattern)?.includes(variable) === true
+  return (pattern && namesOf(pattern)) ?? []
 }
 
 function parametersOf(owner: AnyNode): AnyNode[] {
@@ -106,15 +134,12 @@ function holdsNewObject(declaration: Site): boolean {
   return isOverInput && 'generator' in owner && owner.generator && loopsAround(declaration).length === 1
 }
 
-function mayYieldBetween(declaration: Site, change: Site, own: readonly Site[]): boolean {
+function mayYieldBetween(declaration: Site, change: Site, own: SiteIndex): boolean {
   const { start } = declaration.node
   // A loop that begins after the declaration returns to the change from anywhere in its body.
   const { end } = loopsAround(change).findLast(loop => loop.start > start) ?? change.node
   const isLoopVariable = declaration.parent?.parent?.node.type === 'ForStatement'
-  return (
-    isLoopVariable ||
-    own.some(({ node }) => node.type === 'YieldExpression' && node.start > start && node.start < end)
-  )
+  return isLoopVariable || own.yields.some(offset => offset > start && offset < end)
 }
 
 const LOOPS = new Set([
