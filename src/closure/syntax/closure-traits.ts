@@ -21,22 +21,12 @@ export function mayReuseObjects(closure: Uint8Array): boolean {
   return reuses
 }
 
-/** False if it can return neither a promise nor an async iterable, because it has no means to create one. */
-export function mayBeAsync(closure: Uint8Array): boolean {
-  const { root, nodes } = decodeClosure(closure)
-  if (root.kind !== 'node') return true
-  return nodes.some(node => {
-    if (node.kind !== 'function') return ['package', 'imported', 'declared', 'bound'].includes(node.kind)
-    const usesNode = node.captures.some(({ value }) => value.kind === 'builtin' || value.kind === 'global')
-    return usesNode || /async|promise|stream|getBuiltinModule|\b(then|fetch|import)\(/i.test(node.source)
-  })
-}
-
-/** Whether it assigns a captured variable, or a property of one. */
+/** Whether it assigns a captured variable, or a property of one, or clears a captured map or set. */
 export function assignsCaptured(closure: Uint8Array): boolean {
   const uses = functionsOf(closure).flatMap(({ source }) => [...functionSource(source).free.uses.values()])
   return uses.some(
-    ({ assigned, mutations }) => assigned || mutations.some(({ method }) => method === undefined),
+    ({ assigned, mutations }) =>
+      assigned || mutations.some(({ method }) => method === undefined || method === 'clear'),
   )
 }
 

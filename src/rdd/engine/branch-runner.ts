@@ -24,7 +24,7 @@ import type { SinkCode, UserFunction } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
-import { canDefer } from './deferred-calls.ts'
+import { canDefer, hasState } from './deferred-calls.ts'
 import { resolveSteps } from './resolve-steps.ts'
 import { copyingStep, mayReuseRows, type Held } from './reused-rows.ts'
 import { RowIterator } from '../task/blocks/row-iterator.ts'
@@ -366,8 +366,10 @@ export class BranchRunner {
   }
 
   /** Returns the elements of a partition, computed lazily. */
-  async #pull({ node, partition }: PartitionOf, isAhead: boolean): Promise<PulledRows> {
+  async #pull({ node, partition }: PartitionOf, opensAhead: boolean): Promise<PulledRows> {
     const branch = branchOf(this.#task.plan, node, partition)
+    const isAhead =
+      opensAhead && this.#functions.once(`${branch.path} has state`, () => hasState(this.#task.plan, branch))
     const pipeline = this.#functions.once(
       `${branch.path} pull${isAhead ? ' ahead' : ''}`,
       (unique): PullPipeline => {
@@ -401,7 +403,8 @@ export class BranchRunner {
     const fn = this.#functions.resolve(node.fn)
     const call = (): unknown => Reflect.apply(fn, undefined, [iterators, partition])
     const operator = operatorName(node)
-    const isDeferred = isAhead && canDefer(this.#task.plan, node.fn)
+    const isDeferred =
+      isAhead && this.#functions.once(`${id} can defer`, () => canDefer(this.#task.plan, node.fn))
     return await returnedSource({ call, operator, isDeferred }, this.#task)
   }
 
@@ -414,7 +417,8 @@ export class BranchRunner {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
     const memory = this.#task.reservation(operatorName(node))
     const rights = await this.#rows(right, false)
-    const needsCopy = this.#mayReuse(branchOf(this.#task.plan, right.node, right.partition))
+    const branch = branchOf(this.#task.plan, right.node, right.partition)
+    const needsCopy = this.#functions.once(`${branch.path} may reuse`, () => this.#mayReuse(branch))
     return await cartesianSource(
       () => this.#rows(left, isAhead),
       needsCopy ? rights.map(copyRow) : rights,

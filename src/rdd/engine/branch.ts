@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
-import { narrowInputs } from '../plan/plan-graph.ts'
-import type { FunctionRef, NodeId, Plan, PlanNode, Step } from '../plan/plan.ts'
+import { closureRefs, parentIds, narrowInputs } from '../plan/plan-graph.ts'
+import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode, Step } from '../plan/plan.ts'
 import type { JoinKind } from './tables/joined-rows.ts'
 
 /** A step of a branch, with the operator that it belongs to, for errors. */
@@ -118,4 +118,19 @@ export function invalid(reason: string): ShoalError<'PLAN_INVALID'> {
 function below(parent: NodeId, child: NodeId): NodeId {
   if (parent >= child) throw invalid(`node ${child} stands before its parent ${parent}`)
   return parent
+}
+
+/** The closures that a row passes without being serialized, up to the end of the branch. */
+export function closuresInTask(plan: Plan, { leaf, cached, steps }: Branch): ClosureRef[] {
+  const functions: unknown[] = [steps]
+  const ancestors = new Set<NodeId>(cached ? [] : [leaf])
+  for (const id of ancestors) {
+    const node = nodeOf(plan, id)
+    // These yield rows that were decoded or copied.
+    if (node.op === 'shuffle' || node.op === 'cogroup' || node.op === 'fragment') continue
+    if (node.op === 'steps') functions.push(node.steps)
+    if (node.op === 'zip') functions.push(node.fn)
+    for (const parent of parentIds(node)) if (!nodeOf(plan, parent).cached) ancestors.add(parent)
+  }
+  return closureRefs(functions)
 }

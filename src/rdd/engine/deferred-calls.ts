@@ -1,10 +1,8 @@
-import { assignsCaptured, mayBeAsync } from '../../closure/index.ts'
-import { isPromise } from '../../rows/values/awaited.ts'
+import { assignsCaptured, returnsCollection } from '../../closure/index.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { FunctionRef, Plan } from '../plan/plan.ts'
-import { isAsyncIterable, isIterable } from '../task/blocks/iterables.ts'
 import type { StreamContext } from '../task/stream-step.ts'
-import { nodeOf, operatorName, type Branch, type BranchStep } from './branch.ts'
+import { closuresInTask, nodeOf, operatorName, type Branch, type BranchStep } from './branch.ts'
 
 /**
  * A synchronous reader cannot wait between the partitions that `coalesce` merges, so all are opened *ahead*, before its
@@ -12,9 +10,14 @@ import { nodeOf, operatorName, type Branch, type BranchStep } from './branch.ts'
  * a variable that the previous partition still uses.
  */
 
-/** False for a function whose result may have to be awaited. */
+/** The order of calls matters only if a function of the partition has captured state. */
+export function hasState(plan: Plan, branch: Branch): boolean {
+  return closuresInTask(plan, branch).some(({ links }) => links !== undefined)
+}
+
+/** Nothing can await a deferred call, so its result must be known to be synchronous. */
 export function canDefer(plan: Plan, fn: FunctionRef): boolean {
-  return !closureRefs(fn).some(({ id }) => mayBeAsync(plan.closures[id]!))
+  return closureRefs(fn).every(({ id }) => returnsCollection(plan.closures[id]!))
 }
 
 /** Warns of a function that runs ahead all the same, if it changes what a later step may read. */
@@ -39,10 +42,4 @@ export function warnOfEarlyCalls(plan: Plan, branch: Branch, task: StreamContext
 
 function runsWhenOpened(plan: Plan, { step }: BranchStep): boolean {
   return step.op === 'mapPartitions' ? !canDefer(plan, step.fn) : step.op === 'sort' || step.op === 'stream'
-}
-
-/** Checks the result of a deferred call, which nobody can await. */
-export function requireSync(returned: unknown, operator: string): void {
-  if (isPromise(returned) || (isAsyncIterable(returned) && !isIterable(returned)))
-    throw new TypeError(`the result of ${operator} must be awaited: declare its function async`)
 }

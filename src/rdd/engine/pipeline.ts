@@ -7,7 +7,6 @@ import {
   type PulledRows,
 } from '../task/blocks/block-source.ts'
 import type { Block, SourceShape } from '../task/blocks/block.ts'
-import { requireSync } from './deferred-calls.ts'
 import { ExternalSort } from './sort/external-sort.ts'
 import { compileLoop, type Loop } from './codegen/fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
@@ -181,9 +180,7 @@ export async function returnedSource(
 
 function* deferredBlocks({ call, operator, input }: PartitionCall): Generator<Block, void, undefined> {
   try {
-    const returned = call()
-    requireSync(returned, operator)
-    yield* returnedBlocks(returned, operator, input)
+    yield* returnedBlocks(call(), operator, input)
   } catch (error) {
     failedAt(input, error)
     throw error

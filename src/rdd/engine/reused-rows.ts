@@ -1,8 +1,7 @@
 import { mayReuseObjects } from '../../closure/index.ts'
 import { copyRow } from '../../rows/index.ts'
-import { closureRefs, parentIds } from '../plan/plan-graph.ts'
-import type { FunctionRef, NodeId, Plan, Step } from '../plan/plan.ts'
-import { nodeOf, type Branch } from './branch.ts'
+import type { FunctionRef, Plan, Step } from '../plan/plan.ts'
+import { closuresInTask, type Branch } from './branch.ts'
 import type { FusedStep } from './loop-spec.ts'
 
 /**
@@ -14,18 +13,8 @@ import type { FusedStep } from './loop-spec.ts'
 export type Held = 'rows' | 'keys'
 
 /** Whether a function that runs in this task, up to the end of the branch, may reuse objects. */
-export function mayReuseRows(plan: Plan, { leaf, cached, steps }: Branch): boolean {
-  const functions: unknown[] = [steps]
-  const ancestors = new Set<NodeId>(cached ? [] : [leaf])
-  for (const id of ancestors) {
-    const node = nodeOf(plan, id)
-    // These yield rows that were decoded or copied.
-    if (node.op === 'shuffle' || node.op === 'cogroup' || node.op === 'fragment') continue
-    if (node.op === 'steps') functions.push(node.steps)
-    if (node.op === 'zip') functions.push(node.fn)
-    for (const parent of parentIds(node)) if (!nodeOf(plan, parent).cached) ancestors.add(parent)
-  }
-  return closureRefs(functions).some(({ id }) => mayReuseObjects(plan.closures[id] ?? new Uint8Array()))
+export function mayReuseRows(plan: Plan, branch: Branch): boolean {
+  return closuresInTask(plan, branch).some(({ id }) => mayReuseObjects(plan.closures[id] ?? new Uint8Array()))
 }
 
 export function holdsRows(step: Step): boolean {

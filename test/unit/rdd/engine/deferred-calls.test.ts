@@ -22,6 +22,25 @@ test.each(
         .glom()
         .mapPartitions(reset)
         .map(count),
+    'a helper': zeros => zeros.mapPartitions(stream => reset(stream).map(count)),
+    'an index': zeros =>
+      zeros.mapPartitionsWithIndex((index, rows) => (index < 0 ? [] : reset(rows))).map(count),
+    'a local variable': zeros =>
+      zeros
+        .mapPartitions(reset)
+        .mapPartitions(rows => {
+          const distinct = new Set(rows)
+          return Array.from(distinct).reverse()
+        })
+        .map(count),
+    'an inner generator': zeros =>
+      zeros.mapPartitions(rows => {
+        function* numbered() {
+          yield* rows.map(count)
+        }
+        line = 0
+        return numbered()
+      }),
     zipPartitions: zeros => zeros.zipPartitions([zeros], reset).map(count),
     zip: zeros => zeros.mapPartitions(reset).zip(zeros).map(count),
     cartesian: zeros => zeros.mapPartitions(reset).cartesian(zeros.distinct(1)).map(count),
@@ -52,11 +71,41 @@ test.each([
   },
 )
 
-test('a function that returns a promise among its rows must be declared async', async () => {
-  const promises = createLocal()
+const first = rows => reset(rows).next().value
+const recursive = (value, depth) => (depth === 0 ? value : recursive(first(value), depth - 1))
+
+test.each([
+  rows => rows.next().value,
+  first,
+  rows => reset(first(rows)),
+  rows => recursive(rows, 1),
+  ([promise]) => reset(promise),
+  rows => reset(...rows),
+  rows => reset(rows).find(Boolean),
+  rows => {
+    rows = first(rows)
+    return rows
+  },
+  rows => {
+    const [promise] = [...reset(rows)]
+    return promise
+  },
+  rows => {
+    for (const promise of reset(rows)) if (promise) return promise
+    return []
+  },
+])('a function may return a promise that was created elsewhere (%#)', async fn => {
+  const promises = createLocal({ onWarning() {} })
     .parallelize([1, 2], 2)
     .map(n => Promise.resolve([n]))
-  const firsts = fn => whole(promises.mapPartitions(fn).coalesce(1))
-  await expect(firsts(rows => rows.next().value)).rejects.toThrow('declare its function async')
-  expect(await firsts(async rows => rows.next().value)).toEqual([1, 2])
+  expect(await whole(promises.mapPartitions(fn).coalesce(1))).toEqual([1, 2])
+})
+
+test('a function that must run early warns if it clears a shared set', async () => {
+  const warnings: string[] = []
+  const seen = new Set()
+  const zeros = createLocal({ onWarning: text => warnings.push(text) }).parallelize([0, 0], 2)
+  const cleared = zeros.mapPartitions(async rows => (seen.clear(), rows))
+  await whole(cleared.map(n => seen.add(n).size).coalesce(1))
+  expect(warnings.join()).toContain('merged partitions')
 })
