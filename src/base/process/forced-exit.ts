@@ -1,4 +1,5 @@
 import { isMainThread } from 'node:worker_threads'
+import { succeeds } from '../fallbacks.ts'
 
 /**
  * An exiting Node waits for libuv's threads, and terminates its worker threads. The first hangs if DuckDB waits there
@@ -13,7 +14,8 @@ let fatal: { error: unknown } | undefined
 
 /** Until disposal, an exit skips Node's own shutdown if `isBlocked` then returns true. */
 export function forceExitIf(isBlocked: () => boolean): Disposable {
-  if (isMainThread && !isListening) process.on('exit', onExit).on('uncaughtExceptionMonitor', onUncaught)
+  if (isMainThread && !isListening)
+    process.prependListener('exit', onExit).on('uncaughtExceptionMonitor', onUncaught)
   isListening = true
   conditions.add(isBlocked)
   return { [Symbol.dispose]: () => void conditions.delete(isBlocked) }
@@ -28,13 +30,23 @@ function onUncaught(error: unknown): void {
 function onExit(code: number): void {
   if (process.execve === undefined || !conditions.values().some(isBlocked => isBlocked())) return
   const listeners = process.listeners('exit')
+  // A listener may call it to change the code, which would begin Node's own shutdown.
+  process.exit = (given = process.exitCode ?? code) => replaceProcess(Number(given))
   try {
     if (fatal !== undefined) console.error(fatal.error)
-    // Node will not get to the listeners that were added after this one.
+    // Node will not get to the listeners after this one.
     for (const listener of listeners.slice(listeners.indexOf(onExit) + 1)) listener.call(process, code)
-    if (process.stdin.isRaw) process.stdin.setRawMode(false)
+  } catch (error) {
+    process.exitCode ||= 1
+    console.error(error)
   } finally {
-    const args = [process.execPath, '--eval', `process.exit(${Number(process.exitCode ?? code)})`]
-    process.execve(process.execPath, args, { ...process.env, NODE_OPTIONS: '' })
+    replaceProcess(Number(process.exitCode ?? code))
   }
+}
+
+function replaceProcess(code: number): never {
+  // This fails if the terminal is gone.
+  succeeds(() => process.stdin.isRaw && process.stdin.setRawMode(false))
+  const args = [process.execPath, '--eval', `process.exit(${code})`]
+  return process.execve!(process.execPath, args, { ...process.env, NODE_OPTIONS: '' })
 }

@@ -37,6 +37,16 @@ test.for([
   })
 })
 
+test.for([
+  ['exit in a listener', 4, /^$/],
+  ['throw in a listener', 1, /SyntaxError/],
+] as const)('an exit listener changes the code of such a process: %s', ([ending, status, stderr]) => {
+  expect(run('ended-while-busy.ts', ending, 'calling a function')).toMatchObject({
+    status,
+    stderr: expect.stringMatching(stderr),
+  })
+})
+
 test('a process exits while a worker thread of its peer is in an endless function', async () => {
   await using folder = await tempFolder('exit')
   expect(run('exiting-peer.ts', folder.path)).toMatchObject({ status: 3, stderr: '' })
