@@ -145,6 +145,10 @@ export const SESSION_FILES = {
   readsAtOnce: 16,
   /** How long a closing session waits for the removal of its files. After that, the leader removes them. */
   closeTimeoutMs: 2_000,
+  /** Concurrent removals of directories that the session no longer needs. */
+  removalsAtOnce: 16,
+  /** The pause before a failed removal is tried again. */
+  removalRetryMs: 10_000,
   /** How often the leader scans for directories of unknown sessions. */
   sweepEveryMs: 30_000,
   /** Consecutive scans before it removes one: ten minutes, so that a suspended program can still finish its save. */
@@ -153,6 +157,8 @@ export const SESSION_FILES = {
   holdTimeoutMs: 5_000,
   /** A job requests an older hold again, because the leader may have removed it while the program was suspended. */
   holdConfirmedMs: 300_000,
+  /** A new hold forces a garbage collection if none has ended a hold for this long, like Spark's periodic one. */
+  holdCollectionMs: 1_800_000,
 } as const
 
 /** The snapshots that `shoal fs sync` reads from. */

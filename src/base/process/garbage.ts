@@ -1,17 +1,25 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-type Collect = (options: { type: 'minor' } | { type: 'major'; flavor: 'last-resort' }) => void
+const COLLECTIONS = {
+  young: { type: 'minor' },
+  /** One ordinary collection of the whole heap. */
+  major: { type: 'major' },
+  /** Several, which also shrink the heap. That takes a tenth of a second or more. */
+  all: { type: 'major', flavor: 'last-resort' },
+} as const
+
+type Scope = keyof typeof COLLECTIONS
+type Collect = (options: (typeof COLLECTIONS)[Scope]) => void
 
 /** All threads share V8's flags, so each other thread may reset the flag once before this one has used it. */
 const TRIES_MAX = 64
 
 let collect: Collect | undefined
 
-/** Collects the young generation, or the whole heap: that takes a tenth of a second or more, and also shrinks the heap. */
-export function collectGarbage(scope: 'young' | 'all'): void {
+export function collectGarbage(scope: Scope): void {
   collect ??= exposedCollector()
-  collect?.(scope === 'young' ? { type: 'minor' } : { type: 'major', flavor: 'last-resort' })
+  collect?.(COLLECTIONS[scope])
 }
 
 /** Exposes `gc` in one context only. Elsewhere a user's variable `gc` would be mistaken for a built-in global. */

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { asFileId, ShoalError, withDeadline, type AbortOptions } from '../../base/index.ts'
+import { collectGarbage } from '../../base/process/garbage.ts'
 import { HELD_FILES_PER_ENTRY, namespaceHold } from '../../dht/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { SESSION_FILES } from '../config.ts'
@@ -28,7 +29,9 @@ export class FileHolds {
   readonly #unreachable = new FinalizationRegistry<{ key: string; path: string }>(({ key, path }) => {
     if (this.#holds.get(key)?.deref() === undefined) this.#holds.delete(key)
     this.#store.discard(path)
+    this.#collectedMs = Date.now()
   })
+  #collectedMs = Date.now()
 
   constructor(access: MeshAccess, store: SessionStore) {
     this.#access = access
@@ -54,10 +57,18 @@ export class FileHolds {
     const key = hash('sha256', fileIds.join())
     const known = this.#holds.get(key)?.deref()
     if (known !== undefined) return known
+    this.#collectIfOverdue()
     const hold = { path: this.#store.newResultPath(), confirmedMs: -Infinity }
     this.#holds.set(key, new WeakRef(hold))
     this.#unreachable.register(hold, { key, path: hold.path })
     return hold
+  }
+
+  /** A loop that allocates little may go for hundreds of batches without a collection, and hold the files of each. */
+  #collectIfOverdue(): void {
+    if (this.#holds.size === 0 || Date.now() - this.#collectedMs < SESSION_FILES.holdCollectionMs) return
+    this.#collectedMs = Date.now()
+    collectGarbage('major')
   }
 
   async #confirm(hold: Hold, fileIds: readonly string[], options: AbortOptions): Promise<void> {

@@ -14,6 +14,7 @@ import { SESSION_FILES } from '../config.ts'
 import type { FileSystem } from './file-system.ts'
 import { readLocal, type LocalSource } from './local-file.ts'
 import { localFiles, localVersion, type LocalVersion } from './local-paths.ts'
+import { RemovalQueue } from './removal-queue.ts'
 import { uploadFile } from './upload.ts'
 
 /** Where the bytes of a local file are in the mesh. */
@@ -64,6 +65,7 @@ export class SessionFiles {
   readonly #options: SessionFilesOptions
   /** By path, version and format. */
   readonly #uploads = new Map<string, { stored: Promise<StoredAt>; upload: Upload }>()
+  readonly #removals = new RemovalQueue(path => this.#remove(path))
   #stored = 0
   #storedBytes = 0
   #isClosed = false
@@ -101,9 +103,9 @@ export class SessionFiles {
     return `${this.folder}/result-${this.#stored++}`
   }
 
-  /** Removes a directory from `newResultPath` early. If that fails, it is removed with the session. */
+  /** Removes a directory from `newResultPath` early, in the background. */
   discard(path: string): void {
-    if (!this.#isClosed) void this.#remove(path)
+    if (!this.#isClosed) this.#removals.add(path)
   }
 
   /** Removes all files of the session. When there is no leader now, the next one removes them. */
@@ -113,13 +115,13 @@ export class SessionFiles {
     }
     this.#uploads.clear()
     this.#isClosed = true
-    if (this.#stored > 0) await this.#remove(this.folder)
+    this.#removals.close()
+    if (this.#stored > 0) await this.#remove(this.folder).catch(() => undefined)
   }
 
   async #remove(path: string): Promise<void> {
     using deadline = withDeadline('removing the files of a session', SESSION_FILES.closeTimeoutMs)
-    const removed = this.#files.rm(path, { recursive: true, skipTrash: true, signal: deadline })
-    await removed.catch(() => undefined)
+    await this.#files.rm(path, { recursive: true, skipTrash: true, signal: deadline })
   }
 
   #begin(files: readonly LocalVersion[], format: FileFormat): void {
