@@ -193,7 +193,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { frame: '*', streams: '*' },
     {
       statements:
-        'run-script select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
+        'run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
     },
     { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
     { sources: '*' },

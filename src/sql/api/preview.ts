@@ -11,11 +11,11 @@ import type { Column, Reading, Scan } from '../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import { filesSource } from '../sources/files-source.ts'
 import { firstRecords } from '../sources/files/text-sample.ts'
-import { plainSettings } from '../statements/select/sql-query.ts'
 import { fragmentOf } from '../planner/steps/fragment-of.ts'
 import type { InputSplit, StoredTable } from '../planner/steps/relation.ts'
 import { allOf, wholeStep } from '../planner/steps/step.ts'
 import { requesterInput } from '../../rdd/io/formats/file-input.ts'
+import { plainSettings } from '../statements/select/computed-source.ts'
 
 export interface Preview {
   columns: Column[]

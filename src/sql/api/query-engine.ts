@@ -6,13 +6,9 @@ export { preview, type Preview } from './preview.ts'
 export type { SavedFormat } from '../statements/select/saved-formats.ts'
 export type { TableSource } from '../sources/table-source.ts'
 export type { DeclaredColumns, DeclaredRow, QueryOptions } from '../statements/select/sql-options.ts'
-export {
-  datasetSource,
-  SqlQuery,
-  type ComputedSource,
-  type DatasetSource,
-  type QueryContext,
-} from '../statements/select/sql-query.ts'
+export type { ComputedSource } from '../statements/select/computed-source.ts'
+export { datasetSource, type DatasetSource } from '../statements/select/dataset-source.ts'
+export { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
 export { rowReplacer, runScript, type QueryHost, type QueryOrigin } from '../statements/run-script.ts'
 export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'

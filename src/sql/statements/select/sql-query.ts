@@ -1,18 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { encodeRows } from '../../../rows/index.ts'
 import { BIGINT, isInstant, TIMESTAMP, type TypedColumn } from '../../../rows/types/data-type.ts'
-import { parseDeclaredType, type ColumnTypes } from '../../../rows/types/declared-types.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
-import { duckdbVersion } from '../../duckdb/library.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { origin } from '../../../rdd/lineage/builders.ts'
-import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import { withPlainScan } from '../../../rdd/optimizer/query-rule.ts'
-import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
-import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { receivedType, withNumbers } from './frame-columns.ts'
@@ -30,7 +25,6 @@ import type { TableSource } from '../../sources/table-source.ts'
 import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptions } from './sql-options.ts'
 import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
 import { reportOf } from '../../planner/steps/loads.ts'
-import type { Exchange } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { planText } from '../../planner/steps/step-text.ts'
 import { bucketByBucket, reading, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
@@ -47,25 +41,21 @@ import {
   type FileValue,
 } from '../../duckdb/file-values.ts'
 import { TextSources } from '../../sources/text-sources.ts'
+import {
+  plainSettings,
+  storeResult,
+  type ComputedResult,
+  type ComputedSource,
+  type Store,
+} from './computed-source.ts'
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i
 
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
-type Result = { relation: Exchange; steps: SqlStep[] }
-
-/** Materializes a lineage, and returns one that reads its partitions from replicated files. */
-type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
-
 export interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'>, Binding {
   store: Store
   /** The udfs with their captured values. A script captures once, so its functions lack `haveChanged`. */
   functions?: Pick<QueryFunctions, 'captured'> & Partial<QueryFunctions>
-}
-
-/** A table that is computed: a query or a dataset. */
-export interface ComputedSource extends TableSource {
-  /** Stores the result once, so that it no longer depends on its input files. */
-  store(action: ActionContext): Promise<void>
 }
 
 /**
@@ -81,7 +71,7 @@ export class SqlQuery implements ComputedSource {
   #columns: TypedColumn[] | undefined
   #origins = NO_ORIGINS
   #planned: Planned | undefined
-  #result: Result | undefined
+  #result: ComputedResult | undefined
   #isDeterministic: boolean | undefined
   #isStored = false
   /** A result with types that cannot be shuffled is stored as JavaScript rows instead. */
@@ -292,7 +282,7 @@ export class SqlQuery implements ComputedSource {
   }
 
   /** The result as an input of other queries. Every call returns the same rows. */
-  async relation(action: ActionContext): Promise<Result> {
+  async relation(action: ActionContext): Promise<ComputedResult> {
     if (await this.#needsStoring(action)) await this.store(action)
     return await this.#exchanged(action)
   }
@@ -324,7 +314,7 @@ export class SqlQuery implements ComputedSource {
   /** Concurrent actions all use the result that was stored first. */
   async store(action: ActionContext): Promise<void> {
     if (this.#isStored) return
-    const result = await stored(await this.#exchanged(action), this.#store, action)
+    const result = await storeResult(await this.#exchanged(action), this.#store, action)
     if (this.#isStored) return
     this.#isStored = true
     this.#isDeterministic = false
@@ -335,7 +325,7 @@ export class SqlQuery implements ComputedSource {
     this.#origins = fixedOrigins(this.#origins)
   }
 
-  async #exchanged(action: ActionContext): Promise<Result> {
+  async #exchanged(action: ActionContext): Promise<ComputedResult> {
     if (this.#result !== undefined) return this.#result
     const { before, last } = await this.#plan(action)
     const { environment, settings, tuning } = this.#spec
@@ -382,105 +372,4 @@ function zoneOfRun(): string | undefined {
 /** Made outside of the constructor, whose scope would keep the names and their stored results alive. */
 function viewQueries(options: QueryOptions, context: QueryContext): SharedLookup['queryOf'] {
   return (sql, tables) => new SqlQuery(sql, options, tables, context)
-}
-
-interface DatasetSpec {
-  environment: FreezeEnvironment
-  store: Store
-  /** Recomputing the dataset may yield different rows. */
-  mayChange: boolean
-  /** The number of rows, if it is known. */
-  count: number | undefined
-  /** The size of each column that is not stored, because its only query does not read it. */
-  omitted: ReadonlyMap<string, number>
-}
-
-/** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
-export function datasetSource(
-  lineage: Lineage,
-  types: ColumnTypes,
-  partitions: number,
-  context: DatasetSpec,
-): DatasetSource {
-  const columns = Object.entries(types).map(([name, type]) => ({ name, type: parseDeclaredType(name, type) }))
-  const filled = Array.from({ length: partitions }, (_, partition) => partition)
-  const files: Exchange = {
-    kind: 'exchange',
-    columns,
-    lineage,
-    cut: { by: 'part' },
-    filled,
-    rows: 0,
-    bytes: 0,
-  }
-  return new DatasetSource(files, context)
-}
-
-export class DatasetSource implements ComputedSource {
-  #step: Step
-  readonly #context: DatasetSpec
-  #stored: Result | undefined
-
-  constructor(files: Exchange, context: DatasetSpec) {
-    this.#step = bucketByBucket(files, 'the rows of a dataset')
-    this.#context = context
-  }
-
-  async columns(): Promise<TypedColumn[]> {
-    return this.#step.columns
-  }
-
-  /** Like `SqlQuery.files`. The source must not have been stored. */
-  files(saved: TableFiles): Lineage {
-    const { step, output } = savedAs(this.#step, saved)
-    return fragmentOf(step, output, plainSettings())
-  }
-
-  async relation(action: ActionContext): Promise<Result> {
-    if (this.#context.mayChange && action.runsJobs) await this.store(action)
-    return this.#stored ?? (await this.#exchanged(action))
-  }
-
-  async store(action: ActionContext): Promise<void> {
-    if (this.#stored !== undefined) return
-    const result = await stored(
-      this.#asWritten() ?? (await this.#exchanged(action)),
-      this.#context.store,
-      action,
-    )
-    const { omitted } = this.#context
-    const columns = result.relation.columns.filter(({ name }) => !omitted.has(name))
-    const bytes = omitted.values().reduce((sum, each) => sum + each, result.relation.bytes)
-    this.#stored ??= { ...result, relation: { ...result.relation, columns, bytes } }
-    // The dataset may hold stored results of its own.
-    this.#step = { ...this.#step, inputs: [] }
-  }
-
-  /** The dataset's own files. A step need rewrite them only to count their rows, or to coalesce a small result. */
-  #asWritten(): Result | undefined {
-    const { count = 0 } = this.#context
-    const files = this.#step.inputs[0]?.relation
-    if (count <= TUNING.mergeRows || files?.kind !== 'exchange') return undefined
-    return { relation: { ...files, rows: count }, steps: [reportOf(this.#step, false)] }
-  }
-
-  async #exchanged(action: ActionContext): Promise<Result> {
-    const runner = new StepRunner(this.#context.environment, plainSettings(), action)
-    return { relation: await resultOf(this.#step, { runner, tuning: TUNING }), steps: runner.reports }
-  }
-}
-
-/** Stores an exchange's data buckets as replicated files, omitting the bucket of sizes. */
-async function stored({ relation, steps }: Result, store: Store, action: ActionContext): Promise<Result> {
-  const { lineage: parent, filled } = relation
-  const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, action)
-  const bytes = relation.bytes || sizeOf((lineage.marks.files ?? []).flatMap(file => file.blocks))
-  return {
-    relation: { ...relation, lineage, bytes, filled: [...filled.keys()] },
-    steps: steps.map(step => (step === steps.at(-1) ? { ...step, what: `${step.what}; stored` } : step)),
-  }
-}
-
-export function plainSettings(): QuerySettings {
-  return { values: encodeRows([]), timeZone: 'UTC', version: duckdbVersion() ?? '', nonce: '' }
 }
