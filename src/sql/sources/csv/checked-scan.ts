@@ -197,7 +197,7 @@ export class CheckedScan {
       const staging = this.files.find(file => file.path === path)
       if (staging?.split !== undefined) {
         const within = await (await this.#over(staging.split)).#mismatches(database, wanted)
-        mismatches.push(...within.filter(({ check }) => check === each.check))
+        mismatches.push(...within.filter(({ check }) => nameOf(check) === nameOf(each.check)))
       } else if (staging !== undefined)
         mismatches.push({ ...each, staging, value, isParsed: isParsed === 'true' })
     }

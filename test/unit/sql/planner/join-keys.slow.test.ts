@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parseSqlType, sqlName } from '../../../../src/rows/types/duckdb-types.ts'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { comparedType } from '../../../../src/sql/planner/keys/key-types.ts'
@@ -190,8 +191,9 @@ test('equal values of different types have the same hash when cast to their comp
       `(SELECT TRY_CAST(unnest(['${values.join(`', '`)}']) AS ${type}))`
     for (const a of types.split(';')) {
       for (const b of types.split(';')) {
-        const type = await comparedType(a, b, binder)
-        if (type === undefined) continue
+        const compared = await comparedType(parseSqlType(a), parseSqlType(b), binder)
+        if (compared === undefined) continue
+        const type = sqlName(compared)
         const [counts] = await database.rows<[number, number]>(
           `SELECT count(*)::INTEGER, count(*) FILTER (hash(TRY_CAST(x AS ${type})) <> hash(TRY_CAST(y AS ${type})))::INTEGER
            FROM ${column(a)} a(x), ${column(b)} b(y) WHERE TRY(x = y)`,
