@@ -63,8 +63,11 @@ export interface DecimalType {
 
 export interface TextType {
   kind: 'text' | 'json'
-  /** `no-values`: a default, because inference saw only nulls (text) or objects without fields (JSON). */
-  meaning: 'sql' | 'no-values'
+  /**
+   * - `no-values`: a default, because inference saw only nulls or objects without fields
+   * - `mixed-json`: the text of JSON strings with some numbers or booleans among them
+   */
+  meaning: 'sql' | 'no-values' | 'mixed-json'
 }
 
 /** A date and time that is stored without a zone. */

@@ -1,4 +1,3 @@
-import { VARCHAR } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { InferenceWarnings } from '../inference/inference-warnings.ts'
 import { classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
@@ -26,7 +25,7 @@ export async function inferMixedText(
     const countOf = (kind: string): number => classes.get(kind)?.count ?? 0
     if (!classes.has('string') || countOf('number') >= countOf('string') + countOf('boolean')) continue
     const [nested] = classes.get('nested')?.examples ?? []
-    if (nested === undefined) inferred.type = VARCHAR
+    if (nested === undefined) inferred.type = { kind: 'text', meaning: 'mixed-json' }
     else if (countOf('string') > countOf('nested'))
       warnings.add(
         inferred,

@@ -5,6 +5,7 @@ import { folded, identifier, noRows, withUniqueNames } from '../../duckdb/sql-te
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
+import { keepFormerConversions } from '../../parser/former-types.ts'
 import type { Pins } from './pins.ts'
 import { checkNames, standInsFor } from './planned-functions.ts'
 import { defineFunctions } from '../../udf/define-functions.ts'
@@ -31,7 +32,6 @@ import { bindError } from '../../parser/bind-error.ts'
 import { Binder } from '../../parser/binder.ts'
 import { isDeterministic } from '../../parser/determinism.ts'
 import { DayConversion, type DateColumn } from '../../parser/day-conversion.ts'
-import { keepFormerInstants } from '../../parser/former-instants.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
 import { warnOfRunZone } from '../../parser/run-zone.ts'
 import { Functions } from '../../parser/functions.ts'
@@ -214,7 +214,7 @@ class QueryRun {
       if (each.type === 'OPERATOR_TRY') replaceNode(each, forTry(each, binder))
     await rewriteListParameters(tree, parameters, binder)
     const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
-    for (const warning of await keepFormerInstants(tree, schemas, binder))
+    for (const warning of await keepFormerConversions(tree, schemas, binder))
       this.#spec.environment.onWarning(warning)
     const days = isZoned ? new DayConversion(tree, dates, this.#spec, binder) : undefined
     await days?.convert()

@@ -32,10 +32,23 @@ test.each([
   expect(declared.warnings).toEqual([])
 })
 
-test('a JSON operator on such text fails with a remedy that works', async () => {
-  const extracted = from => read(['a', 'b', 1], `(select v ->> '$' as v from ${from})`)
+test('a query that removes the quotes itself keeps its result', async () => {
+  for (const unquoted of [`v ->> '$'`, `json_extract_string(v, '$')`])
+    expect((await read(['a', '"b"', 1], `(select ${unquoted} as v from '/t.json')`)).values).toEqual([
+      'a',
+      '"b"',
+      '1',
+    ])
+})
+
+test('another JSON function on such text fails with a remedy that works', async () => {
+  const extracted = from => read(['a', 'b', 1], `(select json_type(v) as v from ${from})`)
   await expect(extracted(`'/t.json'`)).rejects.toThrow(`columns = {'name': 'JSON'`)
-  expect((await extracted(`read_json('/t.json', columns = {'v': 'JSON'})`)).values).toEqual(['a', 'b', '1'])
+  expect((await extracted(`read_json('/t.json', columns = {'v': 'JSON'})`)).values).toEqual([
+    'VARCHAR',
+    'VARCHAR',
+    'UBIGINT',
+  ])
 })
 
 test(`the titles of Vega's movies are text`, async () => {
