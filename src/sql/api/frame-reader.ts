@@ -140,6 +140,7 @@ export class FrameReader {
     })
     // Text is parsed as the declared type, since a conversion of the inferred one would turn 1.50 into '1.5'.
     if (schema !== undefined && format !== 'parquet') items.push(schemaOption(schema))
+    if (schema !== undefined && format === 'parquet') items.push(...folderOptions(schema))
     const text = `FROM read_${format}(${[literalList(paths), ...items].join(', ')})`
     const settings = { meshOnly, tuning, ...(timeZone !== undefined && { timeZone }) }
     const table = this.#context.environment.context().sql(text, settings)
@@ -172,6 +173,16 @@ function schemaOption(schema: Schema): string {
     return `${literal(name)}: ${literal(sqlName(isInstant(type) ? TIMESTAMPTZ : type))}`
   })
   return `schema = {${entries.join(', ')}}`
+}
+
+/** Declares the numbers and texts of the schema for partition folders too, whose fractions would otherwise get a warning. */
+function folderOptions(schema: Schema): string[] {
+  const entries = Object.entries(schema).flatMap(([name, typeName]) => {
+    const type = parseDeclaredType(name, typeName)
+    const holdsFractions = type.kind === 'float' || type.kind === 'decimal' || type.kind === 'text'
+    return holdsFractions ? `${literal(name)}: ${literal(sqlName(type))}` : []
+  })
+  return entries.length === 0 ? [] : [`hive_types = {${entries.join(', ')}}`]
 }
 
 function withFilename(schema: Schema, filename: boolean | string = false): Schema {

@@ -1,3 +1,5 @@
+import { atUtc } from './instants.ts'
+
 /** SQL that spells values as an RDD does, where DuckDB's cast to VARCHAR spells them differently. */
 
 /** The text of a DOUBLE or FLOAT, in which a whole number is `7`, and not `7.0`. It evaluates `number` once. */
@@ -20,4 +22,16 @@ export function numberText(column: string): string {
 export function instantText(column: string): string {
   const formatted = (fraction: string): string => `strftime(${column}, '%Y-%m-%dT%H:%M:%S.${fraction}Z')`
   return `CASE WHEN epoch_us(${column}) % 1000 = 0 THEN ${formatted('%g')} ELSE ${formatted('%f')} END`
+}
+
+/**
+ * The text of a TIMESTAMPTZ column, with the offset of the query's zone. Some offsets before 1973 have seconds, which DuckDB
+ * omits, so those times are written in UTC.
+ */
+export function zonedText(column: string): string {
+  const local = `${column}::VARCHAR`
+  return (
+    `CASE WHEN ${column} >= '1973-01-01 00:00:00+00' THEN ${local} WHEN TRY_CAST(${local} AS TIMESTAMPTZ) = ${column} THEN ${local} ` +
+    `ELSE ${atUtc(column)}::VARCHAR || '+00' END`
+  )
 }

@@ -1,8 +1,9 @@
-import { INTEGER, isNumeric, type DataType } from '../../../rows/types/data-type.ts'
+import { INTEGER, isInstant, isNumeric, type DataType } from '../../../rows/types/data-type.ts'
 import { deltaName } from '../../../rows/types/delta-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
-import { duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema.ts'
+import { withoutPointZero } from '../../duckdb/value-text.ts'
+import { duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 
 /** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
 
@@ -25,6 +26,15 @@ export function numbersWarning(
     `column "${field.name}" of ${path} is ${own}, so its new ${sqlName(type)} values are stored as text, in which '9' > '100': ` +
     `write strings, or change its type with ${retyping(path, schema, field, better)}. ` +
     `The option types declares a column that is null in the first save`
+  )
+}
+
+/** The warning for a text column that gets instants, which SQL in UTC spells without their zone. */
+export function zoneWarning(path: string, field: Field, type: DataType): string | undefined {
+  if (!isInstant(type) || !holdsText(field.type)) return undefined
+  return (
+    `column "${field.name}" of ${path} holds text, so its new Date values are stored in UTC without a zone: ` +
+    `write toISOString() or cast them to TIMESTAMPTZ to keep it. The option types declares a column that is null in the first save`
   )
 }
 
@@ -64,6 +74,8 @@ function retyping(path: string, { fields, partitionFields }: Columns, field: Fie
   const names = fields.map(({ name, nullable }) => identifier(name) + (nullable ? '' : ' NOT NULL'))
   const list = fields.every(({ nullable }) => nullable) ? '' : ` (${names.join(', ')})`
   const keys = partitionFields.map(({ name }) => identifier(name)).join(', ')
-  const query = `SELECT * REPLACE (${column}::${type} AS ${column}) FROM ${table}`
+  // A column of floats only ever becomes text, in which the code 10115 must not end in .0.
+  const value = scalarOf(field.type)?.kind === 'float' ? withoutPointZero(column) : `${column}::${type}`
+  const query = `SELECT * REPLACE (${value} AS ${column}) FROM ${table}`
   return `CREATE OR REPLACE TABLE ${table}${list}${keys && ` PARTITIONED BY (${keys})`} AS ${query}`
 }

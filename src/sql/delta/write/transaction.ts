@@ -19,7 +19,7 @@ import {
   type TableFiles,
   type TableSchema,
 } from './table-layout.ts'
-import { numbersWarning } from './text-warnings.ts'
+import { numbersWarning, zoneWarning } from './text-warnings.ts'
 import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
 import type { Field } from '../log/schema.ts'
 import { statisticsOf } from '../read/statistics.ts'
@@ -100,14 +100,15 @@ export class Transaction implements Disposable {
     const { files, signal } = this.#context
     // Each job needs an output directory of its own.
     using later = this.#jobCount++ === 0 ? undefined : new StagedWrite(files, this.#id, { signal })
-    const [staged, subfolder] = [later ?? this.#staged, `job-${this.#jobCount}`]
+    const staged = later ?? this.#staged
+    const subfolder = `job-${this.#jobCount}`
     this.addReads(await rows.save(layout, staged.directory, staged.prefix))
     const written = await staged.writtenFiles()
     if (later !== undefined && written.length > 0) await this.#staged.adopt(later, subfolder)
     const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
     for (const add of adds) this.adds.push(add)
     for (const { field, type } of layout.given) {
-      const warning = numbersWarning(this.#path, schema, field, type)
+      const warning = numbersWarning(this.#path, schema, field, type) ?? zoneWarning(this.#path, field, type)
       // A NULL literal is described as INTEGER.
       if (warning !== undefined && adds.some(add => hasValues(add, field))) this.#warnOfText(field, warning)
     }

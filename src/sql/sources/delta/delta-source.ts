@@ -31,8 +31,8 @@ import type { TableSource } from '../table-source.ts'
 
 /** Column sizes are estimated from the largest files. Others are opened only to split those that span blocks. */
 const OPENED_FILES = 64
-/** The last two are accepted but ignored, because the log determines schema and partitioning. */
-const OPTIONS = ['filename', 'union_by_name', 'hive_partitioning']
+/** The last three are accepted but ignored, because the log determines schema and partitioning. */
+const OPTIONS = ['filename', 'union_by_name', 'hive_partitioning', 'hive_types']
 
 /** The size is counted in column chunks, of about 200 bytes each. */
 const footers = new LRUCache<string, ParquetFooter>({

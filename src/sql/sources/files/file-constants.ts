@@ -18,6 +18,8 @@ const FOLDER_TYPES = [
   [DATE, /^\d{4}-\d\d-\d\d$/],
   [TIMESTAMP, /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?$/],
 ] as const
+/** Captures the offset, which may be empty. */
+const FOLDER_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:[\d.]+([+-][\d:]+|)$/
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]\d+)?$/
 
 /**
@@ -53,7 +55,9 @@ export async function fileConstants(
     const declared = options.declared?.columns.find(column => folded(column.name) === folded(name))
     const type = described ?? declared?.type ?? fitting?.[0]
     const warning =
-      type === undefined && options.infersFolderTypes ? fractionWarning(name, values, files) : undefined
+      type === undefined && options.infersFolderTypes
+        ? (fractionWarning(name, values, files) ?? mixedZoneWarning(name, values, files))
+        : undefined
     constants.push({ name, type: type ?? VARCHAR, values, warning })
   }
   return constants
@@ -76,5 +80,20 @@ function fractionWarning(
   return (
     `${files[at]!.path}: column "${name}" has fractions in folder names, so it is read and compared as text, in which '9.5' > '19'; ` +
     `the reader's option hive_types = {${literal(name)}: 'DOUBLE'} reads numbers, and 'VARCHAR' keeps the text without this warning`
+  )
+}
+
+/** RDDs and queries in UTC name the folder of an instant without a zone, and other queries with their offset. */
+function mixedZoneWarning(
+  name: string,
+  values: (string | null)[],
+  files: InspectionContext['files'],
+): string | undefined {
+  const offsets = values.map(value => FOLDER_TIME.exec(value ?? '')?.[1])
+  const at = offsets.findIndex(Boolean)
+  if (at < 0 || !offsets.includes('')) return undefined
+  return (
+    `${files[at]!.path}: column "${name}" has times with and without an offset in folder names, so it is read and compared as text; ` +
+    `in a query in UTC, the reader's option hive_types = {${literal(name)}: 'TIMESTAMPTZ'} reads instants`
   )
 }

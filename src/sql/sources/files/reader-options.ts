@@ -68,9 +68,7 @@ export async function readerOptions(
     if (REFUSED.test(name))
       throw sqlRefused(`the reader's option ${name} is not available for files of the mesh`)
     if (!OWN.includes(name) && !SHARED.includes(name)) continue
-    // DuckDB lets the types in hive_types stand without quotes.
-    const value =
-      name === 'hive_types' ? `to_json(${sql.replaceAll(/:\s*(\w+)\s*(?=[,}])/g, ": '$1'")})` : sql
+    const value = name === 'hive_types' ? `to_json(${withQuotedTypes(sql)})` : sql
     values.set(name, (await database.rows<[string]>(`SELECT coalesce((${value})::VARCHAR, '')`))[0]![0])
   }
   const flag = flagsOf(values)
@@ -133,6 +131,13 @@ export function passedOn({ passed }: ReaderOptions, overridden: readonly string[
   return [...passed]
     .filter(([name]) => !overridden.includes(name))
     .map(([name, sql]) => `${identifier(name)} = ${sql}`)
+}
+
+/** DuckDB lets the types in hive_types stand without quotes. Quoted names are matched too, so that they are skipped. */
+function withQuotedTypes(sql: string): string {
+  return sql.replaceAll(/'[^']*'|"[^"]*"|:\s*(\w+)\s*(?=[,}])/g, (found, type?: string) =>
+    type === undefined ? found : `: '${type}'`,
+  )
 }
 
 function knownEncoding(name: string): string {

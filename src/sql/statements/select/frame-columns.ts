@@ -41,7 +41,7 @@ export function withFrameColumns(query: BoundQuery, { numbers, instants }: Meani
 export function withNumbers(last: Step): Step {
   const columns = last.columns.map(each => ({ ...each, type: receivedType(each.type) }))
   return converted(last, columns, value => {
-    const text = `${literal(`column ${value} has `)} || ${value} || ', which no number holds exactly; cast it to BIGINT'`
+    const text = `${literal(`column ${value} has `)} || ${value} || ', which no number holds exactly; cast it to BIGINT after its last operation'`
     return `CASE WHEN abs(${value}::DOUBLE) > ${Number.MAX_SAFE_INTEGER} THEN error(${text}) ELSE ${value} END`
   })
 }

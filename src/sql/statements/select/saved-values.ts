@@ -11,7 +11,7 @@ import {
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, literalList } from '../../duckdb/sql-text.ts'
-import { instantText, numberText, withoutPointZero } from '../../duckdb/value-text.ts'
+import { instantText, numberText, withoutPointZero, zonedText } from '../../duckdb/value-text.ts'
 import { jsonValue } from '../../duckdb/json-value.ts'
 
 /** How a query spells its values where no type is stored: in JSON lines, in CSV and in folder names. */
@@ -24,9 +24,18 @@ export interface SavedValue {
 
 /**
  * The groups of types that are spelled alike. Each function below switches over them, so a new type or meaning does not
- * compile until it has a spelling everywhere. `exact-number` and `plain` keep DuckDB's, which has the offset of a TIMESTAMPTZ.
+ * compile until it has a spelling everywhere. `exact-number` and `plain` keep DuckDB's.
  */
-type Spelling = 'js-number' | 'double' | 'float' | 'exact-number' | 'instant' | 'bytes' | 'nested' | 'plain'
+type Spelling =
+  | 'js-number'
+  | 'double'
+  | 'float'
+  | 'exact-number'
+  | 'instant'
+  | 'zoned'
+  | 'bytes'
+  | 'nested'
+  | 'plain'
 
 const BY_MEANING = {
   double: { 'js-number': 'js-number', sql: 'double' },
@@ -43,6 +52,8 @@ function spellingOf(type: DataType): Spelling {
       return 'exact-number'
     case 'timestamp':
       return BY_MEANING.timestamp[type.meaning]
+    case 'timestamptz':
+      return 'zoned'
     case 'blob':
       return 'bytes'
     case 'list':
@@ -59,7 +70,6 @@ function spellingOf(type: DataType): Spelling {
     case 'date':
     case 'time':
     case 'timetz':
-    case 'timestamptz':
     case 'interval':
     case 'variant':
     case 'null':
@@ -73,6 +83,8 @@ export function inJson({ name, type }: TypedColumn): SavedValue {
   switch (spellingOf(type)) {
     case 'instant':
       return text(instantText(value))
+    case 'zoned':
+      return text(zonedText(value))
     // JSON's 7.0 is the number 7 in JavaScript, and stays a DOUBLE for a query.
     case 'js-number':
     case 'double':
@@ -92,6 +104,8 @@ export function inCsv({ name, type }: TypedColumn, isFrame: boolean): SavedValue
   switch (spellingOf(type)) {
     case 'instant':
       return text(instantText(value))
+    case 'zoned':
+      return text(zonedText(value))
     case 'js-number':
       return text(numberText(value))
     case 'double':
@@ -150,6 +164,8 @@ function folderText(value: string, { type }: TypedColumn): string {
       return withoutPointZero(value)
     case 'instant':
       return `regexp_replace(replace(${instantText(value)}, 'T', ' '), '(?:[.]000)?Z$', '')`
+    case 'zoned':
+      return zonedText(value)
     case 'exact-number':
     case 'bytes':
     case 'nested':

@@ -88,3 +88,22 @@ test('INSERT into a text column warns about numbers and booleans, but not NULL, 
   await mesh.execute('insert into t values (1, true, $1)', { values: [7] })
   expect(warnings).toEqual([expect.stringMatching(/"v".*BOOLEAN/), expect.stringMatching(/"part"/)])
 })
+
+test('the remedy for a lost leading zero keeps the other codes of a DOUBLE column', async () => {
+  const { mesh, warnings, textsOf } = local()
+  await mesh.parallelize([{ id: 1, v: 10115 }], 1).saveAsTable('t')
+  await mesh.parallelize([{ id: 2, v: '01067' }], 1).saveAsTable('t', { mode: 'append' })
+  await mesh.execute(/CREATE OR.*FROM '[^']*'/.exec(warnings[0])[0])
+  expect(await textsOf('t')).toEqual(['10115', '1067'])
+})
+
+test('a Date in a text column warns that it loses its zone, unless it is cast as advised', async () => {
+  const { mesh, warnings, textsOf } = local()
+  await mesh.execute('create table t (id int, v varchar)')
+  const rows = mesh.parallelize([{ id: 1, v: new Date('2025-06-01T23:30Z') }], 1)
+  await rows.saveAsTable('t', { mode: 'append' })
+  expect(warnings.splice(0)).toEqual([expect.stringMatching(/column "v".*without a zone/)])
+  await mesh.execute('insert into t select 2, v::timestamptz from given', { tables: { given: rows } })
+  expect(await textsOf('t')).toEqual(['2025-06-01 23:30:00', '2025-06-01 23:30:00+00'])
+  expect(warnings).toEqual([])
+})

@@ -1,7 +1,8 @@
 import { afterAll, describe, expect, test } from 'vitest'
 import { createLocal, udf } from '../../../../src/index.ts'
 
-const mesh = createLocal()
+const warnings: string[] = []
+const mesh = createLocal({ onWarning: warning => warnings.push(warning) })
 afterAll(() => mesh[Symbol.asyncDispose]())
 
 const ISO = '2025-06-01T23:30:00.000Z'
@@ -16,10 +17,8 @@ describe('a schema that declares TIMESTAMP', () => {
     ['parquet', 'saveAsParquet'],
   ])('keeps the instants and the wall-clock times of %s', async (format, save) => {
     const row = { zoned: new Date(ISO), local: new Date(ISO) }
-    await mesh
-      .parallelize([row], 1)
-      .toDF({ types: { local: 'TIMESTAMP_NTZ' } })
-      [save](`/${format}`)
+    const frame = mesh.parallelize([row], 1).toDF({ types: { local: 'TIMESTAMP_NTZ' } })
+    await frame[save](`/${format}`)
 
     const inBerlin = mesh.read[format](`/${format}`, { schema, timeZone: 'Europe/Berlin' })
     const withHours = inBerlin.withColumns(e => ({ zonedHour: e.zoned.hour(), localHour: e.local.hour() }))
@@ -55,4 +54,38 @@ test('a union does not round a long id inside lists and structs', async () => {
   expect(await long.unionByName(cast).collect()).toContainEqual({
     items: [{ ids: [1234567890123456789n, null] }, null],
   })
+})
+
+test('an instant whose local offset has seconds is saved exactly', async () => {
+  const rows = ['1890-01-01', '1960-01-01', ISO].map(text => ({ at: new Date(text) }))
+  const frame = mesh.parallelize(rows, 1).toDF({ timeZone: 'Europe/Berlin' })
+  await frame.saveAsCsv('/old.csv')
+  await frame.saveAsJsonLines('/old.json')
+  expect(await mesh.read.csv('/old.csv').collect()).toEqual(rows)
+  expect(await mesh.read.json('/old.json').collect()).toEqual(rows)
+})
+
+test('folders of one instant with and without an offset get a warning, whose remedy unites them', async () => {
+  const rows = mesh.parallelize([{ n: 1, k: new Date(ISO) }], 1)
+  await rows.saveAsParquet('/zones', { partitionBy: ['k'] })
+  await rows
+    .toDF({ timeZone: 'Europe/Berlin' })
+    .saveAsParquet('/zones', { partitionBy: ['k'], mode: 'append' })
+  await mesh.read.parquet('/zones').count()
+  const [remedy] = /hive_types = \{.*\}/.exec(warnings.pop())
+  expect(await mesh.sql(`select distinct k from read_parquet('/zones', ${remedy})`).collect()).toEqual([
+    { k: new Date(ISO) },
+  ])
+})
+
+test('a schema reads the fractions in folder names without a warning', async () => {
+  const row = { 'a:b,': 'x', rate: 1.5 }
+  await mesh.parallelize([row], 1).saveAsParquet('/rates', { partitionBy: ['rate'] })
+  await mesh.parallelize([row], 1).saveAsTable('rates', { partitionBy: ['rate'] })
+  warnings.length = 0
+  for (const path of ['/rates', '/tables/rates'])
+    expect(
+      await mesh.read.parquet(path, { schema: { 'a:b,': 'VARCHAR', rate: 'DOUBLE' } }).collect(),
+    ).toEqual([row])
+  expect(warnings).toEqual([])
 })
