@@ -22,11 +22,13 @@ const AS_DOUBLE: TypedCheck = { column: '', path: [], kind: 'parsed', type: DOUB
  * Warns of JSON fractions with more digits than a DOUBLE holds. DuckDB's reader rounds them whatever type it is asked for, so
  * they are found in the text of the records, and then by their rounded value in the columns.
  * @param records An item of FROM that gives the text of each sampled record as `json`.
+ * @param acceptance What the user can do to accept the rounding.
  */
 export async function longFractionWarnings(
   inferredColumns: readonly InferredColumn[],
   records: string,
   database: Database,
+  acceptance = 'read_json(path, columns = {…})',
 ): Promise<string[]> {
   if (inferredColumns.length === 0) return []
   const tokens =
@@ -48,7 +50,7 @@ export async function longFractionWarnings(
         inferred,
         example,
         'fractions with more digits than a DOUBLE holds are rounded, whatever type is named; only strings in the file keep ' +
-          'all digits, and read_json(path, columns = {…}) accepts the rounding without this warning',
+          `all digits, and ${acceptance} accepts the rounding without this warning`,
       )
   }
   return warnings.messages()

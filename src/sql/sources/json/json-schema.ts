@@ -5,6 +5,7 @@ import { constantNames } from '../files/file-constants.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
 import { DeclaredColumns } from '../inference/declared-columns.ts'
 import type { TextSample } from '../inference/inferred-column.ts'
+import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns } from '../inference/nested-types.ts'
 import { nameOf } from '../inference/type-mismatch.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
@@ -21,7 +22,7 @@ export async function jsonSchema(
   const { path, isComplete } = sampled
   const { leaves, mapped } = nestedColumns(columns)
   const asText = mapped(() => VARCHAR)
-  const verify = async (sample: TextSample, keyWarnings: string[]): Promise<JsonColumns> => {
+  const verify = async (sample: TextSample, recordWarnings: string[]): Promise<JsonColumns> => {
     const declared = new DeclaredColumns(
       leaves.map(leaf => ({ ...leaf, sample })),
       context,
@@ -30,7 +31,7 @@ export async function jsonSchema(
     return {
       columns: columns.map(column => declared.withMeaning(column)),
       checks: declared.checksOf(sample),
-      warnings: [...keyWarnings, ...warnings],
+      warnings: [...recordWarnings, ...warnings],
       readFor: checks => {
         const checked = new Set(checks.map(nameOf))
         return mapped(leaf => (checked.has(nameOf(leaf)) ? VARCHAR : leaf.type))
@@ -39,7 +40,12 @@ export async function jsonSchema(
   }
   try {
     const keyWarnings = await absentKeyWarnings(columns, sampled, context)
-    return await verify({ path, isComplete, rows: sampled.rowsAs(asText) }, keyWarnings)
+    const sample = { path, isComplete, rows: sampled.rowsAs(asText) }
+    const exact = leaves
+      .filter(({ type }) => type.kind === 'decimal' || type.kind === 'text')
+      .map(leaf => ({ ...leaf, sample }))
+    const fractionWarnings = await longFractionWarnings(exact, sampled.records, database, 'declaring DOUBLE')
+    return await verify(sample, [...keyWarnings, ...fractionWarnings])
   } catch (error) {
     if (!(error instanceof DuckError)) throw error
     // The sample ends within a long array, or has a malformed record, which a task will report. Tasks check all values.

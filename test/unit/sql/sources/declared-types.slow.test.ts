@@ -150,3 +150,15 @@ test('a file without a header may repeat the column of its folder', async () => 
   const options = { header: false, schema: { shop: 'TEXT', v: 'INT' } }
   expect((await read('Oslo,1\nOslo,2\n', options, '/t/shop=Oslo/a')).values).toEqual([1, 2])
 })
+
+test.each([
+  ['1.123456789012345678', 'DECIMAL(38,18)'],
+  ['12345678901234567.89', 'DECIMAL(22,2)'],
+  ['12345678901234567.89', 'VARCHAR'],
+])('the long JSON fraction %s warns as %s, and both remedies work', async (number, type) => {
+  const { warnings } = await read(`{"v":${number}}`, as(type, { decimals: 'string' }))
+  expect(warnings).toEqual([expect.stringMatching(/column "v".*only strings.*declaring DOUBLE/)])
+  expect((await read(`{"v":${number}}`, as('DOUBLE'))).warnings).toEqual([])
+  const asText = `select v::varchar as v from read_json('/t', schema = {v: '${type}'})`
+  expect(await read(`{"v":"${number}"}`, asText)).toEqual({ values: [number], warnings: [] })
+})
