@@ -64,10 +64,11 @@ export interface DecimalType {
 export interface TextType {
   kind: 'text' | 'json'
   /**
-   * - `no-values`: a default, because inference saw only nulls or objects without fields
+   * - `no-values`: a default, because inference saw only nulls
+   * - `no-fields`: JSON as a default, because inference saw only objects without fields
    * - `mixed-json`: the text of JSON strings with some numbers or booleans among them
    */
-  meaning: 'sql' | 'no-values' | 'mixed-json'
+  meaning: 'sql' | 'no-values' | 'no-fields' | 'mixed-json'
 }
 
 /** A date and time that is stored without a zone. */

@@ -84,7 +84,7 @@ function schemaOf(name: string, query: SqlQuery, columns: TableColumn[]): Resolv
   const converted = columns.map((column): { name: string; shape: Shape; cast: string[] } => {
     // Objects without any field are stored as JSON, which would arrive as text.
     const stored = transformType(column.type, part =>
-      part.kind === 'json' && part.meaning === 'no-values'
+      part.kind === 'json' && part.meaning === 'no-fields'
         ? { kind: 'map', key: VARCHAR, value: VARCHAR }
         : part,
     )

@@ -107,7 +107,7 @@ function textReader(
 /** Marks the defaults in a type that was inferred, wholly or in part, from nulls and empty objects. */
 function withoutValues(type: DataType): DataType {
   if (type.kind === 'text') return { ...type, meaning: 'no-values' }
-  return transformType(type, part => (part.kind === 'json' ? { ...part, meaning: 'no-values' } : part))
+  return transformType(type, part => (part.kind === 'json' ? { ...part, meaning: 'no-fields' } : part))
 }
 
 function withColumns(

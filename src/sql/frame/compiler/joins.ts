@@ -64,8 +64,8 @@ function keyOf(name: string, type: JoinType, left: Item, right: Item): Item {
 
 /** One side's values for a column that gets those of both. */
 function combined(item: Item, name: string, shape: Shape): Item {
-  // An empty column would turn the values of the other side into text.
-  if (item.shape === 'empty') return NULL
+  // An empty column would turn the values of the other side into text. If that has none, it keeps its type.
+  if (item.shape === 'empty') return shape === 'empty' ? item : NULL
   const sql = asCommon(item, shape, `column ${JSON.stringify(name)} of both DataFrames`)
   return sql === item.sql ? item : { sql, shape, kind: item.kind === 'column' ? 'computed' : item.kind }
 }

@@ -12,7 +12,7 @@ import type { SqlValue } from '../../duckdb/parameters.ts'
  * - `decimal`, `date`, `text`: a DECIMAL, a DATE, a VARCHAR
  * - `instant`: a TIMESTAMP or TIMESTAMPTZ that is known to hold points in time
  * - `null`: the constant NULL, which takes the type of the values beside it
- * - `empty`: a field that is null in all objects of an RDD; it is stored as text, but used like the constant NULL
+ * - `empty`: null in all rows of an RDD or of text files; it is stored as text or JSON, but used like the constant NULL
  */
 export type Shape = ScalarShape | { item: Shape; isMap?: true } | { fields: ReadonlyMap<string, Shape> }
 type ScalarShape =
@@ -45,6 +45,8 @@ export function shapeOf(type: DataType): Shape {
       return 'double'
     case 'text':
       return type.meaning === 'no-values' ? 'empty' : 'text'
+    case 'json':
+      return type.meaning === 'no-values' ? 'empty' : 'other'
     case 'decimal':
     case 'date':
       return type.kind
@@ -53,7 +55,6 @@ export function shapeOf(type: DataType): Shape {
     case 'timestamptz':
       return type.meaning === 'local-text' ? 'other' : 'instant'
     case 'boolean':
-    case 'json':
     case 'uuid':
     case 'enum':
     case 'blob':

@@ -88,9 +88,11 @@ export class StepScope {
       if (select === undefined) throw this.error(`the column ${JSON.stringify(node.name)} belongs to a join`)
       return this.column(select, node.name)
     }
+    // These return one of their values, so an empty column keeps its type, whereas NULL would become an INTEGER.
+    const keepsType = ['min', 'max', 'first', 'last'].includes(node.name)
     const operands = node.operands
       .map(operand => this.render(operand, sides))
-      .map(item => (item.shape === 'empty' ? NULL : item))
+      .map(item => (item.shape === 'empty' && !keepsType ? NULL : item))
     const term = node.render(operands, {
       bind: value => bindings.bind(value),
       nameOf: udf => bindings.nameOf(udf),

@@ -11,7 +11,13 @@ import { columnsOption, folded, reader } from '../../duckdb/sql-text.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { printCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { commonColumns, type Schema } from '../inference/common-columns.ts'
-import { checkOf, classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
+import {
+  checkOf,
+  classesOf,
+  markEmptyColumns,
+  type InferredColumn,
+  type TextSample,
+} from '../inference/inferred-column.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
 import { DeclaredColumns } from '../inference/declared-columns.ts'
 import { isTemporal } from '../inference/type-families.ts'
@@ -96,7 +102,7 @@ export async function csvColumns(
     })
   const named = declaredIn(columns, options)
   return {
-    columns,
+    columns: markEmptyColumns(columns, all, [...samples.values()]),
     readings: readingsOf([]),
     inference: {
       names: columns.map(({ name }) => name).filter(name => !named.has(name)),

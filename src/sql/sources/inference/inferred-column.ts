@@ -1,7 +1,7 @@
-import { DOUBLE, HUGEINT, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { DOUBLE, HUGEINT, TIMESTAMP, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
+import { folded, identifier } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { leavesAt } from './value-checks.ts'
 import { isCheckedType } from './type-families.ts'
@@ -76,6 +76,22 @@ export async function classesOf(
       all.get(sampled[index]!)!.set(name, { count, examples })
   }
   return all
+}
+
+/** Marks the columns that have no value in any file. Only complete samples can show that. */
+export function markEmptyColumns(
+  columns: TypedColumn[],
+  verified: readonly InferredColumn[],
+  samples: readonly TextSample[],
+): TypedColumn[] {
+  if (!samples.every(({ isComplete }) => isComplete)) return columns
+  const byName = Map.groupBy(verified, ({ column }) => folded(column))
+  return columns.map(({ name, type }) => {
+    const isEmpty = byName.get(folded(name))?.every(each => each.isEmpty)
+    return isEmpty && (type.kind === 'text' || type.kind === 'json')
+      ? { name, type: { ...type, meaning: 'no-values' } }
+      : { name, type }
+  })
 }
 
 /** The check that tasks apply to a verified column. Undefined if DuckDB's reader cannot change its values. */

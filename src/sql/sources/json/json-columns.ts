@@ -13,7 +13,12 @@ import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
 import type { ReaderOptions } from '../files/reader-options.ts'
-import { checkOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
+import {
+  checkOf,
+  markEmptyColumns,
+  type InferredColumn,
+  type TextSample,
+} from '../inference/inferred-column.ts'
 import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns, type Leaf, type NestedColumns } from '../inference/nested-types.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
@@ -61,7 +66,7 @@ export async function jsonColumns(
   const formatted = await applyFormats(shape.leaves, sample, context)
 
   const corrected = [...inferred, ...formatted.checks]
-  const columns = retyped(shape, corrected)
+  const columns = markEmptyColumns(retyped(shape, corrected), inferred, [sample])
   return {
     columns: columns.map(column => typedLikeDates(column, days, isZoned)),
     readFor: checks => retyped(shape, [...corrected, ...parsedFromText(checks)]),

@@ -18,6 +18,7 @@ import { atUtc, withZones } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { dateColumnsOf, warnOfUnconvertedDays } from './date-columns.ts'
+import { withEmptyColumns } from './with-empty-columns.ts'
 import { withInstants } from './with-instants.ts'
 import { withObjectFields } from './with-object-fields.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
@@ -221,7 +222,12 @@ class QueryRun {
     await warnOfRunZone({ tree, schemas, dates, clocks: [...clocks.keys()] }, this.#spec, binder)
     const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
     const zoned = await (days?.marked(described) ?? withInstants(tree, described, schemas, binder))
-    const columns = await withObjectFields(zoned, tree, declared, this.#action)
+    const columns = await withObjectFields(
+      withEmptyColumns(zoned, tree, schemas),
+      tree,
+      declared,
+      this.#action,
+    )
     const origins = await columnOrigins(columns, tree, declared, this.#action)
     return this.#bound(columns, origins, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))

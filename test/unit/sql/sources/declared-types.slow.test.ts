@@ -156,9 +156,9 @@ test.each([
   ['12345678901234567.89', 'DECIMAL(22,2)'],
   ['12345678901234567.89', 'VARCHAR'],
 ])('the long JSON fraction %s warns as %s, and both remedies work', async (number, type) => {
-  const { warnings } = await read(`{"v":${number}}`, as(type, { decimals: 'string' }))
+  const asText = `select v::varchar as v from read_json('/t', schema = {v: '${type}'})`
+  const { warnings } = await read(`{"v":${number}}`, asText)
   expect(warnings).toEqual([expect.stringMatching(/column "v".*only strings.*declaring DOUBLE/)])
   expect((await read(`{"v":${number}}`, as('DOUBLE'))).warnings).toEqual([])
-  const asText = `select v::varchar as v from read_json('/t', schema = {v: '${type}'})`
   expect(await read(`{"v":"${number}"}`, asText)).toEqual({ values: [number], warnings: [] })
 })
