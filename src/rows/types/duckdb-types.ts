@@ -116,6 +116,7 @@ export function sqlName(type: DataType): string {
 
 /** Whether two types are the same to DuckDB, whatever their meanings. */
 export function isSameType(left: DataType, right: DataType | undefined): boolean {
+  if (left === right) return true
   if (left.kind !== right?.kind) return false
   return printType(left, scalarName, 'always') === printType(right, scalarName, 'always')
 }

@@ -54,7 +54,8 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
   if (type.typeId === duckdb.DuckDBTypeId.SQLNULL) return rows.map(() => null)
   if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(reader, entries(), rows)
   if (type.typeId === duckdb.DuckDBTypeId.LIST) {
-    const [items, count] = [api.list_vector_get_child(handle), api.list_vector_get_size(handle)]
+    const items = api.list_vector_get_child(handle)
+    const count = api.list_vector_get_size(handle)
     const child = { handle: items, type: type.valueType, size: count }
     return lists(entries(), rows, indices => vectorValues(reader, child, indices))
   }
@@ -130,7 +131,9 @@ export function repeatedStrings(api: typeof Bindings, { handle, size }: Vector):
   const validity: Uint8Array | null = api.vector_get_validity(handle, (size + 7) >> 3)
   const { buffer, byteOffset } = api.vector_get_data(handle, size * ENTRY_BYTES)
   const words = new Int32Array(buffer, byteOffset, 4 * size)
-  const [rows, picks, slots] = [[0], new Int32Array(size), new Int16Array(2 ** 10)]
+  const rows = [0]
+  const picks = new Int32Array(size)
+  const slots = new Int16Array(2 ** 10)
   for (let row = 0, at = 0; row < size; row++, at += 4) {
     if (validity !== null && (validity[row >> 3]! & (1 << (row & 7))) === 0) words.fill(-1, at, at + 4)
     const slot = Math.imul(words[at + 1]! ^ words[at + 2]! ^ words[at + 3]!, 0x9e3779b1) >>> 22

@@ -258,7 +258,8 @@ export class QueryAnalysis {
       single.occurrence.conditions.push({ conjunct, own: single.own })
     const { type, left, right } = conjunct
     if (type === 'COMPARE_EQUAL' || type === 'COMPARE_NOT_DISTINCT_FROM') {
-      const [a, b] = [fieldsOf(left!), fieldsOf(right!)]
+      const a = fieldsOf(left!)
+      const b = fieldsOf(right!)
       // Row comparisons are null-safe.
       const links =
         a.length > 1 && a.length === b.length
@@ -287,7 +288,8 @@ export class QueryAnalysis {
   /** Returns the links in both directions. */
   #equal(a: Expression, scopeOfA: Scope, b: Expression, scopeOfB: Scope, isNullSafe: boolean): JoinLink[] {
     this.graph.add(a, scopeOfA, b, scopeOfB)
-    const [ofA, ofB] = [this.#termOf(a, scopeOfA), this.#termOf(b, scopeOfB)]
+    const ofA = this.#termOf(a, scopeOfA)
+    const ofB = this.#termOf(b, scopeOfB)
     if (ofA === undefined || ofB === undefined || ofA.occurrence === ofB.occurrence) return []
     // A NULL supplied by an outer join comes from no row, but would match a null-safe equality.
     const link = (from: Term, scope: Scope, to: Term): JoinLink[] =>

@@ -23,7 +23,8 @@ type Changes = { table: Snapshot; commits: readonly Commit[]; overtaken: (error:
 
 /** The commits that `table_changes` names. @param table The version at which they end. */
 export async function changesSince(from: number, table: Snapshot, lookup: TableLookup): Promise<Changes> {
-  const [{ path, version }, { resolver, signal }] = [table, lookup]
+  const { path, version } = table
+  const { resolver, signal } = lookup
   if (from > version) throw sqlInvalid(`the changes of ${path} end at version ${version}, before ${from}`)
   const overtaken = (cause: unknown): never => {
     const message = `changes of ${path} since version ${from} are gone, as after VACUUM: begin at a later version, or read the table itself`
@@ -50,7 +51,8 @@ export async function changesSource(all: Changes, lookup: TableLookup, view: Vie
     }
   }
   const isMixed = ({ added, removed }: Commit): boolean => added.length > 0 && removed.length > 0
-  const [mixed, plain] = [commits.filter(isMixed), commits.filter(commit => !isMixed(commit))]
+  const mixed = commits.filter(isMixed)
+  const plain = commits.filter(commit => !isMixed(commit))
   if (mixed.length === 0) return await scanOf(plain)
   const sql = `${plain.length > 0 ? 'FROM plain UNION ALL' : ''} ${differenceSql(table.fields)}`
   return view(sql, { plain: await scanOf(plain), mixed: await scanOf(mixed) })

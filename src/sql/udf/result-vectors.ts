@@ -109,7 +109,8 @@ function stringEntries({ api, vector }: Target, { bytes, view, length, values }:
   api.vector_assign_string_element_len(vector, 0, bytes.subarray(0, length))
   const stored = Buffer.from(api.vector_get_data(vector, ENTRY_BYTES))
   invariant(stored.readUint32LE(0) === length, 'DuckDB has stored the strings')
-  const [low, high] = [stored.readUint32LE(8), stored.readUint32LE(12)]
+  const low = stored.readUint32LE(8)
+  const high = stored.readUint32LE(12)
   for (let word = 0; word < words.length; word += 4) {
     if (words[word]! <= INLINED_BYTES_MAX) continue
     words[word + 3] = low + words[word + 2]! < 2 ** 32 ? high : high + 1
@@ -123,7 +124,8 @@ function copyValues(to: Target, values: ArrayBuffer, sources: Int32Array, width:
   if (width === step && to.picks === undefined && sources.at(-1) === sources.length - 1)
     return to.api.copy_data_to_vector(to.vector, 0, values, 0, width * sources.length)
   const [Units, unit] = width < 4 ? [Uint8Array, 1] : [Uint32Array, 4]
-  const [size, stride] = [width / unit, step / unit]
+  const size = width / unit
+  const stride = step / unit
   const from = new Units(values, 0, Math.floor(values.byteLength / unit))
   const data = new Units(size * sources.length)
   for (let at = 0; at < size; at++)

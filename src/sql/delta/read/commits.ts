@@ -39,7 +39,8 @@ export async function* commitsAfter(
       const changed = touched.some(({ dataChange }) => dataChange) ? touched : []
       const paths = [...new Set(changed.map(action => decodedPath(path, action)))]
       const live = (): Add[] => paths.flatMap(each => table?.files.get(each) ?? [])
-      const [before, removed] = [table, live()]
+      const before = table
+      const removed = live()
       replay.apply(actions)
       table = replay.finish(version++, undefined)
       yield { table, added: live(), removed, fault: before && faultOf(before, table) }
@@ -49,7 +50,8 @@ export async function* commitsAfter(
 
 function faultOf(before: Snapshot, after: Snapshot): string | undefined {
   if (before.metadata === after.metadata) return undefined
-  const [later, commit] = [formsOf(after), `version ${after.version}`]
+  const later = formsOf(after)
+  const commit = `version ${after.version}`
   for (const [name, form] of formsOf(before))
     if (later.get(name) !== form) return `${commit} ${later.has(name) ? 'changed' : 'removed'} column ${name}`
   const isSame = before.metadata.partitionColumns.join('\0') === after.metadata.partitionColumns.join('\0')

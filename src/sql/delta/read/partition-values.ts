@@ -80,7 +80,8 @@ function decimalValue(decimal: DecimalType, text: string): string | undefined {
   const [match, sign, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? []
   if (match === undefined) return undefined
   const shift = decimal.scale + Number(exponent) - fraction.length
-  const [digits, power] = [BigInt(whole + fraction), 10n ** BigInt(Math.abs(shift))]
+  const digits = BigInt(whole + fraction)
+  const power = 10n ** BigInt(Math.abs(shift))
   if (shift < 0 && digits % power !== 0n) return undefined
   const unscaled = shift < 0 ? digits / power : digits * power
   if (unscaled >= 10n ** BigInt(decimal.precision)) return undefined

@@ -141,7 +141,10 @@ export class Transaction implements Disposable {
    */
   async commit(change: Change): Promise<number | undefined> {
     const { files, signal, warn } = this.#context
-    const [id, path, base, staged] = [this.#id, this.#path, this.#base, this.#staged]
+    const id = this.#id
+    const path = this.#path
+    const base = this.#base
+    const staged = this.#staged
     const options = { signal }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
     const actions = commitActions(change, { id, base, adds: this.adds, readsTable: this.reads.length > 0 })

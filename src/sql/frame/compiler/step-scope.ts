@@ -45,7 +45,8 @@ export class StepScope {
     const columns = new Map<string, Item>()
     const taken = new Map<string, string>()
     for (const [name, item] of items) {
-      const [other, shown] = [taken.get(folded(name)), JSON.stringify(name)]
+      const other = taken.get(folded(name))
+      const shown = JSON.stringify(name)
       if (name === '' || name === '__proto__' || name.includes('\0'))
         throw this.error(`no column can be named ${shown}`)
       if (other === shown) throw this.error(`the result would have two columns ${shown}: ${advice}`)

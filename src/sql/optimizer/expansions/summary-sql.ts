@@ -41,7 +41,7 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
   const ordered = types.filter(type => isNumeric(type) || isDateOrTimestamp(type) || type.kind === 'time')
   const odd = types.find(type => type.kind === 'timetz' || (type.kind === 'time' && type.unit === 'ns'))
   if (odd !== undefined) throw new NotDistributable(`it has a mean of ${sqlName(odd)}`)
-  const hasNumber = types.some(type => isNumeric(type))
+  const hasNumber = types.some(isNumeric)
 
   const byRow = (cell: (value: TypedColumn) => string | false, alias: string): string =>
     `unnest([${values.map(each => cell(each) || 'NULL').join(', ')}]) AS ${alias}`
@@ -124,12 +124,15 @@ function summand({ name, type }: TypedColumn): string {
 
 /** DuckDB rounds a mean time half down. @param own Returns the name of a partial column. */
 function meanOf(type: DataType, own: (prefix: string) => string): string {
-  const [sum, count] = [`sum(${own('sum')})`, 'sum(n)']
+  const sum = `sum(${own('sum')})`
+  const count = 'sum(n)'
   if (isNumeric(type)) return `${sum}::DOUBLE / ${count}`
   const micros = `(${sum} // ${count} + (${sum} % ${count} * 2 > ${count})::INTEGER)::BIGINT`
   if (isSameType(type, TIME)) return `TIME '00:00' + to_microseconds(${micros})`
   const wanted = typeOfMeanTime(type)
-  const [min, max] = [`min(${own('min')})`, `max(${own('max')})`]
+  const min = `min(${own('min')})`
+  const max = `max(${own('max')})`
+  const make = wanted.kind === 'timestamp' ? 'make_timestamp' : 'make_timestamptz'
   // make_timestamp() cannot construct an infinity.
-  return `CASE WHEN ${min} = ${max} THEN ${min}::${sqlName(wanted)} ELSE make_timestamp${isSameType(wanted, TIMESTAMP) ? '' : 'tz'}(${micros}) END`
+  return `CASE WHEN ${min} = ${max} THEN ${min}::${sqlName(wanted)} ELSE ${make}(${micros}) END`
 }

@@ -132,7 +132,8 @@ function pointOf(kind: Kind, fraction: string, type: DataType): Pick<Quantile, '
     return { ranks: [rank], formula: at => at(rank) }
   }
   const place = `((__n - 1) * ${fraction}::DOUBLE)`
-  const [below, above] = [`floor(${place})::BIGINT`, `ceil(${place})::BIGINT`]
+  const below = `floor(${place})::BIGINT`
+  const above = `ceil(${place})::BIGINT`
   const between =
     kind === 'median'
       ? (low: string, high: string) => `list_median([${low}, ${high}])`

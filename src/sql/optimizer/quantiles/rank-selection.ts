@@ -35,7 +35,8 @@ export async function selectQuantiles(
   quantiles: readonly Quantile[],
   { runner }: PlannerContext,
 ): Promise<Exchange> {
-  const [group, value] = [source.columns[0]!, source.columns[1]!]
+  const group = source.columns[0]!
+  const value = source.columns[1]!
   const counts = (...names: string[]): TypedColumn[] => names.map(name => ({ name, type: BIGINT }))
   const run = (step: Step): Promise<Exchange> => runner.exchange(step, { by: 'nothing' })
   const merge = (what: string, from: Exchange, sql: string, columns: TypedColumn[]): Promise<Exchange> =>

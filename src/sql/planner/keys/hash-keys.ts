@@ -156,7 +156,8 @@ function isSameKey(a: HashKey, b: HashKey): boolean {
 
 /** @throws NotDistributable */
 async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Promise<KeyLink | undefined> {
-  const [a, b] = [await typeOf(from, binder), await typeOf(to, binder)]
+  const a = await typeOf(from, binder)
+  const b = await typeOf(to, binder)
   const type = await comparedType(a, b, binder)
   if (type === undefined) return undefined
   const keys = { from: await keyOf(from, a, type, binder), to: await keyOf(to, b, type, binder) }

@@ -25,12 +25,12 @@ export async function comparedType(a: DataType, b: DataType, binder: Binder): Pr
   if (isSameType(keyType(a), keyType(b))) return keyType(a)
   if (a.kind === 'text' || b.kind === 'text') {
     const other = a.kind === 'text' ? b : a
-    return isComparableNumber(other) ||
+    const isParsed =
+      isComparableNumber(other) ||
       isDateOrTimestamp(other) ||
       other.kind === 'uuid' ||
       other.kind === 'boolean'
-      ? other
-      : undefined
+    return isParsed ? other : undefined
   }
   if (![isComparableNumber, isDateOrTimestamp].some(test => test(a) && test(b))) return undefined
   const columns = await binder

@@ -72,7 +72,8 @@ export class RowChangeStatement implements ParsedStatement {
   }
 
   async run(session: Session): Promise<Outcome> {
-    const [target, { txn }] = [this.#target, session]
+    const target = this.#target
+    const { txn } = session
     const snapshot = await target.snapshot(session)
     if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
     using transaction = new Transaction(session, snapshot.path, snapshot)
@@ -109,7 +110,8 @@ export class RowChangeStatement implements ParsedStatement {
   }
 
   #parse(columns: ColumnNames): RowChange {
-    const [cursor, alias] = [this.#clauses.over(this.#clauses.rest), this.#alias]
+    const cursor = this.#clauses.over(this.#clauses.rest)
+    const alias = this.#alias
     const named = { alias, prefix: this.#usesPrefix ? this.#prefix : '' }
     if (this.command === 'MERGE') return { ...named, ...parseMerge(cursor, alias, this.#source, columns) }
     return {
@@ -232,7 +234,8 @@ export function refuseUnsupported({ script, rest: tokens }: Cursor): void {
 function refuseWholeRow({ script, rest }: Cursor, alias: string, columns: readonly string[]): void {
   const isAlias = (name: string): boolean => folded(identifier(name)) === folded(alias)
   const row = rest.find(({ kind, value }, index) => {
-    const [before, after] = [rest[index - 1], rest[index + 1]]
+    const before = rest[index - 1]
+    const after = rest[index + 1]
     const isValue = (isSign(before, '(') && isSign(after, ')', ',')) || isSign(after, ':')
     return kind !== 'text' && isAlias(value) && isValue && !isSign(before, '.')
   })
@@ -258,7 +261,8 @@ function metricsOf(
 }
 
 function summaryOf(command: string, { updated, deleted, inserted }: StagedChange['counts']): string {
-  const [updates, deletes] = [`updated ${counted(updated, 'row')}`, `deleted ${counted(deleted, 'row')}`]
+  const updates = `updated ${counted(updated, 'row')}`
+  const deletes = `deleted ${counted(deleted, 'row')}`
   if (command === 'MERGE') return `${updates}, ${deletes} and inserted ${counted(inserted, 'row')} in`
   return command === 'UPDATE' ? `${updates} in` : `${deletes} from`
 }

@@ -206,7 +206,8 @@ class QueryRun {
       Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
       declared.set(table.table_name, source)
       schemas.set(table.table_name, columns)
-      const [answers, textsIn] = [this.#spec.days?.get(written), this.#textsIn.bind(this, source)]
+      const answers = this.#spec.days?.get(written)
+      const textsIn = this.#textsIn.bind(this, source)
       dates.push(...(await dateColumnsOf(table.table_name, source, { answers, textsIn }, this.#action)))
     }
     const { clocks = new Map<string, [string, string]>(), parameters, isZoned } = this.#spec

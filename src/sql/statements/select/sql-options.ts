@@ -72,7 +72,8 @@ const PARTS_MAX = 10_000
 /** @throws SQL_INVALID */
 export function checkOptions(options: QueryOptions): void {
   for (const name of ['integers', 'decimals', 'dates'] as const) {
-    const [given, [first, second]] = [options[name], CHOICES[name]]
+    const given = options[name]
+    const [first, second] = CHOICES[name]
     if (given !== undefined && given !== first && given !== second)
       throw sqlInvalid(`${name} is '${first}' or '${second}', not ${JSON.stringify(given)}`)
   }
