@@ -88,8 +88,9 @@ export function valueShape(value: SqlValue): Shape {
 
 /** The shape of values that come from either of two columns. Bigints among numbers become numbers. */
 export function commonShape(a: Shape, b: Shape): Shape {
-  if (a === b || b === 'null' || b === 'empty') return a
-  if (typeof a === 'object') return 'item' in a && a.item === 'null' ? b : withDoublesOf(a, b)
+  if (a === b || b === 'null' || (b === 'empty' && a !== 'null')) return a
+  if (typeof a === 'object')
+    return 'item' in a && (a.item === 'null' || a.item === 'empty') ? b : withDoublesOf(a, b)
   if (a === 'null' || a === 'empty' || typeof b === 'object') return b
   // Beside a number, a constant text becomes a number, but a column of text stays text.
   if (a === 'double' || b === 'double') return a === 'text' || b === 'text' ? 'other' : 'double'

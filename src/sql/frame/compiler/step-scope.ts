@@ -2,15 +2,21 @@ import type { ShoalError } from '../../../base/errors.ts'
 import { nameDistance } from '../../../base/name-distance.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Bindings } from './bindings.ts'
-import type { CallNode, ExpressionNode } from './expression-tree.ts'
+import type { CallNode, ExpressionNode, RenderContext, Term } from './expression-tree.ts'
 import { asTable, NULL, orderBy, selectAll, STAGE, type Item, type Select } from './select.ts'
-import { valueShape } from './shape.ts'
+import { valueShape, type Shape } from './shape.ts'
 import { stepError, type FrameStep } from './step.ts'
 
 /** A longer expression is not copied into those that use it, or a chain of steps could grow exponentially. */
 const COPIED_CHARS_MAX = 500
 const EXPRESSION_CHARS_MAX = 1_000_000
 const SUGGESTED_MAX = 3
+/** The calls that pass on values of any type. */
+const PASSING_CALLS = new Set(
+  'min max first last lag lead collectList collectSet nullIf coalesce when greatest least array struct'.split(
+    ' ',
+  ),
+)
 
 /** What one step needs to compile its expressions, and to report errors under its own name. */
 export class StepScope {
@@ -89,12 +95,8 @@ export class StepScope {
       if (select === undefined) throw this.error(`the column ${JSON.stringify(node.name)} belongs to a join`)
       return this.column(select, node.name)
     }
-    // These return one of their values, so an empty column keeps its type, whereas NULL would become an INTEGER.
-    const keepsType = ['min', 'max', 'first', 'last'].includes(node.name)
-    const operands = node.operands
-      .map(operand => this.render(operand, sides))
-      .map(item => (item.shape === 'empty' && !keepsType ? NULL : item))
-    const term = node.render(operands, {
+    const operands = node.operands.map(operand => this.render(operand, sides))
+    const term = renderCall(node, operands, {
       bind: value => bindings.bind(value),
       nameOf: udf => bindings.nameOf(udf),
       orderBy: orderBy(sides[0]!),
@@ -112,6 +114,22 @@ export class StepScope {
     const call = partsOf(nodes).find(node => node.kind === 'call' && node.role === role)
     if (call?.kind === 'call') throw this.error(`${call.name}() ${advice}`)
   }
+}
+
+/** An empty column acts as NULL. It keeps its own type if it is passed on and nothing beside it has one: NULL would be an INTEGER. */
+function renderCall(node: CallNode, operands: readonly Item[], context: RenderContext): Term {
+  const isEmpty = ({ shape }: Item): boolean => shape === 'empty'
+  const term = node.render(
+    operands.map(item => (isEmpty(item) ? NULL : item)),
+    context,
+  )
+  const keepsType = operands.some(isEmpty) && PASSING_CALLS.has(node.name) && lacksType(term.shape)
+  return keepsType ? node.render(operands, context) : term
+}
+
+function lacksType(shape: Shape): boolean {
+  if (typeof shape === 'string') return shape === 'null'
+  return 'item' in shape ? lacksType(shape.item) : shape.fields.values().some(lacksType)
 }
 
 /** The expressions with all their operands. */

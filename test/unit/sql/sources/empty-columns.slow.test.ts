@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../../src/sql/index.ts'
+import { array, createLocal, when } from '../../../../src/index.ts'
 
 const files = {
   '/a.json': '{"g":1,"v":null}',
@@ -37,4 +37,21 @@ test.each(['/late.csv', '/folders'])('values of %s that the sample lacks are kep
       .filter(e => e.v.isNotNull())
       .count(),
   ).toBe(1)
+})
+
+test('an empty CSV column that is only passed on stays text', async () => {
+  await using mesh = createLocal({ files })
+  const passed = mesh.read.csv('/a.csv').select(e => ({
+    a: e.v.nullIf('n/a'),
+    b: e.v.coalesce(e.v),
+    c: when(e.g.eq(1), e.v).otherwise(null),
+    d: e.v.lag().over({ orderBy: e.g }),
+    e: array(e.v),
+    f: e.v.coalesce(e.v).coalesce(7),
+  }))
+  expect((await passed.columns()).map(({ type }) => type)).toEqual([
+    ...Array(4).fill('VARCHAR'),
+    'VARCHAR[]',
+    'INTEGER',
+  ])
 })
