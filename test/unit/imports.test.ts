@@ -253,7 +253,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/statements': [
     { 'row-changes': 'replace-where row-change' },
-    { select: 'frame-columns pins query-run saved-formats sql-options sql-query' },
+    {
+      select:
+        'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query',
+    },
   ],
   'src/web': [
     { page: 'main' },
