@@ -171,7 +171,10 @@ test('with --stale, fs trash reads from the connected peer, and fs tail --follow
   expect(tail.stderr).toContain('--follow makes no stale reads')
 })
 
-/** A job whose tasks spend their time in the function `name`, which is in the second line. */
+/**
+ * A job whose tasks spend their time in the function `name`, which is in the second line. It has no speculation: on a loaded
+ * machine, the losing attempt would not stop in time, and its worker would be killed with its profile.
+ */
 function busyJob(name: string, after = ''): string {
   return `import { connect } from 'shoal'
     function ${name}(n: number): number {
@@ -179,7 +182,7 @@ function busyJob(name: string, after = ''): string {
       return n
     }
     await using mesh = await connect()
-    await mesh.range(0, 6, 1, 6).map(${name}).sum()
+    await mesh.range(0, 6, 1, 6).map(${name}).sum({ speculation: false })
     ${after}`
 }
 
