@@ -37,7 +37,7 @@ async function countThen(source, change) {
   const wasPruned = run.mock.lastCall[0].nodes.some(({ pruning }) => pruning?.fields !== undefined)
   // The recorded plans would keep the hold alive.
   run.mockClear()
-  collectGarbage('all')
+  collectGarbage('major')
   await change()
   await service.collectOrphans()
   return { wasPruned, rows: await latest.collect() }
@@ -48,10 +48,11 @@ test('the blocks of a replaced file stay until its RDD is unreachable', async ()
   const replace = () => mesh.fs.put('/replaced', '{}', { overwrite: true })
   expect(await countThen(mesh.jsonLines('/replaced'), replace)).toEqual({ wasPruned: true, rows: LATEST })
   const deleted = async () => {
-    collectGarbage('all')
+    collectGarbage('major')
     return (await service.collectOrphans()).deleted
   }
-  await expect.poll(deleted, { timeout: 20_000 }).toBe(1)
+  // A collection stops the peer in this process too, for seconds if earlier files have left a large heap.
+  await expect.poll(deleted, { interval: 1_000, timeout: 120_000 }).toBe(1)
 })
 
 test('an appended file is held, once for all RDDs that read it', async () => {
