@@ -126,12 +126,13 @@ describe('a peer that drains', () => {
   test('accepts a new stream while draining, and waits as long as it makes progress', async () => {
     const end = Promise.withResolvers<void>()
     await appendUntil(end.promise)
-    const drained = drain(500)
+    // The stream outlasts this timeout. Its final sync shows no progress, and must fit into it on a loaded disk.
+    const drained = drain(2_500)
     async function* slow(): AsyncGenerator<string> {
       for (let n = 0; n < 60; n++) {
         yield 'x'
         if (n === 30) end.resolve()
-        await sleep(20)
+        await sleep(100)
       }
     }
     await mesh.client('ada').put('/slow', slow())
