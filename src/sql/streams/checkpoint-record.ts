@@ -3,6 +3,7 @@ import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
+import { writtenTable } from './written-table.ts'
 
 /**
  * The stored form of a checkpoint: a directory of numbered records. Each is gzipped JSON Lines, with a header and then
@@ -64,8 +65,7 @@ const head = z.object({
   remaining: count,
   /** When the last batch was done. */
   doneMs: z.number().optional(),
-  /** The tables that batches have begun to write, each with the last finished batch that wrote it. */
-  tables: z.array(z.object({ path: z.string(), batch: count.optional() })),
+  tables: z.array(writtenTable),
 })
 export type CheckpointHead = z.infer<typeof head>
 
