@@ -24,6 +24,7 @@ export type {
   RunOutput,
   RunOutputOptions,
   Schedule,
+  StreamFile,
   StreamStatus,
 } from './node/index.ts'
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'

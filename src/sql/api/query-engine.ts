@@ -14,6 +14,6 @@ export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } fro
 export type { Workers } from '../planner/steps/locality.ts'
 export type { ActionContext } from '../planner/steps/step-runner.ts'
 export type { SqlStep } from '../planner/steps/step.ts'
-export { newFiles } from '../streams/new-files.ts'
+export { NewFiles } from '../streams/files/new-files.ts'
 export { batchLoop } from '../streams/batch-loop.ts'
 export { tableChanges } from '../streams/table-changes.ts'

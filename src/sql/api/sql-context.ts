@@ -8,7 +8,8 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../frame/stored-tables.ts'
-import type { FileBatch, NewFilesOptions } from '../streams/new-files.ts'
+import type { FileBatch, NewFilesOptions } from '../streams/files/options.ts'
+import type { StreamFile } from '../streams/files/stream-files.ts'
 import type { Batch, StreamOptions } from '../streams/batch.ts'
 import type { DataFrame } from './data-frame.ts'
 import type { StreamStatus } from '../streams/list-streams.ts'
@@ -192,7 +193,8 @@ export class SqlContext extends DatasetContext {
 
   /**
    * Yields the files of a pattern that the checkpoint has not processed, in batches. A batch is done when the loop asks
-   * for the next. Until then it comes again with the same `txn`, so each table takes it once. It runs no job.
+   * for the next. Until then it comes again with the same `txn`, so each table takes it once. It runs no job, except for
+   * `validate`.
    * @example
    * await mesh.fs.put('/new-1.jsonl', '{"n":1}\n')
    * for await (const batch of mesh.newFiles('/new-*.jsonl', { checkpoint: 'load-new' }))
@@ -200,10 +202,10 @@ export class SqlContext extends DatasetContext {
    * await mesh.table('new_rows').count() // → 1
    */
   async *newFiles(pattern: string, options: NewFilesOptions): AsyncGenerator<FileBatch, void, undefined> {
-    const { batchLoop, newFiles } = await import('./query-engine.ts')
+    const { batchLoop, NewFiles } = await import('./query-engine.ts')
     const { files, onWarning: warn } = this.#environment
     const given = { ...options }
-    yield* batchLoop({ files, warn }, await newFiles(this.#environment, pattern, given), given)
+    yield* batchLoop({ files, warn }, await NewFiles.create(this.#environment, pattern, given), given)
   }
 
   /**
@@ -231,6 +233,46 @@ export class SqlContext extends DatasetContext {
   async streams(options: AbortOptions = {}): Promise<StreamStatus[]> {
     const { listStreams } = await import('../streams/list-streams.ts')
     return await listStreams(this.#environment.files, options)
+  }
+
+  /**
+   * Lists the files that a checkpoint of `newFiles` has set aside, and those of its unfinished batch. It runs no job.
+   * @throws NOT_FOUND
+   */
+  async streamFiles(
+    name: string,
+    options: AbortOptions & {
+      /** Lists processed files too. @default false */
+      all?: boolean
+    } = {},
+  ): Promise<StreamFile[]> {
+    const { streamFiles } = await import('../streams/files/stream-files.ts')
+    return await streamFiles(this.#environment.files, name, options)
+  }
+
+  /**
+   * Sets a file aside that is waiting or in the unfinished batch, until it is retried or its content changes. A running
+   * loop does so before its next batch. It runs no job. @throws NOT_FOUND, PLAN_INVALID for a processed file
+   */
+  async skipStreamFile(name: string, path: string, options: AbortOptions = {}): Promise<void> {
+    const { skipFile } = await import('../streams/files/stream-files.ts')
+    await skipFile(this.#environment.files, name, path, options)
+  }
+
+  /**
+   * Makes a checkpoint forget a file that it has set aside, so that its loop takes it as new. It runs no job.
+   * @throws NOT_FOUND, PLAN_INVALID if a table may have the file's rows
+   */
+  async retryStreamFile(
+    name: string,
+    path: string,
+    options: AbortOptions & {
+      /** Also for a file that was loaded. Its earlier rows stay in the tables. @default false */
+      force?: boolean
+    } = {},
+  ): Promise<void> {
+    const { retryFile } = await import('../streams/files/stream-files.ts')
+    await retryFile(this.#environment.files, name, path, options)
   }
 
   /** Moves a checkpoint to the trash. @throws NOT_FOUND, CHECKPOINT_HELD while a live program holds it */

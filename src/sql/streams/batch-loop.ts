@@ -1,9 +1,10 @@
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import type { WriteContext } from '../delta/write/transaction.ts'
-import { BatchWrites, checkTables } from './batch-writes.ts'
+import { BatchWrites, checkTables, tablesWithBatch } from './batch-writes.ts'
 import type { Batch, StreamOptions } from './batch.ts'
 import type { Step } from './checkpoint-record.ts'
 import { HeldCheckpoint } from './held-checkpoint.ts'
+import { outageRetry } from './outages.ts'
 import type { StreamSource } from './source.ts'
 
 export type BatchLimits = Required<Pick<StreamOptions, 'maxFiles' | 'maxBytes'>>
@@ -29,15 +30,23 @@ export async function* batchLoop<Content extends object>(
   await checkpoint.acquire({ signal })
   await checkTables({ ...context, signal }, checkpoint)
   const { state } = checkpoint
+  const retry = outageRetry({ checkpoint: name, follow, signal }, context.warn)
+  if (state.head.unfinished !== undefined)
+    await source.recover?.(state.head.unfinished, {
+      progress: state,
+      tablesWithBatch: () => tablesWithBatch({ ...context, signal }, checkpoint),
+      record: (change, files) => checkpoint.write(() => state.next(change, files)),
+    })
 
   async function* process(step: Step, isReplay: boolean): AsyncGenerator<Content & Batch, void, undefined> {
+    if (!step.isBatch) return await checkpoint.write(() => state.done(step, state.head.tables, Date.now()))
     signal?.throwIfAborted()
-    if (step.isBatch && !isReplay) await checkpoint.write(() => state.next({ unfinished: step }))
-    using opened = step.isBatch ? await source.open(step, state, { signal, isReplay }) : undefined
-    using writes = new BatchWrites(checkpoint, isReplay)
+    if (!isReplay) await checkpoint.write(() => state.begin(step))
+    using opened = await source.open(step, state, { signal, isReplay })
+    using writes = new BatchWrites(context, checkpoint, { isReplay, retry })
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
-    const written = writes.finish()
-    await checkpoint.write(() => state.done(step, written, Date.now()))
+    const tables = writes.finish()
+    await checkpoint.write(() => state.done(step, tables, Date.now()))
   }
 
   for (;;) {

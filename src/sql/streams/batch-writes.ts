@@ -8,6 +8,7 @@ import { openBatches, type WriteTxn } from '../delta/write/write-txn.ts'
 import type { Batch } from './batch.ts'
 import type { CheckpointHead } from './checkpoint-record.ts'
 import type { HeldCheckpoint } from './held-checkpoint.ts'
+import type { Retry } from './outages.ts'
 
 /**
  * A table skips a `txn` that it has, which is right only if it has it from the same batch. So a table enters
@@ -36,18 +37,35 @@ export async function checkTables(context: WriteContext, checkpoint: HeldCheckpo
   }
 }
 
+/** The paths of the tables that have committed the unfinished batch. */
+export async function tablesWithBatch(context: WriteContext, checkpoint: HeldCheckpoint): Promise<string[]> {
+  const { batch, tables } = checkpoint.state.head
+  const paths: string[] = []
+  for (const { path } of tables) {
+    const table = await loadSnapshot(context.files, path, { signal: context.signal })
+    if (table?.transactions.get(appIdOf(checkpoint))?.version === batch) paths.push(path)
+  }
+  return paths
+}
+
 /** The writes that carry the `txn` of one batch. Each table takes one. */
 export class BatchWrites implements Disposable {
   readonly txn: Batch['txn']
   readonly #checkpoint: HeldCheckpoint
   readonly #isReplay: boolean
+  readonly #retry: Retry
   /** For each table, the call that is writing it or has succeeded. */
   readonly #writers = new Map<string, WriteTxn>()
   /** The tables that have passed the check. From then on, a write that failed may have committed. */
   readonly #admitted = new Set<string>()
   #runningCount = 0
 
-  constructor(checkpoint: HeldCheckpoint, isReplay: boolean) {
+  constructor(
+    _context: WriteContext,
+    checkpoint: HeldCheckpoint,
+    { isReplay, retry }: { isReplay: boolean; retry: Retry },
+  ) {
+    this.#retry = retry
     this.txn = { txnAppId: appIdOf(checkpoint), txnVersion: checkpoint.state.head.batch }
     this.#checkpoint = checkpoint
     this.#isReplay = isReplay
@@ -61,7 +79,7 @@ export class BatchWrites implements Disposable {
     const txn: WriteTxn = { ...given, admit: (...table) => this.#admit(txn, ...table) }
     this.#runningCount++
     try {
-      return await call(txn)
+      return await this.#retry(() => call(txn))
     } catch (error) {
       // A script is retried as a whole, including its statements that have succeeded.
       for (const [path, writer] of this.#writers) if (writer === txn) this.#writers.delete(path)
@@ -71,16 +89,17 @@ export class BatchWrites implements Disposable {
     }
   }
 
-  /** @returns the paths of the tables that have the batch @throws PLAN_INVALID if a write is still running */
-  finish(): ReadonlySet<string> {
+  /** @returns the checkpoint's tables after the batch @throws PLAN_INVALID if a write is still running */
+  finish(): KnownTable[] {
     if (this.#runningCount > 0) throw invalid('the loop went on while a write was running: await each write')
-    // Only now is it known which tables a replay needs. If this fails, so does the record that finishes the batch.
+    // Only now is it known which tables a replay needs.
     const keptCount = Math.max(TABLES_MAX, this.#admitted.size)
     const rank = ({ path, batch = -1 }: KnownTable) =>
       this.#admitted.has(path) ? this.txn.txnVersion : batch
-    if (this.#checkpoint.state.head.tables.length > keptCount)
-      void update(this.#checkpoint, all => all.toSorted((a, b) => rank(b) - rank(a)).slice(0, keptCount))
-    return new Set(this.#writers.keys())
+    return this.#checkpoint.state.head.tables
+      .toSorted((a, b) => rank(b) - rank(a))
+      .slice(0, keptCount)
+      .map(table => (this.#writers.has(table.path) ? { ...table, batch: this.txn.txnVersion } : table))
   }
 
   [Symbol.dispose](): void {

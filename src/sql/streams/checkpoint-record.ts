@@ -7,26 +7,36 @@ import { writtenTable } from './written-table.ts'
 
 /**
  * The stored form of a checkpoint: a directory of numbered records. Each is gzipped JSON Lines, with a header and then
- * the files that were processed after an earlier record. The highest record begins a chain that holds all of them.
+ * the entries of files that changed after an earlier record. The highest record begins a chain that holds all of them.
  */
 
 /** Inside the tables' directory, so that one backup of it has tables and checkpoints of the same moment. */
 export const CHECKPOINTS = '/tables/.checkpoints'
-const FORMAT_VERSION = 1
+/** Version 2 adds entries for files that are not processed. Only a record with one has it, so 0.5.0 reads all others. */
+const FORMAT_VERSION = 2
 /** Lines that are parsed between two turns of the event loop. Peers read records too, and must send heartbeats. */
 const LINES_PER_TURN = 5_000
 
 const count = z.int().nonnegative()
 
-const processedFile = z.object({
+export const fileEntry = z.object({
   path: z.string(),
   sizeBytes: count,
   /** Changes whenever the file may have changed. A listing has it. */
   stamp: z.string(),
   /** Identifies the content, also after a restore has changed the stamp. */
   digest: z.string(),
+  /** The batch that processed it. Release 0.5.0 did not record that. */
+  batch: count.optional(),
+  /**
+   * Absent for a processed file. No table has a `bad` or `skipped` one, and some tables have a `partial` one.
+   * `forgotten` deletes the entry that an earlier record has.
+   */
+  status: z.enum(['bad', 'skipped', 'partial', 'forgotten']).optional(),
+  /** Why it was set aside. */
+  reason: z.string().optional(),
 })
-export type ProcessedFile = z.infer<typeof processedFile>
+export type FileEntry = z.infer<typeof fileEntry>
 
 const tablePosition = z.object({
   /** The changes up to this version are processed. */
@@ -41,7 +51,9 @@ export type TablePosition = z.infer<typeof tablePosition>
 const step = z.object({
   /** False if it only updates the checkpoint, as for a restored file or an OPTIMIZE. */
   isBatch: z.boolean(),
-  files: z.array(processedFile).optional(),
+  files: z.array(fileEntry).optional(),
+  /** The number of a batch that is replayed from the archive. */
+  archivedBatch: count.optional(),
   /** The position after the step. */
   position: tablePosition.optional(),
   /** The files or versions that the step covers, and those that were waiting behind it. */
@@ -57,6 +69,8 @@ const head = z.object({
   source: z.object({ kind: z.enum(['files', 'table']), name: z.string() }),
   /** A directory in the session of the latest holder, who holds the checkpoint while that exists. */
   lease: z.string().regex(/^\/\.sessions\/\w+\/[\w-]+$/),
+  /** The id of that holder's run, if it is a submitted program. */
+  run: z.string().optional(),
   /** The number of the unfinished batch, or else of the next. */
   batch: count,
   unfinished: step.optional(),
@@ -70,14 +84,26 @@ const head = z.object({
 export type CheckpointHead = z.infer<typeof head>
 
 const header = z.object({
-  version: z.literal(FORMAT_VERSION, 'a newer release of Shoal has written it'),
+  version: z.literal([1, FORMAT_VERSION]),
   /** The number of the previous record in the chain; 0 for none. */
   after: count,
   head,
 })
 
+const newerHeader = z.object({ version: z.int().gt(FORMAT_VERSION) })
+
 export interface CheckpointRecord extends Pick<z.infer<typeof header>, 'after' | 'head'> {
-  files: readonly ProcessedFile[]
+  files: readonly FileEntry[]
+}
+
+/** Whether a table may have rows of this file. */
+export function isLoaded({ status }: FileEntry): boolean {
+  return status === undefined || status === 'partial'
+}
+
+/** The entry that deletes a file from a checkpoint. */
+export function forgotten({ path }: FileEntry): FileEntry {
+  return { path, sizeBytes: 0, stamp: '', digest: '', status: 'forgotten' }
 }
 
 export function recordName(sequence: number): string {
@@ -90,28 +116,41 @@ export function sequenceOf(name: string): number | undefined {
 }
 
 export async function encodeRecord({ files, ...rest }: CheckpointRecord): Promise<Uint8Array> {
-  const lines = [{ version: FORMAT_VERSION, ...rest }, ...files].map(each => `${JSON.stringify(each)}\n`)
+  const version = files.every(isLoaded) ? 1 : FORMAT_VERSION
+  const lines = [{ version, ...rest }, ...files].map(each => `${JSON.stringify(each)}\n`)
   return await promisify(gzip)(Buffer.concat(lines.map(line => Buffer.from(line))), { level: 1 })
 }
 
 /** @throws CHECKPOINT_INVALID */
 export async function decodeRecord(checkpoint: string, content: Uint8Array): Promise<CheckpointRecord> {
   try {
-    const bytes = await promisify(gunzip)(content)
-    let at = 0
-    const nextLine = (): unknown => {
-      const start = at
-      at = bytes.indexOf('\n', start) + 1
-      return JSON.parse(bytes.toString('utf8', start, at))
+    const lines = jsonLinesOf(await promisify(gunzip)(content))
+    const firstLine = lines.next().value
+    if (newerHeader.safeParse(firstLine).success) {
+      const message = `a newer release of Shoal has written the checkpoint ${checkpoint}: upgrade this program's Shoal`
+      throw new ShoalError('CHECKPOINT_INVALID', { checkpoint }, message)
     }
-    const first = header.parse(nextLine())
-    const files: ProcessedFile[] = []
-    while (at < bytes.length)
-      if (files.push(processedFile.parse(nextLine())) % LINES_PER_TURN === 0) await setImmediate()
+    const first = header.parse(firstLine)
+    const files: FileEntry[] = []
+    for (const line of lines) {
+      files.push(fileEntry.parse(line))
+      if (files.length % LINES_PER_TURN === 0) await setImmediate()
+    }
     return { after: first.after, head: first.head, files }
   } catch (error) {
+    if (error instanceof ShoalError) throw error
     const reason = error instanceof z.ZodError ? z.prettifyError(error) : String(error)
     throw damaged(checkpoint, `a record cannot be read (${reason})`)
+  }
+}
+
+function* jsonLinesOf(bytes: Buffer): Generator<unknown, undefined> {
+  let start = 0
+  while (start < bytes.length) {
+    const end = bytes.indexOf('\n', start)
+    if (end === -1) throw new Error('its last line is incomplete')
+    yield JSON.parse(bytes.toString('utf8', start, end))
+    start = end + 1
   }
 }
 

@@ -1,5 +1,5 @@
 import { invariant } from '../../base/errors.ts'
-import type { CheckpointHead, CheckpointRecord, ProcessedFile, Step } from './checkpoint-record.ts'
+import type { CheckpointHead, CheckpointRecord, FileEntry, Step } from './checkpoint-record.ts'
 import type { Progress } from './source.ts'
 
 /** A chain of this many records is compacted. */
@@ -8,12 +8,13 @@ const CHAIN_MAX = 32
 /** A record of the chain. */
 interface Link {
   sequence: number
-  files: readonly ProcessedFile[]
+  files: readonly FileEntry[]
 }
 
 /** A checkpoint as its records describe it. It decides what the next record holds, and does no I/O. */
 export class CheckpointState implements Progress {
-  readonly files = new Map<string, ProcessedFile>()
+  readonly files = new Map<string, FileEntry>()
+  readonly excluded = new Map<string, FileEntry>()
   #head: CheckpointHead
   #chain: Link[] = []
 
@@ -39,40 +40,50 @@ export class CheckpointState implements Progress {
   apply(sequence: number, { after, head, files }: CheckpointRecord): void {
     this.#chain = [...this.#chain.filter(link => link.sequence <= after), { sequence, files }]
     this.#head = head
-    for (const file of files) this.files.set(file.path, file)
+    for (const file of files) {
+      this.excluded.delete(file.path)
+      if (file.status === 'forgotten') {
+        this.files.delete(file.path)
+        continue
+      }
+      this.files.set(file.path, file)
+      if (file.status !== undefined) this.excluded.set(file.path, file)
+    }
   }
 
-  /** The record that changes the head, and adds files. Now and then it also replaces the end of the chain. */
-  next(change: Partial<CheckpointHead>, added: readonly ProcessedFile[] = []): CheckpointRecord {
+  /** The record that changes the head, and adds entries. Now and then it also replaces the end of the chain. */
+  next(change: Partial<CheckpointHead>, added: readonly FileEntry[] = []): CheckpointRecord {
     const from = this.#chain.length < CHAIN_MAX ? this.#chain.length : this.#compactFrom()
-    const files = [...this.#chain.slice(from).flatMap(link => link.files), ...added]
+    const merged = latestEntries(this.#chain.slice(from).flatMap(link => link.files))
+    // At the start of the chain, there is no earlier entry to delete.
+    const needed = from === 0 ? merged.filter(isKnown) : merged
     return {
       after: this.#chain[from - 1]?.sequence ?? 0,
       head: { ...this.#head, ...change },
-      files: [...new Map(files.map(file => [file.path, file])).values()],
+      files: latestEntries([...needed, ...added]),
     }
   }
 
-  /** The record that finishes a step. @param written The tables that its batch has written. */
-  done(step: Step, written: ReadonlySet<string>, nowMs: number): CheckpointRecord {
-    const { batch, tables, position } = this.#head
-    const finished = {
-      batch: batch + 1,
-      doneMs: nowMs,
-      unfinished: undefined,
-      tables: tables.map(table => (written.has(table.path) ? { ...table, batch } : table)),
-    }
+  /** The record that fixes the content of a batch, before anything is written under its number. */
+  begin(step: Step): CheckpointRecord {
+    return this.next({ unfinished: step, batch: step.archivedBatch ?? this.#head.batch })
+  }
+
+  /** The record that finishes a step. @param tables The head's tables after it. */
+  done(step: Step, tables: CheckpointHead['tables'], nowMs: number): CheckpointRecord {
+    const { batch, position } = this.#head
     const moved = { position: step.position ?? position, remaining: step.remaining }
-    return this.next({ ...moved, ...(step.isBatch && finished) }, step.files)
+    if (!step.isBatch) return this.next(moved, step.files)
+    const processed = step.files?.map(file => ({ ...file, batch }))
+    return this.next({ ...moved, batch: batch + 1, doneMs: nowMs, unfinished: undefined, tables }, processed)
   }
 
   assertInvariants(): void {
-    const stored = new Map(this.#chain.flatMap(link => link.files).map(file => [file.path, file]))
+    const stored = latestEntries(this.#chain.flatMap(link => link.files)).filter(isKnown)
+    const excluded = stored.filter(file => file.status !== undefined)
     invariant(this.#chain.length <= CHAIN_MAX, 'the chain is bounded')
-    invariant(
-      stored.size === this.files.size && stored.values().every(file => this.files.get(file.path) === file),
-      'the chain holds the latest version of every processed file',
-    )
+    invariant(holdsExactly(this.files, stored), 'the chain holds the latest entry of every known file')
+    invariant(holdsExactly(this.excluded, excluded), 'the excluded files are those with a status')
   }
 
   /**
@@ -82,6 +93,24 @@ export class CheckpointState implements Progress {
   #compactFrom(): number {
     const sizes = this.#chain.map(link => link.files.length + 1)
     let later = sizes.reduce((sum, size) => sum + size)
-    return sizes.findIndex(size => size <= (later -= size))
+    // Most entries are obsolete, so rewriting the others costs less than writing those did.
+    if (later > 2 * this.files.size + CHAIN_MAX) return 0
+    for (const [index, size] of sizes.entries()) {
+      later -= size
+      if (size <= later) return index
+    }
+    return 0
   }
+}
+
+function latestEntries(files: readonly FileEntry[]): FileEntry[] {
+  return [...new Map(files.map(file => [file.path, file])).values()]
+}
+
+function isKnown({ status }: FileEntry): boolean {
+  return status !== 'forgotten'
+}
+
+function holdsExactly(byPath: ReadonlyMap<string, FileEntry>, files: readonly FileEntry[]): boolean {
+  return byPath.size === files.length && files.every(file => byPath.get(file.path) === file)
 }

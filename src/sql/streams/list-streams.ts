@@ -4,7 +4,7 @@ import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
 import { CHECKPOINTS, decodeRecord, recordName, type CheckpointHead } from './checkpoint-record.ts'
 import { checkpointPath, holderOf, loadCheckpoint, revokeLease, sequencesOf } from './checkpoint-store.ts'
-import { waitingFiles } from './new-files.ts'
+import { waitingFiles } from './files/unprocessed.ts'
 import { waitingVersions } from './waiting-versions.ts'
 
 /** A checkpoint of `newFiles` or `tableChanges`. */

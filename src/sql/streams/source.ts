@@ -1,17 +1,30 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { CheckpointHead, ProcessedFile, Step } from './checkpoint-record.ts'
+import type { CheckpointHead, FileEntry, Step } from './checkpoint-record.ts'
 
 /** What a checkpoint has processed. It changes as steps are done. */
 export interface Progress {
   readonly head: Readonly<CheckpointHead>
-  /** By path. */
-  readonly files: ReadonlyMap<string, ProcessedFile>
+  /** The files that are processed or set aside, by path. */
+  readonly files: ReadonlyMap<string, FileEntry>
+  /** Those that are set aside. */
+  readonly excluded: ReadonlyMap<string, FileEntry>
+}
+
+/** What a source needs to revise an unfinished batch. */
+export interface Recovery {
+  readonly progress: Progress
+  /** The paths of the tables that have committed the batch. */
+  tablesWithBatch(): Promise<string[]>
+  /** Stores a record of the checkpoint. */
+  record(change: Pick<CheckpointHead, 'unfinished'>, files: readonly FileEntry[]): Promise<void>
 }
 
 /** Where the batches of a loop come from: the files of a pattern, or the changes of a table. */
 export interface StreamSource<Content> {
   /** A checkpoint belongs to one source for its whole life. */
   readonly origin: CheckpointHead['source']
+  /** Called before the first scan if a batch is unfinished. It may record other content for that batch. */
+  recover?(unfinished: Step, recovery: Recovery): Promise<void>
   /**
    * Looks at the source now, and returns the steps that process what it has found. Each step is planned only when it
    * is asked for, from the progress at that time. Before the first, an unfinished batch may have been done.

@@ -3,7 +3,8 @@ import { createLocal, type FileBatch, type NewFilesOptions } from '../../../../s
 import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
 import { CheckpointState } from '../../../../src/sql/streams/checkpoint.machine.ts'
-import { newFiles, waitingFiles } from '../../../../src/sql/streams/new-files.ts'
+import { NewFiles } from '../../../../src/sql/streams/files/new-files.ts'
+import { waitingFiles } from '../../../../src/sql/streams/files/unprocessed.ts'
 
 afterEach(() => {
   vi.useRealTimers()
@@ -92,7 +93,7 @@ describe('batches', () => {
 
   test('end at a million processed files', async () => {
     const environment = environmentOf(inbox({ '/in/a': '1' }).mesh)
-    const source = await newFiles(environment, '/in', { checkpoint: 'c' })
+    const source = await NewFiles.create(environment, '/in', { checkpoint: 'c' })
     const full = new CheckpointState({
       id: '',
       source: source.origin,
@@ -102,7 +103,7 @@ describe('batches', () => {
       tables: [],
     })
     Object.defineProperty(full.files, 'size', { value: 1_000_000 })
-    await expect(Array.fromAsync(await source.scan(full, {}))).rejects.toThrow('go on with a new checkpoint')
+    await expect(Array.fromAsync(await source.scan(full, {}))).rejects.toThrow('pass cleanSource')
   })
 })
 
@@ -168,7 +169,7 @@ describe('a file of an unfinished batch', () => {
     for (const name of moved) await mesh.fs.mv(`/in/${name}`, `/${name}`)
     await expect(drain()).rejects.toThrow(/\/in\/a.*skipChanged/)
     expect(await drain({ skipChanged: true })).toEqual(left)
-    expect(warnings[0]).toMatch(/skips .*\/in\/a.*count as processed/)
+    expect(warnings[0]).toMatch(/skips .*\/in\/a.*count as new/)
     expect(await drain()).toEqual([])
   })
 })
@@ -194,6 +195,16 @@ describe('the pattern', () => {
     ['file:in', {}, 'a submitted program'],
     ['/in', { onChange: 'skip' }, 'onChange is'],
     ['/in', { skipChanged: 1 }, 'skipChanged is'],
+    ['/in', { validate: true }, 'validate is a function'],
+    ['/in', { cleanSource: true }, 'cleanSource is'],
+    ['/in', { cleanSource: 'archive' }, 'needs the option archiveDirectory'],
+    ['/in', { cleanSource: 'delete', archiveDirectory: '/old' }, "needs cleanSource: 'archive'"],
+    ['/in', { cleanSource: 'archive', archiveDirectory: 's3://b/old' }, 'must both be'],
+    ['/in', { cleanSource: 'archive', archiveDirectory: 'old' }, 'is not a path'],
+    ['/in', { cleanSource: 'archive', archiveDirectory: '/in/old' }, 'overlaps the pattern'],
+    ['/in/**/*.csv', { cleanSource: 'archive', archiveDirectory: '/in/a/old/' }, 'overlaps the pattern'],
+    ['/{a,o*}/*', { cleanSource: 'archive', archiveDirectory: '/x/../old' }, 'overlaps the pattern'],
+    ['/**/*.parquet', { cleanSource: 'delete' }, 'the files of tables'],
     ['/in', { checkpoint: undefined }, 'checkpoint is a name'],
   ])('%s with %j is refused', async (pattern, options: object, message) => {
     vi.stubEnv('SHOAL_RUN_ID', 'run')
