@@ -211,7 +211,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       read: 'commits data-files delta-path parquet-source partition-values small-files stale-reads statistics vacuumed-files',
     },
-    { log: 'actions deletion-vectors history log-files schema snapshot table-files table-log widening' },
+    {
+      log: 'actions ancestry deletion-vectors history log-files schema snapshot table-files table-log widening',
+    },
   ],
   'src/sql/duckdb': [
     {

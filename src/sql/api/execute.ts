@@ -1,6 +1,6 @@
 import { atCaller } from '../../rdd/call-site.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
-import { withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
+import { missingTxnWarner, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
   QueryHost,
@@ -51,6 +51,14 @@ interface HostedQuery<Row extends object> extends ScriptQuery {
   drain(): Promise<unknown>
 }
 
+const ROW_WRITES: readonly StatementCommand[] = ['INSERT', 'UPDATE', 'DELETE', 'MERGE', 'TRUNCATE']
+const DISCARDING: readonly StatementCommand[] = ['DROP TABLE', 'RESTORE', 'TRUNCATE']
+
+/** Whether a repeated batch would write again. CREATE counts only if it has replaced a table. */
+function needsTxn({ command, version = 0 }: StatementReport): boolean {
+  return ROW_WRITES.includes(command) || (command === 'CREATE TABLE' && version > 0)
+}
+
 /** Runs a script. @returns the result of its last statement */
 export async function execute<Row extends object>(
   environment: DatasetEnvironment,
@@ -74,16 +82,21 @@ export async function execute<Row extends object>(
     ...(tags !== undefined && { tags }),
   }
   const scope = registry.scope(text, sqlOptions)
+  const warnOfMissingTxn = missingTxnWarner(environment.files, given)
   let last: StatementResult<Row> | undefined
   try {
     await withTxn('execute', given, async txn => {
-      const { runScript } = await import('./query-engine.ts')
+      const { runScript, warnOfRunningLoops } = await import('./query-engine.ts')
+      const host = queryHost<Row>(environment, scope, action)
       await runScript<HostedQuery<Row>>(text, scope.options, {
-        ...queryHost<Row>(environment, scope, action),
+        ...host,
         txn,
         mergeSchema,
         onStart: commands => onStart?.(commands),
         onResult: async (report, rows, isLast) => {
+          const { path, command } = report
+          if (path !== undefined && needsTxn(report)) warnOfMissingTxn(path)
+          if (path !== undefined && DISCARDING.includes(command)) await warnOfRunningLoops(host, path)
           last = { ...report, ...(rows && { table: rows.table }) }
           if (onResult !== undefined) await onResult(last)
           else if (!isLast) await rows?.drain()

@@ -2,7 +2,7 @@ import { withJsNumbers } from '../../rows/types/data-type.ts'
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
-import { withTxn } from '../delta/write/write-txn.ts'
+import { missingTxnWarner, withTxn } from '../delta/write/write-txn.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -122,6 +122,7 @@ export async function saveAsTable(
   if (typeof (given.mergeSchema ?? false) !== 'boolean')
     throw invalid('saveAsTable(): mergeSchema is true or false')
   const labels = environment.runner.labels(options)
+  const warnOfMissingTxn = missingTxnWarner(environment.files, given)
   return await withTxn('saveAsTable', given, async txn => {
     if (mode === 'ignore' && txn?.admit !== undefined)
       throw invalid(
@@ -139,7 +140,9 @@ export async function saveAsTable(
     else if (replaceWhere !== undefined)
       environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
     const path = await writablePath(environment.files, name, { signal: options.signal })
-    return await writeToTable(environment, path, open, { ...options, ...write }, labels)
+    const saved = await writeToTable(environment, path, open, { ...options, ...write }, labels)
+    if (mode !== 'ignore') warnOfMissingTxn(path)
+    return saved
   })
 }
 

@@ -18,7 +18,8 @@ export function parseDrop(cursor: Cursor): ParsedStatement {
   const { name } = target
   if (target.isPath) throw target.invalid('DROP takes a name; `shoal fs rm -r` removes a directory')
   cursor.end()
-  const [kind, other] = isView ? ['view', 'table'] : ['table', 'view']
+  const kind = isView ? 'view' : 'table'
+  const other = isView ? 'table' : 'view'
   const path = isView ? viewPath(name) : target.path
   return {
     command: isView ? 'DROP VIEW' : 'DROP TABLE',
@@ -29,7 +30,8 @@ export function parseDrop(cursor: Cursor): ParsedStatement {
       const isThere = isView ? view !== undefined : isTable
       if (!isThere && (isTable || view !== undefined))
         throw target.invalid(`${name} is a ${other}: use DROP ${other.toUpperCase()}`)
-      if (isThere && (await files.store.remove(path, { signal })))
+      const isRemoved = isThere && (await files.store.remove(path, { signal }))
+      if (isRemoved)
         return {
           name,
           path,

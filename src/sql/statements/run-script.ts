@@ -88,6 +88,7 @@ class ScriptRun<Query extends ScriptQuery> {
       await this.#inStatement(index, async () =>
         statements.push(parseStatement(new Cursor(this.#script, tokens))),
       )
+    for (const { writes } of statements) if (writes !== undefined) await this.session.txn?.announce?.(writes)
     if (this.session.txn !== undefined) this.#checkRepeatable(statements)
     if (this.#hasSeveral) await this.#checkQueries(statements)
     await listener.onStart(statements.map(({ command }) => command))

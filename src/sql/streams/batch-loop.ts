@@ -53,7 +53,7 @@ export async function* batchLoop<Content extends object>(
     const steps = await source.scan(state, { signal })
     if (state.head.unfinished !== undefined) yield* process(state.head.unfinished, true)
     for await (const step of steps) yield* process(step, false)
-    if (!follow) return
+    if (!follow) return await checkTables({ ...context, signal }, checkpoint)
     await source.changed({ signal })
   }
 }

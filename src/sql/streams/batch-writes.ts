@@ -1,14 +1,15 @@
-import { ShoalError } from '../../base/errors.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
+import type { Txn } from '../delta/log/actions.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import { undoingVersion } from '../delta/write/save-warnings.ts'
 import type { WriteContext } from '../delta/write/transaction.ts'
-import { openBatches, type WriteTxn } from '../delta/write/write-txn.ts'
+import { openBatches, type OpenBatch, type WriteTxn } from '../delta/write/write-txn.ts'
 import type { Batch } from './batch.ts'
-import type { CheckpointHead } from './checkpoint-record.ts'
 import type { HeldCheckpoint } from './held-checkpoint.ts'
 import type { Retry } from './outages.ts'
+import { appIdOf, findBatch, mayExpire } from './table-batches.ts'
+import { knownTable, TableCheck, updateTable } from './table-checks.ts'
+import type { WrittenTable } from './written-table.ts'
 
 /**
  * A table skips a `txn` that it has, which is right only if it has it from the same batch. So a table enters
@@ -18,88 +19,124 @@ import type { Retry } from './outages.ts'
 /** Beyond this number, a checkpoint forgets the tables that were written longest ago. */
 const TABLES_MAX = 100
 
-type KnownTable = CheckpointHead['tables'][number]
+/** For each loop, the tables that it has warned of because they were written without a `txn`. */
+const warnedTables = new WeakMap<HeldCheckpoint, Set<string>>()
 
 /** Compares a checkpoint with the tables that its batches have written. @throws CHECKPOINT_INVALID */
 export async function checkTables(context: WriteContext, checkpoint: HeldCheckpoint): Promise<void> {
-  const [{ files, signal }, { head }] = [context, checkpoint.state]
-  const highest = head.unfinished === undefined ? head.batch - 1 : head.batch
-  for (const { path, batch } of head.tables) {
-    const table = await loadSnapshot(files, path, { signal })
-    const txn = table?.transactions.get(appIdOf(checkpoint))
-    await checkVersion(checkpoint, { path, batch }, txn?.version, highest, signal)
-    if (batch === undefined || (txn && !(await undoingVersion(files, table!, txn, { signal })))) continue
-    context.warn(
-      `${path} was dropped, renamed, emptied, replaced or restored, so it lacks earlier batches of the checkpoint ${checkpoint.name}: ` +
-        `to process them again, empty all tables that the loop writes and run \`shoal streams remove ${checkpoint.name}\``,
-    )
-    await update(checkpoint, tables => tables.map(each => (each.path === path ? { path } : each)))
+  const { tables, unfinished, batch } = checkpoint.state.head
+  for (const { path, partialBatch } of tables) {
+    const table = await loadSnapshot(context.files, path, { signal: context.signal })
+    const check = new TableCheck(context, checkpoint, path, table)
+    await check.checkOrder(unfinished !== undefined)
+    await check.warnOfLoss()
+    // This throws until the part is undone, even if the replay would not write the table.
+    if (partialBatch === batch) await check.hasBatch()
   }
 }
 
-/** The paths of the tables that have committed the unfinished batch. */
+/** The paths of the tables that have committed the unfinished batch or a part of it, or may have. */
 export async function tablesWithBatch(context: WriteContext, checkpoint: HeldCheckpoint): Promise<string[]> {
-  const { batch, tables } = checkpoint.state.head
+  const { head } = checkpoint.state
+  if (head.unfinished === undefined) return []
+  const txn = { appId: appIdOf(checkpoint.name, head), version: head.batch }
   const paths: string[] = []
-  for (const { path } of tables) {
-    const table = await loadSnapshot(context.files, path, { signal: context.signal })
-    if (table?.transactions.get(appIdOf(checkpoint))?.version === batch) paths.push(path)
+  for (const known of head.tables) {
+    const table = await loadSnapshot(context.files, known.path, { signal: context.signal })
+    const { status } = await findBatch(context, known, table, txn)
+    if (status !== 'absent') paths.push(known.path)
   }
   return paths
 }
 
+/** The call that is writing a table, or has succeeded. */
+interface Writer {
+  txn: WriteTxn
+  /** Its latest check of the table. */
+  checked: Promise<boolean>
+  /** It has found that a part of the batch was undone, and writes in its place. */
+  replacesPart: boolean
+}
+
 /** The writes that carry the `txn` of one batch. Each table takes one. */
-export class BatchWrites implements Disposable {
+export class BatchWrites implements OpenBatch, Disposable {
   readonly txn: Batch['txn']
+  readonly #context: WriteContext
   readonly #checkpoint: HeldCheckpoint
   readonly #isReplay: boolean
   readonly #retry: Retry
-  /** For each table, the call that is writing it or has succeeded. */
-  readonly #writers = new Map<string, WriteTxn>()
+  readonly #writers = new Map<string, Writer>()
   /** The tables that have passed the check. From then on, a write that failed may have committed. */
   readonly #admitted = new Set<string>()
+  /** The tables that have refused a second write. */
+  readonly #refused = new Set<string>()
   #runningCount = 0
 
   constructor(
-    _context: WriteContext,
+    context: WriteContext,
     checkpoint: HeldCheckpoint,
     { isReplay, retry }: { isReplay: boolean; retry: Retry },
   ) {
-    this.#retry = retry
-    this.txn = { txnAppId: appIdOf(checkpoint), txnVersion: checkpoint.state.head.batch }
+    const { head } = checkpoint.state
+    this.txn = { txnAppId: appIdOf(checkpoint.name, head), txnVersion: head.batch }
+    this.#context = context
     this.#checkpoint = checkpoint
     this.#isReplay = isReplay
+    this.#retry = retry
     openBatches.set(this.txn.txnAppId, this)
   }
 
-  /** Runs a call of `saveAsTable` or `execute`. */
-  async run<T>(given: WriteTxn, call: (txn: WriteTxn) => Promise<T>): Promise<T> {
+  async run<T>(given: Txn, call: (txn: WriteTxn) => Promise<T>): Promise<T> {
     if (given.version !== this.txn.txnVersion)
       throw invalid(`batch ${this.txn.txnVersion} cannot write txnVersion ${given.version}: pass its own txn`)
-    const txn: WriteTxn = { ...given, admit: (...table) => this.#admit(txn, ...table) }
     this.#runningCount++
     try {
-      return await this.#retry(() => call(txn))
-    } catch (error) {
-      // A script is retried as a whole, including its statements that have succeeded.
-      for (const [path, writer] of this.#writers) if (writer === txn) this.#writers.delete(path)
-      throw error
+      return await this.#retry(() => this.#attempt(given, call))
     } finally {
       this.#runningCount--
     }
   }
 
-  /** @returns the checkpoint's tables after the batch @throws PLAN_INVALID if a write is still running */
-  finish(): KnownTable[] {
+  async #attempt<T>(given: Txn, call: (txn: WriteTxn) => Promise<T>): Promise<T> {
+    const txn: WriteTxn = {
+      ...given,
+      admit: (path, table, signal) => this.#admit(txn, path, table, signal),
+      announce: path => (this.#isTaken(txn, path) ? this.#refuse(path) : Promise.resolve()),
+    }
+    try {
+      return await call(txn)
+    } catch (error) {
+      // A script is retried as a whole, including its statements that have succeeded.
+      for (const [path, writer] of this.#writers) if (writer.txn === txn) this.#writers.delete(path)
+      throw error
+    }
+  }
+
+  warnOfMissingTxn(files: WriteContext['files'], path: string): void {
+    const warned = warnedTables.get(this.#checkpoint) ?? new Set<string>()
+    if (files !== this.#context.files || warned.has(path) || warned.size === TABLES_MAX) return
+    warnedTables.set(this.#checkpoint, warned.add(path))
+    this.#context.warn(
+      `${path} was written without a txn during a batch of the checkpoint ${this.#checkpoint.name}. If the loop's body ` +
+        `did that, an interruption repeats the write: write the table once in a batch, with ...batch.txn in the options`,
+    )
+  }
+
+  /** @returns `head.tables` once the batch is done @throws PLAN_INVALID if a write was refused, or is still running */
+  finish(): WrittenTable[] {
+    const [refused] = this.#refused
+    if (refused !== undefined) throw secondWrite(refused)
     if (this.#runningCount > 0) throw invalid('the loop went on while a write was running: await each write')
+    const { txnVersion } = this.txn
+    const tables = this.#checkpoint.state.head.tables.map(table =>
+      this.#writers.has(table.path) ? { ...table, batch: txnVersion } : table,
+    )
     // Only now is it known which tables a replay needs.
     const keptCount = Math.max(TABLES_MAX, this.#admitted.size)
-    const rank = ({ path, batch = -1 }: KnownTable) =>
-      this.#admitted.has(path) ? this.txn.txnVersion : batch
-    return this.#checkpoint.state.head.tables
-      .toSorted((a, b) => rank(b) - rank(a))
-      .slice(0, keptCount)
-      .map(table => (this.#writers.has(table.path) ? { ...table, batch: this.txn.txnVersion } : table))
+    if (tables.length <= keptCount) return tables
+    const rank = ({ path, batch = -1 }: WrittenTable): number =>
+      this.#admitted.has(path) ? txnVersion : batch
+    return tables.toSorted((a, b) => rank(b) - rank(a)).slice(0, keptCount)
   }
 
   [Symbol.dispose](): void {
@@ -107,46 +144,68 @@ export class BatchWrites implements Disposable {
     if (openBatches.get(this.txn.txnAppId) === this) openBatches.delete(this.txn.txnAppId)
   }
 
-  async #admit(txn: WriteTxn, path: string, table?: Snapshot, signal?: AbortSignal): Promise<void> {
-    if ((this.#writers.get(path) ?? txn) !== txn)
-      throw invalid(`this batch writes ${path} twice, but a table takes only its first write: combine them`)
-    this.#writers.set(path, txn)
-    const [checkpoint, recorded] = [this.#checkpoint, table?.transactions.get(txn.appId)?.version]
-    const known = checkpoint.state.head.tables.find(each => each.path === path)
-    const mayHaveBatch = known !== undefined && (this.#isReplay || this.#admitted.has(path))
-    // The check fails, and must do so in the replay too.
-    if (known !== undefined && !mayHaveBatch && recorded === txn.version)
-      await update(checkpoint, tables => tables.filter(each => each.path !== path))
-    await checkVersion(checkpoint, known ?? { path }, recorded, txn.version - (mayHaveBatch ? 0 : 1), signal)
-    if (known === undefined) await update(checkpoint, tables => [...tables, { path }])
+  #isTaken(txn: WriteTxn, path: string): boolean {
+    return this.#refused.has(path) || (this.#writers.get(path)?.txn ?? txn) !== txn
+  }
+
+  /** The first write has committed or still may, and the replay must not take that for the whole batch. */
+  async #refuse(path: string): Promise<never> {
+    this.#refused.add(path)
+    await this.#writers.get(path)?.checked
+    const known = knownTable(this.#checkpoint, path)
+    if (known !== undefined && known.partialBatch !== this.txn.txnVersion)
+      await updateTable(this.#checkpoint, path, { partialBatch: this.txn.txnVersion })
+    throw secondWrite(path)
+  }
+
+  #admit(txn: WriteTxn, path: string, table?: Snapshot, signal?: AbortSignal): Promise<boolean> {
+    if (this.#isTaken(txn, path)) return this.#refuse(path)
+    const replacesPart =
+      this.#writers.get(path)?.replacesPart ??
+      knownTable(this.#checkpoint, path)?.partialBatch === txn.version
+    const check = new TableCheck({ ...this.#context, signal }, this.#checkpoint, path, table)
+    const checked = this.#check(check, path, table, replacesPart)
+    this.#writers.set(path, { txn, checked, replacesPart })
+    return checked
+  }
+
+  /** @returns whether the table has the batch */
+  async #check(
+    check: TableCheck,
+    path: string,
+    table: Snapshot | undefined,
+    replacesPart: boolean,
+  ): Promise<boolean> {
+    const isAdmitted = this.#admitted.has(path)
+    const mayHaveBatch = knownTable(this.#checkpoint, path) !== undefined && (this.#isReplay || isAdmitted)
+    await check.checkOrder(mayHaveBatch)
+    if (!isAdmitted) await check.warnOfLoss()
+    const hasBatch = mayHaveBatch && (await check.hasBatch())
+    if (hasBatch && replacesPart) {
+      // The first write of the failed run was still running, and has committed only now.
+      this.#refused.add(path)
+      await updateTable(this.#checkpoint, path, { partialBatch: this.txn.txnVersion })
+      throw secondWrite(path)
+    }
+    if (!hasBatch) await this.#recordStart(path, table)
     this.#admitted.add(path)
+    return hasBatch
+  }
+
+  /** Stores what a replay needs to know of the write that follows. Most batches have nothing to add. */
+  async #recordStart(path: string, table: Snapshot | undefined): Promise<void> {
+    const known = knownTable(this.#checkpoint, path)
+    const begun = mayExpire(known ?? { path }, table)
+      ? { batch: this.txn.txnVersion, tableId: table?.metadata.id, version: table?.version }
+      : undefined
+    if (known === undefined || known.partialBatch !== undefined || known.begun?.batch !== begun?.batch)
+      await updateTable(this.#checkpoint, path, { partialBatch: undefined, begun })
   }
 }
 
-function appIdOf({ name, state }: HeldCheckpoint): string {
-  return `${name}-${state.head.id}`
-}
-
-function update(checkpoint: HeldCheckpoint, change: (tables: KnownTable[]) => KnownTable[]): Promise<void> {
-  return checkpoint.write(state => state.next({ tables: change(state.head.tables) }))
-}
-
-/** A table's version must lie between its last finished batch and `highest`. @throws CHECKPOINT_INVALID */
-async function checkVersion(
-  checkpoint: HeldCheckpoint,
-  { path, batch = 0 }: KnownTable,
-  recorded: number | undefined,
-  highest: number,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  if (recorded === undefined || (batch <= recorded && recorded <= highest)) return
-  // The table is also ahead of a holder that has a successor.
-  await checkpoint.checkHeld({ signal })
-  const { name } = checkpoint
-  const fault =
-    recorded < batch
-      ? `lacks batch ${batch} of the checkpoint ${name}. If an older table was restored`
-      : `has a batch ${recorded} that the checkpoint ${name} has not written there. If the table was renamed during that batch, rename it back. If an older checkpoint was restored`
-  const remedy = `restore both from one backup, or empty all tables that the loop writes and run \`shoal streams remove ${name}\``
-  throw new ShoalError('CHECKPOINT_INVALID', { checkpoint: name }, `${path} ${fault}, ${remedy}`)
+function secondWrite(path: string): Error {
+  return invalid(
+    `this batch writes ${path} twice, but a table takes only its first write: combine them. ` +
+      `If the first has committed, the next run says how to undo it`,
+  )
 }

@@ -154,10 +154,18 @@ function* jsonLinesOf(bytes: Buffer): Generator<unknown, undefined> {
   }
 }
 
+/** The remedy of last resort. Without its checkpoint, a loop takes only what its source has now. */
+export function startOver(checkpoint: string): string {
+  return (
+    'start over, if you still have all input: put back the files that were archived or deleted, ' +
+    `empty all tables that the loop writes, and run \`shoal streams remove ${checkpoint}\``
+  )
+}
+
 export function damaged(checkpoint: string, reason: string): ShoalError<'CHECKPOINT_INVALID'> {
   return new ShoalError(
     'CHECKPOINT_INVALID',
     { checkpoint },
-    `the checkpoint ${checkpoint} is damaged: ${reason}. Restore it with \`shoal fs sync --delete\`, or empty all tables that the loop writes and run \`shoal streams remove ${checkpoint}\``,
+    `the checkpoint ${checkpoint} is damaged: ${reason}. Restore it and its tables from one backup with \`shoal fs sync --delete\`. Or ${startOver(checkpoint)}`,
   )
 }

@@ -110,7 +110,7 @@ export async function revokeLease(
     throw new ShoalError(
       'CHECKPOINT_HELD',
       { checkpoint: name },
-      `${program} holds the checkpoint ${name}, and only one loop at a time can: stop it, or choose another name`,
+      `${program} holds the checkpoint ${name}, and only one loop at a time can: stop it, or choose another name if this loop writes other tables`,
     )
   }
   await files.store.remove(head.lease, { ...options, skipTrash: true })

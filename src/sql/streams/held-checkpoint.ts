@@ -133,6 +133,6 @@ function checkSource(
   throw new ShoalError(
     'CHECKPOINT_INVALID',
     { checkpoint },
-    `the checkpoint ${checkpoint} belongs to the ${known.kind} ${known.name}, not to the ${given.kind} ${given.name}: choose another name, or run \`shoal streams remove ${checkpoint}\`. Either way, the loop also takes what was processed before`,
+    `the checkpoint ${checkpoint} belongs to the ${known.kind} ${known.name}, not to the ${given.kind} ${given.name}: choose another name, or run \`shoal streams remove ${checkpoint}\`. Either way, the loop also takes what was processed before, so first delete those rows from its tables`,
   )
 }

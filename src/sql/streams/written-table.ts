@@ -1,8 +1,15 @@
 import { z } from 'zod'
 
+const count = z.int().nonnegative()
+
 /** What a checkpoint stores about a table that its batches have begun to write. */
 export const writtenTable = z.object({
   path: z.string(),
   /** The last finished batch that wrote it. */
-  batch: z.int().nonnegative().optional(),
+  batch: count.optional(),
+  /** A batch whose second write was refused, so that a commit of it holds only a part. */
+  partialBatch: count.optional(),
+  /** Only for a table whose `txn` may expire: the last batch that began to write it, and the table at that time. */
+  begun: z.object({ batch: count, tableId: z.string().optional(), version: count.optional() }).optional(),
 })
+export type WrittenTable = z.infer<typeof writtenTable>

@@ -1,28 +1,20 @@
-import { z } from 'zod'
-import { ignoring } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { BLOB, BOOLEAN, DOUBLE, INSTANT, VARCHAR } from '../../../rows/types/data-type.ts'
 import { deltaName } from '../../../rows/types/delta-types.ts'
-import { actionsOf, type Txn } from '../log/actions.ts'
-import { commitInfoOf } from '../log/history.ts'
-import { commitName, LOG_FOLDER } from '../log/log-files.ts'
+import type { Txn } from '../log/actions.ts'
+import { ancestry } from '../log/ancestry.ts'
 import { duckTypeOf, fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { loadSnapshot } from '../log/table-log.ts'
 import { statisticsOf } from '../read/statistics.ts'
 import { DECLARED_TYPE, typesIn } from './table-schema.ts'
 import type { GivenColumn } from './table-layout.ts'
 
 /** Warnings for saves that follow their options, with an effect that is rarely wanted. */
 
-/** A skipped save reads at most this many commits. If its batch is older, it gives no warning. */
-const SEARCHED_COMMITS_MAX = 1_000
 const SHOWN_COLUMNS_MAX = 10
 /** The types that ordinary JavaScript values get without a declaration. */
 const INFERRED_TYPES = new Set([VARCHAR, DOUBLE, BOOLEAN, BLOB, INSTANT].map(deltaName))
-
-const operationParameters = z.record(z.string(), z.unknown()).catch({})
 
 /** Names the types and NOT NULL constraints that an overwrite has dropped from columns that it keeps. */
 export function overwriteWarning(
@@ -87,7 +79,7 @@ export async function skipWarning(
 ): Promise<string | undefined> {
   const recorded = table.transactions.get(appId)!
   const skipped = `the write to ${table.path} with txnAppId ${JSON.stringify(appId)} and txnVersion ${version} was skipped`
-  const remedy = 'to write these rows, pass a higher txnVersion or another txnAppId'
+  const remedy = `to write these rows, pass a higher txnVersion than ${recorded.version}, or another txnAppId`
   if (version < recorded.version)
     return `${skipped}, because the table has recorded ${recorded.version}: ${remedy}`
   const undoing = await undoingVersion(files, table, recorded, options)
@@ -96,43 +88,17 @@ export async function skipWarning(
 }
 
 /** Searches the log backwards for a commit that has discarded the rows of `txn`. The record outlives them. */
-export async function undoingVersion(
+async function undoingVersion(
   files: FileResolver,
-  { path, version: latest }: Snapshot,
+  table: Snapshot,
   txn: Txn,
-  options: AbortOptions,
+  { signal }: AbortOptions,
 ): Promise<number | undefined> {
-  for (let version = latest, count = 0; version >= 0 && count < SEARCHED_COMMITS_MAX; count++) {
-    const file = `${path}/${LOG_FOLDER}/${commitName(version)}`
-    const content = await files.store.read(file, options)
-    if (content === undefined) return undefined
-    const actions = actionsOf(file, content)
-    if (actions.some(action => action.txn?.appId === txn.appId)) return undefined
-    const { operation, operationParameters: given } = commitInfoOf(actions)
-    const parameters = operationParameters.parse(given)
-    if (replacesAllRows(String(operation), parameters)) return version
-    const restored = operation === 'RESTORE' ? Number(parameters['version'] ?? NaN) : NaN
-    if (!(restored < version)) {
-      version--
-      continue
-    }
-    const earlier = await loadSnapshot(files, path, { ...options, version: restored }).catch(
-      ignoring('NOT_FOUND'),
-    )
-    if (earlier !== undefined && earlier.transactions.get(txn.appId)?.version !== txn.version) return version
-    version = restored
+  for await (const { version, txns, replacesAllRows, restored } of ancestry({ files, signal }, table)) {
+    if (txns.has(txn.appId)) return undefined
+    if (replacesAllRows) return version
+    if (restored !== undefined && restored.transactions.get(txn.appId)?.version !== txn.version)
+      return version
   }
   return undefined
-}
-
-/** Spark has operations of its own for CREATE OR REPLACE. An overwrite with the table's own rows is like an UPDATE. */
-function replacesAllRows(operation: string, parameters: Record<string, unknown>): boolean {
-  const { mode, predicate, isDynamicPartitionOverwrite, readsTable } = parameters
-  if (operation !== 'WRITE') return /^TRUNCATE$|REPLACE TABLE/.test(operation)
-  return (
-    mode === 'Overwrite' &&
-    predicate === undefined &&
-    isDynamicPartitionOverwrite !== 'true' &&
-    readsTable !== 'true'
-  )
 }

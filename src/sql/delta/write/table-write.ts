@@ -85,7 +85,7 @@ export async function isRepeated(
   base: Snapshot | undefined,
   txn: WriteTxn | undefined,
 ): Promise<boolean> {
-  await txn?.admit?.(path, base, signal)
+  if (txn?.admit !== undefined) return await txn.admit(path, base, signal)
   if (!txn || !base || (base.transactions.get(txn.appId)?.version ?? -1) < txn.version) return false
   const warning = await skipWarning(files, base, txn, { signal })
   if (warning !== undefined) warn(warning)

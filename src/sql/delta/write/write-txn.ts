@@ -1,5 +1,6 @@
 import type { TableSaveOptions } from '../../../rdd/dataset/table-sink.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Txn } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
@@ -7,14 +8,33 @@ export type TxnOptions = Pick<TableSaveOptions, 'txnAppId' | 'txnVersion'>
 
 /** What the writes of one call of `saveAsTable` or `execute` record. */
 export interface WriteTxn extends Txn {
-  /** Applies the rules of a batch to the version of a table that a write starts from. */
-  admit?(path: string, table: Snapshot | undefined, signal?: AbortSignal): Promise<void>
+  /** Applies the rules of a batch to the version of a table that a write starts from. @returns whether to skip it */
+  admit?(path: string, table: Snapshot | undefined, signal?: AbortSignal): Promise<boolean>
+  /** Fails before a script runs if another call of the batch has written this table. */
+  announce?(path: string): Promise<void>
 }
 
 type Call<T> = (txn?: WriteTxn) => Promise<T>
 
+/** A batch that a loop of this process has yielded, and not finished. */
+export interface OpenBatch {
+  /** Runs a call of `saveAsTable` or `execute` that has the batch's `txnAppId`. */
+  run<T>(txn: Txn, call: Call<T>): Promise<T>
+  /** Warns once for each table, if the loop uses the same connection. */
+  warnOfMissingTxn(files: FileResolver, path: string): void
+}
+
 /** By `txnAppId`, because that is all that a write knows of its batch. It may even use another connection. */
-export const openBatches = new Map<string, { run<T>(txn: Txn, call: Call<T>): Promise<T> }>()
+export const openBatches = new Map<string, OpenBatch>()
+
+/**
+ * Call it before the first `await`: only a call that begins during a batch can come from a loop's body.
+ * @returns a function to call with each table that has been written
+ */
+export function missingTxnWarner(files: FileResolver, { txnAppId }: TxnOptions): (path: string) => void {
+  const batches = txnAppId === undefined ? [...openBatches.values()] : []
+  return path => batches.forEach(batch => batch.warnOfMissingTxn(files, path))
+}
 
 /** Call it before the first `await`, so that a batch knows all its running writes. @throws PLAN_INVALID */
 export function withTxn<T>(method: string, options: TxnOptions, call: Call<T>): Promise<T> {

@@ -1,11 +1,13 @@
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { Transaction } from '../../../../src/sql/delta/write/transaction.ts'
 import { openBatches } from '../../../../src/sql/delta/write/write-txn.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { batchLoop } from '../../../../src/sql/streams/batch-loop.ts'
 import { CHECKPOINTS } from '../../../../src/sql/streams/checkpoint-record.ts'
 import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
 import { HeldCheckpoint } from '../../../../src/sql/streams/held-checkpoint.ts'
+import { backUp } from '../../../support/sql/back-up.ts'
 
 const warnings: string[] = []
 const warn = (warning: string) => warnings.push(warning)
@@ -52,22 +54,6 @@ const rowsOf = async (table = 't') => (await mesh.sql(`from ${table} order by n`
 const knownTables = async () => (await loadCheckpoint(files, 'load', {}))!.head.tables
 const invalid = (message: RegExp) => ({ code: 'CHECKPOINT_INVALID', message: expect.stringMatching(message) })
 
-/** Copies a directory. @returns a function that restores it */
-async function backUp(directory: string): Promise<() => Promise<void>> {
-  const contents = new Map<string, Uint8Array>()
-  const visit = async (path: string) => {
-    const entries = await store.list(path)
-    for (const { name } of entries) await visit(`${path}/${name}`)
-    const content = entries.length === 0 ? await store.read(path) : undefined
-    if (content !== undefined) contents.set(path, content)
-  }
-  await visit(directory)
-  return async () => {
-    await store.remove(directory)
-    for (const [path, content] of contents) await store.put(path, content, { parents: true })
-  }
-}
-
 describe('the writes of a batch', () => {
   it('reach each table once, wherever the body was interrupted', async () => {
     const add = txn =>
@@ -77,19 +63,6 @@ describe('the writes of a batch', () => {
     await runUntil(3, txn => Promise.all([save(txn), add(txn)]))
     expect([await rowsOf('t'), await rowsOf('u')]).toEqual([[0, 1, 2], [3]])
   })
-
-  it('fail at the second to a table, also in the replay that skips the first', async () => {
-    const body = async txn => [await save(txn), await mesh.execute(`delete from '/tables/t'`, txn)]
-    for (let run = 0; run < 2; run++) await expect(runUntil(1, body)).rejects.toThrow('/tables/t twice')
-    expect(await rowsOf()).toEqual([0])
-  })
-
-  it('fail at the second to a table if both run at once', () =>
-    runUntil(1, async txn => {
-      const results = await Promise.allSettled([save(txn), save(txn)])
-      expect(results.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected'])
-      await expect(save(txn)).rejects.toThrow('twice')
-    }))
 
   it('may repeat a script that failed, whose committed statements are skipped', async () => {
     const script = 'create or replace table t as select 1 as n; insert into u values (2)'
@@ -179,7 +152,7 @@ describe('a loop fails on every run', () => {
     ['has not written yet', () => {}],
   ])('with an older checkpoint that %s the table', async (_, first) => {
     await runUntil(1, first)
-    const restore = await backUp(CHECKPOINT)
+    const restore = await backUp(files, CHECKPOINT)
     await runUntil(2, save)
     await restore()
     for (let run = 0; run < 2; run++)
@@ -190,7 +163,7 @@ describe('a loop fails on every run', () => {
 
   it('with an older table', async () => {
     await runUntil(1, save)
-    const restore = await backUp('/tables/t')
+    const restore = await backUp(files, '/tables/t')
     await runUntil(2, save)
     await restore()
     for (let run = 0; run < 2; run++)
@@ -199,9 +172,9 @@ describe('a loop fails on every run', () => {
 
   it('once a table with its next batch has been restored while it ran', async () => {
     await runUntil(1, save)
-    const restoreBoth = await backUp('/tables')
+    const restoreBoth = await backUp(files, '/tables')
     await runUntil(2, save)
-    const restoreTable = await backUp('/tables/t')
+    const restoreTable = await backUp(files, '/tables/t')
     await restoreBoth()
     for (let run = 0; run < 2; run++)
       await expect(runUntil(2, txn => restoreTable().then(() => save(txn)))).rejects.toMatchObject(
@@ -233,5 +206,88 @@ describe('between two runs', () => {
     await mesh.execute('alter table u rename to t')
     await runUntil(2, save)
     expect(await rowsOf()).toEqual([0, 1])
+  })
+})
+
+describe('a write without a txn', () => {
+  it('warns once for each loop and table', async () => {
+    await mesh.execute('create table u (n int)')
+    await runUntil(2, async () => {
+      await mesh.sql('select 1 n').saveAsTable('t', { mode: 'append' })
+      await mesh.execute('insert into u values (1)')
+    })
+    await runUntil(3, () => mesh.execute('update u set n = n + 1'))
+    const warned = warnings.splice(0).map(text => /^(\S+) was written without a txn/.exec(text)?.[1])
+    expect(warned).toEqual(['/tables/t', '/tables/u', '/tables/u'])
+  })
+
+  it('is silent if it can be repeated, began before the batch, or has another connection', async () => {
+    await using other = createLocal({ onWarning: warn })
+    const earlier = mesh.sql('select 1 n').saveAsTable('u', { mode: 'append' })
+    await runUntil(2, async txn => {
+      await earlier
+      await mesh.execute('create table if not exists t as select 9 n')
+      await save(txn)
+      await save({ ...txn, txnAppId: 'mine' })
+      await mesh.execute('optimize t; vacuum t')
+      await other.sql('select 1 n').saveAsTable('t', { mode: 'append' })
+    })
+    expect(warnings).toEqual([])
+  })
+})
+
+describe('under a running loop', () => {
+  const LOSS = expect.stringMatching(/^\/tables\/t .* lacks earlier batches/)
+
+  it.each([
+    ['drop table t', [2, 3]],
+    ['truncate t', [2, 3]],
+    ['create or replace table t as select 9 n', [2, 3, 9]],
+    ['restore t version as of 0', [0, 2, 3]],
+    ['alter table t rename to u', [2, 3]],
+  ])('%s causes one warning', async (statement, rows) => {
+    await runUntil(4, async txn => {
+      if (txn.txnVersion === 2) await mesh.execute(statement)
+      await save(txn)
+    })
+    expect(warnings.splice(0).filter(text => !text.includes('without a txn'))).toEqual([LOSS])
+    expect(await rowsOf()).toEqual(rows)
+  })
+
+  it('a RESTORE is noticed if it commits during an append', async () => {
+    const { commit } = Transaction.prototype
+    await runUntil(2, save)
+    vi.spyOn(Transaction.prototype, 'commit').mockImplementationOnce(async function (
+      this: Transaction,
+      change,
+    ) {
+      await mesh.execute('restore t version as of 0')
+      return await commit.call(this, change)
+    })
+    await runUntil(3, save)
+    expect(warnings.splice(0)).toEqual([LOSS])
+    expect(await rowsOf()).toEqual([0, 2])
+  })
+
+  it('whoever takes batches from a table is warned too', async () => {
+    await runUntil(2, save)
+    await using held = new HeldCheckpoint(files, 'load', origin)
+    await held.acquire({})
+    await mesh.execute('insert into t values (9); restore t version as of 1')
+    expect(warnings).toEqual([])
+    await mesh.execute('restore t version as of 0; drop table t')
+    expect(warnings.splice(0)).toEqual([LOSS, LOSS])
+  })
+
+  it('the check reads only the commits since the last batch', async () => {
+    const read = vi.spyOn(store, 'read')
+    const counts: number[] = []
+    await runUntil(5, async txn => {
+      read.mockClear()
+      await save(txn)
+      counts.push(read.mock.calls.filter(([path]) => path.startsWith('/tables/t/')).length)
+      await mesh.execute('optimize t')
+    })
+    expect(counts.slice(2)).toEqual([2, 2, 2])
   })
 })
