@@ -212,7 +212,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       read: 'commits data-files delta-path parquet-source partition-values small-files stale-reads statistics vacuumed-files',
     },
     {
-      log: 'actions ancestry deletion-vectors history log-files schema snapshot table-files table-log widening',
+      log: 'actions ancestry deletion-vectors history log-files properties retention schema snapshot table-files table-log widening',
     },
   ],
   'src/sql/duckdb': [
@@ -261,7 +261,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
   ],
   'src/sql/statements': [
-    { 'row-changes': 'replace-where row-change' },
+    { maintenance: '*', 'row-changes': 'replace-where row-change' },
     {
       select:
         'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query',

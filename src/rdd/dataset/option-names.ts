@@ -148,6 +148,7 @@ export const RDD_OPTIONS = {
       replaceWhere: true,
       values: true,
       partitionOverwriteMode: true,
+      autoCompact: true,
       mergeSchema: true,
       txnAppId: true,
       txnVersion: true,

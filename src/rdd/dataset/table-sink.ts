@@ -68,6 +68,12 @@ export interface TableSaveOptions extends ActionOptions {
    * @default false
    */
   mergeSchema?: boolean
+  /**
+   * After the save, merges the table's small files if enough have gathered, which adds a version. If that fails, the
+   * save succeeds with a warning.
+   * @default the table's property `delta.autoOptimize.autoCompact`, or false
+   */
+  autoCompact?: boolean
   /** The name of the application that `txnVersion` belongs to. */
   txnAppId?: string
   /**
@@ -80,7 +86,7 @@ export interface TableSaveOptions extends ActionOptions {
 
 /** The result of `saveAsTable`. */
 export interface SavedTable {
-  /** The table's version after the save. */
+  /** The table's version after the save, before any auto compaction. */
   version: number
   /** The number of rows that were saved. */
   rowCount: number

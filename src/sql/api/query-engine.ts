@@ -9,7 +9,13 @@ export type { DeclaredColumns, DeclaredRow, QueryOptions } from '../statements/s
 export type { ComputedSource } from '../statements/select/computed-source.ts'
 export { datasetSource, type DatasetSource } from '../statements/select/dataset-source.ts'
 export { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
-export { rowReplacer, runScript, type QueryHost, type QueryOrigin } from '../statements/run-script.ts'
+export {
+  maintainAfterSave,
+  rowReplacer,
+  runScript,
+  type QueryHost,
+  type QueryOrigin,
+} from '../statements/run-script.ts'
 export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'
 export type { ActionContext } from '../planner/steps/step-runner.ts'

@@ -34,7 +34,7 @@ export type JobOptions = ActionOptions & { replication?: number }
 
 type HostOf = (text: string, timeZone: string, options: JobOptions) => QueryHost
 
-/** Runs the queries for a `replaceWhere` condition in the context that an environment belongs to. */
+/** Runs the queries for `replaceWhere` and auto compaction in the context that an environment belongs to. */
 export const queryHosts = new WeakMap<DatasetEnvironment, HostOf>()
 
 /** Rows with known columns. */
@@ -111,7 +111,7 @@ export async function saveAsTable(
   given: TableSaveOptions = {},
   timeZone?: () => Promise<string | undefined>,
 ): Promise<SavedTable> {
-  const { overwrite: _overwrite, partitionBy, replaceWhere, values, ...rest } = given
+  const { overwrite: _overwrite, partitionBy, replaceWhere, values, autoCompact, ...rest } = given
   const options = { name: 'saveAsTable', ...rest }
   if (typeof name !== 'string')
     throw invalid(`saveAsTable() takes the name of a table, as in saveAsTable('sales')`)
@@ -119,8 +119,8 @@ export async function saveAsTable(
   const names = partitionBy === undefined ? undefined : [partitionBy].flat()
   if (names?.some(each => typeof each !== 'string'))
     throw invalid(`saveAsTable(): partitionBy is a list of column names, such as ['year', 'month']`)
-  if (typeof (given.mergeSchema ?? false) !== 'boolean')
-    throw invalid('saveAsTable(): mergeSchema is true or false')
+  for (const flag of ['mergeSchema', 'autoCompact'] as const)
+    if (typeof (given[flag] ?? false) !== 'boolean') throw invalid(`saveAsTable(): ${flag} is true or false`)
   const labels = environment.runner.labels(options)
   const warnOfMissingTxn = missingTxnWarner(environment.files, given)
   return await withTxn('saveAsTable', given, async txn => {
@@ -128,7 +128,7 @@ export async function saveAsTable(
       throw invalid(
         `saveAsTable(): mode: 'ignore' would drop every batch once the table exists: use 'append'`,
       )
-    const { rowReplacer, writablePath } = await import('./query-engine.ts')
+    const { maintainAfterSave, rowReplacer, writablePath } = await import('./query-engine.ts')
     const write: TableWrite = { mode, partitionBy: names, txn }
     const hostOf = queryHosts.get(environment)!
     if (replaceWhere !== undefined && mode === 'overwrite')
@@ -169,7 +169,18 @@ export async function writeToTable(
 ): Promise<SavedTable> {
   const { writeRows } = await import('../delta/write/table-write.ts')
   const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
-  return await writeRows(context, path, options, () => tableRows(environment, open, options, labels))
+  using stack = new DisposableStack()
+  let rows: TableRows | undefined
+  // A rerun takes the same rows, which update their accumulators only once.
+  const openOnce = async (): Promise<TableRows> => {
+    rows ??= stack.use(await tableRows(environment, open, options, labels))
+    return { ...rows, [Symbol.dispose]() {} }
+  }
+  const attempt = (): Promise<SavedTable> => writeRows(context, path, options, openOnce)
+  // These run again after any conflict. A plain overwrite does not, but must outlast another writer's compaction.
+  if (options.isStatement || options.replaceWhere !== undefined) return await attempt()
+  const { isCausedByCompaction, withReruns } = await import('../delta/commit/conflicts.ts')
+  return await withReruns(attempt, context, error => isCausedByCompaction(context.files, error, context))
 }
 
 /** Binds rows to the job that saves them as data files. */

@@ -8,6 +8,7 @@ import { isSign, isWord } from '../parser/tokens.ts'
 import { parseDropColumns, parseRenameColumn } from './alter-columns.ts'
 import { emptyQuery, parseColumn } from './create.ts'
 import type { Cursor } from './cursor.ts'
+import { parseAlterProperties } from './maintenance/table-properties.ts'
 import { parseRenameTable } from './rename-table.ts'
 import { itemsOf } from './script.ts'
 import { counted, type ParsedStatement } from './session.ts'
@@ -35,6 +36,8 @@ export function parseAlter(cursor: Cursor): ParsedStatement {
 }
 
 function parseAction(cursor: Cursor, target: Target): ParsedStatement {
+  if (cursor.peek('set', 'tblproperties') || cursor.peek('unset', 'tblproperties'))
+    return parseAlterProperties(cursor, target)
   if (cursor.accept('rename', 'to')) return parseRenameTable(cursor, target)
   if (cursor.accept('rename')) return parseRenameColumn(cursor, target)
   if (cursor.accept('add')) return parseAddColumns(cursor, target)

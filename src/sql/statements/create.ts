@@ -92,6 +92,8 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
     throw cursor.refused(
       `LOCATION is not supported: write CREATE TABLE '/path' …, and name it with CREATE VIEW`,
     )
+  if (cursor.peek('tblproperties'))
+    throw cursor.refused('create the table first, and then run ALTER TABLE … SET TBLPROPERTIES (…)')
   const hasQuery = cursor.accept('as')
   if (!hasQuery && (columns === undefined || cursor.next !== undefined))
     throw cursor.expected(

@@ -8,7 +8,8 @@ import { parseCopy } from './copy.ts'
 import { parseCreate } from './create.ts'
 import type { Cursor } from './cursor.ts'
 import { parseInsert } from './insert.ts'
-import { parseOptimize } from './optimize.ts'
+import { parseOptimize } from './maintenance/optimize.ts'
+import { parseShowProperties } from './maintenance/table-properties.ts'
 import { parseDrop, parseVacuum } from './removals.ts'
 import { ROW_CHANGES, RowChangeStatement } from './row-changes/row-change.ts'
 import { generated, outermost, wrapping, type Tokens } from './script.ts'
@@ -47,6 +48,7 @@ export function parseStatement(cursor: Cursor): ParsedStatement {
   const prefix = cursor.skip(prefixLength(cursor.rest))
   const word = cursor.next?.kind === 'word' ? cursor.next.value : ''
   if (word === 'insert') return parseInsert(cursor, prefix)
+  if (cursor.accept('show', 'tblproperties')) return parseShowProperties(cursor)
   const change = ROW_CHANGES.find(command => command.toLowerCase() === word)
   if (change !== undefined) return new RowChangeStatement(change, cursor, prefix)
   const [, reason] = REFUSALS.find(([words]) => words.split(' ').includes(word)) ?? []

@@ -4,12 +4,14 @@ import type { TableWrite } from '../delta/write/table-write.ts'
 import { Database } from '../duckdb/database.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
+import { literal } from '../duckdb/sql-text.ts'
 import { withoutUrlSecrets } from '../sources/catalog/named-tables.ts'
 import { checkOptions, parametersOf, type QueryOptions } from './select/sql-options.ts'
 import { Binder } from '../parser/binder.ts'
 import { errorPosition, located, relocated, withPosition, type EditedText } from '../parser/source-text.ts'
 import { readStatement } from '../parser/statement.ts'
 import { Cursor } from './cursor.ts'
+import { maintainTable, type FinishedWrite } from './maintenance/auto-maintenance.ts'
 import { parseStatement } from './parse-statement.ts'
 import { replaceWhere } from './row-changes/replace-where.ts'
 import { Script } from './script.ts'
@@ -59,6 +61,12 @@ export function rowReplacer(
   return (transaction, tables) => replaceWhere(session, script, transaction, tables)
 }
 
+/** Gives a save the automatic maintenance that follows a statement. */
+export async function maintainAfterSave(host: QueryHost, write: FinishedWrite): Promise<void> {
+  const script = new Script(`OPTIMIZE ${literal(write.path)}`, new Map())
+  await maintainTable(new ScriptRun(script, {}, host).session, write)
+}
+
 class ScriptRun<Query extends ScriptQuery> {
   readonly #script: Script
   readonly #options: QueryOptions
@@ -96,6 +104,8 @@ class ScriptRun<Query extends ScriptQuery> {
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
         const { rows, values, ...report } = await withReruns(() => statement.run(this.session), this.session)
+        if (statement.writes !== undefined && report.version !== undefined && !report.skipped)
+          await maintainTable(this.session, { path: statement.writes, version: report.version })
         const bound =
           rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
         await listener.onResult(

@@ -3,8 +3,9 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add, Txn } from '../log/actions.ts'
-import type { Snapshot } from '../log/snapshot.ts'
+import { decodedPath, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
+import { commitsAfter } from '../read/commits.ts'
 import { Reservation } from './reservation.ts'
 import { TURN } from './turn.machine.ts'
 
@@ -35,6 +36,9 @@ export interface ReadSet {
   checkPending?: (() => Promise<void>) | undefined
 }
 
+/** The conflicts over a file that another write has removed first, which may have been a compaction. */
+const removalConflicts = new WeakMap<Error, { read: ReadSet; latest: Snapshot }>()
+
 /** @returns the latest version @throws WRITE_CONFLICT if the write would undo or miss a change, or no longer fits */
 export async function checkConflicts(read: ReadSet, latest: Snapshot | undefined): Promise<number> {
   const { snapshot, removes, dependsOn, txn } = read
@@ -49,12 +53,32 @@ export async function checkConflicts(read: ReadSet, latest: Snapshot | undefined
   const own = new Set(removes?.map(file => file.path))
   const files = new Map([...removed, ...added])
   const isRemovedTwice = removed.values().some(file => own.has(file.path))
-  if (isRemovedTwice || (files.size > 0 && (await dependsOn?.({ ...snapshot, files }))))
-    throw conflict(
-      path,
-      `another write has changed rows that this one reads or replaces, after version ${snapshot.version}`,
-    )
-  return latest.version
+  const isConflict = isRemovedTwice || (files.size > 0 && (await dependsOn?.({ ...snapshot, files })))
+  if (!isConflict) return latest.version
+  const error = conflict(
+    path,
+    `another write has changed rows that this one reads or replaces, after version ${snapshot.version}`,
+  )
+  if (isRemovedTwice) removalConflicts.set(error, { read, latest })
+  throw error
+}
+
+/** Whether the rows that a write depends on have only moved to other files, so that a rerun undoes no other write. */
+export async function isCausedByCompaction(
+  files: FileResolver,
+  error: Error,
+  { signal }: AbortOptions,
+): Promise<boolean> {
+  const found = removalConflicts.get(error)
+  if (found === undefined) return false
+  const { snapshot, dependsOn } = found.read
+  const overtaken = (): never => {
+    throw error
+  }
+  const changed = new Map<string, Add>()
+  for await (const { added, removed } of commitsAfter(files, snapshot, found.latest, { signal, overtaken }))
+    for (const add of [...added, ...removed]) changed.set(decodedPath(snapshot.path, add), add)
+  return changed.size === 0 || (await dependsOn?.({ ...snapshot, files: changed })) === false
 }
 
 /** The files of one version that another lacks. A file with another deletion vector is another file. */
@@ -67,10 +91,12 @@ export function filesOnlyIn(some: Snapshot, other: Snapshot): Map<string, Add> {
 /**
  * Repeats a write that fails with WRITE_CONFLICT. Each attempt must start from the latest version. After a few
  * attempts it reserves the table, so that it also finishes beside writers that never pause.
+ * @param mayRerun Chooses the conflicts to run again after. By default, all.
  */
 export async function withReruns<T>(
   attempt: () => Promise<T>,
   { files, signal }: AbortOptions & { files: FileResolver },
+  mayRerun: (error: Error) => Promise<boolean> = async () => true,
 ): Promise<T> {
   await using stack = new AsyncDisposableStack()
   let reservation: Reservation | undefined
@@ -85,6 +111,7 @@ export async function withReruns<T>(
       const { path } = error.details
       // An enclosing call holds the reservation, and runs the write again.
       if (Reservation.current(path) !== undefined) throw error
+      if (!(await mayRerun(error))) throw error
       longestMs = Math.max(longestMs, performance.now() - startMs)
       if (attempts < RERUNS.unreservedAttempts) continue
       // Writers that did not see the reservation, or have waited for an earlier one, get time to finish.

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { fallingBackTo } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { LOG_FOLDER } from '../log/log-files.ts'
@@ -55,4 +56,45 @@ export async function vacuumMarkers(
     const content = await files.store.read(`${table}/${LOG_FOLDER}/${name}`, options)
     return { name, paths: new TextDecoder().decode(content).split('\0') }
   })
+}
+
+/**
+ * An empty file whose name tells all writers, and later programs, of the last attempt at automatic maintenance. It only
+ * saves work: two attempts at once are safe.
+ */
+export class AttemptMarker {
+  readonly #files: FileResolver
+  readonly #options: AbortOptions
+  readonly #table: string
+  readonly #prefix: string
+  readonly #name: string
+
+  /** @param value What later attempts compare themselves with, such as the time. */
+  constructor(
+    { files, signal }: AbortOptions & { files: FileResolver },
+    table: string,
+    task: 'compact' | 'vacuum',
+    value: number,
+  ) {
+    this.#files = files
+    this.#options = { signal }
+    this.#table = table
+    this.#prefix = `_auto-${task}-`
+    this.#name = `${this.#prefix}${value}`
+  }
+
+  /** Replaces the markers of earlier attempts, unless one is recent. @returns whether this attempt may begin */
+  async claim(isRecent: (value: number) => boolean): Promise<boolean> {
+    const earlier = await namesInLog(this.#files, this.#table, this.#prefix, this.#options)
+    if (earlier.some(name => isRecent(Number(name.slice(this.#prefix.length))))) return false
+    const isFirst = await this.#files.store
+      .put(`${this.#table}/${LOG_FOLDER}/${this.#name}`, new Uint8Array(), this.#options)
+      .then(() => true, fallingBackTo(false, 'ALREADY_EXISTS', 'WRITE_CONFLICT'))
+    if (isFirst) await removeFromLog(this.#files, this.#table, earlier, this.#options)
+    return isFirst
+  }
+
+  async remove(): Promise<void> {
+    await removeFromLog(this.#files, this.#table, [this.#name], this.#options)
+  }
 }

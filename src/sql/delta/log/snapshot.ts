@@ -32,7 +32,9 @@ export class LogReplay {
   readonly #path: string
   readonly #base: Snapshot | undefined
   readonly #files: Map<string, Add>
-  readonly #tombstones: Map<string, Remove>
+  /** Those of the base until one changes, so that an append does not copy the table's history. */
+  #tombstones: ReadonlyMap<string, Remove>
+  #copiedTombstones: Map<string, Remove> | undefined
   readonly #transactions: Map<string, Txn>
   readonly #added: string[] = []
   #protocol: Protocol | undefined
@@ -42,7 +44,7 @@ export class LogReplay {
     this.#path = path
     this.#base = base
     this.#files = new Map(base?.files)
-    this.#tombstones = new Map(base?.tombstones)
+    this.#tombstones = base?.tombstones ?? new Map()
     this.#transactions = new Map(base?.transactions)
     this.#protocol = base?.protocol
     this.#metadata = base?.metadata
@@ -59,15 +61,22 @@ export class LogReplay {
       const live = this.#files.get(path)
       const key = logicalFileKey(path, remove)
       if (live !== undefined && logicalFileKey(path, live) === key) this.#files.delete(path)
-      this.#tombstones.set(key, remove)
+      this.#writableTombstones().set(key, remove)
     }
     for (const { add } of actions) {
       if (add === undefined) continue
       const path = decodedPath(this.#path, add)
       this.#files.set(path, add)
-      this.#tombstones.delete(logicalFileKey(path, add))
+      const key = logicalFileKey(path, add)
+      if (this.#tombstones.has(key)) this.#writableTombstones().delete(key)
       this.#added.push(path)
     }
+  }
+
+  #writableTombstones(): Map<string, Remove> {
+    this.#copiedTombstones ??= new Map(this.#tombstones)
+    this.#tombstones = this.#copiedTombstones
+    return this.#copiedTombstones
   }
 
   /** @throws BAD_CONTENT for an incomplete log, and for features that Shoal lacks */

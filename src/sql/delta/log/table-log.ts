@@ -19,6 +19,7 @@ import {
   type LogListing,
   type LogSegment,
 } from './log-files.ts'
+import { withoutExpiredTombstones } from './retention.ts'
 import { decodedPath, LogReplay, type Snapshot } from './snapshot.ts'
 import { contentsOf, filesBelow, isMissing } from './table-files.ts'
 
@@ -29,7 +30,7 @@ import { contentsOf, filesBelow, isMissing } from './table-files.ts'
  * - a log that lacks a needed commit, or ends before that hint, is an error and never yields an older version.
  */
 
-/** Live and removed files of all cached snapshots. */
+/** The files of all cached snapshots. A tombstone has no statistics, and counts as a quarter. */
 const CACHED_FILES_MAX = 500_000
 /** With more new commits than this, loading a newer checkpoint is cheaper. */
 const NEW_COMMITS_MAX = 100
@@ -54,7 +55,7 @@ function cacheOf({ cacheScope = PROCESS }: FileResolver): LRUCache<string, Loade
     caches.get(cacheScope) ??
     new LRUCache<string, Loaded>({
       maxSize: CACHED_FILES_MAX,
-      sizeCalculation: ({ snapshot }) => snapshot.files.size + snapshot.tombstones.size + 100,
+      sizeCalculation: ({ snapshot }) => snapshot.files.size + Math.ceil(snapshot.tombstones.size / 4) + 100,
     })
   caches.set(cacheScope, cache)
   return cache
@@ -83,6 +84,17 @@ export async function loadSnapshot(
   return loaded?.snapshot
 }
 
+/** The version that this process has loaded last, without a request. It may be outdated. */
+export function cachedSnapshot(files: FileResolver, path: string): Snapshot | undefined {
+  return cacheOf(files).get(path)?.snapshot
+}
+
+/** At a new checkpoint, a cached snapshot drops old tombstones as that does. It would otherwise grow for ever. */
+function withCheckpoint(snapshot: Snapshot, checkpointVersion: number | undefined): Snapshot {
+  if (checkpointVersion === snapshot.checkpointVersion) return snapshot
+  return withoutExpiredTombstones({ ...snapshot, checkpointVersion }, Date.now())
+}
+
 class TableLog {
   readonly #files: FileResolver
   readonly #table: string
@@ -101,17 +113,14 @@ class TableLog {
     const { latest } = listing
     if (!isSame || latest === undefined) return undefined
     const checkpoint = checkpointAt(listing, latest) ?? checkpointVersion
-    if (latest === version)
-      return checkpoint === checkpointVersion
-        ? cached
-        : { ...cached, snapshot: { ...cached.snapshot, checkpointVersion: checkpoint } }
+    if (latest === version) return { ...cached, snapshot: withCheckpoint(cached.snapshot, checkpoint) }
     const commits = commitsBetween(listing, version + 1, latest)
     if (commits === undefined || (checkpoint ?? -1) > version + NEW_COMMITS_MAX) return undefined
     const replay = new LogReplay(this.#table, cached.snapshot)
     const anchor = await this.#replay({ checkpoint: [], commits }, replay)
     // The table may have been replaced while these commits were read.
     return (await this.#hasAnchor(cached))
-      ? { snapshot: replay.finish(latest, checkpoint), anchor }
+      ? { snapshot: withCheckpoint(replay.finish(latest, checkpointVersion), checkpoint), anchor }
       : undefined
   }
 

@@ -1,7 +1,8 @@
 import { literal } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { dataFilesOf, type DataFile } from './data-files.ts'
+import { dataFilesOf, partitionFields, type DataFile } from './data-files.ts'
+import { localTimeOf } from './partition-values.ts'
 
 /** Finds the files that compaction would merge. */
 
@@ -12,22 +13,64 @@ const COMPACTION = {
   fileBytesMin: 16 * 2 ** 10,
   /** A query advises OPTIMIZE if that would save this many files. */
   advisedFiles: 1_000,
+  /** Auto compaction begins at this many mergeable files, not counting two for each partition. */
+  surplusFiles: 16,
+  /** Up to this size a file costs more to open than to read, so auto compaction always merges it. */
+  tinyBytes: 128 * 2 ** 10,
 } as const
 
 /** The ids of the tables that each connection has been advised of. */
 const advised = new WeakMap<FileResolver, Set<string>>()
 
-/** Groups of small files of one partition. They keep the order of writing, so that statistics still skip files. */
-function binsOf(snapshot: Snapshot): DataFile[][] {
-  const small = dataFilesOf(snapshot).filter(({ add }) => add.size < COMPACTION.batchBytes / 2)
-  const partitions = Map.groupBy(small, ({ values }) => JSON.stringify(values))
-  return [...partitions.values()].flatMap(files => packed(files, weightOf)).filter(bin => bin.length > 1)
-}
-
 /** The input of each task of OPTIMIZE, which writes one file for each partition in it. */
 export function compactionBatches(snapshot: Snapshot): DataFile[][] {
-  const batches = packed(binsOf(snapshot), bin => bin.reduce((sum, file) => sum + weightOf(file), 0))
-  return batches.map(bins => bins.flat())
+  return batchesOf(snapshot, smallFilesOf(snapshot))
+}
+
+/** The same for auto compaction. Empty until enough files have gathered. */
+export function autoCompactionBatches(snapshot: Snapshot): DataFile[][] {
+  const partitions = smallFilesOf(snapshot).map(lowestTier)
+  const surplus = partitions.reduce((sum, { length }) => sum + Math.max(0, length - 2), 0)
+  return surplus < COMPACTION.surplusFiles ? [] : batchesOf(snapshot, partitions)
+}
+
+/**
+ * Leaves out the largest files while each outweighs all smaller ones together. So a merge at least doubles the file
+ * that a row is in, and both the rewrites of a row and the files that are left out are logarithmic in number.
+ */
+function lowestTier(files: readonly DataFile[]): DataFile[] {
+  let limitBytes: number = COMPACTION.tinyBytes
+  let smallerBytes = 0
+  for (const size of files.map(({ add }) => add.size).sort((a, b) => a - b)) {
+    if (size <= smallerBytes) limitBytes = Math.max(limitBytes, size)
+    smallerBytes += size
+  }
+  return files.filter(({ add }) => add.size <= limitBytes)
+}
+
+/** The small files of each partition. They keep the order of writing, so that statistics still skip files. */
+function smallFilesOf(snapshot: Snapshot): DataFile[][] {
+  const timeForms = timeFormsOf(snapshot)
+  const small = dataFilesOf(snapshot).filter(({ add }) => add.size < COMPACTION.batchBytes / 2)
+  return [...Map.groupBy(small, file => JSON.stringify(file.values) + timeForms(file)).values()]
+}
+
+/** Partition times with and without an offset are merged separately: to their writer, they may be different instants. */
+function timeFormsOf(snapshot: Snapshot): (file: DataFile) => string {
+  const columns = partitionFields(snapshot)
+  return ({ add }) => columns.map(column => localTimeOf(add.partitionValues, column) === undefined).join()
+}
+
+/** The groups of files that become one file each. */
+function binsOf(partitions: readonly DataFile[][]): DataFile[][] {
+  return partitions.flatMap(files => packed(files, weightOf)).filter(bin => bin.length > 1)
+}
+
+function batchesOf(snapshot: Snapshot, partitions: readonly DataFile[][]): DataFile[][] {
+  const timeForms = timeFormsOf(snapshot)
+  return [...Map.groupBy(binsOf(partitions), bin => timeForms(bin[0]!)).values()]
+    .flatMap(bins => packed(bins, bin => bin.reduce((sum, file) => sum + weightOf(file), 0)))
+    .map(bins => bins.flat())
 }
 
 /** Warns once for each table of the mesh that has very many small files. */
@@ -35,7 +78,8 @@ export function adviseCompaction(files: FileResolver, table: Snapshot, warn: (te
   const { path, metadata } = table
   const ids = advised.get(files) ?? new Set()
   if (table.files.size <= COMPACTION.advisedFiles || !path.startsWith('/') || ids.has(metadata.id)) return
-  if (binsOf(table).reduce((sum, bin) => sum + bin.length - 1, 0) < COMPACTION.advisedFiles) return
+  if (binsOf(smallFilesOf(table)).reduce((sum, bin) => sum + bin.length - 1, 0) < COMPACTION.advisedFiles)
+    return
   advised.set(files, ids.add(metadata.id))
   warn(`${path} has very many small files, which slow its queries: merge them with OPTIMIZE ${literal(path)}`)
 }

@@ -10,11 +10,13 @@ import { checkpointName, LAST_CHECKPOINT, LOG_FOLDER } from '../log/log-files.ts
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { actionLines } from './commit-actions.ts'
-import { retentionMs } from './retention.ts'
+import { retentionMs } from '../log/retention.ts'
 import { checkWriterProtocol, mayCheckpoint } from './writer-features.ts'
 
 /** A checkpoint costs time in proportion to all files, and a hundred small commits are read in one request. */
 const CHECKPOINT_VERSIONS = 100
+/** A checkpoint must repeat all recent tombstones. With many it comes later, so that its cost per version is bounded. */
+const TOMBSTONES_PER_VERSION = 50
 /** An overdue checkpoint is attempted only at multiples of this, so that concurrent writers do not all write one. */
 const TRY_EVERY_VERSIONS = 10
 
@@ -45,8 +47,8 @@ export async function checkpointIfDue(
   folder: string,
   options: AbortOptions,
 ): Promise<void> {
-  const isDue = ({ checkpointVersion = 0 }: Snapshot): boolean =>
-    version - checkpointVersion >= CHECKPOINT_VERSIONS
+  const isDue = ({ checkpointVersion = 0, tombstones }: Snapshot): boolean =>
+    version - checkpointVersion >= Math.max(CHECKPOINT_VERSIONS, tombstones.size / TOMBSTONES_PER_VERSION)
   if (version % TRY_EVERY_VERSIONS !== 0 || !isDue(base)) return
   const snapshot = await loadSnapshot(files, base.path, options)
   if (snapshot !== undefined && isDue(snapshot)) await writeCheckpoint(files, snapshot, folder, options)

@@ -21,6 +21,8 @@ export interface Change extends Omit<ReadSet, 'snapshot'> {
   dataChange?: boolean
   /** The table's columns afterwards. Required for a new table. @default unchanged */
   schema?: TableSchema
+  /** Table properties to set. */
+  properties?: Record<string, string> | undefined
   /** Replaces all metadata, instead of `schema`. The protocol is never lowered. */
   metadata?: Metadata
 }
@@ -123,13 +125,18 @@ function withLocalTimes(adds: readonly Add[], change: Change, base: Snapshot | u
 }
 
 /** Unchanged metadata is omitted, so that concurrent appends do not conflict with an overwrite. */
-function metadataActions({ schema, metadata }: Change, base: Snapshot | undefined, nowMs: number): Action[] {
-  let metaData = metadata
+function metadataActions(
+  { schema, metadata, properties }: Change,
+  base: Snapshot | undefined,
+  nowMs: number,
+): Action[] {
+  let metaData = metadata ?? base?.metadata
   if (schema !== undefined && !isDeepStrictEqual(base && schemaOf(base), schema)) {
     const schemaString = JSON.stringify({ type: 'struct', fields: schema.fields })
     const partitionColumns = schema.partitionFields.map(({ name }) => name)
     metaData = { ...(base?.metadata ?? newTable(nowMs)), schemaString, partitionColumns }
   }
+  metaData &&= { ...metaData, configuration: { ...metaData.configuration, ...properties } }
   if (metaData === undefined || isDeepStrictEqual(metaData, base?.metadata)) return []
   const protocol = protocolFor(fieldsOf(base?.path ?? '', metaData.schemaString), base?.protocol)
   return protocol === undefined ? [{ metaData }] : [{ protocol }, { metaData }]

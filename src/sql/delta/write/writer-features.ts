@@ -1,6 +1,7 @@
 import { containsKind } from '../../../rows/types/data-type.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Protocol } from '../log/actions.ts'
+import { APPEND_ONLY, isEnabled } from '../log/properties.ts'
 import { dataTypeOf, fieldsByPath, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { typesIn } from './table-schema.ts'
@@ -60,8 +61,6 @@ export function checkWriterProtocol({ path, protocol }: Snapshot): void {
 export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
   checkWriterProtocol(snapshot)
   const { path, fields, metadata } = snapshot
-  const is = (property: string, value: string): boolean =>
-    metadata.configuration[property]?.toLowerCase() === value
   for (const [, field] of fieldsByPath({ type: 'struct', fields })) {
     const keys = Object.keys(field.metadata)
     const [, feature] =
@@ -74,9 +73,19 @@ export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
   if (snapshot.mapping !== undefined) throw unwritable(path, 'the feature columnMapping')
   if (snapshot.files.values().some(({ deletionVector }) => deletionVector !== undefined))
     throw unwritable(path, 'the feature deletionVectors')
-  if (is('delta.enableChangeDataFeed', 'true')) throw unwritable(path, 'the feature changeDataFeed')
-  if (removesRows && is('delta.appendOnly', 'true'))
+  if (isEnabled(metadata, 'delta.enableChangeDataFeed')) throw unwritable(path, 'the feature changeDataFeed')
+  if (removesRows && isEnabled(metadata, APPEND_ONLY))
     throw sqlRefused(`${path} has the property delta.appendOnly, so its rows cannot be replaced`)
+}
+
+/** Refuses new properties that other writers would ignore under the table's protocol. */
+export function checkProperties({ path, protocol }: Snapshot, properties: Record<string, string>): void {
+  const hasFeature =
+    protocol.writerFeatures?.includes('appendOnly') ?? protocol.minWriterVersion >= IMPLIED.appendOnly
+  if (properties[APPEND_ONLY] === 'true' && !hasFeature)
+    throw sqlRefused(
+      `the protocol of ${path} lacks the feature appendOnly: set ${APPEND_ONLY} with the program that made it`,
+    )
 }
 
 /** False if a checkpoint would need struct statistics, or transaction versions that the snapshot has rounded. */
