@@ -24,7 +24,6 @@ export type {
   RunOutput,
   RunOutputOptions,
   Schedule,
-  StreamFile,
   StreamStatus,
 } from './node/index.ts'
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
@@ -70,6 +69,6 @@ export type {
   Udf,
   UdfOptions,
 } from './sql/index.ts'
-export type { ChangeBatch, StoredRow, StoredTables, StreamOptions } from './sql/index.ts'
+export type { ChangeBatch, StoredRow, StoredTables, StreamFile, StreamOptions } from './sql/index.ts'
 export { formatTaskOutput } from './rdd/index.ts'
 export type { Accumulator, AccumulatorParam, Broadcast, TaskOutput } from './rdd/index.ts'

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { below, shuffled, sleep, type Random } from '../../src/base/index.ts'
@@ -20,18 +20,20 @@ const PROGRESS_MS = 180_000
 const ARRIVAL_MS = 1_000
 /** Spreads the kills over the steps of a batch. */
 const DELAY_MAX_MS = 500
+const BAD_FILE = '/inbox/bad/cut.jsonl'
 
 interface Event {
   id: number
   shop: string
   amount: number
+  note?: string
 }
 
 const cluster = useCluster(3)
 const report = new ChaosRounds()
 afterAll(() => console.log(`\n${report.table()}`))
 
-test('a table of arriving files and the totals of its changes are exact although peers are killed and an attempt is paused', async () => {
+test('a table of arriving files and the totals of its changes are exact despite kills, a pause, a bad file, drifting columns and new code', async () => {
   const heal = () => resetMesh(cluster())
   expect(await report.run('streams', Math.ceil(ROUNDS / 20), round => play(cluster(), round), heal)).toEqual(
     [],
@@ -44,7 +46,7 @@ async function play(peers: LocalCluster, { random, took }: Round): Promise<void>
   await cp(PROGRAMS, join(control.path, 'programs'), { recursive: true })
   await mesh.execute(`
     create table events (id bigint, shop varchar, amount bigint);
-    create table totals (shop varchar, events bigint, amount bigint)`)
+    create table totals (shop varchar, events bigint, amount double)`)
   const programs = await Promise.all(
     ['load', 'totals'].map(name => Program.submit(peers, mesh, control.path, name)),
   )
@@ -65,13 +67,19 @@ async function play(peers: LocalCluster, { random, took }: Round): Promise<void>
     took(`${what}, until both write`, performance.now() - startMs)
   }
   await bothWrite()
+  // Each mishap begins just before a fault, which may then interrupt its handling.
+  await mesh.fs.put(BAD_FILE, '{"id":-1,"shop":"shop 0","amount":1}\n{"id":', { parents: true })
   for (const program of killed) await survive(`the peer of ${program.name} killed`, () => program.killPeer())
+  inbox.hasNotes = true
   await survive('the leader killed', async () => {
     await (await peers.leader()).kill()
     await peers.leader()
   })
+  inbox.hasFractions = true
   await survive('all peers killed', () => Promise.all(peers.peers.map(peer => peer.kill())))
   await survive(`${paused.name} paused ${side} its write`, () => paused.pauseUntilReplaced(side))
+  for (const program of killed)
+    await survive(`the code of ${program.name} replaced`, () => program.replaceCode())
 
   const events = await inbox.close()
   const rowsOf = (query: string) => mesh.sql(query, { integers: 'number' }).collect()
@@ -84,7 +92,8 @@ async function play(peers: LocalCluster, { random, took }: Round): Promise<void>
   await eventually('from totals order by shop').toEqual(totalsOf(events))
 
   for (const program of programs) await program.cancel()
-  expect(await rowsOf('from events order by id')).toEqual(events)
+  expect(await mesh.streamFiles('load', { all: true })).toMatchObject([{ path: BAD_FILE, status: 'bad' }])
+  expect(await rowsOf('from events order by id')).toEqual(events.map(event => ({ note: null, ...event })))
   expect(await rowsOf('from totals order by shop')).toEqual(totalsOf(events))
 }
 
@@ -100,6 +109,8 @@ function totalsOf(events: Event[]) {
 
 /** Puts files until it is closed. Their names are random, so most sort before one that is already processed. */
 class Inbox implements AsyncDisposable {
+  hasNotes = false
+  hasFractions = false
   readonly #mesh: Mesh
   readonly #files: { path: string; events: Event[]; isAcknowledged: boolean }[] = []
   readonly #arrivals: Promise<void>
@@ -110,14 +121,19 @@ class Inbox implements AsyncDisposable {
     this.#arrivals = this.#putFiles(random)
   }
 
-  /** @returns the events of the files that have arrived, by id */
+  /** Waits until all files are archived. @returns their events, by id */
   async close(): Promise<Event[]> {
     await this[Symbol.asyncDispose]()
+    const pathsOf = async pattern => (await this.#mesh.fs.glob(pattern)).map(({ path }) => path)
+    await expect.poll(() => pathsOf('/inbox/*/*'), { timeout: PROGRESS_MS }).toEqual([BAD_FILE])
+    const archived = (await pathsOf('/archive/*/*/*/*')).map(path =>
+      join('/inbox', ...path.split('/').slice(-2)),
+    )
     // A put that has failed may still have taken effect.
-    const stored = new Set((await this.#mesh.fs.glob('/inbox/*/*')).map(({ path }) => path))
-    return this.#files
-      .filter(file => file.isAcknowledged || stored.has(file.path))
-      .flatMap(file => file.events)
+    const stored = new Set(archived)
+    expect(stored.size).toBe(archived.length)
+    expect(this.#files.filter(file => file.isAcknowledged && !stored.has(file.path))).toEqual([])
+    return this.#files.filter(file => stored.has(file.path)).flatMap(file => file.events)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -132,7 +148,9 @@ class Inbox implements AsyncDisposable {
       const events = Array.from({ length: 1 + below(random, 20) }, () => ({
         id: id++,
         shop: `shop ${below(random, 5)}`,
-        amount: below(random, 2 ** 30),
+        // Sums of quarters are exact in any order.
+        amount: below(random, 2 ** 30) + (this.hasFractions ? 0.25 : 0),
+        ...(this.hasNotes && { note: `note ${id}` }),
       }))
       const text = events.map(event => `${JSON.stringify(event)}\n`).join('')
       const [put] = await Promise.allSettled([this.#mesh.fs.put(path, text, { parents: true })])
@@ -148,26 +166,32 @@ class Program {
   readonly #peers: LocalCluster
   readonly #mesh: Mesh
   readonly #control: string
-  readonly #id: string
+  #id = ''
 
-  private constructor(peers: LocalCluster, mesh: Mesh, control: string, name: string, id: string) {
+  private constructor(peers: LocalCluster, mesh: Mesh, control: string, name: string) {
     this.name = name
     this.#peers = peers
     this.#mesh = mesh
     this.#control = control
-    this.#id = id
   }
 
   static async submit(peers: LocalCluster, mesh: Mesh, folder: string, name: string): Promise<Program> {
-    const control = join(folder, name)
-    await mkdir(control)
-    const { addresses, dataDirectory } = peers.running()[0]!
-    const { code, stdout, stderr } = await shoal(['submit', `${name}.ts`, control], {
-      cwd: join(folder, 'programs'),
-      env: { SHOAL_PEER: addresses[0], SHOAL_KEY: join(dataDirectory, 'mesh.key') },
-    })
-    expect(code, stderr).toBe(0)
-    return new Program(peers, mesh, control, name, stdout.trim())
+    const program = new Program(peers, mesh, join(folder, name), name)
+    await mkdir(program.#control)
+    await program.#submit()
+    return program
+  }
+
+  /** Edits the program, and hands its stream over. */
+  async replaceCode(): Promise<void> {
+    await this.#expectNoFailure()
+    const oldId = this.#id
+    await appendFile(join(this.#control, `../programs/${this.name}.ts`), `console.log('the new code')\n`)
+    await this.#submit('--replace')
+    await this.#until('the new code', async () =>
+      JSON.stringify(await Array.fromAsync(this.#mesh.runOutput(this.#id))).includes('the new code'),
+    )
+    expect((await this.#mesh.jobs()).find(({ jobId }) => jobId === oldId)?.status).toBe('cancelled')
   }
 
   /** Waits until the latest attempt has written another batch. */
@@ -204,10 +228,24 @@ class Program {
   }
 
   async cancel(): Promise<void> {
+    await this.#expectNoFailure()
+    await this.#mesh.cancelJob(this.#id)
+  }
+
+  async #submit(...flags: string[]): Promise<void> {
+    const { addresses, dataDirectory } = this.#peers.running()[0]!
+    const { code, stdout, stderr } = await shoal(['submit', ...flags, `${this.name}.ts`, this.#control], {
+      cwd: join(this.#control, '../programs'),
+      env: { SHOAL_PEER: addresses[0], SHOAL_KEY: join(dataDirectory, 'mesh.key') },
+    })
+    expect(code, stderr).toBe(0)
+    this.#id = stdout.trim()
+  }
+
+  async #expectNoFailure(): Promise<void> {
     const outcomes = (await this.#attempts()).map(({ end }) => end?.outcome)
     expect(outcomes).toEqual([...Array(outcomes.length - 1).fill('lost'), undefined])
     console.log(`${this.name} had ${outcomes.length} attempts`)
-    await this.#mesh.cancelJob(this.#id)
   }
 
   async #replaceAttempt(fault: (peer: PeerProcess) => Promise<void>): Promise<void> {

@@ -202,6 +202,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { parser: '*' },
     { duckdb: '*' },
   ],
+  'src/sql/streams': [{ files: 'new-files options stream-files unprocessed' }],
   'src/sql/delta': [
     {
       write:

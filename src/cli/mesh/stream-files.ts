@@ -4,8 +4,11 @@ import { table } from '../terminal/table.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
 /** `shoal streams files`. */
-export async function showFiles(name: string, settings: Settings & { all?: boolean }): Promise<void> {
-  const { all = false } = settings
+export async function showFiles(
+  name: string,
+  { all = false }: { all?: boolean },
+  settings: Settings,
+): Promise<void> {
   const files = await attachedToCompute(settings, (mesh, signal) => mesh.streamFiles(name, { all, signal }))
   if (settings.json) return printJson(files)
   if (files.length === 0) return print(all ? 'no files' : 'no file is set aside or in an unfinished batch')
@@ -29,9 +32,9 @@ export async function skipFile(name: string, path: string, settings: Settings): 
 export async function retryFile(
   name: string,
   path: string,
-  settings: Settings & { force?: boolean },
+  { force = false }: { force?: boolean },
+  settings: Settings,
 ): Promise<void> {
-  const { force = false } = settings
   await attachedToCompute(settings, (mesh, signal) => mesh.retryStreamFile(name, path, { force, signal }))
   if (settings.json) printJson({ name, path })
   else print(`the loop of ${name} will take ${path} as a new file`)

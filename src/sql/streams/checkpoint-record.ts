@@ -69,8 +69,6 @@ const head = z.object({
   source: z.object({ kind: z.enum(['files', 'table']), name: z.string() }),
   /** A directory in the session of the latest holder, who holds the checkpoint while that exists. */
   lease: z.string().regex(/^\/\.sessions\/\w+\/[\w-]+$/),
-  /** The id of that holder's run, if it is a submitted program. */
-  run: z.string().optional(),
   /** The number of the unfinished batch, or else of the next. */
   batch: count,
   unfinished: step.optional(),

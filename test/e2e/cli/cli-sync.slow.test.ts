@@ -322,3 +322,25 @@ test('a checkpoint is backed up with its table, and `shoal streams` lists and re
   await load()
   expect(await numbersIn('/tables/loaded')).toEqual([1, 2])
 })
+
+test('`shoal streams` lists, skips and retries single files, also under a following loop', async () => {
+  await put('/single', { a: '{"n":1}', b: '{"n":', c: '{"n":3}' })
+  for await (const _ of mesh.newFiles('/single', { checkpoint: 'single' })) break
+  await cli.run('streams', 'skip', 'single', '/single/c')
+  const loop = mesh.newFiles('/single', {
+    checkpoint: 'single',
+    follow: true,
+    validate: paths => mesh.jsonLines(paths),
+    cleanSource: 'archive',
+    archiveDirectory: '/single-archive',
+  })
+  expect((await loop.next()).value?.paths).toEqual(['/single/a'])
+  const next = loop.next()
+  expect((await cli.run('streams', 'files', 'single')).stdout).toMatch(
+    /^bad +\/single\/b .*not valid JSON.*\nskipped +\/single\/c/m,
+  )
+  await cli.run('streams', 'retry', 'single', '/single/c')
+  expect((await next).value?.paths).toEqual(['/single/c'])
+  await loop.return()
+  expect(await mesh.jsonLines('/single-archive').collect()).toEqual([{ n: 1 }])
+})

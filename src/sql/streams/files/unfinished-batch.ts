@@ -74,7 +74,7 @@ export async function reviseBatch(
 export function lostFilesMessage(checkpoint: string, lost: readonly FileEntry[]): string {
   return (
     `cannot read files of the unfinished batch that are gone or have changed: ${namesOf(lost)}. ` +
-    `Put them back, or leave them out with \`shoal streams skip ${checkpoint} PATH\` or skipChanged: true, and run again`
+    `Put them back, or leave them out with \`shoal streams skip ${checkpoint} PATH\` or { skipChanged: true, onChange: 'ignore' }, and run again`
   )
 }
 

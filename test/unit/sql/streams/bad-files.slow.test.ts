@@ -1,0 +1,172 @@
+import { gzipSync } from 'node:zlib'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { createLocal } from '../../../../src/index.ts'
+
+const line = n => `{"n":${n}}\n`
+const CUT = '{"n":9}\n{"n":'
+
+function inbox(files, reader = (mesh, paths) => mesh.jsonLines(paths)) {
+  const warnings = []
+  const mesh = createLocal({ files, onWarning: text => warnings.push(text) })
+  onTestFinished(() => mesh.close())
+  const read = paths => reader(mesh, paths)
+  return {
+    mesh,
+    warnings,
+    read,
+    put: (path, text) => mesh.fs.put(path, text, { parents: true, overwrite: true }),
+    async load(options, after = () => {}) {
+      for await (const batch of mesh.newFiles('/in', { checkpoint: 'c', ...options })) {
+        await read(batch.paths).saveAsTable('t', { mode: 'append', ...batch.txn })
+        after()
+      }
+    },
+    numbers: async () => (await mesh.sql('select n::int n from t order by n').collect()).map(({ n }) => n),
+    statuses: async () => (await mesh.streamFiles('c')).map(({ path, status }) => `${status} ${path}`),
+  }
+}
+
+function crash() {
+  throw new Error('crash')
+}
+
+describe('validate', () => {
+  test.each([
+    ['JSON lines', undefined, line, CUT],
+    ['truncated gzip', undefined, n => gzipSync(line(n)), gzipSync(line(9).repeat(99)).subarray(0, 25)],
+    [
+      'a parser of the program',
+      (mesh, paths) => mesh.textFile(paths).map(text => JSON.parse(text)),
+      line,
+      CUT,
+    ],
+    ['a DataFrame of JSON', (mesh, paths) => mesh.read.json(paths), line, CUT],
+    [
+      'a DataFrame of CSV',
+      (mesh, paths) => mesh.read.csv(paths, { schema: { n: 'INTEGER' } }),
+      n => `n\n${n}\n`,
+      'n\n9\nnine\n',
+    ],
+  ])('sets aside a bad file, and loads it once it is repaired: %s', async (_, reader, good, bad) => {
+    const { load, read, put, numbers, statuses, warnings } = inbox(
+      { '/in/1': bad, '/in/2': good(2), '/in/3': good(3) },
+      reader,
+    )
+    await load({ validate: read })
+    expect([await numbers(), await statuses()]).toEqual([[2, 3], ['bad /in/1']])
+    expect(warnings).toEqual([expect.stringMatching(/sets aside \/in\/1 until it is repaired: ./)])
+    await put('/in/1', good(1))
+    await load({ validate: read, onChange: 'ignore' })
+    expect([await numbers(), await statuses()]).toEqual([[1, 2, 3], []])
+  })
+
+  test('frees a loop that is stuck, names the file at each start, and forgets it once it is removed', async () => {
+    const { mesh, load, read, numbers, statuses, warnings } = inbox({ '/in/1': line(1), '/in/2': CUT })
+    await expect(load()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+    expect(await statuses()).toEqual(['unfinished /in/1', 'unfinished /in/2'])
+    await load({ validate: read })
+    expect(await mesh.streamFiles('c')).toMatchObject([{ reason: expect.stringContaining('line 2') }])
+    expect(warnings.at(-1)).toContain('has set aside /in/2')
+    await mesh.fs.rm('/in/2')
+    await load()
+    expect([await numbers(), await statuses()]).toEqual([[1], []])
+  })
+
+  test('blames no file for an error of the program', async () => {
+    const { mesh, load, statuses } = inbox({ '/in/1': line(1) })
+    await expect(load({ validate: () => mesh.sql('select typo') })).rejects.toMatchObject({
+      code: 'SQL_INVALID',
+    })
+    await expect(load({ validate: paths => paths })).rejects.toThrow('returns an RDD or DataFrame')
+    expect(await statuses()).toEqual([])
+  })
+})
+
+describe('a file of an unfinished batch', () => {
+  test('is loaded after a repair if no table has taken the batch', async () => {
+    const { load, put, numbers, warnings } = inbox({ '/in/1': line(1), '/in/2': CUT })
+    await expect(load()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+    await put('/in/2', line(2))
+    await load()
+    expect(await numbers()).toEqual([1, 2])
+    expect(warnings).toEqual([expect.stringContaining('reads the new content of /in/2')])
+  })
+
+  test.each([
+    ['putting it back', ({ put }) => put('/in/2', line(2)), {}, []],
+    ['skipping it', ({ mesh }) => mesh.skipStreamFile('c', '/in/2'), {}, ['partial /in/2']],
+    ['skipChanged', () => {}, { skipChanged: true }, ['partial /in/2']],
+  ])(
+    'that changes after a table has taken it stops the loop, until %s',
+    async (_, remedy, options, excluded) => {
+      const context = inbox({ '/in/1': line(1), '/in/2': line(2) })
+      const { load, put, numbers, statuses } = context
+      await expect(load({}, crash)).rejects.toThrow('crash')
+      await put('/in/2', line(22))
+      await put('/in/3', line(3))
+      await expect(load()).rejects.toThrow(/\/in\/2\. Put them back.*streams skip c .*skipChanged/)
+      await remedy(context)
+      await load({ onChange: options.skipChanged && 'ignore', ...options })
+      expect([await numbers(), await statuses()]).toEqual([[1, 2, 3], excluded])
+    },
+  )
+
+  test('that was moved away and left out is loaded when it is back', async () => {
+    const { mesh, load, numbers } = inbox({ '/in/1': line(1), '/in/2': line(2) })
+    for await (const _ of mesh.newFiles('/in', { checkpoint: 'c' })) break
+    await mesh.fs.mv('/in/2', '/2')
+    await load({ skipChanged: true })
+    await mesh.fs.mv('/2', '/in/2')
+    await load()
+    expect(await numbers()).toEqual([1, 2])
+  })
+})
+
+describe('skip and retry', () => {
+  test('leave out a file, and load it once later', async () => {
+    const { mesh, load, numbers, statuses } = inbox({ '/in/1': line(1), '/in/2': line(2) })
+    for await (const _ of mesh.newFiles('/in', { checkpoint: 'c' })) break
+    await mesh.skipStreamFile('c', '/in/2')
+    expect(await statuses()).toEqual(['unfinished /in/1', 'skipped /in/2'])
+    await load()
+    expect(await numbers()).toEqual([1])
+    await mesh.retryStreamFile('c', '/in/2')
+    await load()
+    await load()
+    expect(await numbers()).toEqual([1, 2])
+  })
+
+  test('reach a running loop', async () => {
+    const { mesh } = inbox({ '/in/1': '1', '/in/2': '2', '/in/3': '3' })
+    const loop = mesh.newFiles('/in', { checkpoint: 'c', maxFiles: 1, follow: true })
+    await loop.next()
+    await mesh.skipStreamFile('c', '/in/2')
+    expect((await loop.next()).value.paths).toEqual(['/in/3'])
+    const [next] = await Promise.all([loop.next(), mesh.retryStreamFile('c', '/in/2')])
+    expect(next.value.paths).toEqual(['/in/2'])
+    await loop.return()
+  })
+
+  test('skip the change of a processed file, and load that file again only by force', async () => {
+    const { mesh, load, put, numbers } = inbox({ '/in/1': line(1), '/other': '1' })
+    await load()
+    await expect(mesh.skipStreamFile('c', '/in/1')).rejects.toThrow('has loaded /in/1 already')
+    for (const request of [mesh.skipStreamFile, mesh.retryStreamFile])
+      for (const given of [
+        ['c', '/in/typo'],
+        ['c', '/other'],
+        ['typo', '/in/1'],
+      ])
+        await expect(request.apply(mesh, given)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+    await put('/in/1', line(2))
+    await expect(load()).rejects.toThrow('streams skip c PATH')
+    await mesh.skipStreamFile('c', '/in/1')
+    await load()
+    expect(await numbers()).toEqual([1])
+    await expect(mesh.retryStreamFile('c', '/in/1')).rejects.toThrow(/delete those.*force/)
+    await mesh.execute('delete from t where n = 1')
+    await mesh.retryStreamFile('c', '/in/1', { force: true })
+    await load()
+    expect(await numbers()).toEqual([2])
+  })
+})
