@@ -62,7 +62,8 @@ export interface ErrorDetails {
   CORRUPT_REPLICA: { block: string; peer: string }
   TOO_MANY_DELETIONS: { files: number; limit: number }
   LOCAL_FILE: { path: string; reason: string }
-  REMOTE_FILE: { path: string; reason: string }
+  /** `transient`: the server was unavailable or overloaded in all attempts, so a later one may succeed. */
+  REMOTE_FILE: { path: string; reason: string; transient?: boolean }
   /** `dropped`: the report of a task that exceeded `maxErrors`, for its requester. */
   BAD_CONTENT: { path: string; reason: string; dropped?: unknown }
   // Jobs

@@ -216,6 +216,16 @@ const namespaceCommand = z.discriminatedUnion('type', [
     trash: z.boolean().exactOptional(),
     session,
   }),
+  /** Moves a file only if it still has this id and size, and no append to it is open. It replaces nothing. */
+  z.object({
+    type: z.literal('move-unchanged'),
+    path,
+    fileId,
+    sizeBytes: count,
+    /** Missing directories are created. @default the trash */
+    to: path.exactOptional(),
+    session,
+  }),
   /** Restores an entry from the trash to its original path, or to `to`, creating missing directories. */
   z.object({
     type: z.literal('undelete'),

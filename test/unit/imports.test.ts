@@ -165,7 +165,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rdd/io': [
     { formats: '*' },
     {
-      remote: 'remote-blocks remote-files s3-output s3-uploads transfers',
+      remote: 'outage remote-blocks remote-files s3-output s3-uploads transfers',
       untidy: 'classifier date-formats',
     },
   ],

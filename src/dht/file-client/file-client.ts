@@ -41,6 +41,7 @@ import { PAGE_MAX, type AsOf } from '../messages/message-fields.ts'
 import {
   namespaceLs,
   namespaceMkdir,
+  namespaceMoveUnchanged,
   namespaceMv,
   namespaceRename,
   namespaceRm,
@@ -176,6 +177,15 @@ export class FileClient extends AdminClient {
       },
       recover: file => file,
     })
+  }
+
+  /** Moves one version of a file, by default to the trash. Static, so that it is not part of `mesh.fs`. @internal */
+  static async moveUnchanged(
+    client: FileClient,
+    request: { path: string; fileId: FileId; sizeBytes: number; to?: string | undefined },
+    { signal }: AbortOptions,
+  ): Promise<'done' | 'changed' | 'taken'> {
+    return (await client.#requests.change(namespaceMoveUnchanged, request, signal)).outcome
   }
 
   /** Writes small files with one request. Static, so that it is not part of `mesh.fs`. @internal */

@@ -8,6 +8,7 @@ import { PAGE_MAX } from '../messages/message-fields.ts'
 import {
   namespaceLs,
   namespaceMkdir,
+  namespaceMoveUnchanged,
   namespaceMv,
   namespaceRename,
   namespaceRm,
@@ -34,6 +35,9 @@ export function serveNamespace(ports: FileServicePorts): void {
   )
   transport.handle(namespaceRename, ({ head, signal }) =>
     applyChange(ports, { type: 'rename', ...definedFields(head) }, signal),
+  )
+  transport.handle(namespaceMoveUnchanged, ({ head, signal }) =>
+    applyChange(ports, { type: 'move-unchanged', ...definedFields(head) }, signal),
   )
   transport.handle(namespaceRm, ({ head: { skipTrash, ...head }, signal }) =>
     applyChange(ports, { type: 'rm', ...definedFields(head), trash: skipTrash !== true }, signal),

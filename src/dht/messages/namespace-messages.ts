@@ -86,6 +86,14 @@ export const namespaceRename = message({
   reply: namespaceMv.reply,
 })
 
+/** Proposes `move-unchanged`. Since 0.6.0. */
+export const namespaceMoveUnchanged = message({
+  name: 'dht.namespace.move-unchanged',
+  from: 'everyone',
+  request: z.object({ path, fileId, sizeBytes: count, to: path.optional(), session }),
+  reply: z.object({ outcome: z.enum(['done', 'changed', 'taken']), index: count }),
+})
+
 export const namespaceRm = message({
   name: 'dht.namespace.rm',
   from: 'everyone',

@@ -52,6 +52,8 @@ export interface NamespaceAnswers {
   /** `path`: the new path. */
   mv: { ok: true; path: string }
   rename: { ok: true; path: string }
+  /** A file that is gone counts as `done`. `taken`: the target exists. */
+  'move-unchanged': { ok: true; outcome: 'done' | 'changed' | 'taken' }
   /** `trash`: the path in the trash. */
   rm: { ok: true; files: number; directories: number; sizeBytes: number; trash?: string }
   undelete: { ok: true; path: string }

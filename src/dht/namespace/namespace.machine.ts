@@ -7,7 +7,7 @@ import { badCommand, type Apply, type CommandContext } from './commands/command-
 import * as leases from './commands/leases.ts'
 import { commitOutput, extendLeases } from './commands/legacy-outputs.ts'
 import { mergeOutput } from './commands/merged-outputs.ts'
-import { mv, rename } from './commands/moves.ts'
+import { moveUnchanged, mv, rename } from './commands/moves.ts'
 import { NamespaceView } from './namespace-view.ts'
 import * as removals from './commands/removals.ts'
 import * as snapshots from './commands/snapshot-changes.ts'
@@ -46,6 +46,7 @@ const COMMANDS: { [Type in CommandType]: Apply<Type> } = {
   'merge-output': mergeOutput,
   mv,
   rename,
+  'move-unchanged': moveUnchanged,
   rm: removals.rm,
   undelete: removals.undelete,
   expunge: removals.expunge,

@@ -290,6 +290,7 @@ export class RepairDriver implements Disposable {
       case 'extend-leases':
       case 'mv':
       case 'rename':
+      case 'move-unchanged':
       case 'rm':
       case 'begin-append':
       case 'undelete':

@@ -25,7 +25,8 @@ import {
 } from '../../rdd/client.ts'
 import { SESSION_FILES } from '../config.ts'
 import { unescapeGlob } from '../../base/glob.ts'
-import { isLocalPath, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
+import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.ts'
+import { localVersions } from '../files/local-versions.ts'
 import { refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { mergeOutput } from '../messages/log-messages.ts'
@@ -36,7 +37,7 @@ import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshF
 import { MeshStore } from './mesh-store.ts'
 import { meshVersions } from './mesh-versions.ts'
 
-type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
+type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard' | 'discardCopies'>
 
 /**
  * Gives RDDs and SQL their access to the mesh's files; each `Mesh` has one. It resolves input paths to the blocks of
@@ -54,6 +55,8 @@ export class MeshFiles implements FileResolver {
   readonly #sessionStore: SessionStore
   /** File id → path in the mesh, for files that plans show under another path, such as uploaded local files. */
   readonly #storedAt = new Map<string, string>()
+  /** The inverse of `#storedAt`. */
+  readonly #storedIds = new Map<string, string>()
   readonly #finder: FileFinder
   readonly #holds: FileHolds
   #commits = 0
@@ -154,7 +157,7 @@ export class MeshFiles implements FileResolver {
     const [found] = await this.#find([path], options)
     if (found === undefined) throw new ShoalError('NOT_FOUND', { path }, `${path} is gone`)
     // The caller may show it under another path.
-    this.#storedAt.set(found.fileId, path)
+    this.#remember(found.fileId, path)
     return found
   }
 
@@ -164,6 +167,22 @@ export class MeshFiles implements FileResolver {
 
   discard(path: string): void {
     this.#sessionStore.discard(path)
+    this.#forget(path)
+  }
+
+  discardCopies(paths: readonly string[]): void {
+    for (const stored of this.#sessionStore.discardCopies(paths)) this.#forget(stored)
+  }
+
+  #remember(fileId: string, storedAt: string): void {
+    this.#storedAt.set(fileId, storedAt)
+    this.#storedIds.set(storedAt, fileId)
+  }
+
+  #forget(storedAt: string): void {
+    const fileId = this.#storedIds.get(storedAt)
+    if (fileId !== undefined) this.#storedAt.delete(fileId)
+    this.#storedIds.delete(storedAt)
   }
 
   async #find(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
@@ -218,7 +237,7 @@ export class MeshFiles implements FileResolver {
     return entries.map(({ path, shown, within }) => {
       const file = stored.get(path)!
       const { fileId } = file
-      this.#storedAt.set(fileId, path)
+      this.#remember(fileId, path)
       if (within === undefined) return { ...file, path: shown }
       const { isUnsplittable: packed, ...place } = within
       const blocks = place.bytes === 0 ? [] : [{ blockId: file.blocks[0]!.blockId, ...place }]

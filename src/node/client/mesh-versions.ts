@@ -1,11 +1,13 @@
 import { hash } from 'node:crypto'
 import { posix } from 'node:path'
-import { ignoring, inParallel, type AbortOptions } from '../../base/index.ts'
+import { invalidPath } from '../../base/errors.ts'
+import { asFileId, hasCode, ignoring, inParallel, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { FileClient, normalisePath, type FileEntry, type Located } from '../../dht/client.ts'
-import type { FileVersion, FileVersions } from '../../rdd/client.ts'
+import type { FileVersion, FileVersions, MoveOutcome } from '../../rdd/client.ts'
 import { sha256Of } from '../files/checksum.ts'
 import { isInternalPath } from '../files/internal-paths.ts'
 import { unlessMissing } from '../files/tree.ts'
+import { MESH_VERSION, MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
 import { FIND_CONCURRENCY, visibleFiles } from './file-search.ts'
 
 /** Detects new and changed files in the mesh. A file's id serves as its stamp, which changes when it is replaced. */
@@ -18,18 +20,62 @@ export function meshVersions(client: FileClient): FileVersions {
         .filter(({ path }) => !path.startsWith('/.trash/') && !(path[1] === '.' && isInternalPath(path)))
         .map(({ path, sizeBytes, modifiedMs, fileId }) => ({ path, sizeBytes, modifiedMs, stamp: fileId! }))
     },
-    async identify(files, options) {
-      const paths = files.map(({ path }) => path)
-      const small = await FileClient.locateSmall(client, paths, options)
-      const found: (Required<FileVersion> | undefined)[] = []
-      await inParallel(files.entries(), FIND_CONCURRENCY, options.signal, async ([index, file]) => {
-        const isGone = ignoring('NOT_FOUND', 'NOT_A_DIRECTORY', 'IS_A_DIRECTORY')
-        const now = small.get(file.path) ?? (await client.locate(file.path, options).catch(isGone))
-        const digest = now && (await digestOf(client, now, file, options))
-        if (digest) found[index] = { path: file.path, sizeBytes: now.sizeBytes, stamp: now.fileId, digest }
-      })
-      return found
+    identify: (files, options) => identify(client, files, options),
+    async removeUnchanged(file, options) {
+      const [source] = await identify(client, [file], options)
+      if (source === undefined) return 'done'
+      if (source.digest !== file.digest) return 'changed'
+      const outcome = await move(client, source, undefined, options)
+      return outcome === 'done' ? 'done' : 'changed'
     },
+    async moveUnchanged(file, target, options) {
+      if (normalisePath(target) === file.path) throw invalidPath(target, 'it is the file that is to be moved')
+      const [source, occupant] = await identify(client, [file, { ...file, path: target }], options)
+      if (source === undefined) return 'done'
+      const isUnchanged = source.digest === file.digest
+      if (occupant === undefined) return isUnchanged ? await move(client, source, target, options) : 'changed'
+      if (occupant.digest !== file.digest) return 'taken'
+      if (isUnchanged) await move(client, source, undefined, options)
+      return 'done'
+    },
+  }
+}
+
+async function identify(
+  client: FileClient,
+  files: FileVersion[],
+  options: AbortOptions,
+): Promise<(Required<FileVersion> | undefined)[]> {
+  const paths = files.map(({ path }) => path)
+  const small = await FileClient.locateSmall(client, paths, options)
+  const found: (Required<FileVersion> | undefined)[] = []
+  await inParallel(files.entries(), FIND_CONCURRENCY, options.signal, async ([index, file]) => {
+    const isGone = ignoring('NOT_FOUND', 'NOT_A_DIRECTORY', 'IS_A_DIRECTORY')
+    const now = small.get(file.path) ?? (await client.locate(file.path, options).catch(isGone))
+    const digest = now && (await digestOf(client, now, file, options))
+    if (digest) found[index] = { path: file.path, sizeBytes: now.sizeBytes, stamp: now.fileId, digest }
+  })
+  return found
+}
+
+/** Checks the version and moves the file with one log entry. @param to Undefined for the trash. @throws TOO_OLD */
+async function move(
+  client: FileClient,
+  { path, stamp, sizeBytes }: FileVersion,
+  to: string | undefined,
+  options: AbortOptions,
+): Promise<MoveOutcome> {
+  try {
+    const request = { path, fileId: asFileId(stamp), sizeBytes, ...(to !== undefined && { to }) }
+    return await FileClient.moveUnchanged(client, request, options)
+  } catch (cause) {
+    if (!hasCode(cause, 'TOO_OLD') && !hasCode(cause, 'UNKNOWN_MESSAGE')) throw cause
+    throw new ShoalError(
+      'TOO_OLD',
+      { what: 'the mesh', version: MESH_VERSION_MIN, needed: MESH_VERSION },
+      `${path} cannot be archived or deleted until all peers run Shoal 0.6.0: \`shoal report\` says which do not`,
+      { cause },
+    )
   }
 }
 

@@ -252,7 +252,7 @@ const REASONS: Record<string, string> = {
   EMFILE: 'too many files are open',
 }
 
-export function localFailure(path: string, verb: 'read' | 'write', error: unknown): ShoalError {
+export function localFailure(path: string, verb: 'read' | 'write' | 'remove', error: unknown): ShoalError {
   if (error instanceof ShoalError) return error
   const { code, message } = error as NodeJS.ErrnoException
   const reason = REASONS[code ?? ''] ?? message

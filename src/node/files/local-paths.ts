@@ -1,12 +1,9 @@
-import { existsSync } from 'node:fs'
+import { existsSync, type Stats } from 'node:fs'
 import { glob, readdir, stat } from 'node:fs/promises'
 import { isAbsolute, join, resolve, sep } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { hiddenFrom, isHidden, isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
-import type { FileVersion, FileVersions } from '../../rdd/client.ts'
-import { sha256Of } from './checksum.ts'
-import { localFailure, readLocal } from './local-file.ts'
+import { localFailure } from './local-file.ts'
 
 /** One version of a local file. */
 export interface LocalVersion {
@@ -36,25 +33,6 @@ export async function localFiles(path: string, mayBeMissing = false): Promise<Lo
   return [...new Map(files.flat().map(file => [file.path, file])).values()]
 }
 
-/** A file is read once for its digest, and again only if its version changes. */
-export const localVersions: FileVersions = {
-  async list(pattern) {
-    const files = await localFiles(pattern, true)
-    return files.map(file => ({ ...file, path: pathToFileURL(file.path).href, stamp: file.version }))
-  },
-  async identify(files, { signal }) {
-    const found: (Required<FileVersion> | undefined)[] = []
-    for (const [index, { path, stamp, digest }] of files.entries()) {
-      const [now] = await filesAt(fileURLToPath(path), true)
-      if (now?.path !== fileURLToPath(path)) continue
-      const read = async () => sha256Of((await readLocal(now.path)).bytes, () => signal?.throwIfAborted())
-      const current = (now.version === stamp ? digest : undefined) ?? (await read()).slice(0, 32)
-      found[index] = { path, sizeBytes: now.sizeBytes, stamp: now.version, digest: current }
-    }
-    return found
-  },
-}
-
 /** The first names in the directory of a `file:` path, sorted. None if it cannot be listed. */
 export async function localNames(path: string, limit: number, startAfter = ''): Promise<string[]> {
   try {
@@ -82,6 +60,11 @@ export async function localVersion(path: string): Promise<LocalVersion> {
   const [file] = await filesAt(path)
   if (file === undefined || file.path !== path) throw refused(path, 'it is a directory now')
   return file
+}
+
+/** As `LocalVersion.version`. The hard links of a file have the same. */
+export function versionOf({ dev, ino, size, mtimeMs }: Stats): string {
+  return `${dev}.${ino} ${size} ${mtimeMs}`
 }
 
 /** Strips the `file:` scheme, and percent-decodes a `file://` URL. */
@@ -119,10 +102,8 @@ async function matching(pattern: string): Promise<string[]> {
 async function filesAt(path: string, mayBeMissing = false, above: string[] = []): Promise<LocalVersion[]> {
   try {
     const found = await stat(path)
-    if (found.isFile()) {
-      const version = `${found.dev}.${found.ino} ${found.size} ${found.mtimeMs}`
-      return [{ path, sizeBytes: found.size, modifiedMs: found.mtimeMs, version }]
-    }
+    if (found.isFile())
+      return [{ path, sizeBytes: found.size, modifiedMs: found.mtimeMs, version: versionOf(found) }]
     if (!found.isDirectory()) throw new Error('it is neither a file nor a directory')
     const directory = `${found.dev}.${found.ino}`
     if (above.includes(directory)) return []

@@ -53,6 +53,18 @@ interface Upload {
   abort: AbortController
   /** Number of callers that wait for one of its files. It is aborted when the last one gives up. */
   waiting: number
+  /** The number of its files that are not discarded. */
+  files: number
+  sizeBytes: number
+  /** Its path in the mesh, once it is complete. */
+  path?: string
+}
+
+/** One version of a local file in one format. */
+interface Copy {
+  url: string
+  stored: Promise<StoredAt>
+  upload: Upload
 }
 
 /**
@@ -64,7 +76,7 @@ export class SessionFiles {
   readonly #files: FileSystem
   readonly #options: SessionFilesOptions
   /** By path, version and format. */
-  readonly #uploads = new Map<string, { stored: Promise<StoredAt>; upload: Upload }>()
+  readonly #uploads = new Map<string, Copy>()
   readonly #removals = new RemovalQueue(path => this.#remove(path))
   #stored = 0
   #storedBytes = 0
@@ -86,7 +98,8 @@ export class SessionFiles {
     await inParallel(batchesOf(files), SESSION_FILES.uploadsAtOnce, options.signal, async (batch, signal) => {
       const missing = batch.filter(file => !this.#uploads.has(keyOf(file, format)))
       if (missing.length > 0) this.#begin(missing, format)
-      for (const file of batch) places.set(file, await this.#placeOf(keyOf(file, format), signal))
+      const copies = new Map(batch.map(file => [file, this.#uploads.get(keyOf(file, format))!]))
+      for (const [file, copy] of copies) places.set(file, await this.#placeOf(copy, signal))
     })
     return files.map(file => ({ ...places.get(file)!, shown: pathToFileURL(file.path).href, format }))
   }
@@ -103,9 +116,29 @@ export class SessionFiles {
     return `${this.folder}/result-${this.#stored++}`
   }
 
-  /** Removes a directory from `newResultPath` early, in the background. */
+  /** Removes a directory from `newResultPath` or a stored file early, in the background. */
   discard(path: string): void {
     if (!this.#isClosed) this.#removals.add(path)
+  }
+
+  /**
+   * Removes the copies of local files in the background, and refunds them. Small files that share a block go with the
+   * last of them. An unfinished upload stays, because a reader is waiting for it.
+   * @returns the paths in the mesh that are removed
+   */
+  discardCopies(urls: readonly string[]): string[] {
+    const unneeded = new Set(urls)
+    const removed: string[] = []
+    for (const [key, { url, upload }] of this.#uploads) {
+      if (!unneeded.has(url) || upload.path === undefined) continue
+      this.#uploads.delete(key)
+      upload.files--
+      if (upload.files > 0) continue
+      this.#storedBytes -= upload.sizeBytes
+      this.discard(upload.path)
+      removed.push(upload.path)
+    }
+    return removed
   }
 
   /** Removes all files of the session. When there is no leader now, the next one removes them. */
@@ -125,7 +158,12 @@ export class SessionFiles {
   }
 
   #begin(files: readonly LocalVersion[], format: FileFormat): void {
-    const upload = { abort: new AbortController(), waiting: 0 }
+    const upload: Upload = {
+      abort: new AbortController(),
+      waiting: 0,
+      files: files.length,
+      sizeBytes: sizeOf(files),
+    }
     const { signal } = upload.abort
     const [first] = files
     const all =
@@ -135,15 +173,17 @@ export class SessionFiles {
     for (const [index, file] of files.entries()) {
       const key = keyOf(file, format)
       const stored = all.then(places => places[index]!)
-      this.#uploads.set(key, { stored, upload })
-      stored.catch(() => this.#uploads.delete(key))
+      this.#uploads.set(key, { url: pathToFileURL(file.path).href, stored, upload })
+      stored.then(
+        ({ path }) => (upload.path = path),
+        () => this.#uploads.delete(key),
+      )
     }
   }
 
   /** Waits for a file whose upload has begun. */
-  async #placeOf(key: string, signal: AbortSignal): Promise<StoredAt> {
+  async #placeOf({ stored, upload }: Copy, signal: AbortSignal): Promise<StoredAt> {
     signal.throwIfAborted()
-    const { stored, upload } = this.#uploads.get(key)!
     upload.waiting++
     try {
       return await raceAbort(stored, signal)
@@ -186,7 +226,7 @@ export class SessionFiles {
 
   /** Charges the files to the session's quota, and refunds them if storing fails. */
   async #withQuota<T>(files: readonly LocalVersion[], store: () => Promise<T>): Promise<T> {
-    const bytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    const bytes = sizeOf(files)
     this.#storedBytes += bytes
     try {
       if (this.#storedBytes > SESSION_FILES.localBytesMax) throw quotaExceeded(files[0]!.path)
@@ -216,6 +256,10 @@ export class SessionFiles {
     await uploadFile(this.#files, source, path, { parents: true, format, replication, signal, onBytes })
     return path
   }
+}
+
+function sizeOf(files: readonly LocalVersion[]): number {
+  return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
 function keyOf({ path, version }: LocalVersion, format: FileFormat): string {

@@ -1,12 +1,17 @@
 import { readFile } from 'node:fs/promises'
 import { pathToFileURL } from 'node:url'
 import type { AbortOptions } from '../../base/index.ts'
+import { getOrInsert } from '../../base/maps.ts'
 import { LocalFiles, type FileVersions, type FoundFile, type ListOptions } from '../../rdd/index.ts'
 import { localFailure } from '../files/local-file.ts'
-import { isLocalPath, localFiles, localNames, localVersions, withLocalAdvice } from '../files/local-paths.ts'
+import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local-paths.ts'
+import { localVersions } from '../files/local-versions.ts'
 
 /** Lets `createLocal()` read `file:` paths. Where a mesh would upload such files, this loads them into memory. */
 export class MachineFiles extends LocalFiles {
+  /** The ids of the loaded versions of each file, by its URL. */
+  readonly #loaded = new Map<string, Set<string>>()
+
   override async resolveFiles(paths: readonly string[], { signal }: AbortOptions = {}): Promise<FoundFile[]> {
     const found: FoundFile[][] = []
     for (const path of paths) {
@@ -25,6 +30,13 @@ export class MachineFiles extends LocalFiles {
     return isLocalPath(pattern) ? localVersions : await super.versionsOf(pattern)
   }
 
+  discardCopies(urls: readonly string[]): void {
+    for (const url of urls) {
+      for (const fileId of this.#loaded.get(url) ?? []) this.release(fileId)
+      this.#loaded.delete(url)
+    }
+  }
+
   async #load(pattern: string, signal: AbortSignal | undefined): Promise<FoundFile[]> {
     const found: FoundFile[] = []
     for (const { path } of await localFiles(pattern)) {
@@ -32,7 +44,9 @@ export class MachineFiles extends LocalFiles {
       const content = await readFile(path).catch((error: unknown) => {
         throw localFailure(path, 'read', error)
       })
-      found.push(this.found(pathToFileURL(path).href, content))
+      const file = this.found(pathToFileURL(path).href, content)
+      getOrInsert(this.#loaded, file.path, () => new Set<string>()).add(file.fileId)
+      found.push(file)
     }
     return found
   }

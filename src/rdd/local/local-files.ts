@@ -22,6 +22,7 @@ import type {
 } from '../plan/job-runner.ts'
 import type { StoredBlock, StoredFile, TextSplit } from '../plan/plan.ts'
 import { directoriesOf, isFile, LocalStore, VersionedContents } from './local-store.ts'
+import { memoryVersions } from './memory-versions.ts'
 
 /** Splits may be larger by this than an even cut, before one more is made (Hadoop's slop). */
 const SPLIT_SLOP = 1.1
@@ -95,22 +96,18 @@ export class LocalFiles implements FileResolver {
     return { path, fileId, blocks, cut: 'lines', packed: isUnsplittable(content) }
   }
 
+  /** Drops the content that `found` has kept. */
+  protected release(fileId: string): void {
+    this.#blocks.delete(blockIdOf(fileId))
+  }
+
   async namesIn(directory: string, limit: number, { startAfter = '' }: ListOptions = {}): Promise<string[]> {
     const names = (await this.store.list(directory)).map(({ name }) => name)
     return names.filter(name => name > startAfter).slice(0, limit)
   }
 
   async versionsOf(_pattern: string): Promise<FileVersions> {
-    const versionOf = (path: string) => {
-      const { fileId: stamp, modifiedMs } = this.#contents.versionOf(this.read(path))
-      return { path, sizeBytes: this.read(path).length, stamp, modifiedMs }
-    }
-    const identified = (path: string) => ({ ...versionOf(path), digest: fileIdOf(path, this.read(path)) })
-    return {
-      list: async pattern => this.#visible(pattern).map(versionOf),
-      identify: async files =>
-        files.map(({ path }) => (this.#contents.has(path) ? identified(path) : undefined)),
-    }
+    return memoryVersions(this.#contents, this.store, pattern => this.#visible(pattern))
   }
 
   async *readStored({ blocks }: StoredFile, start: number, end: number): AsyncGenerator<Uint8Array, void> {
@@ -132,7 +129,7 @@ export class LocalFiles implements FileResolver {
     for (const file of this.list(path)) {
       const content = this.read(file)
       this.#contents.delete(file)
-      this.#blocks.delete(blockIdOf(fileIdOf(file, content)))
+      this.release(fileIdOf(file, content))
     }
   }
 

@@ -146,12 +146,23 @@ export interface FileVersion {
 
 export type ListedFile = FileVersion & { modifiedMs: number }
 
-/** Tells which files are new or have changed, without resolving them. */
+/** `changed`: the file stays, because it has other content now. `taken`: it stays, because the target has other content. */
+export type MoveOutcome = 'done' | 'changed' | 'taken'
+
+/** Tells which files are new or have changed, without resolving them, and removes those that have not changed. */
 export interface FileVersions {
   /** The files that a reader of the pattern would read, in any order. None if nothing matches. It may leave out those that are not at or below a `changed` path. */
   list(pattern: string, options: AbortOptions & Pick<Revision, 'changed'>): Promise<ListedFile[]>
   /** Each file as it is now. Undefined if it is gone, or if it came without a digest and its save is unfinished. */
   identify(files: FileVersion[], options: AbortOptions): Promise<(Required<FileVersion> | undefined)[]>
+  /** Removes a file if it still has this digest; in the mesh, to the trash. A file that is gone counts as done. */
+  removeUnchanged(file: Required<FileVersion>, options: AbortOptions): Promise<'done' | 'changed'>
+  /**
+   * Moves a file if it still has this digest. The target appears whole, and is never replaced. The call can be repeated
+   * after a crash: it is done if the file is gone, and if the target has its content, which leaves only the removal.
+   * @param target Another literal path in the same kind of storage. Missing directories are created.
+   */
+  moveUnchanged(file: Required<FileVersion>, target: string, options: AbortOptions): Promise<MoveOutcome>
 }
 
 export interface FileResolver {
@@ -181,8 +192,16 @@ export interface FileResolver {
   keep(content: Uint8Array, options?: AbortOptions): Promise<FoundFile>
   /** Names a directory for a stored result, which ends with the session at the latest. */
   newResultPath(): string
-  /** Removes such a directory; best effort, does not wait. */
+  /** Removes such a directory, or a file of `keep`; best effort, does not wait. */
   discard(path: string): void
+  /**
+   * Frees the session's copies of these inputs: uploaded `file:` files and converted workbooks. Datasets that have
+   * resolved them can no longer read them, and new ones copy them again. Does not wait.
+   * @param paths As in `FileVersion`.
+   */
+  discardCopies?(paths: readonly string[]): void
+  /** Has the next `discardCopies` of this path call `discard`. */
+  onDiscardCopies?(path: string, discard: () => void): void
   /**
    * Keeps resolved files readable for jobs, even if they are removed or replaced, while any of `owners` is reachable.
    * An owner has only its latest hold. @returns false if that is not possible

@@ -1,6 +1,12 @@
 import { ShoalError } from '../../../base/index.ts'
 import type { CommandOf, NamespaceAnswers } from '../namespace-commands.ts'
-import { mutablePath, creatablePath, type Apply, type CommandContext } from './command-context.ts'
+import {
+  checkEntryLimit,
+  mutablePath,
+  creatablePath,
+  type Apply,
+  type CommandContext,
+} from './command-context.ts'
 import { ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { checkMoveLimits } from '../tree/quotas.ts'
 import { pruneTrash, rm } from './removals.ts'
@@ -20,6 +26,29 @@ export const mv: Apply<'mv'> = (context, command) => {
 export const rename: Apply<'rename'> = (context, command) => {
   const source = sourceOf(context, command)
   return move(context, source, context.state.tree.parentOf(source.to), command.overwrite)
+}
+
+export const moveUnchanged: Apply<'move-unchanged'> = (context, { path, fileId, sizeBytes, to }) => {
+  const { state, timeMs } = context
+  const { tree } = state
+  const node = tree.tryFind(creatablePath(path))
+  if (node?.kind !== 'file') return { ok: true, outcome: 'done' }
+  const isAppending = (state.writes.get(fileId)?.expiresAtMs ?? 0) > timeMs
+  if (node.fileId !== fileId || node.sizeBytes !== sizeBytes || isAppending)
+    return { ok: true, outcome: 'changed' }
+  if (to === undefined) {
+    rm(context, { type: 'rm', path, trash: true })
+    return { ok: true, outcome: 'done' }
+  }
+  const target = creatablePath(to)
+  const name = target.at(-1)
+  if (name === undefined || tree.find(target) !== undefined) return { ok: true, outcome: 'taken' }
+  const above = target.slice(0, -1)
+  const { lowest, missing } = tree.resolvePrefix(above)
+  checkEntryLimit(context, missing)
+  checkMoveLimits(tree, node, lowest, name, above.slice(above.length - missing))
+  state.move(node, tree.makeDirectories(above, timeMs), name, timeMs)
+  return { ok: true, outcome: 'done' }
 }
 
 interface Source {

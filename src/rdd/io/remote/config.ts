@@ -36,6 +36,8 @@ export const REMOTE = {
   copyBytesMax: 64 * 2 ** 30,
   /** The size of an upload's parts, unless the object is known to need larger ones. Otherwise it limits an object to 78 GiB. */
   partBytes: 8 * 2 ** 20,
+  /** The most that S3 copies with one request. A larger object is copied in parts of this size. */
+  copiedBytesMax: 5_000_000_000,
   /** The number of parts that S3 allows. */
   partsMax: 10_000,
   /** Bytes that one task uploads at a time. */

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/maps.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FoundFile } from '../../plan/inputs/file-layout.ts'
 import type {
@@ -26,6 +27,8 @@ export class RemoteFiles implements FileResolver {
   /** Each runs after every resolution, also a failed one, and its error takes precedence. */
   readonly guards = new Set<(paths: ReadonlySet<string>, options: AbortOptions) => Promise<unknown>>()
   readonly #inner: FileResolver
+  /** The callbacks of `onDiscardCopies`, by path. */
+  readonly #discards = new Map<string, (() => void)[]>()
   #remote: RemoteResolver | undefined
 
   constructor(inner: FileResolver) {
@@ -58,6 +61,18 @@ export class RemoteFiles implements FileResolver {
       some => this.#inner.resolveFiles(some, options),
       (resolver, some) => resolver.files(some, options),
     ).finally(() => this.#guard(paths, options))
+  }
+
+  discardCopies(paths: readonly string[]): void {
+    this.#inner.discardCopies?.(paths)
+    for (const path of paths) {
+      for (const discard of this.#discards.get(path) ?? []) discard()
+      this.#discards.delete(path)
+    }
+  }
+
+  onDiscardCopies(path: string, discard: () => void): void {
+    getOrInsert(this.#discards, path, () => []).push(discard)
   }
 
   async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {

@@ -18,7 +18,7 @@ import {
 import { textSplits, type TextBlock } from '../../plan/inputs/text-splits.ts'
 import { REMOTE } from './config.ts'
 import { blockIdOf, readRemote } from './remote-blocks.ts'
-import { RequestAttempts, mapRequests, remoteFailure, TransientError } from './requests.ts'
+import { RequestAttempts, isRefusal, mapRequests, remoteFailure } from './requests.ts'
 import type { RemoteObject } from './response-body.ts'
 import { bucketOf } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
@@ -97,13 +97,17 @@ export class RemoteResolver {
     if (!isS3Path(directory)) return []
     const { bucket, key } = bucketOf(await S3Client.own(), directory.replace(/\/?$/, '/'), options)
     try {
-      const { objects, folders } = await bucket.list(key, { isShallow: true, limit, startAfter })
+      // One entry may be the directory's own marker, or the folder `startAfter`, whose keys sort after its name.
+      const { objects, folders } = await bucket.list(key, { isShallow: true, limit: limit + 1, startAfter })
       const keys = [...objects.map(object => object.key), ...folders]
-      return keys.map(each => each.slice(key.length).replace(/\/$/, '')).slice(0, limit)
+      const names = keys.map(each => each.slice(key.length).replace(/\/$/, ''))
+      return names
+        .filter(name => name > (startAfter ?? ''))
+        .sort()
+        .slice(0, limit)
     } catch (error) {
       // A Delta table whose log seems empty during an outage would be read as plain files.
-      const isRefused = hasCode(error, 'REMOTE_FILE') && !(error.cause instanceof TransientError)
-      if (isRefused || hasCode(error, 'NOT_FOUND')) return []
+      if (isRefusal(error) || hasCode(error, 'NOT_FOUND')) return []
       throw error
     }
   }

@@ -5,12 +5,17 @@ import { REMOTE } from './config.ts'
 
 /** Retries and errors of requests. An HTTP client's error is never kept as a cause, because it holds URLs and keys. */
 
-export function remoteFailure(
-  path: string,
-  reason: string,
-  options?: ErrorOptions,
-): ShoalError<'REMOTE_FILE'> {
-  return new ShoalError('REMOTE_FILE', { path, reason }, `${path}: ${reason}`, options)
+export function remoteFailure(path: string, reason: string): ShoalError<'REMOTE_FILE'> {
+  return new ShoalError('REMOTE_FILE', { path, reason }, `${path}: ${reason}`)
+}
+
+function outage(path: string, reason: string): ShoalError<'REMOTE_FILE'> {
+  return new ShoalError('REMOTE_FILE', { path, reason, transient: true }, `${path}: ${reason}`)
+}
+
+/** Whether the server has refused a request, usually for lack of a permission. */
+export function isRefusal(error: unknown): boolean {
+  return hasCode(error, 'REMOTE_FILE') && error.details.transient !== true
 }
 
 export function changed(path: string): ShoalError<'NOT_FOUND'> {
@@ -70,9 +75,7 @@ export class RequestAttempts {
       : error
     if (!(failure instanceof TransientError)) throw failure
     if (++this.#tries >= (failure.isUnreachable ? REMOTE.unreachableTriesMax : REMOTE.triesMax))
-      throw remoteFailure(this.#path, `${failure.message}; gave up after ${this.#tries} attempts`, {
-        cause: failure,
-      })
+      throw outage(this.#path, `${failure.message}; gave up after ${this.#tries} attempts`)
     const pauseMs = Math.max(
       failure.retryAfterMs,
       REMOTE.retryMs * 2 ** (this.#tries - 1) * (0.5 + Math.random()),

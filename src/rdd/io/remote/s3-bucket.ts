@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import type { AbortOptions } from '../../../base/time/deadline.ts'
+import type { CreateMultipartUploadRequest, HeadObjectOutput } from '@aws-sdk/client-s3'
+import { withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ignoring, invalidPath } from '../../../base/errors.ts'
 import { shownPath } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
@@ -12,6 +13,28 @@ export interface S3Object extends RemoteObject {
   key: string
   /** Only in listings. */
   modifiedMs?: number | undefined
+}
+
+/** An object with its metadata. */
+export interface DescribedObject extends S3Object {
+  bucketName: string
+  writer: string | undefined
+  /** Its writer gave it another key, so it is a copy that has kept the metadata. */
+  isRelocated: boolean
+  /** If `Bucket.copy` made it: the ETag of the original. Encryption and parts give a copy another one. */
+  copyOf: string | undefined
+  headers: HeadObjectOutput
+}
+
+type ObjectHeaders = Omit<CreateMultipartUploadRequest, 'Bucket' | 'Key'>
+
+interface ListingOptions {
+  /** Lists the folders below the prefix, not their objects. */
+  isShallow?: boolean
+  /** The number of entries after which paging may stop. */
+  limit?: number
+  /** Follows the prefix. */
+  startAfter?: string | undefined
 }
 
 export interface Listing {
@@ -27,6 +50,11 @@ export interface Upload {
 
 /** The metadata by which a save recognizes its own objects. */
 const WRITER = 'shoal-writer'
+/** The metadata for `isRelocated`. It is a hash, because metadata is short and ASCII. */
+const KEY_HASH = 'shoal-key-hash'
+const COPY_OF = 'shoal-copy-of'
+/** AWS reserves these endings for directory buckets and their access points. */
+const DIRECTORY_BUCKET = /--xa?-s3$/
 
 /** Splits `s3://bucket/key`. @throws INVALID_PATH */
 export function bucketOf(
@@ -71,31 +99,40 @@ export class Bucket {
     return `${this.#root}/${key}`
   }
 
-  async head(Key: string): Promise<(S3Object & { writer: string | undefined }) | undefined> {
+  async head(Key: string): Promise<DescribedObject | undefined> {
     try {
-      const { ETag, ContentLength, Metadata } = await this.#client.send(
-        this.pathOf(Key),
-        this.#options,
-        (s3, how) => s3.headObject({ Bucket: this.#name, Key }, how),
+      const headers = await this.#client.send(this.pathOf(Key), this.#options, (s3, how) =>
+        s3.headObject({ Bucket: this.#name, Key }, how),
       )
-      return { ...this.#object(Key, ETag, ContentLength), writer: Metadata?.[WRITER] }
+      const { ETag, ContentLength, Metadata = {} } = headers
+      return {
+        ...this.#object(Key, ETag, ContentLength),
+        bucketName: this.#name,
+        writer: Metadata[WRITER],
+        isRelocated: KEY_HASH in Metadata && Metadata[KEY_HASH] !== hash('sha256', Key),
+        copyOf: Metadata[COPY_OF] && quoted(Metadata[COPY_OF]),
+        headers,
+      }
     } catch (error) {
       if (hasCode(error, 'NOT_FOUND')) return undefined
       throw error
     }
   }
 
-  /**
-   * @param limit The number of entries after which paging stops. @param isShallow Lists the folders below the prefix,
-   * not their objects.
-   */
-  async list(
+  /** @param prefix A folder, unless the listing is shallow. */
+  async list(prefix: string, options: ListingOptions = {}): Promise<Listing> {
+    const { isShallow, startAfter } = options
+    if (!isShallow || !DIRECTORY_BUCKET.test(this.#name)) return await this.#list(prefix, options)
+    // A directory bucket lists only whole folders, and in no order.
+    const { objects, folders } = await this.#list(prefix.slice(0, prefix.lastIndexOf('/') + 1), { isShallow })
+    const isWanted = (key: string): boolean =>
+      key.startsWith(prefix) && (startAfter === undefined || key > prefix + startAfter)
+    return { objects: objects.filter(({ key }) => isWanted(key)), folders: folders.filter(isWanted) }
+  }
+
+  async #list(
     Prefix: string,
-    {
-      isShallow = false,
-      limit = Infinity,
-      startAfter,
-    }: { isShallow?: boolean; limit?: number; startAfter?: string | undefined } = {},
+    { isShallow = false, limit = Infinity, startAfter }: ListingOptions,
   ): Promise<Listing> {
     const path = this.pathOf(Prefix)
     const listing: Listing = { objects: [], folders: [] }
@@ -147,9 +184,67 @@ export class Bucket {
       .catch(ignoring('NOT_FOUND'))
   }
 
-  async beginUpload(Key: string, writer: string): Promise<Upload> {
+  /** Some servers ignore the condition. @returns false if the object has another version now */
+  async deleteVersion({ key: Key, path, version }: S3Object): Promise<boolean> {
+    try {
+      await this.#client.send(path, this.#options, (s3, how) =>
+        ifSupported(version, IfMatch => s3.deleteObject({ Bucket: this.#name, Key, IfMatch }, how)),
+      )
+      return true
+    } catch (error) {
+      if (hasCode(error, 'NOT_FOUND')) return error.details.replaced !== true
+      throw error
+    }
+  }
+
+  /**
+   * Copies one version of an object of any bucket, within the server.
+   * @throws NOT_FOUND if that version is gone, or if the key is taken, which some servers do not check
+   */
+  async copy(source: DescribedObject, Key: string): Promise<void> {
+    if (source.sizeBytes > REMOTE.copiedBytesMax) return await this.#copyInParts(source, Key)
+    const request = { Bucket: this.#name, Key, ...copySource(source), ...copiedHeaders(source, this.#name) }
+    await this.#client.send(this.pathOf(Key), this.#writing, (s3, how) =>
+      ifSupported('*', IfNoneMatch =>
+        s3.copyObject({ ...request, MetadataDirective: 'REPLACE', IfNoneMatch }, how),
+      ),
+    )
+  }
+
+  async #copyInParts(source: DescribedObject, key: string): Promise<void> {
+    const upload = await this.#beginUpload(key, copiedHeaders(source, this.#name))
+    const named = this.#named(upload)
+    const Parts: { ETag: string | undefined; PartNumber: number }[] = []
+    try {
+      for (let start = 0; start < source.sizeBytes; start += REMOTE.copiedBytesMax) {
+        const CopySourceRange = `bytes=${start}-${Math.min(start + REMOTE.copiedBytesMax, source.sizeBytes) - 1}`
+        const PartNumber = Parts.length + 1
+        const { CopyPartResult } = await this.#client.send(this.pathOf(key), this.#writing, (s3, how) =>
+          s3.uploadPartCopy({ ...named, ...copySource(source), CopySourceRange, PartNumber }, how),
+        )
+        Parts.push({ ETag: CopyPartResult?.ETag, PartNumber })
+      }
+      await this.#client.send(this.pathOf(key), this.#writing, (s3, how) =>
+        ifSupported('*', IfNoneMatch =>
+          s3.completeMultipartUpload({ ...named, MultipartUpload: { Parts }, IfNoneMatch }, how),
+        ),
+      )
+    } catch (error) {
+      using signal = withDeadline('aborting a copy', REMOTE.abortTimeoutMs)
+      await this.withSignal({ signal })
+        .abortUpload(upload)
+        .catch(() => undefined)
+      throw error
+    }
+  }
+
+  async beginUpload(key: string, writer: string): Promise<Upload> {
+    return await this.#beginUpload(key, { Metadata: { [WRITER]: writer, [KEY_HASH]: hash('sha256', key) } })
+  }
+
+  async #beginUpload(Key: string, headers: ObjectHeaders): Promise<Upload> {
     const { UploadId } = await this.#client.send(this.pathOf(Key), this.#options, (s3, how) =>
-      s3.createMultipartUpload({ Bucket: this.#name, Key, Metadata: { [WRITER]: writer } }, how),
+      s3.createMultipartUpload({ Bucket: this.#name, Key, ...headers }, how),
     )
     if (UploadId === undefined) throw remoteFailure(this.pathOf(Key), 'the server began no upload')
     return { key: Key, uploadId: UploadId }
@@ -226,6 +321,41 @@ export function tooMany(path: string): Error {
     path,
     `it has more than ${REMOTE.objectsMax} objects: name a narrower prefix or pattern`,
   )
+}
+
+/** Sends a conditional request, and repeats it without the condition if the server does not implement that. */
+async function ifSupported<T>(condition: string, send: (condition?: string) => Promise<T>): Promise<T> {
+  try {
+    return await send(condition)
+  } catch (error) {
+    if (error instanceof Error && error.name === 'NotImplemented') return await send()
+    throw error
+  }
+}
+
+function copySource({ bucketName, key, version }: DescribedObject): {
+  CopySource: string
+  CopySourceIfMatch: string
+} {
+  return {
+    CopySource: [bucketName, ...key.split('/')].map(encodeURIComponent).join('/'),
+    CopySourceIfMatch: version,
+  }
+}
+
+/** A copy belongs to no save. In another bucket it gets that bucket's encryption, since the KMS key may not work there. */
+function copiedHeaders(
+  { bucketName, version, headers }: DescribedObject,
+  targetBucket: string,
+): ObjectHeaders {
+  const { [WRITER]: _writer, [KEY_HASH]: _keyHash, ...metadata } = headers.Metadata ?? {}
+  const { ContentType, ContentEncoding, ServerSideEncryption, SSEKMSKeyId } = headers
+  return {
+    ContentType,
+    ContentEncoding,
+    Metadata: { ...metadata, [COPY_OF]: version.slice(1, -1) },
+    ...(bucketName === targetBucket && { ServerSideEncryption, SSEKMSKeyId }),
+  }
 }
 
 /** A bucket with Object Lock requires a digest, and MD5 is the one that other servers accept too. */

@@ -42,7 +42,7 @@ export async function awaitClaims(bucket: Bucket, prefix: string, how: AbortOpti
 
 /** The keys of a directory's claims. */
 export async function claimsOn(bucket: Bucket, prefix: string): Promise<string[]> {
-  return (await bucket.list(prefix + CLAIM)).objects.map(({ key }) => key)
+  return (await bucket.list(prefix + CLAIM, { isShallow: true })).objects.map(({ key }) => key)
 }
 
 /** Best effort, and also when the bucket's signal has aborted. */

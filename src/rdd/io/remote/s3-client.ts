@@ -16,7 +16,13 @@ import {
 } from './requests.ts'
 
 const SDK_PACKAGE = '@aws-sdk/client-s3'
-const TRANSIENT_ERRORS = new Set(['RequestTimeout', 'RequestTimeTooSkewed', 'InternalError', 'SlowDown'])
+const TRANSIENT_ERRORS = new Set([
+  'RequestTimeout',
+  'RequestTimeTooSkewed',
+  'InternalError',
+  'SlowDown',
+  'ConditionalRequestConflict',
+])
 
 const require = createRequire(import.meta.url)
 const clients = new LRUCache<string, S3Client>({ max: 16 })

@@ -1,4 +1,4 @@
-import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import {
   hiddenFrom,
   isHidden,
@@ -8,7 +8,7 @@ import {
   unescapeGlob,
 } from '../../../base/glob.ts'
 import { REMOTE } from './config.ts'
-import { mapRequests } from './requests.ts'
+import { isRefusal, mapRequests } from './requests.ts'
 import { tooMany, type Bucket, type S3Object } from './s3-bucket.ts'
 
 /** Expands a key, a directory or a glob to objects. A directory is a prefix that ends with a slash. */
@@ -49,25 +49,37 @@ export function visible(matches: readonly Match[], key: string): Match[] {
   )
 }
 
-/** Consoles and Hadoop write these for directories. */
+/** Consoles and Hadoop write these for directories. Some tools give them content, but a path with a final slash names no file. */
 export function isFolderMarker({ key, sizeBytes }: S3Object): boolean {
-  return sizeBytes === 0 && (key.endsWith('/') || key.endsWith('_$folder$'))
+  return key.endsWith('/') || (sizeBytes === 0 && key.endsWith('_$folder$'))
 }
 
 async function exactly(bucket: Bucket, key: string): Promise<Match[]> {
   if (key === '' || key.endsWith('/')) return await below(bucket, key)
   // Reading an object and listing a prefix are separate permissions, and either is enough.
   const [head] = await Promise.allSettled([bucket.head(key)])
+  if (head.status === 'rejected' && !isRefusal(head.reason)) throw head.reason
   const objects =
     head.status === 'fulfilled' && head.value !== undefined ? [{ ...head.value, named: key }] : []
   if (objects.some(({ sizeBytes }) => sizeBytes > 0)) return objects
   // An empty object may stand for a directory.
   const inside = await below(bucket, `${key}/`).catch((error: unknown) =>
-    objects.length > 0 && hasCode(error, 'REMOTE_FILE') ? [] : Promise.reject(error),
+    objects.length > 0 && isRefusal(error) ? [] : Promise.reject(error),
   )
   if (inside.length > 0) return inside
-  if (head.status === 'rejected') throw head.reason
+  // A permission for `in/*` does not cover the key `in`, so a refusal does not show that there is such an object.
+  if (head.status === 'rejected' && (await isListed(bucket, key))) throw head.reason
   return objects
+}
+
+async function isListed(bucket: Bucket, key: string): Promise<boolean> {
+  try {
+    const { objects } = await bucket.list(key, { isShallow: true, limit: 1 })
+    return objects.some(object => object.key === key)
+  } catch (error) {
+    if (isRefusal(error)) return false
+    throw error
+  }
 }
 
 async function below(bucket: Bucket, folder: string): Promise<Match[]> {

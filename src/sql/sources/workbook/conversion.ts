@@ -149,6 +149,7 @@ export class Conversion {
       `COPY (SELECT ${items.join(', ')} FROM ${rows}) TO ${literal(parquetFile)} (format parquet)`,
     )
     const stored = await resolver.keep(await readFile(parquetFile), { signal })
+    resolver.onDiscardCopies?.(path, () => resolver.discard(stored.path))
     await Promise.all([rm(rowsFile), rm(parquetFile)])
     return { ...stored, path }
   }

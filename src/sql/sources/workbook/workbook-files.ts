@@ -24,7 +24,7 @@ const OTHER_ENDING = /\.(?:parquet|pq|[ct]sv|json|jsonl|ndjson|gz|zst)$/i
 const LOCK_FILE = /[/:]~\$[^/]*$/
 const CACHED_FILES_MAX = 10_000
 
-/** Converted files last as long as the session, so each session has its own cache. */
+/** Converted files belong to the session, so each session has its own cache. */
 const caches = new WeakMap<FileResolver, LRUCache<string, Converted>>()
 
 /**
@@ -57,10 +57,14 @@ export async function withoutWorkbooks(
   const key = createHash('sha256')
     .update(JSON.stringify([versions, own]))
     .digest('hex')
-  const converted =
-    cache.get(key) ?? (await new (await import('./conversion.ts')).Conversion(own, context).run(workbooks))
+  let converted = cache.get(key)
+  if (converted === undefined) {
+    const { Conversion } = await import('./conversion.ts')
+    converted = await new Conversion(own, context).run(workbooks)
+    cache.set(key, converted, { size: Math.max(1, converted.files.length) })
+    for (const { path } of workbooks) context.resolver.onDiscardCopies?.(path, () => cache.delete(key))
+  }
   const { files, warnings } = converted
-  cache.set(key, converted, { size: Math.max(1, files.length) })
   for (const warning of warnings) context.warn(warning)
   const passed = new Map([...options].filter(([name]) => TABLE_OPTIONS.includes(name)))
   return { found: files, format: 'parquet', options: passed }
