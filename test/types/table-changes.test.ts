@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, test } from 'vitest'
-import { createLocal } from '../../src/index.ts'
+import { createLocal, type ChangeBatch, type ChangeType, type TableChangesOptions } from '../../src/index.ts'
 
 test('the rows of a batch have the columns of the table and of the change', async () => {
   await using mesh = createLocal()
@@ -13,4 +13,14 @@ test('the rows of a batch have the columns of the table and of the change', asyn
     _commit_version: bigint
   }>()
   expect(seen).toEqual([{ id: 1, _change_type: 'insert', _commit_version: 0n }])
+})
+
+test('the type of a change includes updates if there may be keys', async () => {
+  await using mesh = createLocal()
+  const plain = mesh.tableChanges<{ id: number }>('t', { checkpoint: 'c', startingVersion: 'latest' })
+  expectTypeOf(plain).toEqualTypeOf<AsyncIterable<ChangeBatch<{ id: number }>>>()
+  const keyed = mesh.tableChanges<{ id: number }>('t', { checkpoint: 'c', keys: ['id'] })
+  expectTypeOf(keyed).toEqualTypeOf<AsyncIterable<ChangeBatch<{ id: number }, ChangeType>>>()
+  const options: TableChangesOptions = { checkpoint: 'c' }
+  expectTypeOf(mesh.tableChanges<{ id: number }>('t', options)).toEqualTypeOf<typeof keyed>()
 })

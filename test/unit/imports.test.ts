@@ -202,7 +202,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { parser: '*' },
     { duckdb: '*' },
   ],
-  'src/sql/streams': [{ files: 'new-files options stream-files unprocessed' }],
+  'src/sql/streams': [
+    { changes: 'options table-changes', files: 'new-files options stream-files unprocessed' },
+  ],
   'src/sql/delta': [
     {
       write:

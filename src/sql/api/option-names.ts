@@ -75,7 +75,7 @@ const OWN_OPTIONS = {
       archiveDirectory: true,
     },
   ],
-  tableChanges: [1, STREAM],
+  tableChanges: [1, { ...STREAM, keys: true, startingVersion: true }],
   storedTables: [0, ABORT],
   streams: [0, ABORT],
   streamFiles: [1, { ...ABORT, all: true }],

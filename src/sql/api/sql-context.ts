@@ -11,6 +11,7 @@ import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../fram
 import type { FileBatch, NewFilesOptions } from '../streams/files/options.ts'
 import type { StreamFile } from '../streams/files/stream-files.ts'
 import type { Batch, StreamOptions } from '../streams/batch.ts'
+import type { ChangeType, TableChangesOptions } from '../streams/changes/options.ts'
 import type { DataFrame } from './data-frame.ts'
 import type { StreamStatus } from '../streams/list-streams.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
@@ -40,9 +41,12 @@ export interface SqlContextOptions extends DatasetOptions {
 }
 
 /** A batch of `tableChanges`. */
-export interface ChangeBatch<Row extends object = UntypedRow> extends Batch {
-  /** The changed rows, of which there is at least one. An update is a delete and an insert. */
-  readonly rows: DataFrame<Row & { _change_type: 'insert' | 'delete'; _commit_version: bigint }>
+export interface ChangeBatch<
+  Row extends object = UntypedRow,
+  Type extends ChangeType = 'insert' | 'delete',
+> extends Batch {
+  /** The changed rows, of which there is at least one. Without `keys`, an update is a delete and an insert. */
+  readonly rows: DataFrame<Row & { _change_type: Type; _commit_version: bigint }>
 }
 
 /** Adds SQL queries and tables to the context of RDDs, as Spark's SparkSession does to SparkContext. */
@@ -165,8 +169,13 @@ export class SqlContext extends DatasetContext {
   /** Yields the changes of a table whose columns {@link StoredTables} declares. */
   tableChanges<Name extends keyof StoredTables>(
     table: StoredName<Name>,
-    options: StreamOptions,
+    options: TableChangesOptions & { keys?: undefined },
   ): AsyncIterable<ChangeBatch<StoredRow<Name>>>
+  /** Yields the changes of a declared table, with updates if `keys` is given. */
+  tableChanges<Name extends keyof StoredTables>(
+    table: StoredName<Name>,
+    options: StreamOptions | TableChangesOptions,
+  ): AsyncIterable<ChangeBatch<StoredRow<Name>, ChangeType>>
   /**
    * Yields a stored table's content as inserts, and then the rows that its commits insert and delete, in batches. The
    * checkpoint records the progress. A batch shuffles only for commits that both add and remove files.
@@ -178,12 +187,17 @@ export class SqlContext extends DatasetContext {
    */
   tableChanges<Row extends object = UntypedRow>(
     table: string,
-    options: StreamOptions,
+    options: TableChangesOptions & { keys?: undefined },
   ): AsyncIterable<ChangeBatch<Row>>
+  /** With `keys`, an update yields an `update_preimage` and an `update_postimage`, at the cost of a second shuffle. */
+  tableChanges<Row extends object = UntypedRow>(
+    table: string,
+    options: TableChangesOptions,
+  ): AsyncIterable<ChangeBatch<Row, ChangeType>>
   async *tableChanges(
     table: string,
-    options: StreamOptions = { checkpoint: '' },
-  ): AsyncIterable<ChangeBatch<object>> {
+    options: TableChangesOptions = { checkpoint: '' },
+  ): AsyncIterable<Batch> {
     const { tableChanges } = await import('./query-engine.ts')
     const { files, onWarning: warn } = this.#environment
     const frameOf = (sql: string, origin: QueryOrigin): ChangeBatch<object>['rows'] =>

@@ -34,3 +34,7 @@ export function sqlRefused(reason: string): ShoalError<'SQL_REFUSED'> {
 export function sqlFailed(reason: string): ShoalError<'SQL_FAILED'> {
   return new ShoalError('SQL_FAILED', { reason }, reason)
 }
+
+/** For queries that were written for Delta's change feed. */
+export const NO_COMMIT_TIMESTAMP =
+  "a table's changes have no times: join _commit_version with the result of DESCRIBE HISTORY, which has version and timestamp"

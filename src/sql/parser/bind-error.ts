@@ -1,4 +1,4 @@
-import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
+import { DuckError, NO_COMMIT_TIMESTAMP, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { located } from './source-text.ts'
@@ -14,6 +14,7 @@ export async function bindError(
   const invalid = sqlInvalid(
     error.reason
       .replace(/\n+Please try installing[^]*/, ' Shoal loads no extensions.')
+      .replace(/column (?:named )?"_commit_timestamp".*/, `$& (${NO_COMMIT_TIMESTAMP})`)
       .replace(/column "filename" not found.*/, '$& The option filename = true of a reader adds it.')
       .replace(
         /has side effects\..*/,

@@ -164,13 +164,14 @@ function withNamedReaders(before: EditedText): EditedText & Pick<Statement, 'rea
       kind === 'word' && start >= at && isSign(tokens[index + 1], '(') ? READERS.get(name) : undefined
     if (format === undefined) continue
     const { items, close } = argumentsAt(tokens, index + 1)
-    const [paths, ...named] = items
+    const [paths, ...rest] = items
     // Programs of earlier releases may have this name for a CTE or an alias with a list of columns.
     if (format === 'changes' && paths !== undefined && items.flat().every(isName)) continue
     if (format === 'changes' && (paths ?? []).every(isName))
       throw sqlInvalid(`table_changes() takes a table in single quotes, and versions, as in ('t', 3, 5)`)
-    const versions = format === 'changes' ? named.splice(0).map(textOf) : []
-    if (paths === undefined || !named.every(item => isSign(item[1], '=', ':=', '=>')))
+    const named = rest.filter(item => isSign(item[1], '=', ':=', '=>'))
+    const versions = rest.filter(item => !named.includes(item)).map(textOf)
+    if (paths === undefined || (format !== 'changes' && versions.length > 0))
       throw sqlInvalid(
         `${name}() takes a path or a list of paths, and then options such as union_by_name = true`,
       )

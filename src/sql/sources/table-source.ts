@@ -9,6 +9,15 @@ import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 export interface TableColumn extends TypedColumn {
   /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */
   isField?: boolean
+  /** It may hold the `_change_type` of these changes, in which an update is a delete and an insert. */
+  feedWithoutKeys?: ChangeFeed
+}
+
+/** The changes that one loop or one call of `table_changes` reads. */
+export interface ChangeFeed {
+  path: string
+  /** The columns by which deletes and inserts are paired as updates. */
+  keys: readonly string[] | undefined
 }
 
 /** A table that a query can read. Its schema is known before its rows are computed. */

@@ -1,23 +1,20 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
 import { actionsOf, type Add } from '../log/actions.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
-import { fieldsByPath, holdsInstants, type Field } from '../log/schema.ts'
 import { decodedPath, LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { contentsOf, filesBelow } from '../log/table-files.ts'
+import { schemaChangeOf, type SchemaChange } from './schema-changes.ts'
 
 const COMMITS_AT_ONCE = 64
 
 /** The files whose rows a commit has added and removed. Many rows may be among both. */
-export interface Commit {
+export interface Commit extends SchemaChange {
   /** The table afterwards. Reading later commits changes its `files`. */
   table: Snapshot
   added: Add[]
   /** As they were added, since a `remove` action may lack partition values and statistics. */
   removed: Add[]
-  /** Why earlier files cannot be read with its columns. */
-  fault?: string | undefined
 }
 
 /** The commits up to version `last`. @param base Undefined to begin with version 0. */
@@ -43,26 +40,7 @@ export async function* commitsAfter(
       const removed = live()
       replay.apply(actions)
       table = replay.finish(version++, undefined)
-      yield { table, added: live(), removed, fault: before && faultOf(before, table) }
+      yield { table, added: live(), removed, ...(before && schemaChangeOf(before, table, actions)) }
     }
   }
-}
-
-function faultOf(before: Snapshot, after: Snapshot): string | undefined {
-  if (before.metadata === after.metadata) return undefined
-  const later = formsOf(after)
-  const commit = `version ${after.version}`
-  for (const [name, form] of formsOf(before))
-    if (later.get(name) !== form) return `${commit} ${later.has(name) ? 'changed' : 'removed'} column ${name}`
-  const isSame = before.metadata.partitionColumns.join('\0') === after.metadata.partitionColumns.join('\0')
-  return isSame ? undefined : `${commit} changed the partition columns`
-}
-
-/** How each column and nested field is stored. The fields of a struct have entries of their own. */
-function formsOf({ fields }: Snapshot): Map<string, string> {
-  const keys = ['type', 'elementType', 'keyType', 'valueType']
-  const formOf = (field: Field): string =>
-    JSON.stringify([field.type, holdsInstants(field), field.physicalName ?? field.name], keys)
-  const all = fieldsByPath({ type: 'struct', fields })
-  return new Map(all.map(([path, field]) => [path.map(identifier).join('.'), formOf(field)]))
 }

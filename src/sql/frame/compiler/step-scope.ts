@@ -1,5 +1,6 @@
 import type { ShoalError } from '../../../base/errors.ts'
 import { nameDistance } from '../../../base/name-distance.ts'
+import { NO_COMMIT_TIMESTAMP } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { isCopyable } from '../tree/lambdas.ts'
 import { asTable, selectAll, STAGE, type Item, type Select } from '../tree/query.ts'
@@ -38,6 +39,8 @@ export class StepScope {
   column({ columns }: Select, name: string): Item {
     const item = columns.get(name)
     if (item !== undefined) return item
+    if (name === '_commit_timestamp')
+      throw this.error(`there is no column "${name}" (${NO_COMMIT_TIMESTAMP})`)
     const ranked = Array.from(columns.keys(), each => ({ each, distance: nameDistance(name, each) }))
     const nearest = ranked.sort((a, b) => a.distance - b.distance).slice(0, SUGGESTED_MAX)
     const names = nearest.map(({ each }) => JSON.stringify(each)).join(', ')

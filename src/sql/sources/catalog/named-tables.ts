@@ -4,7 +4,7 @@ import { folded } from '../../duckdb/sql-text.ts'
 import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remote-access.ts'
 import { findStored, tablePath, viewSql } from './catalog.ts'
 import { listingSql, storedNames, type ListedName } from './listing.ts'
-import { changesSince, changesSource, type ViewOf } from '../changes-source.ts'
+import { changesSince, changesSource, checkedKeys, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
@@ -26,7 +26,10 @@ import { View } from './views.ts'
 export type TableNames = ReadonlyMap<string, string | TableSource>
 
 /** With `since`, the changes from that version on are read. */
-type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'> & { since?: number | undefined }
+type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'> & {
+  since?: number | undefined
+  keys?: string[] | undefined
+}
 
 /** Views that one view may expand to, and how deeply they may nest. */
 const VIEWS = { countMax: 1_000, depthMax: 32 } as const
@@ -185,7 +188,10 @@ export class NamedTables {
   readonly #viewOf: ViewOf = (sql, tables) =>
     this.#view('table_changes(…)', sql, new NamedTables(new Map(Object.entries(tables)), this.#shared))
 
-  async #files({ since, ...named }: NamedFiles & VersionChoice, lookup: TableLookup): Promise<TableSource> {
+  async #files(
+    { since, keys, ...named }: NamedFiles & VersionChoice,
+    lookup: TableLookup,
+  ): Promise<TableSource> {
     const { meshOnly, files } = this.#shared
     const { paths, format, options = [], version, atMs } = named
     for (const path of paths) {
@@ -193,10 +199,10 @@ export class NamedTables {
       if (this.#views.length > 0 && isLocal(path))
         throw sqlRefused(`a view is stored for all machines, so it cannot read the local file ${path}`)
     }
-    const key = JSON.stringify([paths, format, [...options], version, atMs, since])
+    const key = JSON.stringify([paths, format, [...options], version, atMs, since, keys])
     if (since !== undefined)
       named.sourceOf = async table =>
-        changesSource(await changesSince(since, table, lookup), lookup, this.#viewOf)
+        changesSource(await changesSince(since, table, keys, lookup), lookup, this.#viewOf)
     try {
       return firstOf(files, key, files.get(key) ?? (await filesSource(named, lookup)))
     } catch (error) {
@@ -235,12 +241,25 @@ function firstOf(found: Map<string, TableSource>, key: string, source: TableSour
   return found.get(key)!
 }
 
-async function changesOf({ paths, versions }: ReaderCall, at: unknown, lookup: TableLookup) {
+async function changesOf({ paths, versions, options }: ReaderCall, at: unknown, lookup: TableLookup) {
   const [name] = (await lookup.database.rows(`SELECT ${paths}`))[0]!
   if (typeof name !== 'string' || ![1, 2].includes(versions.length) || at !== undefined)
     throw sqlInvalid(`table_changes() takes a table, a first and perhaps a last version, as in ('t', 3, 5)`)
   const [from, to] = await Promise.all(versions.map(sql => versionOf({ name, sql, isTime: false }, lookup)))
-  return { name, format: 'delta', since: from!.version, version: to?.version } as const
+  const keys = await keysOf(options, lookup)
+  return { name, format: 'delta', since: from!.version, version: to?.version, keys } as const
+}
+
+async function keysOf(
+  options: ReaderCall['options'],
+  { database }: TableLookup,
+): Promise<string[] | undefined> {
+  const other = options.keys().find(name => name !== 'keys')
+  if (other !== undefined) throw sqlInvalid(`table_changes() takes the option keys, but not ${other}`)
+  const sql = options.get('keys')
+  if (sql === undefined) return undefined
+  const [row] = await database.rows(`SELECT ${sql}`)
+  return checkedKeys(row![0], sqlInvalid)
 }
 
 async function versionOf({ sql, isTime }: TableVersion, { database }: TableLookup): Promise<VersionChoice> {

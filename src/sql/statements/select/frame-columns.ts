@@ -33,7 +33,7 @@ export function withFrameColumns(query: BoundQuery, { numbers, instants }: Meani
     if (type.kind === 'integer' && type.bits > 32 && numbers.some(each => each.name === name)) return COUNT
     return isSameType(type, TIMESTAMP) && instants.some(each => each.name === name) ? INSTANT : type
   }
-  const columns = query.columns.map(column => ({ name: column.name, type: typeOf(column), isField: true }))
+  const columns = query.columns.map(column => ({ ...column, type: typeOf(column), isField: true }))
   return { ...query, columns, plan: convertedPlan(query, columns, value => value) }
 }
 

@@ -19,6 +19,7 @@ import { atUtc, withZones } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { dateColumnsOf, warnOfUnconvertedDays } from './date-columns.ts'
+import { feedWithoutKeysIn, warnOfUpdateTypes, withFeed } from './update-warning.ts'
 import { withEmptyColumns } from './with-empty-columns.ts'
 import { withInstants } from './with-instants.ts'
 import { withObjectFields } from './with-object-fields.ts'
@@ -170,6 +171,15 @@ class QueryRun {
     this.#runner.reports.push(...before)
     const { tree } = this.#statement
     const sources = known ?? (await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action))
+    const feed = await feedWithoutKeysIn(sources.values(), this.#action)
+    if (feed === undefined) return await this.#bindSources(sources)
+    warnOfUpdateTypes(feed, tree, this.#spec.parameters, this.#spec.environment.onWarning)
+    const query = await this.#bindSources(sources)
+    return { ...query, columns: withFeed(query.columns, feed) }
+  }
+
+  async #bindSources(sources: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
+    const { tree } = this.#statement
     if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
     return await withFallback(
       () => this.#bindTree(tree, sources),

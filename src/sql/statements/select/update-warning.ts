@@ -1,0 +1,51 @@
+import { parameterOf } from '../../parser/nodes.ts'
+import { isExpression, walk, type Query } from '../../parser/tree.ts'
+import type { ActionContext } from '../../planner/steps/step-runner.ts'
+import type { ChangeFeed, TableColumn, TableSource } from '../../sources/table-source.ts'
+
+/** Warns of queries that were written for Delta's change feed, and read changes that have no updates. */
+
+const UPDATE_TYPES: readonly unknown[] = ['update_preimage', 'update_postimage']
+
+/** A MERGE binds many queries, and a loop repeats them for each batch. */
+const warned = new WeakSet<ChangeFeed>()
+
+/** The changes without keys that a query reads, directly or through other queries. */
+export async function feedWithoutKeysIn(
+  sources: Iterable<TableSource>,
+  action: ActionContext,
+): Promise<ChangeFeed | undefined> {
+  for (const source of sources)
+    for (const { feedWithoutKeys } of await source.columns(action))
+      if (feedWithoutKeys) return feedWithoutKeys
+  return undefined
+}
+
+/** Marks all text columns of a query, since any may be `_change_type` under another name. */
+export function withFeed(columns: readonly TableColumn[], feedWithoutKeys: ChangeFeed): TableColumn[] {
+  return columns.map(column => (column.type.kind === 'text' ? { ...column, feedWithoutKeys } : column))
+}
+
+export function warnOfUpdateTypes(
+  feed: ChangeFeed,
+  tree: Query | undefined,
+  parameters: ReadonlyMap<string, unknown>,
+  warn: (text: string) => void,
+): void {
+  if (warned.has(feed) || !valuesIn(tree, parameters).some(value => UPDATE_TYPES.includes(value))) return
+  warned.add(feed)
+  warn(
+    `the query mentions update_preimage or update_postimage, but the changes of ${feed.path} have neither: without keys, an update is a delete and an insert. ` +
+      `Name the columns that identify a row, as in tableChanges(…, { keys: ['id'] }) or table_changes(…, keys = ['id'])`,
+  )
+}
+
+/** The constants of a query, the values of its parameters, and the items of those that are lists. */
+function valuesIn(tree: Query | undefined, parameters: ReadonlyMap<string, unknown>): unknown[] {
+  const values: unknown[] = []
+  walk(tree, node => {
+    if (isExpression(node)) values.push(parameters.get(parameterOf(node)))
+    else if ('value' in node) values.push(node.value)
+  })
+  return values.flat()
+}
