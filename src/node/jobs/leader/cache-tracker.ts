@@ -1,9 +1,4 @@
-import type { CachedDataset, JobSpec, CacheChange, CacheReport, Plan } from '../../../rdd/index.ts'
-
-interface PlannedJob {
-  plan: Plan
-  spec: JobSpec
-}
+import type { CachedDataset, CacheChange, CacheReport, Plan } from '../../../rdd/index.ts'
 
 interface Replica {
   session: string
@@ -21,51 +16,23 @@ type Description = Pick<CachedDataset, 'label' | 'callSite' | 'partitionsTotal'>
 
 /**
  * Tracks for `JobLeader` which executors have cached which partitions, by the fingerprint (plan hash) of their RDD.
- * Tasks are placed by it, so a stale entry costs only time. It also finds the exchanges (shuffles of SQL queries) that
- * have been idle long enough to be dropped.
+ * Tasks are placed by it, so a stale entry costs only time.
  */
 export class CacheTracker {
   /** Fingerprint → partition → peer. */
   readonly #replicas = new Map<string, Map<number, Map<string, Replica>>>()
   /** Fingerprint → the user-facing description of the RDD. */
   readonly #labels = new Map<string, Description>()
-  /**
-   * Shuffle key → time of last use, least recently used first. Other map outputs last as long as their session, but
-   * every query makes new exchanges, and a notebook that is open all day would fill the disks with them.
-   */
-  readonly #exchanges = new Map<string, number>()
 
-  /** Records the labels of the job's cached RDDs, and the use of its exchanges. */
-  jobStarted(job: PlannedJob, nowMs: number): void {
-    for (const { cached, fingerprint, label, name, at, partitions } of job.plan.nodes) {
+  /** Records the labels of the job's cached RDDs. */
+  jobStarted(plan: Plan): void {
+    for (const { cached, fingerprint, label, name, at, partitions } of plan.nodes) {
       if (!cached) continue
       const details = {
         partitionsTotal: partitions,
         ...(at !== undefined && { callSite: at.slice(0, LABEL_CHARS_MAX) }),
       }
       this.describe(fingerprint, name === undefined ? label : `${name} (${label})`, details)
-    }
-    this.#useExchanges(job, nowMs)
-  }
-
-  /** Removes and returns the shuffle keys of idle exchanges, as many as fit in one message. */
-  takeIdleExchanges(running: Iterable<PlannedJob>, nowMs: number): string[] {
-    for (const job of running) this.#useExchanges(job, nowMs)
-    const idle: string[] = []
-    for (const [key, usedMs] of this.#exchanges) {
-      if (nowMs - usedMs < EXCHANGE_IDLE_MS || idle.length === IDLE_EXCHANGES_MAX) break
-      idle.push(key)
-      this.#exchanges.delete(key)
-    }
-    return idle
-  }
-
-  #useExchanges({ plan, spec }: PlannedJob, nowMs: number): void {
-    for (const { root, sink } of spec.stages) {
-      if (sink.kind !== 'shuffle' || plan.nodes[root]?.op !== 'fragment') continue
-      const { key } = spec.shuffles[sink.node]!
-      this.#exchanges.delete(key)
-      this.#exchanges.set(key, nowMs)
     }
   }
 
@@ -147,7 +114,6 @@ export class CacheTracker {
 
   dropSession(session: string): void {
     this.#dropWhere(replica => replica.session === session)
-    for (const key of this.#exchanges.keys()) if (key.startsWith(`${session}/`)) this.#exchanges.delete(key)
   }
 
   dropPeer(peer: string): void {
@@ -189,6 +155,3 @@ const LISTED_PEERS_MAX = 50
 const LABEL_CHARS_MAX = 200
 /** Above this many labels, those of RDDs without cached partitions are dropped. */
 const LABELS_MAX = 1_000
-/** Long enough to look at a result and then save it. After that, the query runs again. */
-const EXCHANGE_IDLE_MS = 600_000
-const IDLE_EXCHANGES_MAX = 100
