@@ -189,9 +189,9 @@ export const EVENT_LOG = {
   sharedFilesMax: 16,
   /** Event files of at least this size are compressed with zstd when their job ends. */
   compressBytesMin: 64 * 1024,
-  /** Event files to retain. The oldest are removed. */
+  /** Event files to retain. Those of jobs that are no longer listed go first, and then the oldest. */
   filesMax: 500,
-  /** The total size of the event files. The oldest are removed. */
+  /** The total size of the event files. */
   bytesMax: 256 * 1024 * 1024,
 } as const
 

@@ -59,12 +59,14 @@ export async function openPeerCore(
     }),
   )
   const known = stack.use(new KnownAddresses(directory.path, log))
+  const isListed = (jobId: string): boolean => meshLog.state.jobs.get(jobId) !== undefined
   const events = stack.use(
-    await EventLog.open({ directory: directory.eventsPath, log: log.child({ part: 'events' }) }),
+    await EventLog.open({ directory: directory.eventsPath, isListed, log: log.child({ part: 'events' }) }),
   )
   const replicas = stack.use(
     await EventLog.open({
       directory: join(directory.eventsPath, 'replicas'),
+      isListed,
       log: log.child({ part: 'events' }),
     }),
   )

@@ -13,6 +13,13 @@ export interface EventCursor {
   seq: number
 }
 
+interface EventLogOptions {
+  directory: string
+  log: Logger
+  /** Whether the job history has the job. Its events then outlast those of later jobs. */
+  isListed?: (jobId: string) => boolean
+}
+
 interface OpenJob {
   /** The latest events, in order. Those before the index `written` are in the file. */
   events: JobEvent[]
@@ -44,12 +51,13 @@ const decompress = promisify(zstdDecompress)
 /**
  * Stores job events on this peer's disk, as JSON lines in `events/<session>-<number>.jsonl`. `JobEvents` appends while
  * the peer leads, and `serveJobEvents` reads; a second instance stores the replicas from other leaders. Short jobs
- * share files, as there may be hundreds per second, and the oldest files are removed first. Writes are asynchronous: a
+ * share files, as there may be hundreds per second, and the events of listed jobs go last. Writes are asynchronous: a
  * killed peer loses its last events, and a disk failure loses events but fails no job.
  */
 export class EventLog implements AsyncDisposable {
   readonly #directory: string
   readonly #log: Logger
+  readonly #isListed: (jobId: string) => boolean
   readonly #open = new Map<string, OpenJob>()
   /** File name → file, the oldest first. */
   readonly #files = new Map<string, StoredFile>()
@@ -60,12 +68,13 @@ export class EventLog implements AsyncDisposable {
   #closing = false
   onAppend: ((event: JobEvent) => void) | undefined
 
-  private constructor(options: { directory: string; log: Logger }) {
+  private constructor(options: EventLogOptions) {
+    this.#isListed = options.isListed ?? (() => false)
     this.#directory = options.directory
     this.#log = options.log
   }
 
-  static async open(options: { directory: string; log: Logger }): Promise<EventLog> {
+  static async open(options: EventLogOptions): Promise<EventLog> {
     const log = new EventLog(options)
     try {
       await log.#scan()
@@ -215,8 +224,8 @@ export class EventLog implements AsyncDisposable {
       const isFull = last === undefined || this.#files.get(last)!.bytes >= EVENT_LOG.sharedBytes
       const name = isFull ? `${SHARED}${Date.now()}${LINES}` : last
       try {
-        await this.#appendTo(name, some.splice(0))
-        if (isFull && shared.length >= EVENT_LOG.sharedFilesMax) await this.#remove(shared[0]!)
+        await this.#appendTo(name, some.splice(0).map(lineOf))
+        if (isFull && shared.length >= EVENT_LOG.sharedFilesMax) await this.#removeShared(shared[0]!)
         this.#failing = false
       } catch (error) {
         this.#warn(error)
@@ -231,15 +240,34 @@ export class EventLog implements AsyncDisposable {
     await write()
   }
 
+  /** First gives each listed job in it a file of its own. */
+  async #removeShared(name: string): Promise<void> {
+    try {
+      const text = await readFile(join(this.#directory, name), 'utf8')
+      // What follows the last line break is at most half a line.
+      const byJob = Map.groupBy(text.split('\n').slice(0, -1), line => /"jobId":"([^"]*)"/.exec(line)?.[1])
+      for (const [jobId, lines] of byJob) {
+        if (jobId === undefined || !this.#isListed(jobId) || this.#ownFiles(jobId).length > 0) continue
+        await this.#appendTo(fileName(jobId) + LINES, lines)
+      }
+    } finally {
+      await this.#remove(name)
+    }
+  }
+
+  #ownFiles(jobId: string): string[] {
+    return [fileName(jobId) + COMPRESSED, fileName(jobId) + LINES].filter(name => this.#files.has(name))
+  }
+
   /** Writes one batch. Serializing a long list at once would delay heartbeats. */
   async #writeSome(jobId: string, job: OpenJob): Promise<void> {
     const some = job.events.slice(job.written, job.written + EVENT_LOG.writeEventsMax)
-    await this.#appendTo(fileName(jobId) + LINES, some)
+    await this.#appendTo(fileName(jobId) + LINES, some.map(lineOf))
     job.written += some.length
   }
 
   /** First removes half a line that a crash or a full disk has left, because the next event would be joined to it. */
-  async #appendTo(name: string, events: readonly JobEvent[]): Promise<void> {
+  async #appendTo(name: string, lines: readonly string[]): Promise<void> {
     const path = join(this.#directory, name)
     const file = this.#files.get(name) ?? { bytes: 0, isWhole: false }
     const stored = file.isWhole ? undefined : await readFile(path).catch(() => undefined)
@@ -247,7 +275,7 @@ export class EventLog implements AsyncDisposable {
       file.bytes = stored.lastIndexOf('\n') + 1
       await truncate(path, file.bytes)
     }
-    const text = events.map(event => `${JSON.stringify(event)}\n`).join('')
+    const text = lines.map(line => `${line}\n`).join('')
     file.isWhole = false
     await appendFile(path, text)
     this.#count(name, file.bytes + Buffer.byteLength(text))
@@ -285,11 +313,21 @@ export class EventLog implements AsyncDisposable {
   async #enforceRetention(): Promise<void> {
     let bytes = 0
     for (const file of this.#files.values()) bytes += file.bytes
-    for (const [name, file] of this.#files) {
-      if (this.#files.size <= EVENT_LOG.filesMax && bytes <= EVENT_LOG.bytesMax) return
+    const fits = (): boolean => this.#files.size <= EVENT_LOG.filesMax && bytes <= EVENT_LOG.bytesMax
+    if (fits()) return
+    const { unneeded = [], needed = [] } = Object.groupBy(this.#files, ([name]) =>
+      this.#isNeeded(name) ? 'needed' : 'unneeded',
+    )
+    for (const [name, file] of [...unneeded, ...needed]) {
       bytes -= file.bytes
       await this.#remove(name)
+      if (fits()) return
     }
+  }
+
+  #isNeeded(name: string): boolean {
+    const jobId = name.slice(0, name.indexOf('.')).replace('-', '/')
+    return name.startsWith(SHARED) || this.#open.has(jobId) || this.#isListed(jobId)
   }
 
   async #remove(name: string): Promise<void> {
@@ -305,9 +343,7 @@ export class EventLog implements AsyncDisposable {
   ): Promise<{ lines: string[]; more: boolean }> {
     const mine = `"jobId":${JSON.stringify(jobId)},`
     const lines: string[] = []
-    const files = [fileName(jobId) + COMPRESSED, fileName(jobId) + LINES].filter(name =>
-      this.#files.has(name),
-    )
+    const files = this.#ownFiles(jobId)
     // A job that runs, or has a file of its own, has no events in shared files.
     const mayBeShort = files.length === 0 && !this.#open.has(jobId)
     const shared = [...this.#files.keys()].filter(name => name.startsWith(SHARED)).sort()
@@ -338,6 +374,10 @@ export class EventLog implements AsyncDisposable {
 function fileName(jobId: string): string {
   if (/^\w{1,100}\/\d{1,16}$/.test(jobId)) return jobId.replace('/', '-')
   return createHash('sha256').update(jobId).digest('hex')
+}
+
+function lineOf(event: JobEvent): string {
+  return JSON.stringify(event)
 }
 
 function isAfter(event: EventCursor, after: EventCursor): boolean {

@@ -19,8 +19,10 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true })
 })
 
+const isListed = (jobId: string): boolean => ['s/1', 'old/0'].includes(jobId)
+
 async function openLog(): Promise<EventLog> {
-  return await EventLog.open({ directory: join(directory, 'events'), log: silentLogger })
+  return await EventLog.open({ directory: join(directory, 'events'), log: silentLogger, isListed })
 }
 
 function started(jobId: string, seq: number, { term = 1, peer = 'p' } = {}): JobEvent {
@@ -97,7 +99,7 @@ test('a long log is compressed when its job ends, stays readable, and accepts ev
   ])
 })
 
-test('short jobs share a bounded number of files, and the oldest files are deleted', async () => {
+test('short jobs share a bounded number of files, and only listed jobs outlast theirs', async () => {
   await using log = await openLog()
   const peer = 'x'.repeat(20_000)
   const jobs = Math.ceil((EVENT_LOG.sharedBytes / peer.length) * EVENT_LOG.sharedFilesMax * 2)
@@ -106,10 +108,11 @@ test('short jobs share a bounded number of files, and the oldest files are delet
     if (job % 20 === 19) await log.flush()
   }
   await log.flush()
-  const names = await readdir(join(directory, 'events'))
+  const names = (await readdir(join(directory, 'events'))).filter(name => name !== 's-1.jsonl')
   expect(names.length).toBeGreaterThan(EVENT_LOG.sharedFilesMax / 2)
   expect(names.length).toBeLessThanOrEqual(EVENT_LOG.sharedFilesMax)
   expect(await seqsOf(log, 's/0')).toEqual([])
+  expect(await seqsOf(log, 's/1')).toEqual([0, 1])
   expect(await seqsOf(log, `s/${jobs - 1}`)).toEqual([0, 1])
   expect(await seqsOf(log, `s/${jobs - 2}`, { term: 1, seq: 0 })).toEqual([1])
 })
@@ -124,7 +127,7 @@ test('a line truncated by a crash is skipped', async () => {
   expect(await seqsOf(again, 'abc/1')).toEqual([0, 1])
 })
 
-test('old logs are deleted above the file limit, and those of open jobs stay readable', async () => {
+test('old logs are deleted above the file limit, and those of open or listed jobs stay readable', async () => {
   const events = join(directory, 'events')
   await mkdir(events)
   for (let job = 0; job < EVENT_LOG.filesMax + 5; job++)
@@ -137,6 +140,7 @@ test('old logs are deleted above the file limit, and those of open jobs stay rea
   const names = await readdir(events)
   expect(names).toHaveLength(EVENT_LOG.filesMax)
   expect(names).toContain('new-1.jsonl')
+  expect(await seqsOf(log, 'old/0')).toEqual([0])
   expect(await seqsOf(log, 'new/1')).toEqual([0])
 })
 
