@@ -84,6 +84,20 @@ groups:
           summary: '{{ $labels.checkpoint }} has a backlog of {{ $value }}, and finishes no batch.'
           action: '`shoal streams` shows the holder. Read its output, or start the program if there is none.'
 
+      - alert: ShoalStreamFailed
+        expr: max by (job, checkpoint) (max_over_time(shoal_stream_run_failed[2m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The submitted run of {{ $labels.checkpoint }} has failed.
+          action: '`shoal streams` names the run, and `shoal job ID` shows why it failed. Fix that, and submit it again.'
+
+      - alert: ShoalStreamBadFiles
+        expr: max by (job, checkpoint) (max_over_time(shoal_stream_bad_files[2m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.checkpoint }} has set aside {{ $value }} files that it cannot parse.'
+          action: '`shoal streams files` lists them with their errors. Repair or skip them.'
+
       - alert: ShoalStreamUnreadable
         expr: max by (job, checkpoint) (shoal_stream_backlog) < 0
         for: 15m

@@ -348,7 +348,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
   ),
   CHECKPOINT_HELD: explain(
     'Another loop holds the checkpoint, or this program was cut off and has lost it.',
-    'Stop the holder that `shoal streams` shows, or choose another name.',
+    'Stop the holder that `shoal streams` shows, replace its run with `shoal submit --replace`, or choose another name.',
   ),
   CHECKPOINT_INVALID: explain(
     'The checkpoint is damaged, or does not fit its source or the tables that it writes.',

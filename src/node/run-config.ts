@@ -24,6 +24,8 @@ export const RUNS = {
   missedMax: 100,
   /** Due times in one backfill. */
   backfillMax: 1_000,
+  /** Failed streams in the status of a peer. */
+  failedStreamsMax: 200,
 } as const
 
 /** Limits of runs and schedules. They decide the outcome of log entries, so a change needs a new mesh version. */
@@ -34,6 +36,10 @@ export const RUN_LIMITS = {
   openMax: 500,
   /** Ended runs that the mesh remembers, with their output. */
   historyMax: 200,
+  /** Which of them stay: the latest ones, older failures, and some of each name. */
+  historyShares: { recent: 10, failures: 50, perOrigin: 1 },
+  /** The latest checkpoints of a run, which are reported if it fails. */
+  checkpointsMax: 100,
   /** Consecutive restarts of a run that is interrupted and makes no progress. */
   restartsMax: 10,
   /** An attempt of an unscheduled run that lasts this long resets the count of interruptions. */

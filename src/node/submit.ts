@@ -11,6 +11,7 @@ import { ScheduleBackup } from './jobs/runs/schedule-backup.ts'
 import { submitProgram, type Submission } from './jobs/runs/submit-program.ts'
 
 export { withNamedVariables } from './client/connect.ts'
+export { replacedBy } from './messages/run-messages.ts'
 export { nextStoredDueMs, pastDueTimes } from './jobs/runs/due-times.ts'
 
 export interface Submitter extends MeshControl {

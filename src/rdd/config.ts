@@ -153,8 +153,10 @@ export const JOBS = {
   classesMax: 1_000,
   /** Packages that the closures of one job may name; more is refused with the plan. */
   packagesMax: 1_000,
-  /** Ended jobs that stay listed. The oldest are evicted. */
+  /** Ended jobs that stay listed. */
   historyMax: 200,
+  /** Which of them stay: the latest ones, older failures, and some of each call site. */
+  historyShares: { recent: 100, failures: 50, perOrigin: 10 },
   /** Starts and ends of jobs in one log entry; more go into the next. */
   changesMax: 64,
   /** A result up to this size is sent inline. A larger one is sealed and pulled. */

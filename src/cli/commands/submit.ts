@@ -12,6 +12,10 @@ export function submitCommand(): Command {
     .argument('<file>', 'job module')
     .argument('[args...]', 'arguments for the program')
     .option('--name <name>', 'name of the run or schedule (default: the file name)')
+    .option(
+      '--replace',
+      'take the place of the unfinished run of that name, such as a stream with older code',
+    )
     .option('--schedule <cron>', 'run it at these times instead of now; replaces the schedule of that name')
     .option('--time-zone <zone>', 'time zone of the schedule and the program (default: the local one)')
     .option(
@@ -47,6 +51,7 @@ export function submitCommand(): Command {
     .examples(
       'shoal submit nightly.ts 2027-01-04',
       'shoal submit --wait --env DATABASE_URL nightly.ts -- --dry-run',
+      'shoal submit clicks.ts --name clicks --replace',
       "shoal submit nightly.ts --name nightly --schedule '0 3 * * *' --time-zone Europe/Berlin",
     )
     .action(async (file, args, options, settings, self) => {

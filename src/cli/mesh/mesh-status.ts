@@ -90,6 +90,7 @@ function describeAll(report: StatusReport): string {
     ...localProcesses(report),
     ...webUi(report),
     ...failedSchedules(report),
+    ...failedStreams(report),
     ...healthWarningLines(report),
     '',
     seenBy(report.status),
@@ -110,6 +111,7 @@ function describeLarge(report: StatusReport): string {
     ),
     ...overloadLines(report),
     ...failedSchedules(report),
+    ...failedStreams(report),
     ...shortened(warnings.map(colored)),
     ...slowLinks(report),
   ]
@@ -135,6 +137,13 @@ function describeLarge(report: StatusReport): string {
 function failedSchedules({ schedules = [] }: StatusReport): string[] {
   const names = schedules.flatMap(({ name, last }) => (last?.status === 'failed' ? [name] : []))
   return names.length === 0 ? [] : [colors.red(`the last run of ${someNames(names)} failed (shoal schedule)`)]
+}
+
+function failedStreams({ status }: MeshReport): string[] {
+  const names = (status.failedStreams ?? []).map(({ name }) => name)
+  if (names.length === 0) return []
+  const streams = names.length === 1 ? 'stream' : 'streams'
+  return [colors.red(`the last run of the ${streams} ${someNames(names)} failed (shoal streams)`)]
 }
 
 function webUi({ status, peers }: MeshReport): string[] {

@@ -12,7 +12,7 @@ export async function showStreams(settings: Settings): Promise<void> {
   print(
     table(streams, [
       ['NAME', ({ name }) => name],
-      ['HOLDER', ({ holder = '-' }) => holder],
+      ['HOLDER', ({ holder = '-', failedRun }) => (failedRun ? `run ${failedRun.jobId} failed` : holder)],
       ['LAST BATCH', ({ lastBatch: last }) => (last ? `${last.number} at ${humanTime(last.doneMs)}` : '-')],
       [
         'BACKLOG',
@@ -24,6 +24,7 @@ export async function showStreams(settings: Settings): Promise<void> {
           )
         },
       ],
+      ['BAD FILES', ({ badFiles }) => String(badFiles ?? '-')],
       ['SOURCE', ({ source = '?' }) => source],
     ]),
   )

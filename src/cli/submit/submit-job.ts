@@ -1,9 +1,10 @@
 import { invalidOption } from '../../base/errors.ts'
-import type { Schedule } from '../../node/control.ts'
+import type { JobListing, Schedule } from '../../node/control.ts'
 import {
   checkTimetable,
   connectToSubmit,
   nextStoredDueMs,
+  replacedBy,
   withNamedVariables,
   type Submitter,
 } from '../../node/submit.ts'
@@ -16,6 +17,7 @@ import { jobFiles } from './job-files.ts'
 
 export interface SubmitOptions {
   name?: string
+  replace?: boolean
   schedule?: string
   timeZone?: string
   retries?: number
@@ -43,6 +45,7 @@ export async function submitJob(
     ...(await jobFiles(file)),
     args,
     name,
+    replace: options.replace,
     cron,
     timeZone,
     retries,
@@ -52,8 +55,10 @@ export async function submitJob(
   }
   await withConnection(connectToSubmit, 'shoal submit', settings, async (mesh, signal) => {
     const runId = await mesh.submit(submission, { signal })
-    if (runId === undefined) await showSchedule(mesh, name, settings, signal)
-    else if (options.follow) {
+    if (runId === undefined) return await showSchedule(mesh, name, settings, signal)
+    // The run is submitted, so a failure to list the others must not fail the command.
+    noteSameName(runId, await mesh.jobs({ signal }).catch(() => []))
+    if (options.follow) {
       note(`run ${runId} is submitted; it goes on after Ctrl-C, and \`shoal cancel ${runId}\` ends it`)
       process.exitCode = await followRun(mesh, runId, settings, signal)
     } else if (settings.json) printJson({ jobId: runId })
@@ -62,6 +67,20 @@ export async function submitJob(
       note(`\`shoal job ${runId} --follow\` shows its output`)
     }
   })
+}
+
+/** Several runs may share a name, as when one program gets different arguments, so this is no error. */
+function noteSameName(runId: string, jobs: readonly JobListing[]): void {
+  const name = jobs.find(({ jobId }) => jobId === runId)?.name
+  const others = jobs.filter(job => job.submitted !== undefined && job.name === name && job.jobId !== runId)
+  const replaced = others.find(({ reason }) => reason === replacedBy(runId))
+  const running = others.find(({ status }) => status === 'running')
+  if (replaced !== undefined) note(`run ${replaced.jobId} of ${name} is replaced`)
+  else if (running !== undefined)
+    note(
+      `run ${running.jobId} of ${name} has not ended, and goes on. To hand a stream over to new code, ` +
+        `let the new run fail or cancel it (\`shoal cancel ${runId}\`), and submit with --replace`,
+    )
 }
 
 function checkOptions({ name, schedule, timeout = 0, follow }: SubmitOptions): void {

@@ -5,6 +5,8 @@ import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { SESSION_FILES } from '../config.ts'
 import { unlessMissing } from '../files/tree.ts'
+import { peerStatus } from '../messages/log-messages.ts'
+import type { FailedStream } from '../messages/run-messages.ts'
 
 /** Files are read into memory. */
 const FILE_BYTES_MAX = 256 * 2 ** 20
@@ -85,6 +87,13 @@ export class MeshStore implements FileStore {
       await sleep(SESSION_CHECK.pollMs, { signal })
     }
     return true
+  }
+
+  async failedStreams({ signal }: AbortOptions = {}): Promise<FailedStream[]> {
+    const { head } = await withFailover(() => this.#access.callAttached(peerStatus, {}, { signal }), {
+      signal,
+    })
+    return head.failedStreams ?? []
   }
 
   async trash(options: AbortOptions = {}): Promise<{ path: string; trashPath: string }[]> {

@@ -11,7 +11,11 @@ export const MESH_VERSION = 5
 export const MESH_VERSION_MIN = 4
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'dht.hold-files': 5, 'dht.move-unchanged': 5 }
+const ENTRIES_SINCE: Readonly<Record<string, number>> = {
+  'dht.hold-files': 5,
+  'dht.move-unchanged': 5,
+  'runs.replace': 5,
+}
 
 export interface VersionCommand {
   type: 'raise-version'

@@ -35,10 +35,10 @@ const SNAPSHOT_VERSION = 3
 export class ReplicatedState {
   readonly members = new Members()
   readonly slots: SlotTable
-  readonly jobs = new Jobs()
   readonly version = new MeshVersion()
+  readonly jobs = new Jobs(this.version)
   readonly invitations = new Invitations()
-  readonly runs = new Runs(this.version)
+  readonly runs: Runs = new Runs(this.version, path => this.namespace.exists(path))
   #namespace: Namespace
 
   constructor(options: { slotCount?: number } = {}) {

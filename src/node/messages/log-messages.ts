@@ -5,7 +5,7 @@ import { resourcesSchema } from '../../base/resources-schema.ts'
 import { outputMerge } from '../../base/output-merge-schema.ts'
 import { blockHealth, type StoreHealth } from '../../dht/client.ts'
 import { detachedTerms, jobQuery } from '../../rdd/watch.ts'
-import { runDetails, type RunDetails } from './run-messages.ts'
+import { failedStream, runDetails, type FailedStream, type RunDetails } from './run-messages.ts'
 
 /** Atomically publishes the files that tasks have staged in `directory`. The target directory may exist already. */
 export const mergeOutput = message({
@@ -51,6 +51,7 @@ const memberStatus = documented({
 // By name, because the declarations omit the comments of types that they inline from other files.
 const store: z.ZodType<StoreHealth> = blockHealth.reply
 const submitted: z.ZodType<RunDetails> = runDetails
+const stream: z.ZodType<FailedStream> = failedStream
 
 const meshStatus = documented({
   /** The id of the peer that answered. */
@@ -131,6 +132,8 @@ const meshStatus = documented({
   }),
   /** The answering peer's block store: space, bad replicas found and repaired, and the block scanner. */
   store: store.optional(),
+  /** The checkpoints whose submitted run has failed, until a loop takes them again. Peers before 0.6.0 omit it. */
+  failedStreams: z.array(stream).optional(),
 })
 
 /** What one peer knows of itself and the mesh. Answered from local state: it works without a leader too. */

@@ -87,8 +87,21 @@ export const runRecord = runDetails.extend(runAsJob.shape).extend({
   excusedAttempt: z.int().exactOptional(),
   /** Where the run staged its latest record of a checkpoint. Each loop has its own path. */
   stagedPath: z.string().exactOptional(),
+  /** The checkpoints that it, or a run that it replaced, was the last to use. */
+  checkpoints: z.array(z.string()).exactOptional(),
 })
 export type RunRecord = z.infer<typeof runRecord>
+
+export const failedStream = documented({
+  /** The name of the checkpoint. */
+  name: z.string(),
+  /** The id of the run. */
+  jobId: runId,
+  /** When it failed, in epoch milliseconds. */
+  endedMs: z.number(),
+})
+/** A checkpoint whose submitted run has failed, and that no loop has taken since. */
+export interface FailedStream extends z.infer<typeof failedStream> {}
 
 export const timetable = documented({
   /** The cron expression. */
@@ -150,6 +163,8 @@ export const listVariables = message({
 })
 
 export const submitRun = z.object({ type: z.literal('submit'), jobId: runId, name: runName, program })
+/** Also cancels the unfinished run of that name. It is one log entry, so either both happen or neither does. */
+export const replaceRun = submitRun.extend({ type: z.literal('replace') })
 export const cancelRun = z.object({ type: z.literal('cancel'), jobId: runId, reason: runReason })
 export const triggerSchedule = z.object({ type: z.literal('trigger'), name: runName, jobId: runId })
 export const backfillSchedule = triggerSchedule.extend({ type: z.literal('backfill'), dueMs: z.int() })
@@ -161,6 +176,7 @@ export const changeRuns = message({
   from: 'everyone',
   request: z.discriminatedUnion('type', [
     submitRun,
+    replaceRun,
     cancelRun,
     triggerSchedule,
     backfillSchedule,
@@ -170,6 +186,11 @@ export const changeRuns = message({
   reply: z.object({}),
 })
 export type RunChange = z.infer<typeof changeRuns.request>
+
+/** The `reason` of a run that was replaced. */
+export function replacedBy(successor: string): string {
+  return `run ${successor} replaced it`
+}
 
 export function unknownSchedule(name: string): ShoalError {
   const text = `there is no schedule ${JSON.stringify(name)}; \`shoal schedule\` lists them`

@@ -6,6 +6,7 @@ import { serveRuns, withRuns } from '../jobs/runs/run-service.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
 import { advertisable } from '../../net/client.ts'
+import { RUNS } from '../run-config.ts'
 import { placementOf } from './placement-of.ts'
 
 const CATCH_UP_MS = 500
@@ -110,6 +111,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
       slotsOwned: countOwnedSlots(parts),
     },
     store: storeHealth,
+    failedStreams: state.runs.failedStreams().slice(-RUNS.failedStreamsMax),
   }
 }
 

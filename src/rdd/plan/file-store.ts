@@ -34,6 +34,8 @@ export interface FileStore {
   watch(directory: string, since: Revision | undefined, options?: AbortOptions): Promise<Revision>
   /** Whether the program that got this path from `newResultPath` has died or is cut off. Waits until that is known. */
   hasSessionEnded?(path: string, options?: AbortOptions): Promise<boolean>
+  /** The checkpoints whose submitted run has failed. */
+  failedStreams?(options?: AbortOptions): Promise<{ name: string; jobId: string; endedMs: number }[]>
   /** What was removed, and where it is now; oldest first. */
   trash?(options?: AbortOptions): Promise<{ path: string; trashPath: string }[]>
 }

@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import { invariant, ShoalError, toWire, type ErrorCode, type WireError } from '../../base/errors.ts'
+import { nextEvicted, type HistoryEntry } from '../../base/history-eviction.ts'
 import type { ApplyContext, SubMachine } from '../../base/submachine.ts'
 import { DETACHED, JOBS } from '../config.ts'
 import type { DetachedTerms } from '../plan/detached-job.ts'
@@ -67,6 +68,9 @@ export type JobsResult = { ok: true } | { ok: false; error: WireError }
 const MIXED =
   'a shuffle changed while its parts were written, so they may not fit each other; run the job again'
 
+/** The mesh version from which `nextEvicted` bounds the history. Earlier entries of stored logs keep their effect. */
+const SHARES_SINCE = 5
+
 /** The id becomes a directory name, so its characters are restricted. */
 const DETACHED_ID = /^[0-9a-z]{1,64}\/1$/
 
@@ -79,6 +83,11 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   readonly #jobs = new Map<string, JobRecord>()
   /** The last `age-results`. */
   #aged: Aged | undefined
+  readonly #version: { readonly logged: number }
+
+  constructor(version: { readonly logged: number } = { logged: SHARES_SINCE }) {
+    this.#version = version
+  }
 
   apply(command: JobsCommand, context: ApplyContext): JobsResult {
     if (command.type === 'detach') return this.#detach(command.job, context)
@@ -167,7 +176,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         const { type: _, agoMs, ...fields } = command
         const startedMs = context.timeMs - agoMs
         this.#jobs.set(command.jobId, { ...fields, status: 'running', startedMs })
-        this.#forgetOldest()
+        this.#boundHistory()
         break
       }
       case 'job-end': {
@@ -184,7 +193,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         const retentionMs = retentionMsOf(job)
         if (retentionMs !== undefined) job.keptUntilMs = context.timeMs + retentionMs
         if (!isResumable(job)) delete job.shuffles
-        this.#forgetOldest()
+        this.#boundHistory()
         break
       }
       case 'result-gone': {
@@ -212,7 +221,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   #release(job: JobRecord): void {
     delete job.keptUntilMs
     delete job.shuffles
-    this.#forgetOldest()
+    this.#boundHistory()
   }
 
   list(): JobRecord[] {
@@ -262,17 +271,36 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     return count
   }
 
-  #forgetOldest(): void {
+  #boundHistory(): void {
     const ended = this.list().filter(job => !isHeld(job))
-    while (ended.length > JOBS.historyMax) {
-      // A save may end days after it began, and waiters must still find it. Others are evicted in start order, as old
-      // logs expect.
-      const output = ended[0]?.detached?.output
-      const ends =
-        output?.kind === 'files' && output.ttlMs !== undefined ? ended.map(job => job.endedMs ?? 0) : [0]
-      for (const { jobId } of ended.splice(ends.indexOf(Math.min(...ends)), 1)) this.#jobs.delete(jobId)
-    }
+    // Each change adds at most one job to the history.
+    if (ended.length <= JOBS.historyMax) return
+    const jobId =
+      this.#version.logged < SHARES_SINCE
+        ? oldestOf(ended)
+        : nextEvicted(historyOf(ended), JOBS.historyShares)
+    if (jobId !== undefined) this.#jobs.delete(jobId)
   }
+}
+
+/** A call site stays the same when a program restarts or runs on a schedule. All steps of a failed query count as failed. */
+function historyOf(ended: readonly JobRecord[]): HistoryEntry[] {
+  const failed = ended.filter(({ status, query }) => status === 'failed' || query?.end?.status === 'failed')
+  const failedIds = new Set(failed.map(({ jobId, query }) => query?.id ?? jobId))
+  return ended.map(({ jobId, callSite, name, query, endedMs = 0 }) => ({
+    id: jobId,
+    origin: callSite ?? (query === undefined ? name : 'a query'),
+    hasFailed: failedIds.has(query?.id ?? jobId),
+    endedMs,
+  }))
+}
+
+/** The job that releases up to 0.5.0 evict: the first to start, or the first to end if that one is a save. */
+function oldestOf(ended: readonly JobRecord[]): string | undefined {
+  const output = ended[0]?.detached?.output
+  const ends =
+    output?.kind === 'files' && output.ttlMs !== undefined ? ended.map(job => job.endedMs ?? 0) : [0]
+  return ended[ends.indexOf(Math.min(...ends))]?.jobId
 }
 
 /** Whether the record is exempt from eviction. */

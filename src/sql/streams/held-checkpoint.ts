@@ -101,7 +101,9 @@ export class HeldCheckpoint implements AsyncDisposable {
   }
 
   async #store(sequence: number, record: CheckpointRecord, options: AbortOptions): Promise<void> {
-    const [{ store }, staged] = [this.#files, `${this.#lease}/record`]
+    const { store } = this.#files
+    // The log recognizes a loop by this name: see `advancedCheckpoint`.
+    const staged = `${this.#lease}/record`
     await store.put(staged, await encodeRecord(record), { ...options, overwrite: true })
     const path = `${this.#directory}/${recordName(sequence)}`
     await store.rename(staged, path, { ...options, parents: sequence === 1 })

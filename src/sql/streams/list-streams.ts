@@ -15,10 +15,14 @@ export interface StreamStatus {
   source?: string
   /** The live program that holds it: `run ID`, or `process PID on HOST`. */
   holder?: string
+  /** The submitted run that used it last, if that has failed: its id, and when it ended. */
+  failedRun?: { jobId: string; endedMs: number }
   /** The `txnVersion` of the last finished batch, and its time. */
   lastBatch?: { number: number; doneMs: number }
   /** What is not processed yet. For a source outside the mesh it is not current, but as of the last batch. */
   backlog?: { count: number; unit: 'file' | 'version'; isCurrent: boolean }
+  /** For `newFiles`: how many files are set aside because they cannot be parsed. */
+  badFiles?: number
   /** Why fields are missing: the checkpoint is damaged, or its source cannot be read. */
   error?: string
 }
@@ -40,6 +44,8 @@ export async function listStreams(files: FileResolver, options: AbortOptions): P
     const { source, batch, doneMs, unfinished, remaining } = state.head
     stream.source = shownPath(source.name)
     if (doneMs !== undefined) stream.lastBatch = { number: batch - 1, doneMs }
+    if (source.kind === 'files')
+      stream.badFiles = [...state.excluded.values()].filter(({ status }) => status === 'bad').length
     // Each check waits for the next renewal of a session, so they run together.
     holders.push(addHolder(stream, state.head).catch(fail))
     // The name comes from a stored file, so it must not direct this process to its own disk or to S3.
@@ -52,6 +58,10 @@ export async function listStreams(files: FileResolver, options: AbortOptions): P
     if (count !== undefined) stream.backlog = { count, unit, isCurrent }
   }
   await Promise.all(holders)
+  for (const { name, ...run } of (await files.store.failedStreams?.(options)) ?? []) {
+    const stream = streams.find(each => each.name === name)
+    if (stream !== undefined) stream.failedRun = run
+  }
   options.signal?.throwIfAborted()
   return streams
 }

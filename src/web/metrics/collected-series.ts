@@ -169,6 +169,14 @@ const STREAMS = {
     'Files or table versions that are not processed; for a source outside the mesh, as of the last batch. -1 if the checkpoint is damaged or its source cannot be read.',
     ({ backlog }) => backlog?.count ?? -1,
   ),
+  shoal_stream_bad_files: byCheckpoint(
+    'Files that are set aside because they cannot be parsed.',
+    ({ badFiles = 0 }) => badFiles,
+  ),
+  shoal_stream_run_failed: byCheckpoint(
+    '1 if its submitted run has failed, until a loop takes the checkpoint again.',
+    ({ failedRun }) => Number(failedRun !== undefined),
+  ),
   shoal_stream_last_batch_time_seconds: byCheckpoint(
     'Unix time when the last batch was finished, or 0.',
     ({ lastBatch }) => (lastBatch?.doneMs ?? 0) / 1000,

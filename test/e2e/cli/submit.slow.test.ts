@@ -266,3 +266,19 @@ test('functions of queries take their packages and modules into submitted progra
   const repl = await folder.shoal(['repl'], {}, `${lines.join('\n')}\n`)
   expect(repl).toMatchObject({ stdout: '[ { n: 7 } ]\n2\n[ { n: 8 } ]\n', stderr: '' })
 })
+
+test('--replace ends the run of that name unless it is refused, and a submission without it points to it', async () => {
+  using folder = project({
+    'endless.ts': 'setInterval(() => {}, 1_000)',
+    'short.ts': '',
+    'bad.ts': 'const = 2',
+  })
+  await using mesh = await cluster().connect()
+  const old = await folder.submit('endless.ts')
+  const submit = (...args: string[]) => folder.shoal(['submit', ...args, '--name', 'endless.ts', '--wait'])
+  expect(await submit('short.ts')).toMatchObject({ code: 0, stderr: expect.stringContaining('--replace') })
+  expect(await submit('bad.ts', '--replace')).toMatchObject({ code: 1 })
+  expect(await runOf(mesh, old)).toMatchObject({ status: 'running' })
+  expect((await submit('short.ts', '--replace')).stderr).toContain(`run ${old} of endless.ts is replaced`)
+  expect(await runOf(mesh, old)).toMatchObject({ status: 'cancelled' })
+})

@@ -11,6 +11,7 @@ import type { MeshReport } from '../../../src/node/control.ts'
 import { VERSION } from '../../../src/node/version.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
+import { runOf } from '../../support/cli/submit-project.ts'
 import { bytesOf } from '../../support/file-bytes.ts'
 import { releasedBuild } from '../../support/releases/released-build.ts'
 import { sparkFiles } from '../../support/sql/spark-tables.ts'
@@ -195,6 +196,30 @@ function startLoad(client) {
   }
 }
 
+const STREAM = `export default async mesh => {
+  for await (const batch of mesh.newFiles('/inbox/*', { checkpoint: 'load', follow: true, maxFiles: 1 }))
+    await mesh.jsonLines(batch.paths).saveAsTable('streamed', { mode: 'append', ...batch.txn })
+}`
+
+/** Adds a file for the stream, whose only row has the file's name. */
+async function feedStream(client: Mesh, name: string): Promise<void> {
+  await client.fs.put(`/inbox/${name}`, `${JSON.stringify({ name })}\n`, { parents: true })
+}
+
+/** Adds one more file, and expects that the run goes on and has loaded each file once. */
+async function expectStreamed(client: Mesh, runId: string, round: string): Promise<void> {
+  await feedStream(client, round)
+  const hasSettled = async () => {
+    const [stream] = await client.streams()
+    return stream?.backlog?.count === 0 || (await runOf(client, runId)).status !== 'running'
+  }
+  await waitFor(`the stream to load ${round}`, hasSettled, 180_000)
+  const { status, reason } = await runOf(client, runId)
+  expect(status, reason).toBe('running')
+  const rows = await client.sql('select name from streamed order by name').collect()
+  expect(rows).toEqual((await client.fs.ls('/inbox')).map(({ name }) => ({ name })))
+}
+
 test(
   'a rolling upgrade from 0.5.0 keeps serving clients of every release since 0.2.0',
   async () => {
@@ -223,6 +248,10 @@ test(
     await expectTypedRows(mesh, 'first')
     await expectPlainSaves(client, 'first')
     await client.fs.put('/sales.csv', bytesOf(SALES))
+    await writeFile(join(cwd, 'stream.mjs'), STREAM)
+    const streamId = (await run(old, mesh, 'submit', 'stream.mjs')).trim()
+    await expectStreamed(client, streamId, 'first')
+    const replace = ['submit', 'stream.mjs', '--replace']
     await using load = startLoad(client)
     const calling = client.sql('select twice(4) as n', {
       functions: { twice: udf('INTEGER', (n: number) => 2 * n) },
@@ -232,7 +261,10 @@ test(
     // Upgrade a follower first, so that an old peer remains the leader.
     const last = await leaderOf(mesh)
     const [first = '', second = ''] = PEERS.filter(name => name !== last)
+    await feedStream(client, first)
     await restart(mesh, first, PROGRAM)
+    expect((await shoal(replace, { cwd })).stderr).toContain('--replace needs Shoal 0.6.0 on all peers')
+    await expectStreamed(client, streamId, 'old-leader')
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
     await expectJobs(mesh, 'old-leader', first)
@@ -243,6 +275,7 @@ test(
       stderr: expect.not.stringContaining('are missing'),
     })
 
+    await feedStream(client, second)
     await restart(mesh, second, PROGRAM)
     // Restarting the old leader transfers leadership to an upgraded peer.
     if ((await leaderOf(mesh)) === last) await restart(mesh, last, old)
@@ -252,7 +285,9 @@ test(
     await expectPlainSaves(client, 'new-leader')
     expect(await calling.collect()).toEqual([{ n: 8 }])
     expect(await runPrunable(client)).toEqual([true, true])
+    await expectStreamed(client, streamId, 'new-leader')
 
+    await feedStream(client, last)
     await restart(mesh, last, PROGRAM)
     expect(
       await client
@@ -269,6 +304,8 @@ test(
     await Promise.all(
       ['0.3.0', '0.4.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
     )
+    await expectStreamed(client, streamId, 'upgraded')
+    await expectStreamed(client, (await run(PROGRAM, mesh, ...replace)).trim(), 'replaced')
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)
@@ -283,7 +320,7 @@ test(
       Array.from({ length: 25 }, (_, n) => (40 * n + key) ** 2).reduce((a, b) => a + b),
     ])
     expect((await spanning.result({ keep: true })).toSorted(([a], [b]) => a - b)).toEqual(sums)
-    // The job history is full by now, so the job is dropped once its result is taken without --keep.
+    // The job history is full by now, so the job may be dropped once its result is taken without --keep.
     for (const [program, ...options] of [
       ...Object.values(released).map(each => [each, '--keep']),
       [PROGRAM],

@@ -100,7 +100,11 @@ function lostAttempts(view: RunsView, open: readonly RunRecord[]): RunsCommand[]
 function nextAttempt(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
   // The leader commits the output of a detached job, which no fence stops. So the old jobs are cancelled first.
   const withJobs = new Set(view.jobs.map(jobId => attemptOf(jobId)?.runId))
-  const run = open.find(each => (startsAtMs(each) ?? Infinity) <= view.nowMs && !withJobs.has(each.jobId))
+  const stopping = namesBeingCancelled(view)
+  const run = open.find(
+    each =>
+      (startsAtMs(each) ?? Infinity) <= view.nowMs && !withJobs.has(each.jobId) && !stopping.has(each.name),
+  )
   if (run === undefined) return []
   const load = loadOf(open)
   const runsOn = (peer: string): number => load.get(peer) ?? 0
@@ -113,6 +117,14 @@ function nextAttempt(view: RunsView, open: readonly RunRecord[]): RunsCommand[] 
   return peer === undefined
     ? []
     : [{ type: 'assign', jobId: run.jobId, attempt: attemptNumber(run) + 1, peer }]
+}
+
+/** The names of cancelled runs whose jobs have yet to be cancelled. A run that replaces one waits for that too. */
+function namesBeingCancelled({ jobs, runs }: RunsView): Set<string> {
+  const cancelled = runs.filter(({ status }) => status === 'cancelled')
+  const pending = jobs.filter(jobId => cancellationOf(jobId, cancelled).length > 0)
+  const runIds = new Set(pending.map(jobId => attemptOf(jobId)?.runId))
+  return new Set(cancelled.filter(({ jobId }) => runIds.has(jobId)).map(({ name }) => name))
 }
 
 /** The detached jobs of a run's last attempt outlive it, as they outlive any program, unless it was cut off. */

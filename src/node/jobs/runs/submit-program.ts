@@ -1,5 +1,5 @@
 import { basename, isAbsolute } from 'node:path'
-import { hasCode, withFailover, type AbortOptions } from '../../../base/index.ts'
+import { hasCode, ShoalError, withFailover, type AbortOptions } from '../../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkProgram,
@@ -17,13 +17,19 @@ import { changeRuns, type Program, type RunChange } from '../../messages/run-mes
 import { BundleBuilder } from '../../packages/bundle-builder.ts'
 import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
+import { VersionGate } from '../version-gate.ts'
 import { RUN_LIMITS, RUNS } from '../../run-config.ts'
 import { storeProgram, type StoredProgram } from './stored-program.ts'
+
+/** The mesh version that has the log entry `replace`. */
+const REPLACE_SINCE = 5
 
 export interface Submission extends ProgramFiles {
   args: readonly string[]
   /** @default the base name of the entry file */
   name?: string | undefined
+  /** Takes the place of the unfinished run of that name, if there is one. A schedule always replaces its namesake. */
+  replace?: boolean | undefined
   /** Makes it a schedule, instead of one run. */
   cron?: string | undefined
   /** Of the schedule and of the program. @default that of this process */
@@ -41,7 +47,7 @@ export interface Submission extends ProgramFiles {
 /**
  * Stores a program and its bundle in the mesh, and then commits its run or schedule to the log.
  * @returns the id of the run; undefined for a schedule
- * @throws BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE
+ * @throws BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE, TOO_OLD
  */
 export async function submitProgram(
   access: MeshAccess,
@@ -52,11 +58,13 @@ export async function submitProgram(
   const {
     entry,
     name,
+    replace,
     cron,
     timeZone = processTimeZone(),
     retries = 0,
     memoryBytes = RUNS.memoryBytes,
   } = submission
+  if (replace === true && cron === undefined) await requireReplace(access, { signal })
   const { envVars: variables, ...named } = checkedRuntimeEnv(submission.runtimeEnv)
   const builder = new BundleBuilder(files, {
     ...named,
@@ -74,13 +82,27 @@ export async function submitProgram(
     ...(submission.timeoutMs !== undefined && { timeoutMs: submission.timeoutMs }),
     packages,
   }
-  const bundled = { name, cron, timeZone, retries, memoryBytes, variables, bundle, stored }
+  const bundled = { name, replace, cron, timeZone, retries, memoryBytes, variables, bundle, stored }
   const change = await commitProgram(access, files, bundled, { signal })
   return 'jobId' in change ? change.jobId : undefined
 }
 
+/** A peer of the previous release would only answer that it cannot parse the request. @throws TOO_OLD */
+async function requireReplace(access: MeshAccess, options: AbortOptions): Promise<void> {
+  try {
+    await new VersionGate(access).admit(REPLACE_SINCE, options)
+  } catch (error) {
+    if (!hasCode(error, 'TOO_OLD')) throw error
+    const text =
+      '--replace needs Shoal 0.6.0 on all peers, and `shoal report` shows their versions. ' +
+      'Until then, end the old run with `shoal cancel`, and submit without --replace'
+    throw new ShoalError('TOO_OLD', error.details, text)
+  }
+}
+
 /** A submission whose bundle is in the mesh. */
-interface BundledProgram extends Pick<Submission, 'name' | 'cron'>, Pick<Program, 'retries' | 'memoryBytes'> {
+interface BundledProgram
+  extends Pick<Submission, 'name' | 'replace' | 'cron'>, Pick<Program, 'retries' | 'memoryBytes'> {
   timeZone: string
   variables: Record<string, string>
   bundle: Bundle
@@ -91,7 +113,17 @@ interface BundledProgram extends Pick<Submission, 'name' | 'cron'>, Pick<Program
 export async function commitProgram(
   access: MeshAccess,
   files: FileSystem,
-  { name: givenName, cron, timeZone, retries, memoryBytes, variables, bundle, stored }: BundledProgram,
+  {
+    name: givenName,
+    replace,
+    cron,
+    timeZone,
+    retries,
+    memoryBytes,
+    variables,
+    bundle,
+    stored,
+  }: BundledProgram,
   { signal }: AbortOptions,
 ): Promise<RunChange & { program: Program }> {
   await access.callLeader(checkProgram, { bundle, packages: stored.packages }, { signal })
@@ -105,7 +137,7 @@ export async function commitProgram(
   const name = givenName ?? file
   const change: RunChange =
     cron === undefined
-      ? { type: 'submit', jobId: newRunId(), name, program }
+      ? { type: replace === true ? 'replace' : 'submit', jobId: newRunId(), name, program }
       : { type: 'schedule', name, cron, timeZone, program }
   try {
     await commitChange(access, change, { signal })

@@ -3,6 +3,7 @@ import {
   attemptEnd,
   backfillSchedule,
   cancelRun,
+  replaceRun,
   runId,
   runName,
   setSchedule,
@@ -18,6 +19,7 @@ const attempt = z.object({ jobId: runId, attempt: z.int().positive() })
  */
 export const runsCommand = z.discriminatedUnion('type', [
   submitRun,
+  replaceRun,
   cancelRun,
   triggerSchedule,
   backfillSchedule,

@@ -7,16 +7,20 @@ import {
   type SubMachine,
   type WireError,
 } from '../../../base/index.ts'
+import { nextEvicted } from '../../../base/history-eviction.ts'
 import { attemptOf } from '../../run-identity.ts'
 import {
+  replacedBy,
   runRecord,
   scheduleRecord,
   unknownSchedule,
   type AttemptEnd,
+  type FailedStream,
   type RunRecord,
   type ScheduleRecord,
 } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
+import { advancedCheckpoint, assignCheckpoint, CHECKPOINTS, failedStreamsOf } from './run-checkpoints.ts'
 import { attemptNumber, countOutcomes, loadOf, openAttempt, openRunOf, startsAtMs } from './run-state.ts'
 import type { CommandOf, RunsCommand } from './runs-command.ts'
 
@@ -26,10 +30,13 @@ const stored = z.object({ runs: z.array(runRecord), schedules: z.array(scheduleR
 
 /** The mesh version from which progress resets a run's failure counts. Earlier entries of stored logs keep their effect. */
 const PROGRESS_SINCE = 4
-/** Loops such as `mesh.newFiles` rename their records into this directory. */
-const CHECKPOINTS = '/tables/.checkpoints/'
+/** The mesh version from which runs remember their checkpoints, and failed runs are evicted last. */
+const FAILURES_SINCE = 5
 
-type NewRun = Pick<RunRecord, 'jobId' | 'name' | 'program' | 'isScheduled' | 'scheduledMs' | 'isBackfill'>
+type NewRun = Pick<
+  RunRecord,
+  'jobId' | 'name' | 'program' | 'isScheduled' | 'scheduledMs' | 'isBackfill' | 'checkpoints'
+>
 
 /**
  * The runs and schedules of submitted programs, as part of `ReplicatedState`. A run is one execution of a program, and
@@ -40,9 +47,11 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #runs = new Map<string, RunRecord>()
   #schedules = new Map<string, ScheduleRecord>()
   readonly #version: { readonly logged: number }
+  readonly #exists: (path: string) => boolean
 
-  constructor(version: { readonly logged: number }) {
+  constructor(version: { readonly logged: number }, exists: (path: string) => boolean) {
     this.#version = version
+    this.#exists = exists
   }
 
   apply(command: RunsCommand, { timeMs }: ApplyContext): RunsResult {
@@ -63,6 +72,10 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     return [...this.#schedules.values()]
   }
 
+  failedStreams(): FailedStream[] {
+    return this.list().flatMap(run => failedStreamsOf(run, this.#exists))
+  }
+
   /** Returns RUN_FENCED if this id of a writer, session or job belongs to an attempt that has ended. */
   fence(id: string | undefined): ShoalError | undefined {
     const owner = id === undefined ? undefined : attemptOf(id)
@@ -76,6 +89,9 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   /** A run makes progress when it advances a checkpoint. The first record of a loop only acquires it. */
   noteRename(writer: string | undefined, { from, to }: { from: string; to: string }): void {
     const run = this.#runs.get(attemptOf(writer ?? '')?.runId ?? '')
+    const checkpoint = advancedCheckpoint({ from, to })
+    if (checkpoint !== undefined && this.#version.logged >= FAILURES_SINCE)
+      assignCheckpoint(checkpoint, run, this.#runs.values())
     if (run === undefined || !to.startsWith(CHECKPOINTS) || this.#version.logged < PROGRESS_SINCE) return
     // A scheduled run that finds new work in every attempt, and then fails, must not block later runs for good.
     const failed = run.isScheduled ? countOutcomes(run, 'failed') : 0
@@ -86,6 +102,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   #apply(command: RunsCommand, timeMs: number): ShoalError | undefined {
     switch (command.type) {
       case 'submit':
+      case 'replace':
         return this.#submit(command, timeMs)
       case 'schedule':
         return this.#setSchedule(command)
@@ -105,13 +122,27 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     }
   }
 
-  #submit({ jobId, name, program }: CommandOf<'submit'>, timeMs: number): ShoalError | undefined {
-    if (!this.#schedules.has(name) || this.#runs.has(jobId))
-      return this.#add({ jobId, name, program, isScheduled: false, scheduledMs: timeMs }, timeMs)
-    const reason =
-      `${name} is a schedule: add --schedule to replace its program, ` +
-      `start it with \`shoal schedule trigger ${name}\`, or choose another name`
-    return new ShoalError('CONFIG_INVALID', { option: '--name', reason }, reason)
+  #submit(
+    { type, jobId, name, program }: CommandOf<'submit' | 'replace'>,
+    timeMs: number,
+  ): ShoalError | undefined {
+    if (this.#runs.has(jobId)) return undefined
+    if (this.#schedules.has(name)) return nameOfSchedule(name)
+    const run = { jobId, name, program, isScheduled: false, scheduledMs: timeMs }
+    return type === 'replace' ? this.#replace(run, timeMs) : this.#add(run, timeMs)
+  }
+
+  #replace(run: NewRun, timeMs: number): ShoalError | undefined {
+    const open = this.list().filter(({ name, status }) => name === run.name && status === 'running')
+    if (open.length > 1) return ambiguous(run.name, open.length)
+    const [old] = open
+    if (old === undefined) return this.#add(run, timeMs)
+    // The new code may fail before it reaches its loop, and the stream has then failed too.
+    const { checkpoints = [] } = old
+    delete old.checkpoints
+    this.#endAttempt(old, { outcome: 'cancelled', reason: replacedBy(run.jobId) }, timeMs)
+    // The old run has made room, so this is not refused.
+    return this.#add({ ...run, checkpoints }, timeMs)
   }
 
   #add(run: NewRun, timeMs: number): ShoalError | undefined {
@@ -220,14 +251,29 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     this.#forgetOne()
   }
 
-  /** Evicts the oldest run of the name with most runs, so that a frequent schedule does not displace a rare one. */
+  /** A frequent schedule does not displace a rare one. */
   #forgetOne(): void {
     const ended = this.list().filter(({ status }) => status !== 'running')
     if (ended.length <= RUN_LIMITS.historyMax) return
     ended.sort((a, b) => (a.endedMs ?? 0) - (b.endedMs ?? 0))
     const byName = [...Map.groupBy(ended, ({ name }) => name).values()]
     const [oldest] = byName.reduce((most, runs) => (runs.length > most.length ? runs : most))
-    if (oldest !== undefined) this.#runs.delete(oldest.jobId)
+    const preferred = this.#version.logged < FAILURES_SINCE ? undefined : this.#leastNeeded(ended)
+    const jobId = preferred ?? oldest?.jobId
+    if (jobId !== undefined) this.#runs.delete(jobId)
+  }
+
+  /** Spares the runs of failed streams, which would otherwise vanish from the status. Undefined if few others are left. */
+  #leastNeeded(ended: readonly RunRecord[]): string | undefined {
+    const entries = ended
+      .filter(run => failedStreamsOf(run, this.#exists).length === 0)
+      .map(({ jobId, name, status, endedMs = 0 }) => ({
+        id: jobId,
+        origin: name,
+        hasFailed: status === 'failed',
+        endedMs,
+      }))
+    return nextEvicted(entries, RUN_LIMITS.historyShares)
   }
 
   /** Undefined while there is nothing, so that the snapshot is then identical to that of older releases. */
@@ -265,6 +311,20 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
 function fenced(run: string, attempt: number): ShoalError {
   const text = `attempt ${attempt} of run ${run} is over, so the mesh refuses its writes and jobs`
   return new ShoalError('RUN_FENCED', { run, attempt }, text)
+}
+
+function nameOfSchedule(name: string): ShoalError {
+  const reason =
+    `${name} is a schedule: add --schedule to replace its program, ` +
+    `start it with \`shoal schedule trigger ${name}\`, or choose another name`
+  return new ShoalError('CONFIG_INVALID', { option: '--name', reason }, reason)
+}
+
+function ambiguous(name: string, count: number): ShoalError {
+  const reason =
+    `${count} unfinished runs have the name ${name}, and --replace takes the place of one: ` +
+    'find the old run with `shoal jobs`, end it with `shoal cancel`, and submit with a --name of its own'
+  return new ShoalError('CONFIG_INVALID', { option: '--replace', reason }, reason)
 }
 
 function overlap({ name, jobId }: RunRecord): ShoalError {

@@ -1,7 +1,8 @@
 import type { StreamStatus } from '../../api/api-types.ts'
+import { linkTo } from '../data/address.ts'
 import { clock, plural } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
-import { panel } from '../parts/frames.ts'
+import { panel, statusPill } from '../parts/frames.ts'
 import { useApi } from '../parts/hooks.ts'
 import { table, type Column } from '../parts/table.ts'
 
@@ -16,10 +17,16 @@ export function StreamsPanel({ nowMs }: { nowMs: number }): Child {
   ]
   const columns: Column<StreamStatus>[] = [
     ['Checkpoint', ({ name, source }) => [el('b', name), el('small', source)]],
-    ['Holder', ({ holder = 'none' }) => holder],
+    ['Holder', holderCell],
     ['Last batch', ({ lastBatch: last }) => last && `${last.number} at ${clock(last.doneMs, nowMs)}`],
     ['Backlog', backlogCell],
+    ['Bad files', ({ badFiles }) => badFiles?.toString(), 'num'],
   ]
   const rows = table(answer, columns, { kind: 'jobs schedules', keyOf: ({ name }) => name })
   return answer.length > 0 && panel({ title: 'Streams', explain: EXPLAIN }, rows)
+}
+
+function holderCell({ holder = 'none', failedRun }: StreamStatus): Child {
+  if (failedRun === undefined) return holder
+  return el('a', { href: linkTo('jobs', failedRun.jobId) }, 'last run', statusPill('failed'))
 }

@@ -14,7 +14,7 @@ const EVERY_MINUTE = { cron: '* * * * *', timeZone: 'UTC' }
 /** The replicated state, the leader's view of it, and simulated peers. */
 class World {
   version = { logged: 4 }
-  runs = new Runs(this.version)
+  runs = new Runs(this.version, () => true)
   stopped = new Set()
   outdated = new Set()
   nowMs = 0
@@ -49,9 +49,9 @@ class World {
       for (const command of due) expect(this.apply(command)).toBe('ok')
   }
 
-  submit({ retries = 0, name = 'job.ts' } = {}) {
+  submit({ retries = 0, name = 'job.ts', type = 'submit' } = {}) {
     const jobId = this.newId()
-    expect(this.apply({ type: 'submit', jobId, name, program: this.program(retries) })).toBe('ok')
+    expect(this.apply({ type, jobId, name, program: this.program(retries) })).toBe('ok')
     this.settle()
     return this.runs.get(jobId)
   }
@@ -334,12 +334,57 @@ test("replacing a schedule's program preserves its pause and due time, and the o
   )
 })
 
-test('a frequently run program does not evict the history of a rarely run one', () => {
+test('a replacement fences the old run, waits for its jobs, and has no effect when repeated', () => {
   const world = new World()
+  const other = world.submit({ name: 'other' })
+  const old = world.submit({ type: 'replace' })
+  world.jobs = [idOf(old, 1)]
+  const second = world.submit({ type: 'replace' })
+  const third = world.submit({ type: 'replace' })
+  expect(world.apply({ ...second, type: 'replace' })).toBe('ok')
+  expect(world.runs.list().filter(({ status }) => status === 'running')).toEqual([other, third])
+  expect(world.runs.fence(idOf(old, 1))?.code).toBe('RUN_FENCED')
+  expect(third.attempts).toEqual([])
+  world.jobs = []
+  world.settle()
+  expect(third.attempts).toHaveLength(1)
+})
+
+test('a replacement that is refused ends no run, and a full mesh does not refuse one', () => {
+  const world = new World()
+  const apply = (type, name) => world.apply({ type, name, jobId: world.newId(), program: world.program() })
+  for (const name of ['s', 'single', ...Array(RUN_LIMITS.openMax - 2).fill('shared')]) apply('submit', name)
+  world.schedule()
+  expect(['s', 'shared', 'new'].map(name => apply('replace', name))).toEqual([
+    'CONFIG_INVALID',
+    'CONFIG_INVALID',
+    'BUSY',
+  ])
+  expect(world.runs.list().filter(({ status }) => status !== 'running')).toEqual([])
+  expect(apply('replace', 'single')).toBe('ok')
+})
+
+test('a failed stream is remembered through a snapshot and any number of later failures', () => {
+  const world = new World()
+  world.version.logged = 5
+  const run = world.submit()
+  storeRecords(world, run, 1)
+  world.end(run, 'failed')
+  world.runs.restore(unpack(pack(world.runs.snapshot())))
+  for (let n = 0; n < RUN_LIMITS.historyMax + 5; n++) world.end(world.submit(), 'failed')
+  expect(world.runs.failedStreams()).toEqual([{ name: 'c', jobId: run.jobId, endedMs: 0 }])
+})
+
+test.each([4, 5])('a frequently run program does not evict a rarely run one, in mesh version %i', version => {
+  const world = new World()
+  world.version.logged = version
+  const failed = world.submit()
+  world.end(failed, 'failed')
   world.end(world.submit({ name: 'nightly' }), 'done')
   for (let n = 0; n < RUN_LIMITS.historyMax + 5; n++) world.end(world.submit(), 'done')
   expect(world.runs.list()).toHaveLength(RUN_LIMITS.historyMax)
-  expect(world.runs.list()[0].name).toBe('nightly')
+  expect(world.runs.list().map(({ name }) => name)).toContain('nightly')
+  expect(world.runs.list().includes(failed)).toBe(version === 5)
 })
 
 test('jobs of a lost or cancelled attempt are cancelled, but those of a completed run continue', () => {

@@ -174,6 +174,42 @@ describe('detached jobs', () => {
   })
 })
 
+describe('a full history', () => {
+  /** Each job has a session of its own, as on a schedule. @returns the call sites of the listed jobs */
+  function listedAfter(ends: string[][], logged = 5): string[] {
+    const jobs = new Jobs({ logged })
+    for (const [n, [callSite, status = 'done', id]] of ends.entries()) {
+      const jobId = `s${n}/1`
+      const changes = [
+        { ...start(jobId), callSite, query: id && { id } },
+        { type: 'job-end', jobId, status },
+      ]
+      jobs.apply({ type: 'jobs', changes }, context(n))
+    }
+    jobs.assertInvariants()
+    return jobs.list().map(({ callSite }) => callSite)
+  }
+  const distinct = (status: string) => Array.from({ length: 200 }, (_, n) => [`old:${n}`, status])
+  const loop = (status: string) => Array.from({ length: 250 }, () => ['loop', status])
+
+  test.each(['done', 'failed'])('loses no other job to a loop whose jobs are %s', status => {
+    const ends = [['good'], ['bad', 'failed'], ...loop(status)]
+    expect(listedAfter(ends).slice(0, 2)).toEqual(['good', 'bad'])
+    expect(new Set(listedAfter(ends, 4))).toEqual(new Set(['loop']))
+  })
+
+  test('keeps all steps of a failed query longest', () => {
+    const ends = [['good'], ['first', 'done', 's/q1'], ['second', 'failed', 's/q1'], ...distinct('done')]
+    expect(listedAfter(ends).slice(0, 2)).toEqual(['first', 'second'])
+  })
+
+  test.each(['done', 'failed'])('has room for new jobs beside old ones that are %s', status => {
+    const listed = listedAfter([...distinct(status), ['new'], ['new'], ...loop('done')])
+    expect(listed.filter(site => site === 'new')).toHaveLength(2)
+    expect(listed.at(-JOBS.historyShares.recent)).toBe('loop')
+  })
+})
+
 test('the end time of a job is backdated by agoMs, but never to before its start', () => {
   const jobs = new Jobs()
   jobs.apply({ type: 'jobs', changes: [start('s/1'), start('s/2')] }, context(1_000))

@@ -14,9 +14,12 @@ async function store(local: Local, name: string, content: Uint8Array): Promise<v
   await local.files.store.put(path, content, { parents: true, overwrite: true })
 }
 
-function recordOf(head: Pick<CheckpointHead, 'source'> & Partial<CheckpointHead>): Promise<Uint8Array> {
+function recordOf(
+  head: Pick<CheckpointHead, 'source'> & Partial<CheckpointHead>,
+  files = [],
+): Promise<Uint8Array> {
   const rest = { id: 'id', lease: '/.sessions/a/b', batch: 0, remaining: 0, tables: [] }
-  return encodeRecord({ after: 0, files: [], head: { ...rest, ...head } })
+  return encodeRecord({ after: 0, files, head: { ...rest, ...head } })
 }
 
 async function withFiles(...names: string[]): Promise<Local> {
@@ -36,6 +39,7 @@ test('the backlog is counted at the source, with the unfinished batch, whether o
     {
       name: 'load',
       source: '/in/*',
+      badFiles: 0,
       lastBatch: { number: 1, doneMs: expect.any(Number) },
       backlog: { count: 1, unit: 'file', isCurrent: true },
     },
@@ -67,6 +71,19 @@ test('a source outside the mesh is not listed, and its recorded backlog is shown
     { count: 4, unit: 'version', isCurrent: false },
   ])
   expect(namesIn).not.toHaveBeenCalled()
+})
+
+test('of the files that are set aside, only the bad ones are counted', async () => {
+  await using local = createLocal()
+  const files = ['bad', 'skipped', 'partial', 'bad', undefined].map((status, n) => ({
+    path: `/in/${n}`,
+    sizeBytes: 1,
+    stamp: '',
+    digest: '',
+    status,
+  }))
+  await store(local, 'load', await recordOf({ source: { kind: 'files', name: '/in/*' } }, files))
+  expect(await local.streams()).toMatchObject([{ badFiles: 2 }])
 })
 
 test('a damaged checkpoint or a dropped table hides no other, and can be removed', async () => {
