@@ -318,7 +318,7 @@ test('a checkpoint is backed up with its table, and `shoal streams` lists and re
   await load()
   expect((await cli.run('fs', 'sync', 'file:tables', '/tables')).stderr).toContain('replaces the checkpoint')
   await sync('file:tables', '/tables', '--delete')
-  expect((await cli.run('streams')).stdout).toMatch(/^load +- +0 at .* 1 file +\/arrivals\/\*$/m)
+  expect((await cli.run('streams')).stdout).toMatch(/^load +- +0 at .* 1 file +0 +\/arrivals\/\*$/m)
   await load()
   expect(await numbersIn('/tables/loaded')).toEqual([1, 2])
 })

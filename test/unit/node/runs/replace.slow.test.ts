@@ -31,7 +31,10 @@ test('a stream is handed over to new code, and is reported while its run has fai
     .mockImplementation((_bundle, _packages, signal) =>
       raceAbort(new Promise((_, reject) => attempts.push(reject)), signal),
     )
-  await using submitter = await connectToSubmit({ peers: peer.addresses(), meshKey: peer.meshKey() })
+  await using submitter = await connectToSubmit({
+    peer: peer.addresses()[0],
+    keyFile: join(cluster.dataDirectory(peer), 'mesh.key'),
+  })
   const program = { entry: file, files: new Set([file]), imported: new Map(), links: new Map() }
   const submit = async (replace: boolean) => {
     const id = await submitter.submit({ ...program, args: [], runtimeEnv: {}, replace }, {})
