@@ -139,7 +139,8 @@ async function compareQueries(figures: Figures, mesh: Mesh, loader: Loader): Pro
     assert.ok(batch < CYCLE_BATCHES_MAX, 'auto compaction runs')
     worstMs = await queryMs(mesh, loader, QUERY_ROUNDS)
     const version = await loader.loadOne()
-    isCompacted = await mesh.fs.exists(`/tables/events/${LOG_FOLDER}/${commitName(version + 1)}`)
+    const later = await mesh.fs.ls(`/tables/events/${LOG_FOLDER}`, { startAfter: commitName(version) })
+    isCompacted = later.some(({ name }) => name === commitName(version + 1))
   }
   await mesh.execute('OPTIMIZE events')
   const optimizedMs = await queryMs(mesh, loader, QUERY_ROUNDS)

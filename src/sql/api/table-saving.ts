@@ -142,6 +142,9 @@ export async function saveAsTable(
     const path = await writablePath(environment.files, name, { signal: options.signal })
     const saved = await writeToTable(environment, path, open, { ...options, ...write }, labels)
     if (mode !== 'ignore') warnOfMissingTxn(path)
+    if (saved.skipped) return saved
+    const host = hostOf('OPTIMIZE', 'UTC', { ...options, name: 'autoCompact' })
+    await maintainAfterSave(host, { path, version: saved.version, autoCompact })
     return saved
   })
 }

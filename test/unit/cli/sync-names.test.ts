@@ -92,8 +92,9 @@ test('the markers of running statements are left out, and the log is not', () =>
   const names = [
     't/_delta_log/_reservation-1',
     '_delta_log/_vacuum-1',
+    '_delta_log/_auto-vacuum-1',
     't/_delta_log/_last_checkpoint',
     't/_vacuum-1',
   ]
-  expect(names.filter(name => leftOutBy([], '/data')(name, false))).toEqual(names.slice(0, 2))
+  expect(names.filter(name => leftOutBy([], '/data')(name, false))).toEqual(names.slice(0, 3))
 })

@@ -7,8 +7,8 @@ import { isInternalPath } from '../../../node/files/internal-paths.ts'
 import { nameCollision, type KeyOf } from '../../../node/files/local-names.ts'
 import type { Listing } from './sync-plan.ts'
 
-/** Short-lived files by which the running statements of a table coordinate. */
-const TABLE_MARKER = /(?:^|\/)_delta_log\/_(?:reservation|vacuum)-[^/]+$/
+/** The files by which the writers of a table coordinate. */
+const TABLE_MARKER = /(?:^|\/)_delta_log\/_(?:reservation|vacuum|auto)-[^/]+$/
 
 /** Whether an entry is neither copied nor deleted. */
 export type IsLeftOut = (name: string, isDirectory: boolean) => boolean
