@@ -81,6 +81,7 @@ const commands: DhtCommand[] = [
     block: { ...block, blockId: unleasedBlockId(smallId, 2) },
   },
   { type: 'hold-files', path: '/hold', fileIds: [smallId] },
+  { type: 'move-unchanged', path: '/a', fileId: smallId, sizeBytes: 1, to: '/archive/a' },
   ...(['slots-assign', 'slot-move-begin'] as const).map((type, epoch): DhtCommand => {
     return { type, batch: slotBatch([{ slot: 1, epoch, owners: [asPeerId(`peer${epoch}`)] }]) }
   }),

@@ -1,7 +1,13 @@
+import { randomUUID } from 'node:crypto'
+import { text as textOf } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { ShoalError } from '../../../../src/base/index.ts'
+import { FileClient } from '../../../../src/dht/client.ts'
+import { MeshVersion } from '../../../../src/node/log/mesh-version.machine.ts'
 import { meshVersions } from '../../../../src/node/client/mesh-versions.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
+import { stored, testUnchangedFiles, type TestStorage } from '../../../support/rdd/unchanged-files.ts'
 
 let mesh: DhtMesh
 let fs: FileSystem
@@ -50,4 +56,45 @@ test('a file is identified without being read, and recognized in other partition
   await fs.rm('/big')
   await fs.mkdir('/big')
   expect(await isKnown()).toBe(false)
+})
+
+function inMesh(): TestStorage {
+  const directory = randomUUID()
+  return {
+    versions: meshVersions(fs),
+    pathOf: name => `/${directory}/${name}`,
+    put,
+    get: path => textOf(fs.get(path)),
+  }
+}
+
+testUnchangedFiles(async () => inMesh())
+
+test('a removed file is in the trash', async () => {
+  const file = await stored(inMesh(), 'a', 'one')
+  await meshVersions(fs).removeUnchanged(file, {})
+  await fs.undelete(file.path)
+  expect(await textOf(fs.get(file.path))).toBe('one')
+})
+
+test.each<[string, string, (path: string) => unknown]>([
+  ['a replacement', 'changed', path => put(path, 'two')],
+  ['an append', 'changed', path => fs.append(path, 'more')],
+  ['an open append', 'changed', path => mesh.apply({ type: 'begin-append', path, leaseMs: 60_000 })],
+  ['a new target', 'taken', path => put(`${path}-moved`, 'two')],
+])('the log notices %s after the check of the client', async (_, outcome, interfere) => {
+  const file = await stored(inMesh(), 'a', 'one')
+  vi.spyOn(FileClient, 'moveUnchanged').mockImplementationOnce(async (...given) => {
+    await interfere(file.path)
+    return await FileClient.moveUnchanged(...given)
+  })
+  expect(await meshVersions(fs).moveUnchanged(file, `${file.path}-moved`, {})).toBe(outcome)
+  expect(await listed(file.path)).toEqual([file.path])
+})
+
+test('a mesh with peers of 0.5.0 refuses to clean', async () => {
+  const file = await stored(inMesh(), 'a', 'one')
+  expect(() => new MeshVersion().requireAllowed('dht', 'move-unchanged')).toThrow('needs version 5')
+  vi.spyOn(FileClient, 'moveUnchanged').mockRejectedValue(new ShoalError('UNKNOWN_MESSAGE', { type: '' }))
+  await expect(meshVersions(fs).removeUnchanged(file, {})).rejects.toThrow('until all peers run Shoal 0.6.0')
 })
