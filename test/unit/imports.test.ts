@@ -193,7 +193,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { frame: '*', streams: '*' },
     {
       statements:
-        'run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
+        'change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
     },
     { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
     { sources: '*' },
@@ -208,7 +208,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     {
       write:
-        'save-warnings table-layout table-schema table-write text-warnings transaction vacuum write-txn writer-features',
+        'checked-cast save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
     {

@@ -83,8 +83,10 @@ export async function sampleColumns(
 ): Promise<RowSchema> {
   const { inference } = inferring
   const summary = new SchemaInferrer()
+  // Small files share a partition, so a new column may begin at any row.
+  const rows = options.mergesSchema === true ? Number.MAX_SAFE_INTEGER : SAMPLE_ROWS
   const sample = (open: readonly string[]): Promise<void> => {
-    const fn = builtin('lookAtRows', [], [SAMPLE_ROWS, open, ...(inference === undefined ? [] : [inference])])
+    const fn = builtin('lookAtRows', [], [rows, open, ...(inference === undefined ? [] : [inference])])
     return gather(dataset, name, { op: 'stream', fn }, summary, options, true)
   }
   await sample([])
@@ -95,7 +97,7 @@ export async function sampleColumns(
       isOpen(kind) && !Object.hasOwn(inference.types, column) ? [column] : [],
     )
   open.push(...absent(inference, summary.schema()))
-  if (open.length > 0) await sample(open)
+  if (open.length > 0 && rows === SAMPLE_ROWS) await sample(open)
   warnOfAbsent(dataset, name, inferring, summary.schema())
   return summary.schema()
 }

@@ -67,7 +67,7 @@ export async function withRowTypes(
   const { columns, types: declared = {}, nested = false, mode, signal, taskTimeoutMs } = options
   const { labels = dataset.environment.runner.labels(options) } = options
   // A query may run jobs to infer the types of the datasets that it reads.
-  const job = { signal, taskTimeoutMs, labels }
+  const job = { signal, taskTimeoutMs, labels, mergesSchema: options.mergesSchema }
   const known =
     columns === undefined ? await sourceTypes(dataset, declared, job) : new Map<string, DataType>()
   const folders = [options.partitionBy ?? []].flat()

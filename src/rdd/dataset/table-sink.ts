@@ -64,7 +64,8 @@ export interface TableSaveOptions extends ActionOptions {
   partitionOverwriteMode?: 'static' | 'dynamic'
   /**
    * Adds the columns and struct fields that the table lacks, as nullable ones, and keeps its own, even with
-   * `mode: 'overwrite'`. It changes no other type. The objects of an RDD add fields only with `nested: true`.
+   * `mode: 'overwrite'`. It widens a type if the new rows need that and no stored value changes, which rewrites the
+   * table, and reads CSV and Parquet files with `unionByName`. The objects of an RDD add fields only with `nested: true`.
    * @default false
    */
   mergeSchema?: boolean
@@ -86,7 +87,7 @@ export interface TableSaveOptions extends ActionOptions {
 
 /** The result of `saveAsTable`. */
 export interface SavedTable {
-  /** The table's version after the save, before any auto compaction. */
+  /** The table's version after the save, before any auto compaction. It is -1 if an empty RDD has not created the table. */
   version: number
   /** The number of rows that were saved. */
   rowCount: number

@@ -72,6 +72,8 @@ interface LineageBase {
   marks: Marks
   /** A source whose options do not say whether to read partition columns. */
   omitsFolderColumns?: boolean
+  /** A source whose paths were given as a list, such as `batch.paths`. */
+  hasPathList?: boolean
 }
 
 /** The mutable attributes of an RDD: its name, its storage level and memoized metadata. Its data never changes. */
@@ -100,7 +102,12 @@ export interface Probe {
   /** False when only explaining. `run` then returns no rows, and the expansion is a placeholder. */
   readonly runsJobs: boolean
   /** The action's options, for an operator that runs jobs over its own lineages. */
-  readonly options: AbortOptions & { labels?: JobLabels; taskTimeoutMs?: number | undefined }
+  readonly options: AbortOptions & {
+    labels?: JobLabels
+    taskTimeoutMs?: number | undefined
+    /** The action is a write with `mergeSchema`, so sources find the columns of all their files. */
+    mergesSchema?: boolean | undefined
+  }
   partitions(parent: Lineage): number
   partitioner(parent: Lineage): PartitionerSpec | undefined
   /**

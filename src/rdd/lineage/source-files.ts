@@ -55,7 +55,7 @@ export function pathFields(given: readonly string[]): { path: string; paths?: st
   return { path: paths.join(','), ...(paths.some(path => path.includes(',')) && { paths }) }
 }
 
-/** A column that the source's own paths name is no surprise. */
+/** A column that the source's own path names is no surprise. A list may hold paths that the programmer has never seen. */
 function warnOfFolderColumns(
   source: Lineage & { paths: readonly string[] },
   files: readonly { path?: string }[],
@@ -63,7 +63,8 @@ function warnOfFolderColumns(
 ): void {
   if (source.omitsFolderColumns !== true) return
   const all = new Set(files.flatMap(({ path = '' }) => Object.keys(folderColumns(path))))
-  const omitted = [...all].filter(name => !source.paths.some(path => path.includes(`${name}=`)))
+  const written = source.hasPathList === true ? [] : source.paths
+  const omitted = [...all].filter(name => !written.some(path => path.includes(`${name}=`)))
   if (omitted.length === 0) return
   environment.onWarning(
     `${source.label}() omits the partition columns in folder names: "${omitted.join('", "')}". ` +

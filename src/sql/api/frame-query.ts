@@ -155,11 +155,12 @@ class FrameQuery extends SqlQuery {
     const numbers = this.compiled.columns.filter(({ shape }) => shape === 'wide' || shape === 'integer')
     // Outside UTC, instants are TIMESTAMPTZ.
     const instants = this.compiled.columns.filter(({ shape }) => shape === 'instant' && !this.isZoned)
+    const empty = this.compiled.columns.filter(({ shape }) => shape === 'empty')
     let isBound = false
     try {
       return await super.bind(action, query => {
         isBound = true
-        const marked = withFrameColumns(query, { numbers, instants })
+        const marked = withFrameColumns(query, { numbers, instants, empty })
         return use(this.options.asText === true ? withNumbersAsText(marked) : marked)
       })
     } catch (error) {

@@ -1,4 +1,3 @@
-import { withJsNumbers } from '../../rows/types/data-type.ts'
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
@@ -14,6 +13,7 @@ import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
+import { givenType, mergingFiles, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -81,7 +81,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
     return {
       columns: described.map(column => ({
         ...column,
-        type: rows.isInferred ? withJsNumbers(column.type) : column.type,
+        type: givenType(rows, column),
         isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
       })),
       isZoned: false,
@@ -171,6 +171,7 @@ export async function writeToTable(
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<SavedTable> {
   const { writeRows } = await import('../delta/write/table-write.ts')
+  const widen = widenerOf(() => queryHosts.get(environment)!('', 'UTC', options))
   const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
@@ -179,7 +180,7 @@ export async function writeToTable(
     rows ??= stack.use(await tableRows(environment, open, options, labels))
     return { ...rows, [Symbol.dispose]() {} }
   }
-  const attempt = (): Promise<SavedTable> => writeRows(context, path, options, openOnce)
+  const attempt = (): Promise<SavedTable> => writeRows(context, path, options, openOnce, widen)
   // These run again after any conflict. A plain overwrite does not, but must outlast another writer's compaction.
   if (options.isStatement || options.replaceWhere !== undefined) return await attempt()
   const { isCausedByCompaction, withReruns } = await import('../delta/commit/conflicts.ts')
@@ -195,7 +196,7 @@ export async function tableRows(
 ): Promise<TableRows> {
   const { signal, taskTimeoutMs } = options
   const action = { runsJobs: true, options: { signal, taskTimeoutMs, labels } }
-  const rows = await open(action)
+  const rows = await mergingFiles(open, options)(action)
   let { isCounted } = rows
   return {
     columns: rows.columns,

@@ -20,7 +20,7 @@ import { withoutWorkbooks } from './workbook/workbook-files.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
 import { emptySave, holdsSave } from './files/empty-save.ts'
-import { fileConstants } from './files/file-constants.ts'
+import { fileConstants, omittedFolderWarnings } from './files/file-constants.ts'
 import { inspectedFiles, type InspectionContext, type InspectionResult } from './files/file-inspection.ts'
 import { jsonTable } from './json/json-table.ts'
 import { parquetTable } from './parquet/parquet-table.ts'
@@ -55,6 +55,8 @@ export interface TableLookup extends AbortOptions {
   database: Database
   /** The query's time zone is not UTC, so instants are read as TIMESTAMPTZ. */
   isZoned?: boolean
+  /** CSV and Parquet files are read with `union_by_name`, unless the query sets that option. */
+  mergesSchema?: boolean | undefined
   /** Sends a warning to the requester. */
   warn: (message: string) => void
 }
@@ -148,7 +150,7 @@ async function storedTable(
   listed: FoundFile[],
   { paths, ...named }: NamedFiles & { format?: Scan['format'] | 'xlsx' },
   directories: Lister | undefined,
-  { resolver, database, signal, warn, isZoned = false }: TableLookup,
+  { resolver, database, signal, warn, isZoned = false, mergesSchema = false }: TableLookup,
 ): Promise<InspectedTable> {
   const shown = paths.map(shownPath)
   const withoutColumns = async (directory: string, error: Error): Promise<StoredTable> => {
@@ -179,9 +181,10 @@ async function storedTable(
         options: await readerOptions(options, database),
       },
       format,
+      mergesSchema,
     )
   const key = createHash('sha256')
-    .update(JSON.stringify([found, format, [...options], isZoned]))
+    .update(JSON.stringify([found, format, [...options], isZoned, mergesSchema]))
     .digest('hex')
   // The cache key does not include parameter values.
   const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
@@ -203,14 +206,22 @@ async function storedTable(
 async function tableOf(
   inspection: InspectionContext,
   named: Scan['format'] | undefined,
+  mergesSchema: boolean,
 ): Promise<InspectedTable | undefined> {
   const format = named ?? (await formatOf(inspection))
   checkOptionsFor(format, inspection.options)
-  const inspected = await TABLES[format](inspection)
+  const { options } = inspection
+  const isByName = options.isByName ?? (mergesSchema && format !== 'json' ? true : undefined)
+  const inspected = await TABLES[format]({ ...inspection, options: { ...options, isByName } })
   if (inspected === undefined) return undefined
   const { columns: stored, readings, readingOf, ...layout } = inspected
-  const constants = await fileConstants(inspection, new Set(layout.splits.map(({ file }) => file)))
-  const warnings = [...layout.warnings, ...constants.flatMap(({ warning }) => warning ?? [])]
+  const filled = new Set(layout.splits.map(({ file }) => file))
+  const constants = await fileConstants(inspection, filled)
+  const warnings = [
+    ...layout.warnings,
+    ...constants.flatMap(({ warning }) => warning ?? []),
+    ...omittedFolderWarnings(inspection, filled, [...stored, ...constants]),
+  ]
   const columns = new Map(stored.map(column => [folded(column.name), column]))
   const { filename, encoding, syntax } = inspection.options
   if (filename !== undefined && columns.has(folded(filename)))

@@ -85,11 +85,13 @@ export function parseDropColumns(cursor: Cursor, target: Target): ParsedStatemen
 function parseName(cursor: Cursor): string {
   const name = cursor.name('the name of a column')
   if (isSign(cursor.next, '.'))
-    throw cursor.refused('ALTER takes whole columns: CREATE OR REPLACE TABLE changes the fields of a struct')
+    throw cursor.refused(
+      'RENAME and DROP take whole columns: ALTER COLUMN … TYPE … USING changes the fields of a struct',
+    )
   return name
 }
 
-function columnOf(target: Target, { fields }: Snapshot, name: string): Field {
+export function columnOf(target: Target, { fields }: Snapshot, name: string): Field {
   const field = fieldNamed(fields, name)
   if (field !== undefined) return field
   throw target.invalid(

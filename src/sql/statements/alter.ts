@@ -6,6 +6,7 @@ import { Transaction } from '../delta/write/transaction.ts'
 import { checkWritable } from '../delta/write/writer-features.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
 import { parseDropColumns, parseRenameColumn } from './alter-columns.ts'
+import { parseAlterType } from './alter-type.ts'
 import { emptyQuery, parseColumn } from './create.ts'
 import type { Cursor } from './cursor.ts'
 import { parseAlterProperties } from './maintenance/table-properties.ts'
@@ -15,11 +16,11 @@ import { counted, type ParsedStatement } from './session.ts'
 import { Target } from './target.ts'
 
 const SUPPORTED =
-  'ALTER TABLE adds, renames and drops columns, and renames a table: CREATE OR REPLACE makes other changes'
+  'ALTER TABLE adds, renames and drops columns, changes their types, sets TBLPROPERTIES, and renames a table: CREATE OR REPLACE makes other changes'
 /** Without COLUMN before them, these words begin other forms of DROP. */
 const OTHER_OBJECTS = ['constraint', 'partition', 'feature']
 
-/** `ALTER TABLE [IF EXISTS] t` with ADD, RENAME or DROP. */
+/** `ALTER TABLE [IF EXISTS] t` with ADD, ALTER, RENAME or DROP. */
 export function parseAlter(cursor: Cursor): ParsedStatement {
   if (!cursor.accept('alter', 'table')) throw cursor.refused(SUPPORTED)
   const mayLack = cursor.accept('if', 'exists')
@@ -40,6 +41,7 @@ function parseAction(cursor: Cursor, target: Target): ParsedStatement {
     return parseAlterProperties(cursor, target)
   if (cursor.accept('rename', 'to')) return parseRenameTable(cursor, target)
   if (cursor.accept('rename')) return parseRenameColumn(cursor, target)
+  if (cursor.accept('alter') || cursor.accept('change')) return parseAlterType(cursor, target)
   if (cursor.accept('add')) return parseAddColumns(cursor, target)
   const [, object, more] = cursor.rest
   if ((isWord(object, ...OTHER_OBJECTS) && more !== undefined) || !cursor.accept('drop'))

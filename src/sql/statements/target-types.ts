@@ -2,7 +2,7 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import { isJsNumber, isNumeric } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed, holdsText, zonedField, type Field } from '../delta/log/schema.ts'
-import { storedValue, type TableSchema } from '../delta/write/table-layout.ts'
+import { storedValue } from '../delta/write/table-layout.ts'
 import { LEADING_ZERO, leadingZeroWarning } from '../delta/write/text-warnings.ts'
 import { folded, identifier, literal, noRows } from '../duckdb/sql-text.ts'
 import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
@@ -16,7 +16,6 @@ import type { DatasetShape, Session } from './session.ts'
 
 interface TargetColumns {
   path: string
-  schema: TableSchema
   /** The columns that the statement may write. */
   fields: readonly Field[]
   /** The conditions of a MERGE, as SQL. */
@@ -84,7 +83,7 @@ export async function withTargetTypes<T>(
 async function zeroWarnings(
   session: Session,
   shapes: ReadonlyMap<string, DatasetShape>,
-  { path, schema, fields }: TargetColumns,
+  { path, fields }: TargetColumns,
 ): Promise<string[]> {
   const warnings: string[] = []
   for (const [table, { columns, onlyNull, isUnknown }] of shapes) {
@@ -101,7 +100,7 @@ async function zeroWarnings(
     const [row = {}] = await session.withQuery(search, query => query.rows())
     const counts = Object.values(row)
     for (const [at, field] of numbers.entries())
-      if (Number(counts[at]) > 0) warnings.push(leadingZeroWarning(path, schema, field, field.name))
+      if (Number(counts[at]) > 0) warnings.push(leadingZeroWarning(path, field.name, [field.name]))
   }
   return warnings
 }

@@ -9,7 +9,12 @@ import {
   VARCHAR,
   type DataType,
 } from '../../../rows/types/data-type.ts'
-import { lengthLimitsIn, type DeltaScalar, type LengthLimit } from '../../../rows/types/delta-types.ts'
+import {
+  deltaName,
+  lengthLimitsIn,
+  type DeltaScalar,
+  type LengthLimit,
+} from '../../../rows/types/delta-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { dayOf, isUtcMidnight } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -19,6 +24,8 @@ import { jsonValue } from '../../duckdb/json-value.ts'
 import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 import { DECLARED_TYPE, typesIn } from './table-schema.ts'
 import { LEADING_ZERO } from './text-warnings.ts'
+import type { NewType, TypePath } from './type-paths.ts'
+import { widerTypes } from './wider-types.ts'
 
 /**
  * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if the cast is
@@ -35,6 +42,7 @@ interface Source {
 interface Target extends CastOptions {
   /** `address.zip`, for messages. */
   name: string
+  path: TypePath
   type: DeltaType
   nullable: boolean
   /** The number of enclosing lambdas, used to make parameter names unique. */
@@ -45,7 +53,13 @@ interface Target extends CastOptions {
 
 export interface CastOptions {
   /** Returns SQL that warns of a lost leading zero in this column or field, and is true. */
-  warnOfZero?: ((name: string) => string) | undefined
+  warnOfZero?: ((name: string, path: TypePath) => string) | undefined
+  /** For values that a table holds already. Even rounding to a float and losing a leading zero fail. */
+  isExact?: boolean
+  /** Returns the end of the message for a scalar that does not fit. */
+  advise?: ((path: TypePath) => string) | undefined
+  /** The same, for one that would fit a wider type. */
+  adviseWider?: ((wider: NewType) => string) | undefined
 }
 
 type Nested = Exclude<DeltaType, string>
@@ -60,13 +74,18 @@ const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const
 export function checkedCast(value: string, type: DataType, field: Field, options: CastOptions): string {
   const declared = field.metadata[DECLARED_TYPE]
   const strings = typeof declared === 'string' ? lengthLimitsIn(declared) : []
-  return `(${castValue(withLists(value, type), { ...field, depth: 0, strings, ...options })})::${duckTypeOf(field.type)}`
+  const target = { ...field, path: [field.name], depth: 0, strings, ...options }
+  return `(${castValue(withLists(value, type), target)})::${duckTypeOf(field.type)}`
 }
 
 /** SQL that fails the task. @param value Appears in the message before the reason. */
 export function castFailure(name: string, type: DeltaType, value: string, reason: string): string {
-  const head = literal(`column "${name}" is ${duckTypeOf(type)}, and the value `)
-  return `error(${head} || left(${value}::VARCHAR, ${SHOWN_CHARACTERS_MAX}) || ${literal(` ${reason}`)})`
+  return valueError(`column "${name}" is ${duckTypeOf(type)}, and the value `, value, literal(` ${reason}`))
+}
+
+/** @param tail SQL. */
+function valueError(head: string, value: string, tail: string): string {
+  return `error(${literal(head)} || left(${value}::VARCHAR, ${SHOWN_CHARACTERS_MAX}) || ${tail})`
 }
 
 /** Returns `source.value` unchanged if no check or cast is needed. */
@@ -99,15 +118,25 @@ function fromJson(source: Source, to: DeltaType): Source {
     : { value: `(CASE WHEN json_type(${value}) <> 'NULL' THEN ${value} END)`, type: JSON_PART }
 }
 
-/** Checks values rather than types, because a NULL literal is described as INTEGER. */
+/** Checks values rather than types, because a NULL literal is described as INTEGER. @param advice SQL. */
 function checked(
   { value }: Source,
-  { name, type }: Target,
+  { name, type, isExact }: Target,
   fits: string,
   result: string,
-  advice = '',
+  advice = `''`,
 ): string {
-  const failure = castFailure(name, type, value, `does not fit it${advice}`)
+  const failure = isExact
+    ? valueError(
+        `column "${name}" has the value `,
+        value,
+        `${literal(`, which would change as ${duckTypeOf(type)}`)} || ${advice}`,
+      )
+    : valueError(
+        `column "${name}" is ${duckTypeOf(type)}, and the value `,
+        value,
+        `' does not fit it' || ${advice}`,
+      )
   return `CASE WHEN ${value} IS NULL THEN NULL::${duckTypeOf(type)} WHEN ${fits} THEN ${result} ELSE ${failure} END`
 }
 
@@ -118,10 +147,40 @@ function castScalar(source: Source, target: Target, to: DeltaScalar): string {
   if (to.kind === 'text') return asText(source, target.depth)
   if (isContainer(from)) return checked(source, target, 'false', 'NULL')
   if (from.kind === 'enum') return castScalar({ value: `${value}::VARCHAR`, type: VARCHAR }, target, to)
-  const { cast, isExact } = from.kind === 'text' ? parsed(value, to) : converted(value, from, to)
-  const fits = `${isTime ? `isfinite(${cast})` : `${cast} IS NOT NULL`} AND ${isExact}`
+  const { cast, fits } = conversion(source, to, target)
   const mayLoseZero = from.kind === 'text' && isNumeric(to)
-  return checked(source, target, fits, mayLoseZero ? withZeroWarning(value, cast, target) : cast)
+  const result = mayLoseZero ? withZeroWarning(value, cast, target) : cast
+  return checked(source, target, fits, result, adviceFor(source, target, to))
+}
+
+function conversion(source: Source, to: DeltaScalar, options: CastOptions): { cast: string; fits: string } {
+  const { value, type: from } = source
+  const { cast, isExact } = from.kind === 'text' ? parsed(value, to) : converted(value, from, to)
+  const fits = `${isDateOrTimestamp(to) ? `isfinite(${cast})` : `${cast} IS NOT NULL`} AND ${isExact}`
+  return { cast, fits: options.isExact ? `${fits} AND ${isUnchanged(source, cast, to)}` : fits }
+}
+
+/** Rules out the small changes that a write accepts. A float stands for its shortest digits. */
+function isUnchanged({ value, type: from }: Source, cast: string, to: DeltaScalar): string {
+  if (from.kind !== 'text') {
+    const kinds = [from.kind, to.kind]
+    const result = kinds.includes('float') && kinds.includes('decimal') ? `${cast}::VARCHAR` : cast
+    return to.kind === 'date' ? 'true' : `TRY_CAST(${result} AS ${sqlName(from)}) = ${value}`
+  }
+  if (!isNumeric(to)) return 'true'
+  const digitsOf = (text: string): string => `trim(regexp_replace(${text}, '[eE].*|[^0-9]', '', 'g'), '0')`
+  return `NOT regexp_matches(${value}, ${literal(LEADING_ZERO)}) AND ${digitsOf(value)} = ${digitsOf(`${cast}::VARCHAR`)}`
+}
+
+/** SQL for the remedy that suits a value which does not fit. */
+function adviceFor(source: Source, { path, advise, adviseWider }: Target, to: DeltaScalar): string {
+  const otherwise = literal(advise?.(path) ?? '')
+  if (adviseWider === undefined) return otherwise
+  const cases = widerTypes(to, source.type).map(
+    wider =>
+      `WHEN ${conversion(source, wider, {}).fits} THEN ${literal(adviseWider({ path, type: deltaName(wider)! }))}`,
+  )
+  return cases.length === 0 ? otherwise : `CASE ${cases.join(' ')} ELSE ${otherwise} END`
 }
 
 function asText({ value, type }: Source, depth: number): string {
@@ -134,11 +193,11 @@ function isContainer(type: DataType): boolean {
   return !isScalar(type) && type.kind !== 'union'
 }
 
-function withZeroWarning(text: string, number: string, { name, warnOfZero }: Target): string {
+function withZeroWarning(text: string, number: string, { name, path, warnOfZero }: Target): string {
   if (warnOfZero === undefined) return number
   // The comparison rules out most values, for less than the pattern costs.
   const hasNoZero = `${text} >= '1' OR NOT regexp_matches(${text}, ${literal(LEADING_ZERO)})`
-  return `CASE WHEN ${hasNoZero} THEN ${number} WHEN ${warnOfZero(name)} THEN ${number} END`
+  return `CASE WHEN ${hasNoZero} THEN ${number} WHEN ${warnOfZero(name, path)} THEN ${number} END`
 }
 
 interface Conversion {
@@ -214,7 +273,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
     const { fits, opened } = openedJson(value, to)
     const advice =
       to.type === 'struct' ? '; mergeSchema adds fields only from structs, as with nested: true' : ''
-    return checked(source, target, fits, castNested(opened, target, to), advice)
+    return checked(source, target, fits, castNested(opened, target, to), literal(advice))
   }
   if (type.kind === 'text') {
     const shape = transformType(dataTypeOf(to), part => (isScalar(part) ? VARCHAR : part))
@@ -225,19 +284,21 @@ function castNested(source: Source, target: Target, to: Nested): string {
   const depth = target.depth + 1
   // The parts are cast in the order of their types, and each takes its own strings.
   const remaining = [...target.strings]
-  const inner = (part: Source, name: string, partType: DeltaType, nullable: boolean): string => {
+  const inner = (part: Source, step: string, partType: DeltaType, nullable: boolean): string => {
     const strings = remaining.splice(0, typesIn(partType).filter(holdsText).length)
-    return castValue(part, { ...target, name: target.name + name, type: partType, nullable, depth, strings })
+    const name = to.type === 'array' ? `${target.name}[]` : `${target.name}.${step}`
+    const path = [...target.path, step]
+    return castValue(part, { ...target, name, path, type: partType, nullable, depth, strings })
   }
   if (type.kind === 'list' && to.type === 'array') {
-    const each = inner({ value: item, type: type.item }, '[]', to.elementType, to.containsNull)
+    const each = inner({ value: item, type: type.item }, 'element', to.elementType, to.containsNull)
     return each === item ? value : `list_transform(${value}, lambda ${item}: ${each})`
   }
   if (type.kind === 'map' && to.type === 'map') {
     const key = `${item}['key']`
     const entry = `${item}['value']`
-    const newKey = inner({ value: key, type: type.key }, '.key', to.keyType, true)
-    const newEntry = inner({ value: entry, type: type.value }, '.value', to.valueType, to.valueContainsNull)
+    const newKey = inner({ value: key, type: type.key }, 'key', to.keyType, true)
+    const newEntry = inner({ value: entry, type: type.value }, 'value', to.valueType, to.valueContainsNull)
     if (newKey === key && newEntry === entry) return value
     return `map_from_entries(list_transform(map_entries(${value}), lambda ${item}: {'key': ${newKey}, 'value': ${newEntry}}))`
   }
@@ -250,7 +311,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
       at < 0
         ? { value: 'NULL::VARCHAR', type: VARCHAR }
         : { value: `struct_extract_at(${value}, ${at + 1})`, type: type.fields[at]!.type }
-    const member = inner(part, `.${field.name}`, field.type, field.nullable)
+    const member = inner(part, field.name, field.type, field.nullable)
     isSame &&= member === part.value && type.fields[position]?.name === field.name
     return `${identifier(field.name)} := ${member}`
   })
@@ -267,6 +328,10 @@ function fieldIndexes(
   const extra = given.findIndex((_, at) => !wanted.some(({ name }) => folded(name) === names[at]))
   if (extra < 0) return wanted.map(({ name }) => names.indexOf(folded(name)))
   const field = given[extra]!.name || String(extra + 1)
+  if (target.isExact)
+    throw sqlInvalid(
+      `column "${target.name}" would lose its field "${field}": give the new values with USING`,
+    )
   throw sqlInvalid(
     `column "${target.name}" is ${duckTypeOf(target.type)}, which has no field "${field}"; mergeSchema adds fields`,
   )

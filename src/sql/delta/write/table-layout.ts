@@ -14,10 +14,12 @@ import {
 } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { atUtc, holdsDates } from '../../duckdb/instants.ts'
-import { mergedField, schemaFor } from './table-schema.ts'
+import { DECLARED_TYPE, mergedField, schemaFor } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 import { leadingZeroWarning } from './text-warnings.ts'
+import { alterStatement, type NewType } from './type-paths.ts'
+import { lacksValues, UNTYPED_MARK } from './wider-types.ts'
 import { raiseWarning } from '../../duckdb/row-warnings.ts'
 
 /** Maps the columns of a query to those of a table's data files. */
@@ -40,6 +42,8 @@ export interface TableFiles {
   targets: (Field | undefined)[]
   /** The warnings that `select` may raise. */
   warnings: string[]
+  /** The changes that the errors of `select` may advise, by the end of their message. */
+  widenings: Map<string, NewType>
   /** The wall-clock columns that get instants as local times, whereas a save of the same rows would store their time in UTC. */
   localized: Set<string>
   /** Wraps a query so that it returns `columns`. */
@@ -83,6 +87,19 @@ export function newSchema(
   return partitionedSchema(fields, partitionBy)
 }
 
+/** Replaces each column. */
+export function withFields(schema: TableSchema, replace: (field: Field, at: number) => Field): TableSchema {
+  const fields = schema.fields.map(replace)
+  return { fields, partitionFields: schema.partitionFields.map(key => fields[schema.fields.indexOf(key)]!) }
+}
+
+/** Marks the new columns whose type a later write may still choose. @param columns Those that define the schema. */
+export function withUntypedMarks(schema: TableSchema, columns: readonly GivenColumn[]): TableSchema {
+  return withFields(schema, (field, at) =>
+    lacksValues(columns[at]!.type) ? { ...field, metadata: { [UNTYPED_MARK]: true } } : field,
+  )
+}
+
 /** @throws SQL_INVALID */
 export function partitionedSchema(fields: Field[], partitionBy: readonly string[]): TableSchema {
   const partitionFields = partitionBy.map(name =>
@@ -109,7 +126,7 @@ export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[
     return type === undefined || typeof field.type === 'string' ? field : mergedField(field, type)
   })
   const added = columns.filter(({ name }) => fieldNamed(schema.fields, name) === undefined)
-  return { ...schema, fields: [...merged, ...newSchema(added, [], []).fields] }
+  return { ...schema, fields: [...merged, ...withUntypedMarks(newSchema(added, [], []), added).fields] }
 }
 
 /** @throws SQL_INVALID where the columns do not match */
@@ -127,19 +144,17 @@ export function tableFiles(
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
   const localized = new Set<string>()
-  const warnings: string[] = []
+  const { warnings, widenings, options } = castMessages(table, match)
   const fitted = fields.map(field => {
     const at = targets.indexOf(field)
     if (at < 0 && !field.nullable)
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
-    const warnOfZero = (name: string): string => {
-      warnings.push(leadingZeroWarning(table, { fields, partitionFields }, field, name))
-      return raiseWarning(warnings.length - 1)
-    }
+    // A declared type would no longer describe the column.
+    const casting = DECLARED_TYPE in field.metadata ? { warnOfZero: options.warnOfZero } : options
     const value = (index: number): string => {
       if (becomesLocalTime(columns[index]!.type, field)) localized.add(field.name)
-      return storedValue(`__c${index}`, columns[index]!, field, isZoned, warnOfZero)
+      return storedValue(`__c${index}`, columns[index]!, field, isZoned, casting)
     }
     const cases = (updatesOf.get(field) ?? []).map(
       ([index, { clause }]) => `WHEN ${clause} THEN ${value(fields.length + 1 + index)}`,
@@ -165,10 +180,34 @@ export function tableFiles(
       ? [...fields, undefined, ...updates.map(({ column }) => fieldNamed(fields, column))]
       : targets,
     warnings,
+    widenings,
     localized,
     select: sql =>
       `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
   }
+}
+
+/** The warnings and remedies of a write's casts. Each is recorded when a cast asks for it. */
+function castMessages(
+  table: string,
+  match: ColumnMatch,
+): Pick<TableFiles, 'warnings' | 'widenings'> & { options: CastOptions } {
+  const warnings: string[] = []
+  const widenings = new Map<string, NewType>()
+  const options: CastOptions = {
+    warnOfZero(name, path) {
+      warnings.push(leadingZeroWarning(table, name, path))
+      return raiseWarning(warnings.length - 1)
+    },
+    advise: path =>
+      `: convert the value, or change the type, as in ${alterStatement(table, { path, type: 'string' })}`,
+    adviseWider(wider) {
+      const advice = `: widen the column with ${match === 'name' ? 'the option mergeSchema, or ' : ''}${alterStatement(table, wider)}`
+      widenings.set(advice, wider)
+      return advice
+    },
+  }
+  return { warnings, widenings, options }
 }
 
 /** Whether the `Date` values of a query outside UTC go to a column of wall-clock times. */
@@ -188,11 +227,11 @@ export function storedValue(
   { type }: GivenColumn,
   field: Field,
   isZoned: boolean,
-  warnOfZero?: CastOptions['warnOfZero'],
+  options: CastOptions = {},
 ): string {
   if (isZoned && holdsInstants(field) && type.kind !== 'date')
     return atUtc(checkedCast(value, type, zonedField(field), {}))
-  return checkedCast(value, type, field, { warnOfZero })
+  return checkedCast(value, type, field, options)
 }
 
 /** The field of each column. */

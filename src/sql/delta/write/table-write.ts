@@ -12,8 +12,17 @@ import { loadSnapshot } from '../log/table-log.ts'
 import { withReruns, type ReadSet } from '../commit/conflicts.ts'
 import { partitionKey } from './partition-values.ts'
 import { overwriteWarning, skipWarning } from './save-warnings.ts'
-import { mergedSchema, newSchema, schemaOf, type ColumnMatch, type TableSchema } from './table-layout.ts'
+import {
+  mergedSchema,
+  newSchema,
+  schemaOf,
+  withUntypedMarks,
+  type GivenColumn,
+  type ColumnMatch,
+  type TableSchema,
+} from './table-layout.ts'
 import { Transaction, type TableRows, type WriteContext } from './transaction.ts'
+import { checkTyped, withWidening, type Widener } from './wider-types.ts'
 import type { WriteTxn } from './write-txn.ts'
 import { checkWritable } from './writer-features.ts'
 import type { SavedTable, TableMode } from '../../../rdd/dataset/table-sink.ts'
@@ -30,10 +39,12 @@ export interface TableWrite {
   match?: ColumnMatch
   /** NOT NULL columns, if this write defines the schema. Absent for a save, which cannot declare any. */
   notNull?: readonly string[]
-  /** Keeps the table's columns, and adds the columns and struct fields that it lacks. */
+  /** Keeps the table's columns, adds the columns and struct fields that it lacks, and widens those that are too narrow. */
   mergeSchema?: boolean | undefined
   /** The write is skipped if the table has this version of the application, or a later one. */
   txn?: WriteTxn | undefined
+  /** The table properties that it sets. */
+  properties?: Record<string, string> | undefined
   /** A statement starts again as a whole after a conflict. */
   isStatement?: boolean
   /** Limits an overwrite to some rows. It is called once the new ones are written. */
@@ -58,6 +69,7 @@ export async function writeRows(
   given: string,
   write: TableWrite,
   open: () => Promise<TableRows>,
+  widen: Widener,
 ): Promise<SavedTable> {
   const path = posix.resolve('/', given)
   const { txn } = write
@@ -66,6 +78,12 @@ export async function writeRows(
   let rows: TableRows | undefined
   const attempt = async (): Promise<SavedTable> => {
     const base = await existingTable(context.files, path, write, options)
+    if (base === undefined && isIncremental(write)) {
+      checkMode(path, base, write)
+      rows ??= stack.use(await open())
+      // The table begins with its first rows. Until then, a checkpoint must not hear of it.
+      if (columnsOf(rows).length === 0) return { version: -1, rowCount: 0, skipped: false }
+    }
     if ((await isRepeated(context, path, base, txn)) || (base !== undefined && write.mode === 'ignore'))
       return { version: base!.version, rowCount: 0, skipped: true }
     checkMode(path, base, write)
@@ -75,7 +93,17 @@ export async function writeRows(
   }
   // These options say what is to happen to whatever the table holds by then.
   const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
-  return await (isRerun && !write.isStatement ? withReruns(attempt, context) : attempt())
+  const widening = (): Promise<SavedTable> => withWidening(attempt, widen)
+  return await (isRerun && !write.isStatement ? withReruns(widening, context) : widening())
+}
+
+/** Whether it is one of a series of saves, of which a later one can create the table. */
+function isIncremental({ mode, txn, isStatement }: TableWrite): boolean {
+  return !isStatement && (mode === 'append' || mode === 'overwritePartitions' || txn !== undefined)
+}
+
+function columnsOf({ columns }: TableRows): readonly GivenColumn[] {
+  return columns.length === 1 && columns[0]!.name === NO_COLUMNS ? [] : columns
 }
 
 /** Each attempt of a write asks whether its base has the `txn`. If one arrives later, the commit conflicts. */
@@ -146,6 +174,24 @@ function replacesSchema({ mode, mergeSchema, replaceWhere }: TableWrite): boolea
   return mode === 'overwrite' && mergeSchema !== true && replaceWhere === undefined
 }
 
+/** The columns of a table that a write creates or replaces. Those of a statement are final. */
+function definedSchema(
+  base: Snapshot | undefined,
+  write: TableWrite,
+  columns: readonly GivenColumn[],
+): TableSchema {
+  const { partitionBy = base?.metadata.partitionColumns ?? [], notNull = [] } = write
+  const schema = newSchema(columns, partitionBy, notNull)
+  return base === undefined && !write.isStatement ? withUntypedMarks(schema, columns) : schema
+}
+
+/** The columns of a table that a write keeps. @throws NarrowTable */
+function keptSchema(base: Snapshot, write: TableWrite, columns: readonly GivenColumn[]): TableSchema {
+  const hasHadRows = base.files.size > 0 || base.tombstones.size > 0
+  if (write.mergeSchema || (!hasHadRows && isIncremental(write))) checkTyped(base, columns)
+  return mergedSchema(schemaOf(base), write.mergeSchema ? columns : [])
+}
+
 /** Undefined if another writer has created the table first. */
 async function writeOnce(
   context: WriteContext,
@@ -154,23 +200,15 @@ async function writeOnce(
   write: TableWrite,
   rows: TableRows,
 ): Promise<SavedTable | undefined> {
-  const {
-    mode,
-    txn,
-    partitionBy = base?.metadata.partitionColumns ?? [],
-    notNull = [],
-    match = 'name',
-  } = write
-  const columns = rows.columns.length === 1 && rows.columns[0]!.name === NO_COLUMNS ? [] : rows.columns
+  const { mode, txn, match = 'name' } = write
+  const columns = columnsOf(rows)
   if (base === undefined && columns.length === 0)
     throw sqlInvalid(
       `the table ${path} would have no columns: rows must be objects, and if there are none, name the columns with { columns: { id: 'INT64' } }`,
     )
   const isDefining = base === undefined || (replacesSchema(write) && columns.length > 0)
-  const schema = isDefining
-    ? newSchema(columns, partitionBy, notNull)
-    : mergedSchema(schemaOf(base), write.mergeSchema ? columns : [])
-  using transaction = new Transaction(context, path, base)
+  const schema = isDefining ? definedSchema(base, write, columns) : keptSchema(base, write, columns)
+  using transaction = new Transaction(context, path, base, write.mergeSchema)
   // Rows that define a table are stored as their query gives them, unless they are the first of several batches.
   const written =
     isDefining && mode !== 'append' ? { ...rows, origins: { ...rows.origins, values: [] } } : rows
@@ -193,6 +231,7 @@ async function writeOnce(
     },
     metrics: { numOutputRows: rowCount },
     schema,
+    properties: write.properties,
     txn,
     ...(replaced ?? replacedBy(mode, base, transaction, schema)),
   })

@@ -1,30 +1,23 @@
 import { INTEGER, isInstant, isNumeric, type DataType } from '../../../rows/types/data-type.ts'
 import { deltaName } from '../../../rows/types/delta-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
-import { withoutPointZero } from '../../duckdb/value-text.ts'
-import { duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema.ts'
+import { alterStatement, type TypePath } from './type-paths.ts'
 
 /** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
 
 /** As in the postal code 01067. Two digits are left out, because months, days and hours are written so. */
 export const LEADING_ZERO = String.raw`^\s*0\d\d`
 
-type Columns = Record<'fields' | 'partitionFields', readonly Field[]>
-
 /** The warning for a column that gets values of this type, if numbers or booleans among them are stored as text. */
-export function numbersWarning(
-  path: string,
-  schema: Columns,
-  field: Field,
-  type: DataType,
-): string | undefined {
+export function numbersWarning(path: string, field: Field, type: DataType): string | undefined {
   const own = duckTypeOf(field.type)
-  const better = duckTypeOf(retyped(field.type, type, false))
-  if (better === own) return undefined
+  const better = retyped(field.type, type, false)
+  if (duckTypeOf(better) === own) return undefined
   return (
     `column "${field.name}" of ${path} is ${own}, so its new ${sqlName(type)} values are stored as text, in which '9' > '100': ` +
-    `write strings, or change its type with ${retyping(path, schema, field, better)}. ` +
+    `write strings, or change its type with ${alterStatement(path, { path: [field.name], type: better })}. ` +
     `The option types declares a column that is null in the first save`
   )
 }
@@ -39,10 +32,10 @@ export function zoneWarning(path: string, field: Field, type: DataType): string 
 }
 
 /** @param name The column, or the value nested in it. */
-export function leadingZeroWarning(path: string, schema: Columns, field: Field, name: string): string {
-  const statement = name === field.name ? retyping(path, schema, field, 'VARCHAR') : 'CREATE OR REPLACE TABLE'
+export function leadingZeroWarning(table: string, name: string, path: TypePath): string {
+  const statement = alterStatement(table, { path, type: 'string' })
   return (
-    `column "${name}" of ${path} holds numbers, so a text has lost its leading zero, as 007 becomes 7: if these are ` +
+    `column "${name}" of ${table} holds numbers, so a text has lost its leading zero, as 007 becomes 7: if these are ` +
     `codes, make it VARCHAR with ${statement}, and replace these rows. A cast to a number drops zeros without this warning`
   )
 }
@@ -65,17 +58,4 @@ function retyped(stored: DeltaType, given: DataType | undefined, isInner = true)
     type: retyped(each.type, types.get(folded(each.name))),
   }))
   return { ...stored, fields }
-}
-
-/** A statement that changes the type of one column, and keeps NOT NULL and the partitioning. */
-function retyping(path: string, { fields, partitionFields }: Columns, field: Field, type: string): string {
-  const table = literal(path)
-  const column = identifier(field.name)
-  const names = fields.map(({ name, nullable }) => identifier(name) + (nullable ? '' : ' NOT NULL'))
-  const list = fields.every(({ nullable }) => nullable) ? '' : ` (${names.join(', ')})`
-  const keys = partitionFields.map(({ name }) => identifier(name)).join(', ')
-  // A column of floats only ever becomes text, in which the code 10115 must not end in .0.
-  const value = scalarOf(field.type)?.kind === 'float' ? withoutPointZero(column) : `${column}::${type}`
-  const query = `SELECT * REPLACE (${value} AS ${column}) FROM ${table}`
-  return `CREATE OR REPLACE TABLE ${table}${list}${keys && ` PARTITIONED BY (${keys})`} AS ${query}`
 }

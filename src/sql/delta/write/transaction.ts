@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { ignoring } from '../../../base/errors.ts'
+import { hasCode, ignoring } from '../../../base/errors.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
@@ -14,6 +14,7 @@ import { checkConflicts, conflict } from '../commit/conflicts.ts'
 import { StagedWrite } from '../commit/staged-write.ts'
 import {
   tableFiles,
+  withFields,
   type ColumnMatch,
   type GivenRows,
   type TableFiles,
@@ -25,6 +26,9 @@ import type { Field } from '../log/schema.ts'
 import { statisticsOf } from '../read/statistics.ts'
 import { rewriteWarning, storedTexts } from './file-text.ts'
 import { isUntyped } from './save-warnings.ts'
+import { withStatsColumns } from './stats-columns.ts'
+import { hasPath, withNewTypes, type NewType } from './type-paths.ts'
+import { NarrowTable } from './wider-types.ts'
 import { recordCommit } from '../read/stale-reads.ts'
 
 export interface TableRows extends GivenRows, Disposable {
@@ -51,13 +55,18 @@ export class Transaction implements Disposable {
   readonly #path: string
   readonly #base: Snapshot | undefined
   readonly #staged: StagedWrite
+  readonly #mayWiden: boolean
   readonly #warnings = new Set<string>()
   /** The first warning about the values of each text column, by its name. */
   readonly #textWarnings = new Map<string, string>()
   #jobCount = 0
 
-  /** @param base Undefined for a new table. The caller checks it with `checkWritable`. */
-  constructor(context: WriteContext, path: string, base: Snapshot | undefined) {
+  /**
+   * @param base Undefined for a new table. The caller checks it with `checkWritable`.
+   * @param mayWiden `write` throws `NarrowTable` if its rows need wider columns.
+   */
+  constructor(context: WriteContext, path: string, base: Snapshot | undefined, mayWiden = false) {
+    this.#mayWiden = mayWiden
     this.#context = context
     this.#path = path
     this.#base = base
@@ -67,28 +76,58 @@ export class Transaction implements Disposable {
   /** Runs a job that writes data files. @returns the number of rows */
   async write(rows: TableRows, schema: TableSchema, match: ColumnMatch): Promise<number> {
     const layout = tableFiles(this.#path, schema, rows, match)
-    const texts = await this.chooseTexts(rows.origins, layout.targets, schema)
-    if (texts.length === 0) return await this.#save(rows, schema, layout)
-    using reread = await rows.withText(texts)
-    return await this.#save(reread, schema, tableFiles(this.#path, schema, reread, match))
+    const texts = await this.chooseTexts(rows.origins, layout.targets)
+    using reread = texts.length === 0 ? undefined : await rows.withText(texts)
+    try {
+      return await this.#save(
+        reread ?? rows,
+        schema,
+        reread ? tableFiles(this.#path, schema, reread, match) : layout,
+      )
+    } catch (error) {
+      if (!this.#mayWiden || this.#base === undefined) throw error
+      const wider = await this.#widerTypes(error, reread ?? rows, schema, match)
+      throw new NarrowTable({ table: this.#base, wider, first: [] })
+    }
+  }
+
+  /**
+   * Follows the advice of a failed job in trial runs, until the rows fit. So the table is rewritten once for all
+   * columns, and not at all for rows that fail anyway. Each run widens a type, which bounds their number.
+   */
+  async #widerTypes(
+    error: unknown,
+    rows: TableRows,
+    failed: TableSchema,
+    match: ColumnMatch,
+  ): Promise<NewType[]> {
+    const { files, signal } = this.#context
+    const reason = hasCode(error, 'SQL_FAILED') ? error.details.reason : ''
+    const { widenings } = tableFiles(this.#path, failed, rows, match)
+    const wider = widenings.entries().find(([advice]) => reason.endsWith(advice))?.[1]
+    if (wider === undefined || !hasPath(this.#base!.fields, wider.path)) throw error
+    const schema = withFields(failed, field => withNewTypes(field, [wider]))
+    try {
+      using trial = new StagedWrite(files, this.#id, { signal })
+      await rows.save(tableFiles(this.#path, schema, rows, match), trial.directory, trial.prefix)
+      return [wider]
+    } catch (next) {
+      return [wider, ...(await this.#widerTypes(next, rows, schema, match))]
+    }
   }
 
   /**
    * Chooses the values of CSV and JSON files to read as text. The commit warns of those that become text only later.
    * @param targets The table's column for each column of the rows, if it is stored.
    */
-  async chooseTexts(
-    origins: RowOrigins,
-    targets: TableFiles['targets'],
-    schema: TableSchema,
-  ): Promise<FileValue[]> {
+  async chooseTexts(origins: RowOrigins, targets: TableFiles['targets']): Promise<FileValue[]> {
     const texts = await storedTexts(origins, targets)
     for (const text of texts) {
       const { field, column, givenType, isReadable } = text
       if (!isReadable) this.#warnOfText(field, rewriteWarning(this.#path, text))
       // JSON tells numbers from text. Digits in CSV suggest a wrong type only for a column that has had no value yet.
       else if (column.reader === 'json' || (this.#base !== undefined && isUntyped(field, this.#base)))
-        this.#warnOfText(field, numbersWarning(this.#path, schema, field, givenType))
+        this.#warnOfText(field, numbersWarning(this.#path, field, givenType))
     }
     return texts.filter(({ isReadable }) => isReadable)
   }
@@ -109,7 +148,7 @@ export class Transaction implements Disposable {
     const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
     for (const add of adds) this.adds.push(add)
     for (const { field, type } of layout.given) {
-      const warning = numbersWarning(this.#path, schema, field, type) ?? zoneWarning(this.#path, field, type)
+      const warning = numbersWarning(this.#path, field, type) ?? zoneWarning(this.#path, field, type)
       // A NULL literal is described as INTEGER.
       if (warning !== undefined && adds.some(add => hasValues(add, field))) this.#warnOfText(field, warning)
     }
@@ -149,7 +188,8 @@ export class Transaction implements Disposable {
     const options = { signal }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
     const actions = commitActions(change, { id, base, adds: this.adds, readsTable: this.reads.length > 0 })
-    await staged.putCommit(actionLines(actions), base === undefined)
+    const lines = actionLines(actions.map(action => withStatsColumns(action, change)))
+    await staged.putCommit(lines, base === undefined)
     const readSet = base && { ...change, snapshot: base }
     const version = await commit(files, { path, id, staged, readSet }, options)
     if (version === undefined) return undefined

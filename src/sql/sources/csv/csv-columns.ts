@@ -111,8 +111,13 @@ export async function csvColumns(
       return readingOf(group, own, checksBeside(texts, checks), options)
     })
   const named = declaredIn(columns, options)
+  const withoutValues = (column: TypedColumn): TypedColumn =>
+    options.isAllText || named.has(column.name) || column.type.kind !== 'text'
+      ? column
+      : { ...column, type: { ...column.type, meaning: 'no-values' } }
+  const hasRecords = filled.length > 0 || groups.some(group => !group.sample.isComplete)
   return {
-    columns: markEmptyColumns(columns, all, [...samples.values()]),
+    columns: hasRecords ? markEmptyColumns(columns, all, [...samples.values()]) : columns.map(withoutValues),
     readings: readingsOf([]),
     inference: {
       names: columns.map(({ name }) => name).filter(name => !named.has(name)),

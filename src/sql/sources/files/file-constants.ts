@@ -65,6 +65,23 @@ export async function fileConstants(
   return constants
 }
 
+/** Files whose folders name different columns get none of them. @param columns Those of the table. */
+export function omittedFolderWarnings(
+  { files, options }: InspectionContext,
+  filled: ReadonlySet<number>,
+  columns: readonly TypedColumn[],
+): string[] {
+  if (options.hasFolders === false || options.filename !== undefined) return []
+  const known = new Set(columns.map(({ name }) => folded(name)))
+  const names = new Set([...filled].flatMap(at => Object.keys(folderColumns(files[at]!.path))))
+  const omitted = [...names].filter(name => !known.has(folded(name)))
+  if (omitted.length === 0) return []
+  return [
+    `the partition columns "${omitted.join('", "')}" are left out, because the folders of the files name different columns: ` +
+      `read each layout separately, or take the values from the path that ${options.syntax.options({ filename: 'path' })} adds`,
+  ]
+}
+
 /** The folded names of the columns that the path of a file can give. */
 export function constantNames(path: string, { filename, hasFolders }: ReaderOptions): Set<string> {
   const folders = hasFolders === false ? [] : Object.keys(folderColumns(path, true))

@@ -3,11 +3,13 @@ import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
 import { isRepeated } from '../../delta/write/table-write.ts'
 import { Transaction } from '../../delta/write/transaction.ts'
+import { checkTyped, withWidening } from '../../delta/write/wider-types.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
 import { isSign, isWord } from '../../parser/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
+import { widenTable } from '../change-types.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, indexOfWord, itemsOf, type Tokens } from '../script.ts'
 import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
@@ -71,12 +73,23 @@ export class RowChangeStatement implements ParsedStatement {
     )
   }
 
-  async run(session: Session): Promise<Outcome> {
+  run(session: Session): Promise<Outcome> {
+    return withWidening(
+      () => this.#attempt(session),
+      widening => widenTable(session, widening),
+    )
+  }
+
+  #mergesSchema({ mergeSchema = false }: Session): boolean {
+    return this.command === 'MERGE' && (this.#evolvesSchema || mergeSchema)
+  }
+
+  async #attempt(session: Session): Promise<Outcome> {
     const target = this.#target
     const { txn } = session
     const snapshot = await target.snapshot(session)
     if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
-    using transaction = new Transaction(session, snapshot.path, snapshot)
+    using transaction = new Transaction(session, snapshot.path, snapshot, this.#mergesSchema(session))
     const run = new ChangeRun(session, transaction, this.#clauses.start)
     const { change, schema, warnings } =
       this.command === 'MERGE'
@@ -123,6 +136,7 @@ export class RowChangeStatement implements ParsedStatement {
   /** The source is computed once, so all queries see the same rows. */
   #bindMerge(session: Session, run: ChangeRun, transaction: Transaction, snapshot: Snapshot): Promise<Bound> {
     const { pins } = run
+    const mergesSchema = this.#mergesSchema(session)
     const text = generated(
       `${this.#prefix} FROM ${textOf(this.#clauses, this.#source)}`,
       this.#source[0]!.start,
@@ -139,19 +153,30 @@ export class RowChangeStatement implements ParsedStatement {
       this.#prefix === '' && this.#source.every(token => !isSign(token, '(') && !isWord(token, 'join'))
     const target = {
       path: this.#target.path,
-      schema: schemaOf(snapshot),
       fields: snapshot.fields,
       conditions: expressionsOf(written).conditions,
       readsAsText: (column: string) => isOneTable && isOnlyCompared(written, column),
     }
     return withTargetTypes(session, text, target, async (typed, isGuessed) => {
       const pinWithText = async (query: ScriptQuery): Promise<readonly TableColumn[]> => {
+        if (mergesSchema)
+          checkTyped(snapshot, this.#storedAsIs(session, snapshot, await query.givenColumns()))
         const texts = await this.#textsOf(query, session, transaction, snapshot)
-        return await (texts.length === 0 ? pin(query) : session.withQuery(typed, pin, { pins, texts }))
+        return await (texts.length === 0
+          ? pin(query)
+          : session.withQuery(typed, pin, { pins, texts, mergesSchema }))
       }
-      const source = await session.withQuery(typed, pinWithText, { pins })
+      const source = await session.withQuery(typed, pinWithText, { pins, mergesSchema })
       return await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
     })
+  }
+
+  /** The source's columns that the clauses store without computing with them, under the names of their targets. */
+  #storedAsIs(session: Session, snapshot: Snapshot, source: readonly TableColumn[]): TableColumn[] {
+    const change = this.#parse(this.#columnsOf(session, snapshot, source))
+    return sourceTargets(change, source, snapshot.fields).flatMap((field, at) =>
+      field === undefined ? [] : [{ name: field.name, type: source[at]!.type }],
+    )
   }
 
   /** The values of the source's CSV and JSON files to read as text. */
@@ -165,11 +190,7 @@ export class RowChangeStatement implements ParsedStatement {
     if (origins.values.flat().length === 0) return []
     const source = await query.givenColumns()
     const change = this.#parse(this.#columnsOf(session, snapshot, source))
-    return await transaction.chooseTexts(
-      origins,
-      sourceTargets(change, source, snapshot.fields),
-      schemaOf(snapshot),
-    )
+    return await transaction.chooseTexts(origins, sourceTargets(change, source, snapshot.fields))
   }
 
   #columnsOf(session: Session, { fields }: Snapshot, source: readonly TableColumn[]): MergeColumns {
@@ -179,7 +200,7 @@ export class RowChangeStatement implements ParsedStatement {
       target: fields.map(({ name }) => name),
       source,
       used: namesIn([...conditions, ...values]),
-      mergesSchema: this.#evolvesSchema || session.mergeSchema === true,
+      mergesSchema: this.#mergesSchema(session),
       warnings: new Set(),
     }
   }

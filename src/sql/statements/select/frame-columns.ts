@@ -25,12 +25,16 @@ interface Meanings {
   /** Large integers among them are saved as BIGINT, as in Spark. */
   numbers: readonly { name: string }[]
   instants: readonly { name: string }[]
+  /** Those whose source had no value to infer a type from. */
+  empty: readonly { name: string }[]
 }
 
 /** Gives the columns of a DataFrame's query their meanings, and lets INSERT and MERGE match them by name. */
-export function withFrameColumns(query: BoundQuery, { numbers, instants }: Meanings): BoundQuery {
+export function withFrameColumns(query: BoundQuery, { numbers, instants, empty }: Meanings): BoundQuery {
   const typeOf = ({ name, type }: TypedColumn): DataType => {
     if (type.kind === 'integer' && type.bits > 32 && numbers.some(each => each.name === name)) return COUNT
+    if ((type.kind === 'text' || type.kind === 'json') && empty.some(each => each.name === name))
+      return { ...type, meaning: 'no-values' }
     return isSameType(type, TIMESTAMP) && instants.some(each => each.name === name) ? INSTANT : type
   }
   const columns = query.columns.map(column => ({ ...column, type: typeOf(column), isField: true }))

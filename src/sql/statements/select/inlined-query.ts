@@ -30,7 +30,8 @@ export async function inlinedQuery(
       return parameters.size > 0 ? query : new View('query', text, tables, query)
     }
     const { files: resolver, onWarning: warn } = environment
-    const lookup = { resolver, database, signal: action.options.signal, warn, isZoned }
+    const { signal, mergesSchema } = action.options
+    const lookup = { resolver, database, signal, warn, isZoned, mergesSchema }
     const [table] = (await tables.findAll(statement, lookup, action)).values()
     return table!
   } catch (error) {

@@ -12,6 +12,8 @@ export interface Binding {
   pins?: Pins | undefined
   /** The values of files to read as text. */
   texts?: readonly FileValue[]
+  /** Its sources get the columns of all their files. */
+  mergesSchema?: boolean
   /** Overrides the number of tasks per step. */
   parts?: number
   /** The parameters of a generated query. @default those of the script */

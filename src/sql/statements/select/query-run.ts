@@ -63,6 +63,8 @@ export interface QuerySpec {
   tables: NamedTables
   /** Set if it reads some values of files as text. */
   textSources: TextSources | undefined
+  /** Its sources get the columns of all their files, whatever the action. */
+  mergesSchema?: boolean
   /** Without them, each binding reads the clock. */
   clocks: Pins['clocks'] | undefined
   days: Pins['days'] | undefined
@@ -109,7 +111,8 @@ export async function withBound<T>(
     const { tree } = written
     // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
     const mayUse = tree && !part && !spec.isZoned ? mayUseColumn.bind(undefined, tree) : undefined
-    const action = { runsJobs: given.runsJobs, options: { ...given.options, signal, mayUse } }
+    const mergesSchema = spec.mergesSchema || given.options.mergesSchema
+    const action = { runsJobs: given.runsJobs, options: { ...given.options, signal, mayUse, mergesSchema } }
     await database.applySettings(spec.settings)
     const before: SqlStep[] = []
     const statement = await withPivotValues(written, binder, values =>
@@ -190,7 +193,8 @@ class QueryRun {
   get #lookup(): TableLookup {
     const { files: resolver, onWarning: warn } = this.#spec.environment
     const { isZoned } = this.#spec
-    return { resolver, database: this.#binder.database, signal: this.#action.options.signal, warn, isZoned }
+    const { signal, mergesSchema } = this.#action.options
+    return { resolver, database: this.#binder.database, signal, warn, isZoned, mergesSchema }
   }
 
   async #columnsOf(source: TableSource): Promise<TypedColumn[]> {

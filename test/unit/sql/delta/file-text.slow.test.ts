@@ -220,7 +220,7 @@ describe('a lost leading zero', () => {
     const { mesh, warnings, stored } = await local(create, files)
     await write(mesh)
     expect(await stored()).toEqual([{ zip: 1067, month: 3, share: 0.5 }])
-    await mesh.execute(/CREATE .* FROM '.*?'/.exec(warnings[0])[0])
+    await mesh.execute(/ALTER TABLE[^,]*/.exec(warnings[0])[0])
     await write(mesh)
     expect(await stored()).toContainEqual({ zip: '01067', month: 3, share: 0.5 })
     expect(warnings).toEqual([expect.stringMatching(/column "zip" .* leading zero/)])

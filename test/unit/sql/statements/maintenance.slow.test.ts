@@ -186,7 +186,7 @@ test('VACUUM keeps an old deletion vector until the versions that need it have e
 })
 
 test.each([
-  ['alter table t alter column a type text', 'SQL_REFUSED', /CREATE OR REPLACE/],
+  ['alter table t alter column a set not null', 'SQL_REFUSED', /CREATE OR REPLACE/],
   ['alter view v rename to w', 'SQL_REFUSED', /renames a table/],
   ['alter table t add b int not null', 'SQL_REFUSED', /NOT NULL/],
   ['alter table t add b int default 1', 'SQL_REFUSED', /DEFAULT/],

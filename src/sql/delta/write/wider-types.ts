@@ -1,0 +1,115 @@
+import {
+  BIGINT,
+  containsType,
+  DECIMAL_DIGITS_MAX,
+  decimalType,
+  DOUBLE,
+  INTEGER,
+  isNumeric,
+  isScalar,
+  isUnnamedStruct,
+  scaleOf,
+  TIMESTAMP,
+  type DataType,
+  type DecimalType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { deltaName, type DeltaScalar } from '../../../rows/types/delta-types.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
+import { fieldNamed, holdsText } from '../log/schema.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { isWidening, wholeDigitsOf } from '../log/widening.ts'
+import type { NewType } from './type-paths.ts'
+
+/**
+ * The types that a write with `mergeSchema` needs. An attempt that finds a column too narrow throws `NarrowTable`. The
+ * table is then widened in a commit without the write's `txn` or rows, and the write starts again.
+ */
+
+/** The metadata key of a column that became VARCHAR only because its first write had no value for it. */
+export const UNTYPED_MARK = 'shoal.untyped'
+
+/** A decimal that is widened for floats or text gets room for any BIGINT. */
+const WHOLE_DIGITS = 20
+/** Each step of a write finds all types that it needs at once, so a write widens its table only a few times. */
+const WIDENINGS_MAX = 32
+
+export interface Widening {
+  table: Snapshot
+  wider: readonly NewType[]
+  /** The types for columns with the `UNTYPED_MARK`, if these still hold only NULL. */
+  first: readonly TypedColumn[]
+}
+
+export type Widener = (widening: Widening) => Promise<void>
+
+export class NarrowTable extends Error {
+  readonly widening: Widening
+
+  constructor(widening: Widening) {
+    super(`the columns of ${widening.table.path} are too narrow for the new rows`)
+    this.widening = widening
+  }
+}
+
+/** @param attempt Must start from the latest version. */
+export async function withWidening<T>(attempt: () => Promise<T>, widen: Widener): Promise<T> {
+  for (let count = 0; ; count++) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof NarrowTable) || count === WIDENINGS_MAX) throw error
+      await widen(error.widening)
+    }
+  }
+}
+
+/** @throws NarrowTable if the columns have types for those that the table has marked as untyped */
+export function checkTyped(table: Snapshot, columns: readonly TypedColumn[]): void {
+  const first = columns.flatMap(({ name, type }) => {
+    const field = fieldNamed(table.fields, name)
+    const isUntyped = field?.metadata[UNTYPED_MARK] === true && holdsText(field.type)
+    return isUntyped && isBetterThanText(type) ? [{ name: field.name, type }] : []
+  })
+  if (first.length > 0) throw new NarrowTable({ table, wider: [], first })
+}
+
+function isBetterThanText(type: DataType): boolean {
+  // A NULL literal is described as INTEGER.
+  if (isSameType(type, INTEGER) || containsType(type, isUnstorable)) return false
+  return !isScalar(type) || !holdsText(deltaName(type)!)
+}
+
+function isUnstorable(type: DataType): boolean {
+  return isScalar(type) ? deltaName(type) === undefined : type.kind === 'union' || isUnnamedStruct(type)
+}
+
+/** Whether a type is only a default, because inference saw no value. */
+export function lacksValues(type: DataType): boolean {
+  return 'meaning' in type && type.meaning === 'no-values'
+}
+
+/** The wider types that may hold a value which does not fit `stored`, the narrowest first. */
+export function widerTypes(stored: DeltaScalar, given: DataType): DeltaScalar[] {
+  return candidates(stored, given).filter(
+    type => !isSameType(type, stored) && isWidening(deltaName(stored)!, deltaName(type)!),
+  )
+}
+
+/** A decimal stays one, so that its sums stay exact. */
+function candidates(stored: DeltaScalar, given: DataType): DeltaScalar[] {
+  if (given.kind === 'timestamp') return given.meaning === 'wall-clock' ? [TIMESTAMP] : []
+  if (!isNumeric(stored) || !(isNumeric(given) || given.kind === 'text')) return []
+  if (stored.kind === 'float') return [DOUBLE]
+  if (given.kind === 'integer' || given.kind === 'decimal') {
+    const whole = Math.max(wholeDigitsOf(stored), wholeDigitsOf(given))
+    return [BIGINT, decimalWith(whole, Math.max(scaleOf(stored), scaleOf(given)))]
+  }
+  if (stored.kind === 'integer') return [BIGINT, DOUBLE]
+  const whole = Math.max(wholeDigitsOf(stored), WHOLE_DIGITS)
+  return [decimalWith(whole, stored.scale), decimalWith(whole, DECIMAL_DIGITS_MAX - whole)]
+}
+
+function decimalWith(wholeDigits: number, scale: number): DecimalType {
+  return decimalType(Math.min(wholeDigits + scale, DECIMAL_DIGITS_MAX), scale)
+}
