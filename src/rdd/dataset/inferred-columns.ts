@@ -124,12 +124,16 @@ async function gather(
   name: string,
   step: LineageStep,
   summary: SchemaInferrer,
-  { signal, labels, taskTimeoutMs }: JobOptions,
+  { signal, labels, taskTimeoutMs, mergesSchema }: JobOptions,
   isHelper: boolean,
 ): Promise<void> {
   const shared = { signal, ...(labels && { labels }) }
   const sampling = steps(lineage, name, [step])
-  const plan = await freeze(sampling, { kind: 'collect' }, environment, { ...shared, taskTimeoutMs })
+  const plan = await freeze(sampling, { kind: 'collect' }, environment, {
+    ...shared,
+    taskTimeoutMs,
+    mergesSchema,
+  })
   const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
   await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
     for (const row of rows) summary.merge(row as RowSchema)

@@ -37,7 +37,7 @@ export interface FreezeEnvironment extends CaptureEnvironment {
   classes: ClassRegistry
 }
 
-export interface FreezeOptions extends AbortOptions {
+export interface FreezeOptions extends AbortOptions, Pick<Probe['options'], 'mergesSchema'> {
   /** Run the sampling jobs that sorts need; false leaves their bounds empty, good enough to explain. @default true */
   sample?: boolean
   /** Does not apply to helper jobs. @default none */

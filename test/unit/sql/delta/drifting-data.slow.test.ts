@@ -71,6 +71,21 @@ describe('mergeSchema widens', () => {
     expect(await rows('select n from t order by id')).toEqual([[1.25], [2], [null]])
   })
 
+  test('a table that a loop follows, which goes on', async () => {
+    await add({ id: 1n, later: null })
+    const follow = async (): Promise<unknown[]> => {
+      const changes: unknown[] = []
+      for await (const batch of mesh.tableChanges('t', { checkpoint: 'f' }))
+        changes.push(...(await batch.rows.collect()))
+      return changes
+    }
+    await follow()
+    const row = { id: 1.5, later: new Date(5) }
+    const options = { tables: { s: mesh.parallelize([row], 1) }, mergeSchema: true }
+    await mesh.execute('merge into t using s using (id) when not matched then insert *', options)
+    expect(await follow()).toMatchObject([row])
+  })
+
   test('nothing if a value would change or fail anyway, and each remedy works', async () => {
     await mesh.execute('create table t as select 9007199254740993 a, 1 b, 1 c')
     await followAdvice(add({ a: 0.5 }))
