@@ -1,5 +1,13 @@
 import { ShoalError } from '../../base/errors.ts'
 
+/** DuckDB's words around the message of a `failingCondition`. */
+const FAILED_CONDITION = /^Could not convert string 'Shoal: ([^]*)' to BOOL[^]*/
+
+/** SQL that fails with a message. `error()` is volatile, so its query would run in one task. @param message SQL that is not constant. */
+export function failingCondition(message: string): string {
+  return `CAST('Shoal: ' || ${message} AS BOOLEAN)`
+}
+
 /** A raw DuckDB error. The caller attributes it to the query, a file or the memory limit. */
 export class DuckError extends Error {
   /** DuckDB's class of the error: 'Binder', 'Conversion', 'Out of Memory'. */
@@ -14,6 +22,7 @@ export class DuckError extends Error {
     this.reason = this.message
       .slice(head.length)
       .replace(/\n+LINE \d+: .*\n *\^\s*$/, '')
+      .replace(FAILED_CONDITION, '$1')
       .trim()
   }
 }

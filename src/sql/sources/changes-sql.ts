@@ -1,6 +1,7 @@
 import { containsKind } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { columnOfField, dataTypeOf, duckTypeOf, fieldNamed, type Field } from '../delta/log/schema.ts'
+import { failingCondition } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 
 /** The queries that turn the rows of added and removed files into changes. */
@@ -38,7 +39,7 @@ export function differenceSql(
     ', so its updates are ambiguous: add columns to keys until they identify a row, or omit keys')`
   const paired = `CASE WHEN ${inserts} = 0 OR ${deletes} = 0 THEN ${unpaired}
     WHEN ${inserts} = ${deletes} THEN if(${balance} > 0, 'update_postimage', 'update_preimage')
-    ELSE error(${ambiguity}) END`
+    WHEN ${failingCondition(ambiguity)} THEN '' END`
   return rowsOf(paired, counted)
 }
 
@@ -52,7 +53,7 @@ export function widenedSql(from: Field, to: Field, last: { path: string; version
   const message = `concat(${literal(`column ${value} of ${last.path} had the value `)}, ${value}::TEXT,
     ${literal(`, which its later type ${type} cannot hold: ${remedy}`)})`
   const isExact = `TRY_CAST(${cast} AS ${duckTypeOf(from.type)}) IS NOT DISTINCT FROM ${value}`
-  return `CASE WHEN ${isExact} THEN ${cast} ELSE error(${message}) END AS ${value}`
+  return `CASE WHEN ${isExact} THEN ${cast} WHEN ${failingCondition(message)} THEN ${cast} END AS ${value}`
 }
 
 function unusedName(name: string, fields: readonly Field[]): string {

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import type { TableChangesOptions } from '../../../../src/sql/index.ts'
+import { createLocal, type TableChangesOptions } from '../../../../src/sql/index.ts'
 import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
 import { waitingVersions } from '../../../../src/sql/streams/waiting-versions.ts'
 import { T, useLocalTable } from '../../../support/sql/local-table.ts'
@@ -12,15 +12,20 @@ const { mesh, rows, latest, commit, warnings } = useLocalTable()
 const tuning = WAYS['by key']
 
 /** Runs the loop. @returns the sorted rows of each batch, as text */
-async function drain(options: Options = {}, table = 't'): Promise<string[][]> {
+async function drain(options: Options = {}, table = 't', context = mesh): Promise<string[][]> {
   const batches: string[][] = []
-  for await (const batch of mesh.tableChanges(table, { checkpoint: 'c', ...options }))
+  for await (const batch of context.tableChanges(table, { checkpoint: 'c', ...options }))
     batches.push((await batch.rows.collect()).map(row => Object.values(row).join(' ')).sort())
   return batches
 }
 
 async function interrupt(options: Options = {}): Promise<void> {
   for await (const _ of mesh.tableChanges('t', { checkpoint: 'c', ...options })) break
+}
+
+async function expectDistributed(query: string): Promise<void> {
+  const steps = await mesh.sql(query, { tuning }).steps()
+  expect(steps.filter(({ how }) => how === 'whole').map(({ what }) => what)).toEqual([])
 }
 
 function storeSparkTables(): void {
@@ -47,7 +52,7 @@ describe('keys', () => {
         [1, 'A', 'delete', 2],
         [1, 'z', 'insert', 3],
       ])
-    expect((await mesh.sql(query, { tuning }).steps()).map(({ how }) => how)).not.toContain('whole')
+    await expectDistributed(query)
     const both = `select a._change_type, b._change_type as plain from table_changes('t', 1, 1, keys => $1) a
       join table_changes('t', 1, 1) b using (balance) where balance = 'A'`
     expect(await rows(both, { values: [['id']], tuning })).toEqual([['update_postimage', 'insert']])
@@ -112,15 +117,18 @@ describe('startingVersion', () => {
   })
 
   test("'latest' takes all of a table that is created after the first run", async () => {
+    await using local = createLocal()
     const stop = new AbortController()
-    const ended = drain({ startingVersion: 'latest', follow: true, signal: stop.signal }).catch(() => [])
-    const head = async () => (await loadCheckpoint(mesh.files, 'c', {}))!.head
+    const ended = drain({ startingVersion: 'latest', follow: true, signal: stop.signal }, 't', local).catch(
+      () => [],
+    )
+    const head = async () => (await loadCheckpoint(local.files, 'c', {}))!.head
     await vi.waitFor(async () => expect((await head()).position).toBeDefined(), 20_000)
     stop.abort()
     await ended
-    expect(await waitingVersions(mesh.files, await head(), {})).toBe(0)
-    await mesh.execute('create table t as select 1 as id; delete from t')
-    expect(await drain({ startingVersion: 'latest' })).toEqual([['1 insert 0'], ['1 delete 1']])
+    expect(await waitingVersions(local.files, await head(), {})).toBe(0)
+    await local.execute('create table t as select 1 as id; delete from t')
+    expect(await drain({ startingVersion: 'latest' }, 't', local)).toEqual([['1 insert 0'], ['1 delete 1']])
   })
 })
 
@@ -162,6 +170,7 @@ describe('a widening', () => {
       [1.5, 1, 'new', 'insert'],
       [2, null, null, 'update_postimage'],
     ])
+    await expectDistributed(`from table_changes('t', 1, keys = ['id'])`)
   })
 
   test('by Spark is followed', async () => {
@@ -269,7 +278,7 @@ describe('the advice of an error works', () => {
     await mesh.execute(`create table t as from (values (1, 1, 'a'), (1, 2, 'a')) v(id, line, v);
       create or replace table t as select 1 as id, 1 as line, 'b' as v`)
     await expect(drain({ startingVersion: 1, keys: ['id'] })).rejects.toThrow(
-      'deleted 2 and inserted 1 of the rows with id = 1, so its updates are ambiguous: add columns to keys',
+      /^version 1 .* deleted 2 and inserted 1 of the rows with id = 1, .*: add columns to keys/,
     )
     expect(await drain({ keys: ['id', 'line'] })).toEqual([
       ['1 1 a update_preimage 1', '1 1 b update_postimage 1', '1 2 a delete 1'],
