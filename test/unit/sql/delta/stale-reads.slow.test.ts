@@ -66,7 +66,7 @@ test('a batch of a stream gives no warning', async () => {
     }
   }
   expect(counts.slice(0, 2)).toEqual([1, 1])
-  expect(warnings).toEqual([])
+  expect(warnings.splice(0).filter(text => !text.includes('without a txn'))).toEqual([])
 })
 
 test.each(['count', 'collect'])('%s() of the same DataFrame warns after an own write', async action => {

@@ -1,5 +1,6 @@
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import { Transaction } from '../../../../src/sql/delta/write/transaction.ts'
 import { openBatches } from '../../../../src/sql/delta/write/write-txn.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
@@ -36,7 +37,10 @@ async function runUntil(end: number, body: (txn) => unknown): Promise<void> {
     open: async () => ({ content: {}, [Symbol.dispose]() {} }),
     changed: async () => {},
   }
-  for await (const { txn } of batchLoop({ files, warn }, source, { checkpoint: 'load' })) await body(txn)
+  for await (const { txn } of batchLoop({ files: environmentOf(mesh).files, warn }, source, {
+    checkpoint: 'load',
+  }))
+    await body(txn)
 }
 
 /** Leaves the last batch below `end` unfinished, after its body has run. */
@@ -285,7 +289,7 @@ describe('under a running loop', () => {
     await runUntil(5, async txn => {
       read.mockClear()
       await save(txn)
-      counts.push(read.mock.calls.filter(([path]) => path.startsWith('/tables/t/')).length)
+      counts.push(read.mock.calls.filter(([path]) => path.startsWith('/tables/t/_delta_log/')).length)
       await mesh.execute('optimize t')
     })
     expect(counts.slice(2)).toEqual([2, 2, 2])
