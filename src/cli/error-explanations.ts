@@ -352,7 +352,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
   ),
   CHECKPOINT_INVALID: explain(
     'The checkpoint is damaged, or does not fit its source or the tables that it writes.',
-    'Restore checkpoint and tables from one backup, or empty the tables and remove the checkpoint.',
+    'Follow the remedy in the message, or restore the checkpoint and its tables from one backup.',
   ),
   SOURCE_CHANGED: explain(
     'A file or table has changed so that `newFiles` or `tableChanges` cannot process it exactly once.',

@@ -35,5 +35,8 @@ export async function showStreams(settings: Settings): Promise<void> {
 export async function removeStream(name: string, settings: Settings): Promise<void> {
   await attachedToCompute(settings, (mesh, signal) => mesh.removeStream(name, { signal }))
   if (settings.json) printJson({ name, removed: true })
-  else print(`checkpoint ${name} is in the trash; its loop will start over, so empty the tables it writes`)
+  else
+    print(
+      `checkpoint ${name} is in the trash; its loop will start over, so put back its archived files and empty the tables it writes`,
+    )
 }

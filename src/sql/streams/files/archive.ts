@@ -63,7 +63,7 @@ export class Archive {
     const directory = this.#directoryOf(head)
     const startAfter = head.batch === 0 ? '' : folderOf(head.batch - 1)
     const names = await retry(() =>
-      files.namesIn(escapeGlob(directory), Infinity, { signal: options.signal, startAfter }),
+      files.namesIn(directory, Infinity, { signal: options.signal, startAfter }),
     )
     const numbers = names.map(Number).filter(number => number >= head.batch)
     if (numbers.length > 0)

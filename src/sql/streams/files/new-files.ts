@@ -16,6 +16,7 @@ import type { Progress, Recovery, StreamSource } from '../source.ts'
 import { Archive } from './archive.ts'
 import { cleanSource } from './clean-source.ts'
 import { Inbox, type FileEnvironment } from './inbox.ts'
+import { useCopies } from './input-copies.ts'
 import { checkOptions, type FileBatch, type NewFilesOptions } from './options.ts'
 import { absolutePattern, namesOf, overlaps, patternOf, storageOf } from './paths.ts'
 import { applyRequests, pendingRequests, removeRequests, type StoredRequest } from './requests.ts'
@@ -84,6 +85,7 @@ export class NewFiles implements StreamSource<Content> {
   async recover(unfinished: Step, recovery: Recovery): Promise<void> {
     for await (const { files = [] } of this.#apply(await this.#requests(), recovery.progress))
       await recovery.record({ unfinished }, files)
+    using _copies = useCopies(this.#inbox.files, unfinished.files ?? [])
     await reviseBatch(this.#inbox, this.#archive, unfinished, recovery)
   }
 
@@ -104,8 +106,8 @@ export class NewFiles implements StreamSource<Content> {
     const { files: recorded = [], archivedBatch } = step
     if (recorded.length === 0) return undefined
     const mayBeArchived = isReplay || archivedBatch !== undefined
-    const copies = mayBeArchived ? await this.#archive?.copiesOf(head, recorded) : undefined
-    const files = recorded.map((file, index) => copies?.[index] ?? file)
+    const archived = mayBeArchived ? await this.#archive?.copiesOf(head, recorded) : undefined
+    const files = recorded.map((file, index) => archived?.[index] ?? file)
 
     const resolver = this.#inbox.files
     const guard = (paths: ReadonlySet<string>, options: AbortOptions): Promise<void> => {
@@ -113,6 +115,7 @@ export class NewFiles implements StreamSource<Content> {
       return this.#checkUnchanged(read, options)
     }
     resolver.guards.add(guard)
+    const copies = useCopies(resolver, files)
     return {
       content: {
         paths: files.map(({ path }) => patternOf(path)),
@@ -120,7 +123,7 @@ export class NewFiles implements StreamSource<Content> {
       },
       [Symbol.dispose]() {
         resolver.guards.delete(guard)
-        resolver.discardCopies(files.map(({ path }) => path))
+        copies[Symbol.dispose]()
       },
     }
   }
@@ -189,6 +192,7 @@ export class NewFiles implements StreamSource<Content> {
       if (requests.length > 0) return requests
       this.#checkCapacity(progress.files.size + batch.length)
       remaining -= batch.length
+      using _copies = useCopies(this.#inbox.files, batch)
       const { good, bad } = await validated(this.#inbox, await this.#completeAmong(batch))
       if (bad.length > 0) yield entriesStep(bad, remaining + good.length)
       if (good.length === 0) continue
@@ -208,7 +212,13 @@ export class NewFiles implements StreamSource<Content> {
     const postponed = namesOf(batch.filter((file, index) => !isSame(file, versions[index])))
     if (postponed !== '' && postponed !== this.#postponed) {
       this.#postponed = postponed
-      warn(`newFiles() postpones each file that is gone, is being written or awaits _SUCCESS: ${postponed}`)
+      const remedy =
+        storageOf(pattern) === 's3'
+          ? '. If it is a copy of a saved part, put an empty _SUCCESS beside it'
+          : ''
+      warn(
+        `newFiles() postpones each file that is gone, is being written or awaits _SUCCESS: ${postponed}${remedy}`,
+      )
     }
     return batch.flatMap((file, index) => (isSame(file, versions[index]) ? (versions[index] ?? []) : []))
   }

@@ -21,7 +21,6 @@ export async function validated(
       `the checkpoint ${inbox.options.checkpoint} sets aside ${path} until it is repaired: ${reason}`,
     )
   const badPaths = new Set(bad.map(({ path }) => path))
-  inbox.files.discardCopies([...badPaths])
   return { good: files.filter(({ path }) => !badPaths.has(path)), bad }
 }
 

@@ -6,6 +6,8 @@ import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
 const ARCHIVE = { cleanSource: 'archive', archiveDirectory: '/old' }
 const DELETE = { cleanSource: 'delete' }
 
+const leftIn = mesh => mesh.files.list('/in').filter(path => !path.endsWith('/'))
+
 function inbox(files, options, pattern = '/in') {
   const warnings = []
   const mesh = createLocal({ files, onWarning: text => warnings.push(text) })
@@ -34,7 +36,7 @@ describe.each([ARCHIVE, DELETE])('$cleanSource', options => {
     const { mesh, loop, drain, put } = inbox({ '/in/a': '1' }, options)
     for await (const _ of loop()) break
     expect(await drain()).toEqual(['0: 1'])
-    expect([mesh.files.list('/in'), await mesh.streamFiles('c', { all: true })]).toEqual([[], []])
+    expect([leftIn(mesh), await mesh.streamFiles('c', { all: true })]).toEqual([[], []])
     await put('/in/a', '1')
     expect(await drain()).toEqual(['1: 1'])
   })
@@ -45,7 +47,7 @@ describe.each([ARCHIVE, DELETE])('$cleanSource', options => {
     expect(warnings).toEqual([expect.stringMatching(/have changed.*: \/in\/a$/)])
     await expect(drain()).rejects.toMatchObject({ code: 'SOURCE_CHANGED' })
     expect(await drain({ onChange: 'reload' })).toEqual(['1: 13'])
-    expect(mesh.files.list('/in')).toEqual([])
+    expect(leftIn(mesh)).toEqual([])
   })
 
   test('also takes earlier processed files, but no skipped one', async () => {
@@ -54,7 +56,7 @@ describe.each([ARCHIVE, DELETE])('$cleanSource', options => {
     await put('/in/b', '2')
     await mesh.skipStreamFile('c', '/in/b')
     expect([await drain(options), await drain(options)]).toEqual([[], []])
-    expect(mesh.files.list('/in')).toEqual(['/in/b'])
+    expect(leftIn(mesh)).toEqual(['/in/b'])
   })
 
   test('gives each file to one batch, whichever change a crash precedes or follows', async () => {
@@ -85,7 +87,7 @@ describe.each([ARCHIVE, DELETE])('$cleanSource', options => {
       hasCrashed = points > crashAt
       expect(points).toBeGreaterThan(15)
       expect([...batches]).toEqual(['0: 1,2', '1: 3'])
-      expect([mesh.files.list('/in'), await mesh.streamFiles('c', { all: true })]).toEqual([[], []])
+      expect([leftIn(mesh), await mesh.streamFiles('c', { all: true })]).toEqual([[], []])
       expect(archived()).toEqual(options === ARCHIVE ? { '0/a': '1', '0/b': '2', '1/c': '3' } : {})
     }
   })
@@ -106,7 +108,7 @@ describe('an archive', () => {
   test('overwrites nothing', async () => {
     const { mesh, loop, put, archived, warnings } = inbox({ '/in/a': '1' }, ARCHIVE)
     for await (const { txn } of loop()) await put(`/old/${txn.txnAppId.slice(0, 10)}/0000000000/a`, 'other')
-    expect([archived(), mesh.files.list('/in')]).toEqual([{ '0/a': 'other' }, ['/in/a']])
+    expect([archived(), leftIn(mesh)]).toEqual([{ '0/a': 'other' }, ['/in/a']])
     expect(warnings).toEqual([expect.stringContaining('are taken: /in/a')])
   })
 
