@@ -6,6 +6,7 @@ import { checkName, findStored, storeView, viewPath, writablePath } from '../sou
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isWord } from '../parser/tokens.ts'
 import type { Cursor } from './cursor.ts'
+import { parseProperties } from './maintenance/table-properties.ts'
 import { indexOfWord, itemsOf, replacing, wrapping, type Script, type Tokens } from './script.ts'
 import { counted, spelledAs, type ParsedStatement } from './session.ts'
 import { Target } from './target.ts'
@@ -92,8 +93,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
     throw cursor.refused(
       `LOCATION is not supported: write CREATE TABLE '/path' …, and name it with CREATE VIEW`,
     )
-  if (cursor.peek('tblproperties'))
-    throw cursor.refused('create the table first, and then run ALTER TABLE … SET TBLPROPERTIES (…)')
+  const properties = cursor.accept('tblproperties') ? parseProperties(cursor) : undefined
   const hasQuery = cursor.accept('as')
   if (!hasQuery && (columns === undefined || cursor.next !== undefined))
     throw cursor.expected(
@@ -132,7 +132,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
         const given = await rows.columns()
         if (!hasQuery) for (const column of given) checkDeclared(column.type, column.name)
         const partitionBy = spelledAs(given, partitions)
-        return await rows.write(path, { mode, partitionBy, notNull, txn })
+        return await rows.write(path, { mode, partitionBy, notNull, properties, txn })
       })
       if (written.skipped) return takesTxn ? target.skipped(written.version) : left
       const { version, rowCount } = written

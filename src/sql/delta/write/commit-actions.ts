@@ -7,7 +7,7 @@ import type { Snapshot } from '../log/snapshot.ts'
 import type { ReadSet } from '../commit/conflicts.ts'
 import { localTimesIn, partitionKey } from './partition-values.ts'
 import { schemaOf, type TableSchema } from './table-layout.ts'
-import { columnNeedingNtz, protocolFor } from './writer-features.ts'
+import { checkProperties, columnNeedingNtz, protocolFor } from './writer-features.ts'
 
 /** What a commit does besides adding the files that were written for it. */
 export interface Change extends Omit<ReadSet, 'snapshot'> {
@@ -136,6 +136,7 @@ function metadataActions(
     const partitionColumns = schema.partitionFields.map(({ name }) => name)
     metaData = { ...(base?.metadata ?? newTable(nowMs)), schemaString, partitionColumns }
   }
+  if (base !== undefined && properties !== undefined) checkProperties(base, properties)
   metaData &&= { ...metaData, configuration: { ...metaData.configuration, ...properties } }
   if (metaData === undefined || isDeepStrictEqual(metaData, base?.metadata)) return []
   const protocol = protocolFor(fieldsOf(base?.path ?? '', metaData.schemaString), base?.protocol)

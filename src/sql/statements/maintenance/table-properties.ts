@@ -101,7 +101,7 @@ export function parseShowProperties(cursor: Cursor): ParsedStatement {
 }
 
 /** `(key [=] value, …)` */
-function parseProperties(cursor: Cursor): Record<string, string> {
+export function parseProperties(cursor: Cursor): Record<string, string> {
   const { script, position } = cursor
   const entries = parseList(cursor, parseProperty)
   const keys = entries.map(([key]) => key)

@@ -60,6 +60,12 @@ describe('TBLPROPERTIES', () => {
     expect(await mesh.execute('delete from t')).toMatchObject({ rowCount: 2 })
   })
 
+  test('are part of the commit of CREATE TABLE', async () => {
+    await mesh.execute('create table t (id int) tblproperties (a = 1, b = 2)')
+    await mesh.execute('create or replace table t tblproperties (b = ?) as select 1 id', { values: [3] })
+    expect(await latest()).toMatchObject({ version: 1, metadata: { configuration: { a: '1', b: '3' } } })
+  })
+
   test.each([
     [`delta.enableChangeDataFeed = true`, 'does not support'],
     [`shoal.autoVacum = true`, 'does not support'],
