@@ -3,7 +3,6 @@ import { BIGINT, containsType, isScalar, type DataType } from '../../rows/types/
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
-import { schemaOf } from '../delta/write/table-layout.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { isDay } from '../duckdb/instants.ts'
 import { folded, nameList } from '../duckdb/sql-text.ts'
@@ -74,7 +73,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
         if (warning !== undefined) session.warn(warning)
         return written
       }
-      const table = { path: target.path, schema: schemaOf(snapshot), fields }
+      const table = { path: target.path, fields }
       const { version, rowCount, skipped } = await withTargetTypes(session, query, table, typed =>
         session.withQuery(typed, insert),
       )

@@ -23,7 +23,7 @@ export interface FinishedWrite {
 export async function maintainTable(session: Session, write: FinishedWrite): Promise<void> {
   const { files, signal } = session
   const { path, version, autoCompact } = write
-  if (version === 0 && autoCompact !== true) return
+  if (version <= 0 && autoCompact !== true) return
   const tasks = [
     { command: 'OPTIMIZE', run: compactIfDue, property: AUTO_COMPACT, option: autoCompact },
     { command: 'VACUUM', run: vacuumIfDue, property: AUTO_VACUUM, option: undefined },
