@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { matchesGlob } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
 import { unescapeGlob } from '../../base/glob.ts'
 import { alreadyExists, notADirectory, notFound } from '../../base/path-errors.ts'
 import {
@@ -222,8 +223,9 @@ export class LocalFiles implements FileResolver {
 
   block(blockId: string): Uint8Array {
     const content = this.#blocks.get(blockId)
-    if (content === undefined) throw notFound(blockId)
-    return content
+    if (content !== undefined) return content
+    const advice = 'the copy of a file: input or a workbook ends with its batch, so create the dataset again'
+    throw new ShoalError('NOT_FOUND', { path: blockId }, `${blockId} does not exist: ${advice}`)
   }
 }
 
