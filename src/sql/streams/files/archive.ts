@@ -65,6 +65,8 @@ export class Archive {
     const names = await retry(() =>
       files.namesIn(directory, Infinity, { signal: options.signal, startAfter }),
     )
+    // A denied listing gives no names either. This one throws then.
+    if (names.length === 0) await this.#inbox.list(`${escapeGlob(directory)}/${folderOf(head.batch)}/*`)
     const numbers = names.map(Number).filter(number => number >= head.batch)
     if (numbers.length > 0)
       warn(

@@ -40,8 +40,8 @@ export async function* cleanSource(
       },
     )
     const { done, changed, taken } = outcomes
-    const prefix = `the checkpoint ${options.checkpoint} leaves files in place`
-    if (changed.length > 0) warn(`${prefix} that have changed since they were processed: ${namesOf(changed)}`)
+    const prefix = `the checkpoint ${options.checkpoint} will try again at its next start to remove files`
+    if (changed.length > 0) warn(`${prefix} that have changed or are being written: ${namesOf(changed)}`)
     if (taken.length > 0) warn(`${prefix} whose names in the archive are taken: ${namesOf(taken)}`)
     if (done.length > 0) yield entriesStep(done.map(forgotten), progress.head.remaining)
   }
