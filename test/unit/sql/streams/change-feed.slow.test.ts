@@ -157,9 +157,8 @@ describe('a widening', () => {
   })
 
   test('by mergeSchema is followed, also in a column of NULLs', async () => {
-    await mesh.execute(
-      'create table t as select 1 as id, 1::bigint as n, null::text as x; update t set n = 2',
-    )
+    await mesh.parallelize([{ id: 1n, n: 1n, x: null }]).saveAsTable('t')
+    await mesh.execute('update t set n = 2')
     await mesh
       .sql(`select 2 as id, 1.5::double as n, {'a': 1} as x, 'new' as y`)
       .saveAsTable('t', { mode: 'append', mergeSchema: true })
