@@ -135,7 +135,7 @@ export async function commitProgram(
   await storeProgram(files, program, { ...stored, runtimeEnv: { ...runtimeEnv, bundle: pinned } }, { signal })
 
   const name = givenName ?? file
-  const change: RunChange =
+  const change: Extract<RunChange, { program: Program }> =
     cron === undefined
       ? { type: replace === true ? 'replace' : 'submit', jobId: newRunId(), name, program }
       : { type: 'schedule', name, cron, timeZone, program }
