@@ -6,6 +6,7 @@ import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
 import { checkOptimize } from '../lineage/arguments.ts'
 import { resultPartitions } from '../lineage/requester.ts'
+import { shuffleOwners } from '../lineage/shuffle-owners.ts'
 import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
@@ -86,7 +87,7 @@ export class JobGroups implements JobRunner {
   async *#runOptimized(plan: Plan, { labels, ...options }: RunOptions): AsyncGenerator<PartialResult> {
     const optimizer = labels && (await this.optimizer(labels))
     const optimized = optimizer && (await optimizer.optimizeForSession(plan, this.#files, options))
-    yield* this.#runner.run(optimized ?? plan, options)
+    yield* this.#runner.run(optimized ?? plan, { ...options, shuffleOwners: shuffleOwners(plan) })
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {

@@ -43,6 +43,8 @@ export interface RunOptions extends AbortOptions {
   query?: QueryTrace
   /** The step of that query that it runs. @default the last */
   step?: TracedStep
+  /** By shuffle node: its map outputs may be dropped once these objects are garbage-collected. */
+  shuffleOwners?: ReadonlyMap<number, readonly object[]>
 }
 
 /** The cache usage of one RDD. */

@@ -16,7 +16,6 @@ import type { Deliver } from '../../access/mesh-access.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import { decryptVariables } from '../encrypted-variables.ts'
 import type { EarlierProgress, RepeatedWork } from '../repeated-work.ts'
-import type { IdleShuffles } from './idle-shuffles.ts'
 import { AttachedListener, detachedListener, type JobListener } from './job-listener.ts'
 import { jobSpec, type InputLocations, type JobIdentity } from './job-spec.ts'
 import { SentLocations } from './sent-locations.ts'
@@ -60,18 +59,15 @@ export interface ActiveJobsPorts extends Pick<InputLocations, 'holdersOf'> {
   log: Logger
 }
 
-type ActiveJobsParts = ActiveJobsPorts &
-  InputLocations & { shuffles: IdleShuffles; record(change: JobChange): void }
-
 /**
  * The jobs that `JobLeader` is running, with what the scheduler does not hold: each plan, and the listener for the
  * job's outcome. A job is *attached* if a program waits for it, and *detached* if `DetachedDriver` does instead.
  */
 export class ActiveJobs {
-  readonly #ports: ActiveJobsParts
+  readonly #ports: ActiveJobsPorts & InputLocations & { record(change: JobChange): void }
   readonly #jobs = new Map<string, ActiveJob>()
 
-  constructor(ports: ActiveJobsParts) {
+  constructor(ports: ActiveJobsPorts & InputLocations & { record(change: JobChange): void }) {
     this.#ports = ports
   }
 
@@ -111,8 +107,7 @@ export class ActiveJobs {
     const spec = jobSpec(submission, plan, this.#ports)
     const locations = new SentLocations()
     const job = { planBytes, planHash, requester, plan, spec, sentTo: new Set<string>(), locations, listener }
-    this.#ports.cache.jobStarted(plan)
-    this.#ports.shuffles.use(job, this.#ports.clock.nowMs())
+    this.#ports.cache.jobStarted(job, this.#ports.clock.nowMs())
     this.#jobs.set(jobId, job)
     return job
   }

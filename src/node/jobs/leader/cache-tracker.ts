@@ -1,4 +1,9 @@
-import type { CachedDataset, CacheChange, CacheReport, Plan } from '../../../rdd/index.ts'
+import type { CachedDataset, JobSpec, CacheChange, CacheReport, Plan } from '../../../rdd/index.ts'
+
+interface PlannedJob {
+  plan: Plan
+  spec: JobSpec
+}
 
 interface Replica {
   session: string
@@ -16,16 +21,21 @@ type Description = Pick<CachedDataset, 'label' | 'callSite' | 'partitionsTotal'>
 
 /**
  * Tracks for `JobLeader` which executors have cached which partitions, by the fingerprint (plan hash) of their RDD.
- * Tasks are placed by it, so a stale entry costs only time.
+ * Tasks are placed by it, so a stale entry costs only time. It also finds the shuffles to drop before their session ends.
  */
 export class CacheTracker {
   /** Fingerprint → partition → peer. */
   readonly #replicas = new Map<string, Map<number, Map<string, Replica>>>()
   /** Fingerprint → the user-facing description of the RDD. */
   readonly #labels = new Map<string, Description>()
+  /**
+   * Shuffle key → time of last use, least recently used first. It has the shuffles of SQL queries and of unreachable
+   * RDDs, with which a notebook or a stream would fill the disks. Others last as long as their session.
+   */
+  readonly #expiring = new Map<string, number>()
 
-  /** Records the labels of the job's cached RDDs. */
-  jobStarted(plan: Plan): void {
+  /** Records the labels of the job's cached RDDs, and the use of its shuffles. */
+  jobStarted({ plan, spec }: PlannedJob, nowMs: number): void {
     for (const { cached, fingerprint, label, name, at, partitions } of plan.nodes) {
       if (!cached) continue
       const details = {
@@ -34,6 +44,33 @@ export class CacheTracker {
       }
       this.describe(fingerprint, name === undefined ? label : `${name} (${label})`, details)
     }
+    for (const { root, sink } of spec.stages) {
+      if (sink.kind !== 'shuffle') continue
+      const { key } = spec.shuffles[sink.node]!
+      // A new RDD may have the fingerprint of an unreachable one.
+      this.#expiring.delete(key)
+      if (plan.nodes[root]?.op === 'fragment') this.expireShuffle(key, nowMs)
+    }
+  }
+
+  /** Has the shuffle dropped once it has been idle from now on for long enough. */
+  expireShuffle(key: string, nowMs: number): void {
+    this.#expiring.delete(key)
+    this.#expiring.set(key, nowMs)
+  }
+
+  /** Removes and returns the keys of idle shuffles, as many as fit in one message. */
+  takeIdleShuffles(running: Iterable<PlannedJob>, nowMs: number): string[] {
+    for (const { spec } of running) {
+for (const { key } of Object.values(spec.shuffles)) if (this.#expiring.has(key)) this.expireShuffle(key, nowMs)
+}
+    const idle: string[] = []
+    for (const [key, usedMs] of this.#expiring) {
+      if (nowMs - usedMs < SHUFFLE_IDLE_MS || idle.length === IDLE_SHUFFLES_MAX) break
+      idle.push(key)
+      this.#expiring.delete(key)
+    }
+    return idle
   }
 
   describe(fingerprint: string, label: string, details: Omit<Description, 'label'> = {}): void {
@@ -114,6 +151,7 @@ export class CacheTracker {
 
   dropSession(session: string): void {
     this.#dropWhere(replica => replica.session === session)
+    for (const key of this.#expiring.keys()) if (key.startsWith(`${session}/`)) this.#expiring.delete(key)
   }
 
   dropPeer(peer: string): void {
@@ -155,3 +193,6 @@ const LISTED_PEERS_MAX = 50
 const LABEL_CHARS_MAX = 200
 /** Above this many labels, those of RDDs without cached partitions are dropped. */
 const LABELS_MAX = 1_000
+/** Long enough to look at a result and then save it. After that, the query runs again. */
+const SHUFFLE_IDLE_MS = 600_000
+const IDLE_SHUFFLES_MAX = 100

@@ -29,7 +29,6 @@ import { CancelledQueries } from './cancelled-queries.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { driveDetached } from './drive-detached.ts'
 import { ExecutorRegistry, type ExecutorJoined, type ExecutorRegistryPorts } from './executor-registry.ts'
-import { IdleShuffles } from './idle-shuffles.ts'
 import { JobEvents, type JobEventsPorts } from './job-events.ts'
 import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
 import { PackageCheck, type JobPackages } from './package-check.ts'
@@ -58,7 +57,6 @@ export class JobLeader {
   readonly term: number
   readonly jobs: ActiveJobs
   readonly cache = new CacheTracker()
-  readonly #shuffles = new IdleShuffles()
   readonly executors: ExecutorRegistry
   readonly backend: SchedulerBackend
   readonly detached: DetachedDriver | undefined
@@ -96,12 +94,7 @@ export class JobLeader {
       onGone: peer => this.#onExecutorGone(peer),
     })
     const { executors, cache } = this
-    this.jobs = new ActiveJobs({
-      ...ports,
-      cache,
-      shuffles: this.#shuffles,
-      record: change => this.#record(change),
-    })
+    this.jobs = new ActiveJobs({ ...ports, cache, record: change => this.#record(change) })
     const events: JobEventsPorts['events'] = {
       append: traced => ports.events.append(this.#history.joined(traced)),
       releaseJobs: () => ports.events.releaseJobs(),
@@ -245,7 +238,9 @@ export class JobLeader {
   }
 
   /** Renews the lease of a session. @returns those of its jobs that this leader does not know */
-  renew(session: string, jobs: string[], begun: number): string[] {
+  renew(session: string, jobs: string[], begun: number, unreachable: readonly string[] = []): string[] {
+    for (const fingerprint of unreachable)
+      this.cache.expireShuffle(`${session}/${fingerprint}`, this.#ports.clock.nowMs())
     this.#renewedMs.set(session, this.#timers.nowMs())
     this.step({ type: 'lease-renewed', session, jobs, begun })
     return jobs.filter(jobId => !this.#scheduler.hasJob(jobId))
@@ -296,7 +291,7 @@ export class JobLeader {
     this.detached?.tick(this.#timers.nowMs())
     const awaited = this.executors.awaited()
     this.#stepAll([awaited, ...this.#conditions(), { type: 'tick' }])
-    const shuffles = this.#shuffles.take(this.jobs, this.#ports.clock.nowMs())
+    const shuffles = this.cache.takeIdleShuffles(this.jobs, this.#ports.clock.nowMs())
     if (shuffles.length > 0) {
       this.step({ type: 'shuffles-dropped', shuffles })
       this.backend.send(dropCached, { term: this.term, fingerprints: [], shuffles })
@@ -313,8 +308,6 @@ export class JobLeader {
   #onExecutorJoined(joined: ExecutorJoined, { sessions, kept, running, outputs }: Inventory): void {
     const { peer } = joined
     for (const change of kept) this.cache.change(peer, change)
-    const nowMs = this.#ports.clock.nowMs()
-    for (const { shuffle } of outputs) if (shuffle !== undefined) this.#shuffles.adopt(shuffle.key, nowMs)
     const awaited = [...this.jobs].some(({ spec }) => needsResources(spec)) ? [this.executors.awaited()] : []
     // One step, or the scheduler would assign tasks and resources without knowing what the executor already runs.
     this.#stepAll([joined, { type: 'inventory-received', peer, running, outputs }, ...awaited])
@@ -380,7 +373,6 @@ export class JobLeader {
       case 'forget-session':
         this.#renewedMs.delete(effect.session)
         this.cache.dropSession(effect.session)
-        this.#shuffles.dropSession(effect.session)
         backend.send(forgetSession, { term, session: effect.session }, effect.peers)
         break
       case 'nondeterministic':

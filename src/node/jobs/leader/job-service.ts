@@ -127,8 +127,8 @@ export class JobService {
       this.#required().step({ type: 'result-lost', jobId, partition, peer: executor })
       return {}
     })
-    transport.handle(renewLease, ({ head: { session, jobs, begun } }) => ({
-      unknown: this.#required().renew(session, jobs, begun),
+    transport.handle(renewLease, ({ head: { session, jobs, begun, unreachable } }) => ({
+      unknown: this.#required().renew(session, jobs, begun, unreachable),
     }))
     transport.handle(checkSession, ({ head: { session } }) => {
       const status = this.#required().sessionStatus(session)

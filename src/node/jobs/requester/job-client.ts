@@ -44,6 +44,7 @@ import { SharedClient } from './shared-client.ts'
 import { JobSubmitter } from './job-submitter.ts'
 import { ResultFetcher } from './result-fetcher.ts'
 import { SessionLease } from './session-lease.ts'
+import { UnreachableShuffles } from './unreachable-shuffles.ts'
 import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
 
 /**
@@ -69,6 +70,7 @@ export class JobClient implements JobRunner {
   readonly #submitter: JobSubmitter
   readonly #fetcher: ResultFetcher
   readonly #lease: SessionLease
+  readonly #shuffles = new UnreachableShuffles()
   #seq = 0
   #queries = 0
 
@@ -175,6 +177,8 @@ export class JobClient implements JobRunner {
       wasSent: false,
     }
     if (partitions.length === 0) return
+    for (const [node, owners] of options.shuffleOwners ?? [])
+      this.#shuffles.use(plan.nodes[node]!.fingerprint, owners)
     this.#jobs.set(job.jobId, job)
     this.#lease.ref()
     this.#emit({ ...stamp(job), type: 'submitted' })
@@ -241,11 +245,14 @@ export class JobClient implements JobRunner {
   async #renew(): Promise<void> {
     // The leader cannot know a job whose plan is still in flight.
     const submitted = new Set(this.#jobs.values().filter(({ submissions }) => submissions.isIdle))
+    const unreachable = this.#shuffles.unreported()
     const { unknown } = await this.#access.callLeader(renewLease, {
       session: this.session,
       jobs: [...this.#jobs.keys()],
       begun: this.#seq,
+      unreachable,
     })
+    this.#shuffles.markReported(unreachable)
     this.#lease.markRenewed()
     for (const job of submitted) {
       if (!unknown.includes(job.jobId) && !this.#unsent.has(job)) continue

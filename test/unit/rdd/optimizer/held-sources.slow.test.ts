@@ -3,6 +3,7 @@ import { collectGarbage } from '../../../../src/base/process/garbage.ts'
 import { FileService } from '../../../../src/dht/index.ts'
 import { createLocal } from '../../../../src/index.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
+import { CacheTracker } from '../../../../src/node/jobs/leader/cache-tracker.ts'
 import { JobClient } from '../../../../src/node/jobs/requester/job-client.ts'
 import { MeshVersion } from '../../../../src/node/log/mesh-version.machine.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
@@ -109,4 +110,30 @@ test('createLocal() keeps a replaced file', async () => {
   await latest.count()
   local.files.write('/a', '{}')
   expect(await latest.collect()).toEqual(LATEST)
+})
+
+test('shuffles expire under the keys that they were written with, once their RDD is unreachable', async () => {
+  using started = vi.spyOn(CacheTracker.prototype, 'jobStarted')
+  using expired = vi.spyOn(CacheTracker.prototype, 'expireShuffle')
+  const expiredKeys = () => expired.mock.calls.map(([key]) => key)
+  await mesh.fs.put('/expiring', LINES)
+  const joined = () => {
+    const pairs = latestOf(mesh.jsonLines('/expiring')).map(row => [row.id, Math.random()])
+    return pairs.join(mesh.parallelize([[1, 'shared by both']]), 2).sortByKey()
+  }
+  const keysOf = async rdd => {
+    await rdd.count()
+    return Object.values(started.mock.lastCall[0].spec.shuffles).map(({ key }) => key)
+  }
+  const kept = joined()
+  const keptKeys = await keysOf(kept)
+  const others = (await keysOf(joined())).filter(key => !keptKeys.includes(key))
+  expect([keptKeys.length, others.length]).toEqual([4, 3])
+  const left = () => {
+    collectGarbage('major')
+    return others.filter(key => !expiredKeys().includes(key))
+  }
+  await expect.poll(left, { interval: 2_000, timeout: 60_000 }).toEqual([])
+  expect(keptKeys.filter(key => expiredKeys().includes(key))).toEqual([])
+  expect(await keysOf(kept)).toEqual(keptKeys)
 })
