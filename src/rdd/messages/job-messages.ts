@@ -73,9 +73,12 @@ export const renewLease = message({
   from: 'everyone',
   /** The open jobs, and how many the session had started at that time. The list does not cover later ones. */
   request: z.object({
-session: z.string(), jobs: z.array(z.string()), begun: count,
-/** The fingerprints of shuffles whose RDDs were garbage-collected. Peers before 0.6.0 ignore it. */
-unreachable: z.array(z.string()).optional() }),
+    session: z.string(),
+    jobs: z.array(z.string()),
+    begun: count,
+    /** The fingerprints of shuffles whose RDDs were garbage-collected. Peers before 0.6.0 ignore it. */
+    unreachable: z.array(z.string()).optional(),
+  }),
   reply: z.object({ unknown: z.array(z.string()) }),
 })
 

@@ -62,8 +62,9 @@ export class CacheTracker {
   /** Removes and returns the keys of idle shuffles, as many as fit in one message. */
   takeIdleShuffles(running: Iterable<PlannedJob>, nowMs: number): string[] {
     for (const { spec } of running) {
-for (const { key } of Object.values(spec.shuffles)) if (this.#expiring.has(key)) this.expireShuffle(key, nowMs)
-}
+      for (const { key } of Object.values(spec.shuffles))
+        if (this.#expiring.has(key)) this.expireShuffle(key, nowMs)
+    }
     const idle: string[] = []
     for (const [key, usedMs] of this.#expiring) {
       if (nowMs - usedMs < SHUFFLE_IDLE_MS || idle.length === IDLE_SHUFFLES_MAX) break

@@ -364,6 +364,16 @@ test('a replacement that is refused ends no run, and a full mesh does not refuse
   expect(apply('replace', 'single')).toBe('ok')
 })
 
+test('a run records no checkpoint while peers of 0.5.0 apply the same log', () => {
+  const world = new World()
+  const run = world.submit()
+  storeRecords(world, run, 1)
+  expect(run).not.toHaveProperty('checkpoints')
+  world.version.logged = 5
+  storeRecords(world, run, 1)
+  expect(run.checkpoints).toEqual(['c'])
+})
+
 test('a failed stream is remembered through a snapshot and any number of later failures', () => {
   const world = new World()
   world.version.logged = 5
