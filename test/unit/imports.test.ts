@@ -193,7 +193,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { frame: '*', streams: '*' },
     {
       statements:
-        'change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
+        'alter/change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
     },
     { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
     { sources: '*' },
@@ -264,7 +264,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
   ],
   'src/sql/statements': [
-    { maintenance: '*', 'row-changes': 'replace-where row-change' },
+    { 'row-changes': 'replace-where row-change' },
+    { alter: 'alter change-types' },
+    { maintenance: '*' },
     {
       select:
         'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query',

@@ -16,7 +16,7 @@ export {
   type QueryHost,
   type QueryOrigin,
 } from '../statements/run-script.ts'
-export { widenTable } from '../statements/change-types.ts'
+export { widenTable } from '../statements/alter/change-types.ts'
 export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'
 export type { ActionContext } from '../planner/steps/step-runner.ts'
