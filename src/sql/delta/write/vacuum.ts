@@ -66,10 +66,7 @@ export async function vacuum(
   if (snapshot?.metadata.id !== before.metadata.id) throw noTable(root)
   checkWriterProtocol(snapshot)
 
-  const isLonger = retainMs > (retentionMs(snapshot) ?? 0) && snapshot.checkpointVersion !== undefined
-  const tombstones = isLonger
-    ? await tombstonesSince(store, snapshot, expiredMs, options)
-    : snapshot.tombstones
+  const tombstones = await tombstonesSince(store, snapshot, expiredMs, options)
   const writing = new Set(unfinished.map(({ path }) => writeFolderOf(path)))
   const removedMs = new Map<string, number>()
   for (const remove of tombstones.values())
@@ -194,14 +191,18 @@ async function expiredLogFiles(
   return expired.map(entry => ({ ...entry, path: `${LOG_FOLDER}/${entry.name}` }))
 }
 
-/** A checkpoint drops the tombstones that are older than the table's own retention, but the commits still have them. */
+/**
+ * A checkpoint drops tombstones by the table's retention of that time, which may have been shorter than this one. The
+ * commits still have them.
+ */
 async function tombstonesSince(
   store: FileStore,
   snapshot: Snapshot,
   sinceMs: number,
   options: AbortOptions,
 ): Promise<Snapshot['tombstones']> {
-  const { path, version } = snapshot
+  const { path, version, checkpointVersion } = snapshot
+  if (checkpointVersion === undefined) return snapshot.tombstones
   const entries = await store.list(`${path}/${LOG_FOLDER}`, options)
   const { commits } = listingOf(
     entries.filter(({ modifiedMs }) => modifiedMs > sinceMs).map(({ name }) => name),

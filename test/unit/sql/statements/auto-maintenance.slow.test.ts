@@ -243,3 +243,18 @@ test('an append does not copy the tombstones, and a later removal leaves those o
   expect((await latest()).tombstones.size).toBe(3)
   expect(tombstones.size).toBe(2)
 })
+
+test('a retention that is raised keeps the files whose tombstones a checkpoint has dropped', async () => {
+  await mesh.execute(`create table t as select 1 as id, 'a' as p`)
+  const startMs = Date.now()
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(startMs + 40 * DAY_MS)
+  await save({ mode: 'overwrite' })
+  clock.mockReturnValue(startMs + 50 * DAY_MS)
+  while ((await latest()).version < 99) await commit({ commitInfo: {} })
+  await save()
+  expect((await latest()).tombstones.size).toBe(0)
+  await set(`shoal.autoVacuum = true, delta.deletedFileRetentionDuration = '30 days'`)
+  await save()
+  expect(markers()).toHaveLength(1)
+  expect(await rows('restore t version as of 0; select id from t')).toEqual([[1]])
+})
