@@ -67,6 +67,7 @@ type Nested = Exclude<DeltaType, string>
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: DataType = { kind: 'opaque', name: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
+const WITH_USING = ': give the new values with USING'
 /** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
 const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const
 
@@ -167,6 +168,8 @@ function isUnchanged({ value, type: from }: Source, cast: string, to: DeltaScala
     const result = kinds.includes('float') && kinds.includes('decimal') ? `${cast}::VARCHAR` : cast
     return to.kind === 'date' ? 'true' : `TRY_CAST(${result} AS ${sqlName(from)}) = ${value}`
   }
+  // DuckDB reads 25/03/24 as a day of the year 25.
+  if (isDateOrTimestamp(to)) return String.raw`regexp_matches(${value}, '^\s*\d{4}')`
   if (!isNumeric(to)) return 'true'
   const digitsOf = (text: string): string => `trim(regexp_replace(${text}, '[eE].*|[^0-9]', '', 'g'), '0')`
   return `NOT regexp_matches(${value}, ${literal(LEADING_ZERO)}) AND ${digitsOf(value)} = ${digitsOf(`${cast}::VARCHAR`)}`
@@ -273,7 +276,18 @@ function castNested(source: Source, target: Target, to: Nested): string {
     const { fits, opened } = openedJson(value, to)
     const advice =
       to.type === 'struct' ? '; mergeSchema adds fields only from structs, as with nested: true' : ''
-    return checked(source, target, fits, castNested(opened, target, to), literal(advice))
+    return checked(
+      source,
+      target,
+      fits,
+      castNested(opened, target, to),
+      literal(target.isExact ? WITH_USING : advice),
+    )
+  }
+  // DuckDB's cast of text would drop the backslashes of JSON's escapes.
+  if (type.kind === 'text' && target.isExact) {
+    const result = castValue({ value: `${value}::JSON`, type: JSON_PART }, target)
+    return checked(source, target, `json_valid(${value})`, result, literal(WITH_USING))
   }
   if (type.kind === 'text') {
     const shape = transformType(dataTypeOf(to), part => (isScalar(part) ? VARCHAR : part))
@@ -328,10 +342,7 @@ function fieldIndexes(
   const extra = given.findIndex((_, at) => !wanted.some(({ name }) => folded(name) === names[at]))
   if (extra < 0) return wanted.map(({ name }) => names.indexOf(folded(name)))
   const field = given[extra]!.name || String(extra + 1)
-  if (target.isExact)
-    throw sqlInvalid(
-      `column "${target.name}" would lose its field "${field}": give the new values with USING`,
-    )
+  if (target.isExact) throw sqlInvalid(`column "${target.name}" would lose its field "${field}"${WITH_USING}`)
   throw sqlInvalid(
     `column "${target.name}" is ${duckTypeOf(target.type)}, which has no field "${field}"; mergeSchema adds fields`,
   )

@@ -1,5 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
-import { duckTypeOf, INSTANT_MARK, zonedField, type DeltaType, type Field } from '../../delta/log/schema.ts'
+import { isDateOrTimestamp } from '../../../rows/types/data-type.ts'
+import {
+  dataTypeOf,
+  duckTypeOf,
+  holdsText,
+  INSTANT_MARK,
+  zonedField,
+  type DeltaType,
+  type Field,
+} from '../../delta/log/schema.ts'
 import { isWidening } from '../../delta/log/widening.ts'
 import { checkDeclared, DECLARED_TYPE, schemaFor } from '../../delta/write/table-schema.ts'
 import { withTypeAt, type TypePath } from '../../delta/write/type-paths.ts'
@@ -87,7 +96,7 @@ async function changeType(session: Session, target: Target, change: TypeChange):
     const value = `CAST((${conversion}) AS ${duckTypeOf(zonedField(field).type)})`
     version = await commitTypes(session, stored, [{ field, value }], false)
   } else if (!isDeepStrictEqual(field, before)) {
-    const value = exactValue(before, field, () => usingAdvice(field))
+    const value = exactValue(before, field, () => usingAdvice(before, field))
     version = await commitTypes(session, stored, [{ field, value }], isWidening(before.type, field.type))
   }
   const message = `the column "${path.join('.')}" of ${target.name} is now ${duckTypeOf(type)} (version ${version})`
@@ -108,8 +117,13 @@ function changedField(target: Target, before: Field, path: TypePath, declared: D
   return { ...before, type, metadata }
 }
 
-function usingAdvice(field: Field): string {
+function usingAdvice(before: Field, field: Field): string {
   const name = identifier(field.name)
   const type = duckTypeOf(field.type)
-  return `: to round such values, or else make them NULL, write ALTER COLUMN ${name} TYPE ${type} USING TRY_CAST(${name} AS ${type})`
+  const change = `ALTER COLUMN ${name} TYPE ${type} USING`
+  const isText = holdsText(before.type)
+  if (isText && isDateOrTimestamp(dataTypeOf(field.type)))
+    return `: name its format, as in ${change} strptime(${name}, '%d/%m/%y')`
+  const value = isText && typeof field.type !== 'string' ? `TRY_CAST(${name} AS JSON)` : name
+  return `: to round such values, or else make them NULL, write ${change} TRY_CAST(${value} AS ${type})`
 }

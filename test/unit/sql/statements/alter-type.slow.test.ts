@@ -54,8 +54,23 @@ test('only USING changes a value', async () => {
   expect(await rows('select a, b, d from t')).toEqual([[2, 1070, 1.5]])
 })
 
-test('instants stay the same in another time zone', async () => {
-  const at = new Date('2026-10-25T00:30Z')
+test('text keeps the escapes of JSON, and a short year needs its format', async () => {
+  const text = 'a\n"b"\t\\'
+  const values = [JSON.stringify({ l: [text, null], n: 1 }), JSON.stringify({ text, n: 'x' })]
+  await mesh.execute(`create table t as select ? a, ? b, '25/03/24' c, '2024-03-25' d`, { values })
+  await expect(mesh.execute('alter table t alter a type struct(n int)')).rejects.toThrow('with USING')
+  await mesh.execute('alter table t alter a type struct(l text[], n int); alter table t alter d type date')
+  for (const change of ['b type struct(text text, n int)', 'c type date']) {
+    const message = await mesh.execute(`alter table t alter ${change}`).then(() => '', String)
+    await mesh.execute(`alter table t ${/ALTER COLUMN.*/.exec(message)![0]}`)
+  }
+  expect(await rows('select a, b, c = d from t')).toEqual([
+    [{ l: [text, null], n: 1 }, { text, n: null }, true],
+  ])
+})
+
+test.each(['00:30', '00:00'])('instants at %s stay the same in another time zone', async time => {
+  const at = new Date(`2026-10-25T${time}Z`)
   await mesh.parallelize([{ a: at, b: at }], 1).saveAsTable('t')
   await mesh.execute('alter table t alter a type timestamptz', { timeZone: 'Europe/Berlin' })
   expect(await rows('from t')).toEqual([[at, at]])
