@@ -52,7 +52,9 @@ export function widenedSql(from: Field, to: Field, last: { path: string; version
   const remedy = `read the changes up to version ${last.version} and the later ones separately`
   const message = `concat(${literal(`column ${value} of ${last.path} had the value `)}, ${value}::TEXT,
     ${literal(`, which its later type ${type} cannot hold: ${remedy}`)})`
-  const isExact = `TRY_CAST(${cast} AS ${duckTypeOf(from.type)}) IS NOT DISTINCT FROM ${value}`
+  // As in ALTER, a float stands for its shortest digits.
+  const result = dataTypeOf(from.type).kind === 'decimal' ? `${cast}::TEXT` : cast
+  const isExact = `TRY_CAST(${result} AS ${duckTypeOf(from.type)}) IS NOT DISTINCT FROM ${value}`
   return `CASE WHEN ${isExact} THEN ${cast} WHEN ${failingCondition(message)} THEN ${cast} END AS ${value}`
 }
 

@@ -120,3 +120,8 @@ test('delta.dataSkippingStatsColumns follows the columns', async () => {
     expect((await latest()).metadata.configuration[property]).toBe(expected)
   }
 })
+
+test('table_changes reads a long decimal that has become a DOUBLE', async () => {
+  await mesh.execute('create table t as select 19.99::decimal(38,18) n; alter table t alter n type double')
+  expect(await rows(`select n from table_changes('t', 0)`)).toEqual([[19.99]])
+})
