@@ -56,7 +56,10 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const names = new Map<string, TableSource>()
   await using database = await Database.open(action.options)
   const resolve = async (source: FrameSource, at: number): Promise<void> => {
-    const table = spec.origins.get(source)!.cached ?? (await queries[at]!.inlined(database, action))
+    let table: TableSource =
+      spec.origins.get(source)!.cached ?? (await queries[at]!.inlined(database, action))
+    if (action.options.mergesSchema && table.withAllColumns)
+      table = await table.withAllColumns(database, action)
     // The number tells versions of a table apart.
     const name = `${source.name}#${at + 1}`
     names.set(folded(name), table)
@@ -141,6 +144,11 @@ class FrameQuery extends SqlQuery {
       )
     }
     return files
+  }
+
+  override async forMergedSchema(action: ActionContext): Promise<SqlQuery> {
+    const mayLackColumns = this.#resolved.names.values().some(source => 'withAllColumns' in source)
+    return mayLackColumns && !this.isStored ? await frameQuery(this.#step, this.#resolved, action) : this
   }
 
   protected override unbound(): SqlQuery {

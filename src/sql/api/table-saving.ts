@@ -52,7 +52,8 @@ export type RowsOpener = (action: ActionContext) => Promise<OpenRows>
 
 export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): RowsOpener {
   return async action => {
-    const query = await ready(action)
+    const given = await ready(action)
+    const query = action.options.mergesSchema ? await given.forMergedSchema(action) : given
     return {
       columns: await query.columns(action),
       isZoned: query.isZoned,

@@ -101,7 +101,19 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
     return await deltaSource({ snapshot: found, isLatest, resolver }, options, lookup)
   }
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
-  return sourceOf(await storedTable(found, plain, directories, lookup))
+  const table = await storedTable(found, plain, directories, lookup)
+  const source = sourceOf(table)
+  // No column is left out without a warning.
+  if (table.warnings.length > 0 && !lookup.mergesSchema && !hasParameters(options))
+    source.withAllColumns = async (database, action) => {
+      const merging = { ...lookup, database, signal: action.options.signal, mergesSchema: true }
+      return sourceOf(await storedTable(found, plain, undefined, merging))
+    }
+  return source
+}
+
+function hasParameters(options: ReadonlyMap<string, string>): boolean {
+  return options.values().some(sql => sql.includes('getvariable'))
 }
 
 function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
@@ -187,7 +199,7 @@ async function storedTable(
     .update(JSON.stringify([found, format, [...options], isZoned, mergesSchema]))
     .digest('hex')
   // The cache key does not include parameter values.
-  const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
+  const isCacheable = !hasParameters(options)
   const table = tableCache.get(key) ?? (await inspect())
   if (table === undefined) {
     const { path } = found[0]!

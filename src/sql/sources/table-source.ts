@@ -4,6 +4,7 @@ import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Expression } from '../parser/tree.ts'
+import type { Database } from '../duckdb/database.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 
 export interface TableColumn extends TypedColumn {
@@ -28,6 +29,8 @@ export interface TableSource {
   origins?(action: ActionContext): Promise<ColumnOrigins>
   /** The same table, with those of the values that are among its origins read as text. They must not be fixed. */
   withText?(texts: readonly FileValue[], action: ActionContext): Promise<TableSource>
+  /** The same versions of files, read with `union_by_name`. Present if it may have left out columns of some. */
+  withAllColumns?(database: Database, action: ActionContext): Promise<TableSource>
   /**
    * Data skipping: the table without the files that cannot match all conditions, which use unqualified column names.
    */

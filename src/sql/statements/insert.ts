@@ -75,7 +75,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       }
       const table = { path: target.path, fields }
       const { version, rowCount, skipped } = await withTargetTypes(session, query, table, typed =>
-        session.withQuery(typed, insert),
+        session.withQuery(typed, insert, { mergesSchema: session.mergeSchema === true && !isByPosition }),
       )
       if (skipped) return target.skipped(version)
       const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`

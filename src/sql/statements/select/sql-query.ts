@@ -188,6 +188,11 @@ export class SqlQuery implements ComputedSource {
     return query
   }
 
+  /** The query for a write with `mergeSchema`. A DataFrame regains the columns that an earlier action left out. */
+  async forMergedSchema(_action: ActionContext): Promise<SqlQuery> {
+    return this
+  }
+
   /** The same query, not bound yet. */
   protected unbound(): SqlQuery {
     const { tables, environment, workers, store } = this.#spec

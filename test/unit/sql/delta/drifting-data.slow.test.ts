@@ -111,6 +111,10 @@ test.each<[string, () => Promise<unknown>]>([
         .saveAsTable('t', MERGING),
   ],
   ['an RDD', () => mesh.csv('/in', { header: true }).coalesce(1).saveAsTable('t', MERGING)],
+  [
+    'INSERT of a DataFrame',
+    () => mesh.execute('insert into t from s', { mergeSchema: true, tables: { s: mesh.read.csv('/in') } }),
+  ],
   ['INSERT', () => mesh.execute(`insert into t by name from '/in'`, { mergeSchema: true })],
   [
     'MERGE',
@@ -126,6 +130,20 @@ test.each<[string, () => Promise<unknown>]>([
   await save()
   expect(await rows('select distinct colour from t order by 1')).toEqual([['red'], [null]])
   expect(warnings.join()).not.toContain('left out')
+})
+
+test('with mergeSchema, a DataFrame that was counted saves all columns of the counted files', async () => {
+  mesh.files.write('/in/1.csv', 'id,name\n1,1.10\n')
+  mesh.files.write('/in/2.csv', 'id,name,size\n2,2.10,XL\n')
+  await mesh.execute('create table t (id bigint, name text)')
+  const frame = mesh.read.csv('/in', { header: true })
+  expect(await frame.count()).toBe(2)
+  mesh.files.write('/in/3.csv', 'id,name\n3,3.10\n')
+  await frame.saveAsTable('t', MERGING)
+  expect(await rows('from t order by id')).toEqual([
+    [1, '1.10', null],
+    [2, '2.10', 'XL'],
+  ])
 })
 
 describe('a table begins with its first rows', () => {
