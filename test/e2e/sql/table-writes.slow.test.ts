@@ -28,6 +28,15 @@ describe('writes to tables on a mesh', () => {
     expect(warnings).toEqual([expect.stringMatching(/"zip" .* leading zero/)])
   })
 
+  test('the errors of tasks tell mergeSchema which columns to widen', async () => {
+    const merging = { mode: 'append', mergeSchema: true }
+    await mesh.execute('create table widened as select 1 a, 1 b, 1 c')
+    await mesh.parallelize([{ a: 0.5, b: 0.5, c: 1 }], 2).saveAsTable('widened', merging)
+    await mesh.fs.put('/widened.csv', 'a,b,c\n1,1,0.25\n')
+    await mesh.read.csv('/widened.csv').saveAsTable('widened', merging)
+    expect(await mesh.sql('select sum(a + b + c) as total from widened').first()).toEqual({ total: 7.25 })
+  })
+
   test.each(['mesh', 'memory'])(
     'the %s store meets the contract for put, rename, list, read and remove',
     async kind => {
