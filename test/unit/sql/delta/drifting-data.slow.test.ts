@@ -71,6 +71,12 @@ describe('mergeSchema widens', () => {
     expect(await rows('select n from t order by id')).toEqual([[1.25], [2], [null]])
   })
 
+  test('for concurrent saves that need different types', async () => {
+    await mesh.execute('create table t as select 1 n')
+    await Promise.all([add({ n: 0.5 }), add({ n: 3e9 })])
+    expect(await rows('from t order by n')).toEqual([[0.5], [1], [3e9]])
+  })
+
   test('a table that a loop follows, which goes on', async () => {
     await add({ id: 1n, later: null })
     const follow = async (): Promise<unknown[]> => {
