@@ -52,5 +52,6 @@ async function readAll({ options: { validate, signal } }: Inbox, files: FileEntr
     throw invalid(VALIDATE_USAGE)
   const rows = 'rdd' in dataset ? dataset.rdd : dataset
   // The optimizer would leave out all columns, since none is used.
-  await rows.forEach(() => {}, { name: 'validate', optimize: false, signal })
+  // The function is a built-in one, because tasks cannot receive a private function of an installed package.
+  await rows.forEach(Boolean, { name: 'validate', optimize: false, signal })
 }
