@@ -33,6 +33,8 @@ export const fileEntry = z.object({
    * `forgotten` deletes the entry that an earlier record has.
    */
   status: z.enum(['bad', 'skipped', 'partial', 'forgotten']).optional(),
+  /** Its loop deletes it after its batch, and has not recorded the outcome yet. */
+  awaitsDeletion: z.boolean().optional(),
   /** Why it was set aside. */
   reason: z.string().optional(),
 })

@@ -4,10 +4,11 @@ import type { FileResolver } from '../../../src/rdd/plan/job-runner.ts'
 export async function backUp({ store }: FileResolver, directory: string): Promise<() => Promise<void>> {
   const contents = new Map<string, Uint8Array>()
   const visit = async (path: string) => {
-    const entries = await store.list(path)
-    for (const { name } of entries) await visit(`${path}/${name}`)
-    const content = entries.length === 0 ? await store.read(path) : undefined
-    if (content !== undefined) contents.set(path, content)
+    for (const { name, isDirectory } of await store.list(path)) {
+      const entry = `${path}/${name}`
+      if (isDirectory) await visit(entry)
+      else contents.set(entry, (await store.read(entry))!)
+    }
   }
   await visit(directory)
   return async () => {

@@ -67,7 +67,9 @@ async function move(
       throw invalidPath(target, 'it is the file that is to be moved')
     if (!hasContent(occupant, file)) return 'taken'
   }
-  await removeUnchanged(file, options)
+  // A file that was replayed from the archive is known by the ETag of its copy.
+  const digest = occupant?.copyOf === source.version ? source.version : file.digest
+  await removeUnchanged({ ...file, digest }, options)
   return 'done'
 }
 

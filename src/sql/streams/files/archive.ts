@@ -72,8 +72,16 @@ export class Archive {
       warn(
         `the checkpoint ${options.checkpoint} is older than its archive, so it replays the batches ${numbers[0]} to ${numbers.at(-1)} from ${directory}`,
       )
+    let expected = head.batch
     for (const archivedBatch of numbers) {
       const entries = await this.#entriesIn(`${directory}/${folderOf(archivedBatch)}`)
+      const lastMissing = entries.length === 0 ? archivedBatch : archivedBatch - 1
+      if (lastMissing >= expected)
+        warn(
+          `${directory} has no files of the batches ${expected} to ${lastMissing}, so they are not replayed. ` +
+            'If those files were removed from it, copy them into the pattern',
+        )
+      expected = archivedBatch + 1
       yield { isBatch: true, archivedBatch, files: entries, size: entries.length, remaining: 0 }
     }
   }

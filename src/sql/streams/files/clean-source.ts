@@ -3,7 +3,7 @@ import { forgotten, type FileEntry, type Step } from '../checkpoint-record.ts'
 import type { Progress } from '../source.ts'
 import type { Archive } from './archive.ts'
 import type { Inbox } from './inbox.ts'
-import { namesOf } from './paths.ts'
+import { namesOf, storageOf } from './paths.ts'
 import { entriesStep } from './unprocessed.ts'
 
 const CONCURRENCY = 8
@@ -43,6 +43,23 @@ export async function* cleanSource(
     const prefix = `the checkpoint ${options.checkpoint} will try again at its next start to remove files`
     if (changed.length > 0) warn(`${prefix} that have changed or are being written: ${namesOf(changed)}`)
     if (taken.length > 0) warn(`${prefix} whose names in the archive are taken: ${namesOf(taken)}`)
-    if (done.length > 0) yield entriesStep(done.map(forgotten), progress.head.remaining)
+    const kept = changed.filter(file => file.awaitsDeletion).map(file => ({ ...file, awaitsDeletion: false }))
+    const entries = [...done.map(forgotten), ...kept]
+    if (entries.length > 0) yield entriesStep(entries, progress.head.remaining)
   }
+}
+
+/** A loop may have been killed after it deleted a file, and before it forgot it. Another file of that name is new. */
+export async function* forgetReplaced(inbox: Inbox, progress: Progress): AsyncGenerator<Step> {
+  // A local file also gets a new stamp when it grows, and must not be loaded again then.
+  if (storageOf(inbox.pattern) === 'local') return
+  const pending = [...progress.files.values()].filter(
+    file => file.awaitsDeletion && file.status === undefined,
+  )
+  const versions = await inbox.identify(pending)
+  const replaced = pending.filter((file, index) => {
+    const current = versions[index] ?? file
+    return current.stamp !== file.stamp && current.digest !== file.digest
+  })
+  if (replaced.length > 0) yield entriesStep(replaced.map(forgotten), progress.head.remaining)
 }

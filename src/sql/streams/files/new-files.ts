@@ -14,7 +14,7 @@ import {
 } from '../checkpoint-record.ts'
 import type { Progress, Recovery, StreamSource } from '../source.ts'
 import { Archive } from './archive.ts'
-import { cleanSource } from './clean-source.ts'
+import { cleanSource, forgetReplaced } from './clean-source.ts'
 import { Inbox, type FileEnvironment } from './inbox.ts'
 import { useCopies } from './input-copies.ts'
 import { checkOptions, type FileBatch, type NewFilesOptions } from './options.ts'
@@ -141,15 +141,15 @@ export class NewFiles implements StreamSource<Content> {
     if (this.#trigger === 'start') this.#warnOfExcluded(listing, progress)
     for (;;) {
       const fresh = yield* this.#compare(listing, progress)
-      const requests = yield* this.#batches(fresh, progress)
-      if (requests.length === 0) return
-      yield* this.#apply(requests, progress)
+      const isComplete = yield* this.#batches(fresh, progress)
+      if (isComplete) return
       listing = await this.#watcher.list('all')
     }
   }
 
   /** Cleans what earlier loops have left, and replays the archive after a restore. */
   async *#catchUp(progress: Progress): AsyncGenerator<Step> {
+    if (this.#inbox.options.cleanSource === 'delete') yield* forgetReplaced(this.#inbox, progress)
     yield* this.#clean(progress.files.values(), progress)
     for await (const step of this.#archive?.laterBatches(progress.head) ?? []) {
       yield step
@@ -184,22 +184,29 @@ export class NewFiles implements StreamSource<Content> {
     return fresh
   }
 
-  /** Processes files until a request arrives, which may concern one of them. @returns the pending requests */
-  async *#batches(fresh: ListedFile[], progress: Progress): AsyncGenerator<Step, StoredRequest[]> {
+  /** Processes files until a request arrives, which may concern one of them. @returns false in that case */
+  async *#batches(fresh: ListedFile[], progress: Progress): AsyncGenerator<Step, boolean> {
+    const awaitsDeletion = this.#inbox.options.cleanSource === 'delete'
     let remaining = fresh.length
     for (const batch of batchesOf(fresh, this.#limits)) {
       const requests = await this.#requests()
-      if (requests.length > 0) return requests
+      yield* this.#apply(requests, progress)
+      if (requests.length > 0) return false
       this.#checkCapacity(progress.files.size + batch.length)
       remaining -= batch.length
       using _copies = useCopies(this.#inbox.files, batch)
       const { good, bad } = await validated(this.#inbox, await this.#completeAmong(batch))
       if (bad.length > 0) yield entriesStep(bad, remaining + good.length)
       if (good.length === 0) continue
-      yield { isBatch: true, files: good, size: good.length, remaining }
-      yield* this.#clean(good, progress)
+      const files = awaitsDeletion ? good.map(file => ({ ...file, awaitsDeletion })) : good
+      yield { isBatch: true, files, size: files.length, remaining }
+      // Once the files are forgotten, nothing shows that a request to skip one came too late.
+      const late = this.#isCleaned ? await this.#requests() : []
+      yield* this.#apply(late, progress)
+      yield* this.#clean(files, progress)
+      if (late.length > 0) return false
     }
-    return []
+    return true
   }
 
   /** The files that are still as they were listed, with their digests. */
@@ -276,6 +283,7 @@ export class NewFiles implements StreamSource<Content> {
     return this.#inbox.sourceChanged(
       current,
       `${current.path} has changed since it was processed or skipped: pass onChange: 'reload' to process all of it again, beside its earlier rows. ` +
+        `\`shoal streams retry --force ${options.checkpoint} PATH\` does that once. ` +
         `To leave out the change, pass onChange: 'ignore', or run \`shoal streams skip ${options.checkpoint} PATH\`` +
         (mayBeSame
           ? '. Do that if the same bytes were uploaded again: with SSE-KMS or another part size, they get a new ETag'

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
 import { CHECKPOINTS } from '../../../../src/sql/streams/checkpoint-record.ts'
 import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
+import { backUp } from '../../../support/sql/back-up.ts'
 
 const ARCHIVE = { cleanSource: 'archive', archiveDirectory: '/old' }
 const DELETE = { cleanSource: 'delete' }
@@ -59,6 +60,33 @@ describe.each([ARCHIVE, DELETE])('$cleanSource', options => {
     expect(leftIn(mesh)).toEqual(['/in/b'])
   })
 
+  test('warns of a skip that comes during the batch of its file', async () => {
+    const { mesh, loop, warnings } = inbox({ '/in/a': '1' }, options)
+    for await (const _ of loop()) await mesh.skipStreamFile('c', '/in/a')
+    expect(warnings).toEqual([expect.stringContaining('before it could skip them: /in/a')])
+    expect([leftIn(mesh), await mesh.streamFiles('c', { all: true })]).toEqual([[], []])
+  })
+
+  test('takes a name as new after a crash between removing and forgetting its file', async () => {
+    const { mesh, drain, put } = inbox({ '/in/a': '1' }, options)
+    const { store } = mesh.files
+    const rename = store.rename.bind(store)
+    store.rename = (...given) =>
+      leftIn(mesh).length === 0 ? Promise.reject(new Error('crash')) : rename(...given)
+    await expect(drain()).rejects.toThrow('crash')
+    store.rename = rename
+    await put('/in/a', '2')
+    expect(await drain()).toEqual(['1: 2'])
+  })
+
+  test('stops at a file that was replaced during its batch, until it is retried', async () => {
+    const { mesh, loop, drain, put } = inbox({ '/in/a': '1' }, options)
+    for await (const _ of loop()) await put('/in/a', '2')
+    await expect(drain()).rejects.toThrow('streams retry --force c PATH')
+    await mesh.retryStreamFile('c', '/in/a', { force: true })
+    expect(await drain()).toEqual(['1: 2'])
+  })
+
   test('gives each file to one batch, whichever change a crash precedes or follows', async () => {
     for (let crashAt = 0, hasCrashed = true; hasCrashed; crashAt++) {
       const { mesh, loop, archived, textOf } = inbox({ '/in/a': '1', '/in/b': '2', '/in/c': '3' }, options)
@@ -110,6 +138,20 @@ describe('an archive', () => {
     for await (const { txn } of loop()) await put(`/old/${txn.txnAppId.slice(0, 10)}/0000000000/a`, 'other')
     expect([archived(), leftIn(mesh)]).toEqual([{ '0/a': 'other' }, ['/in/a']])
     expect(warnings).toEqual([expect.stringContaining('are taken: /in/a')])
+  })
+
+  test('with gaps is replayed with a warning for each', async () => {
+    const { mesh, drain, put, warnings } = inbox({}, ARCHIVE)
+    await drain()
+    const restore = await backUp(mesh.files, CHECKPOINTS)
+    for (const name of 'abc') await put(`/in/${name}`, name)
+    await drain({ maxFiles: 1 })
+    await mesh.fs.rm(mesh.files.list('/old').find(path => path.endsWith('/b')))
+    await restore()
+    expect(await drain()).toEqual(['0: a', '2: c'])
+    expect(warnings.at(-1)).toContain('has no files of the batches 1 to 1')
+    await put('/in/b', 'b')
+    expect(await drain()).toEqual(['3: b'])
   })
 
   test.each([

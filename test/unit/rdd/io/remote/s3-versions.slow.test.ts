@@ -48,6 +48,12 @@ describe.runIf(hasS3)('S3', () => {
       expect(await s3Versions.moveUnchanged(file, target, {})).toBe('done')
       expect(await listed(file.path)).toEqual([])
       expect((await storage.get(target)) === text).toBe(true)
+
+      // After a restore, only the copy's ETag is known.
+      await storage.put(file.path, text)
+      const [copy] = await s3Versions.identify([{ ...file, path: target }], {})
+      await s3Versions.moveUnchanged({ ...copy!, path: file.path }, target, {})
+      expect(await listed(file.path)).toEqual([])
     })
 
     test('an object stays if the bucket is missing, or if it is replaced just before its copy', async () => {
