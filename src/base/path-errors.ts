@@ -15,3 +15,11 @@ export function notADirectory(path: string): ShoalError<'NOT_A_DIRECTORY'> {
 export function isADirectory(path: string): ShoalError<'IS_A_DIRECTORY'> {
   return new ShoalError('IS_A_DIRECTORY', { path }, `${path} is a directory, not a file`)
 }
+
+export function discardedCopy(path: string): ShoalError<'NOT_FOUND'> {
+  return new ShoalError(
+    'NOT_FOUND',
+    { path },
+    `${path} does not exist: the copy of a file: input or a workbook ends with its batch of newFiles(), so create the dataset again`,
+  )
+}

@@ -8,6 +8,7 @@ import {
   withFailover,
 } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
+import { discardedCopy } from '../../base/path-errors.ts'
 import { spanOf, type FileClient } from '../../dht/client.ts'
 import {
   sizeOf,
@@ -37,6 +38,8 @@ import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshF
 import { MeshStore } from './mesh-store.ts'
 import { meshVersions } from './mesh-versions.ts'
 
+const DISCARDED_IDS_MAX = 10_000
+
 type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard' | 'discardCopies'>
 
 /**
@@ -57,6 +60,8 @@ export class MeshFiles implements FileResolver {
   readonly #storedAt = new Map<string, string>()
   /** The inverse of `#storedAt`. */
   readonly #storedIds = new Map<string, string>()
+  /** The file ids of the latest discarded copies, oldest first. */
+  readonly #discardedIds: string[] = []
   readonly #finder: FileFinder
   readonly #holds: FileHolds
   #commits = 0
@@ -142,7 +147,11 @@ export class MeshFiles implements FileResolver {
     const [{ offset = 0 } = {}] = blocks
     const stored = this.#storedAt.get(fileId) ?? path
     const range = { start: offset + restAt, end: offset + end }
-    if (restAt < end) yield* this.#files.get(stored, { ...options, fileId: fileId as FileId, ...range })
+    try {
+      if (restAt < end) yield* this.#files.get(stored, { ...options, fileId: fileId as FileId, ...range })
+    } catch (error) {
+      throw this.#discardedIds.includes(fileId) ? discardedCopy(path) : error
+    }
   }
 
   readSmall(
@@ -174,6 +183,13 @@ export class MeshFiles implements FileResolver {
     for (const stored of this.#sessionStore.discardCopies(paths)) this.#forget(stored)
   }
 
+  explainFailure(error: unknown): unknown {
+    if (!hasCode(error, 'BLOCK_UNAVAILABLE')) return error
+    // A block without a file is named by its id, which begins with that of the file.
+    const { path } = error.details
+    return this.#discardedIds.some(fileId => path.startsWith(fileId)) ? discardedCopy(path) : error
+  }
+
   #remember(fileId: string, storedAt: string): void {
     this.#storedAt.set(fileId, storedAt)
     this.#storedIds.set(storedAt, fileId)
@@ -181,8 +197,11 @@ export class MeshFiles implements FileResolver {
 
   #forget(storedAt: string): void {
     const fileId = this.#storedIds.get(storedAt)
-    if (fileId !== undefined) this.#storedAt.delete(fileId)
+    if (fileId === undefined) return
+    this.#storedAt.delete(fileId)
     this.#storedIds.delete(storedAt)
+    this.#discardedIds.push(fileId)
+    if (this.#discardedIds.length > DISCARDED_IDS_MAX) this.#discardedIds.shift()
   }
 
   async #find(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {

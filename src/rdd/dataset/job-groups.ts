@@ -116,6 +116,8 @@ export class JobGroups implements JobRunner {
         if (options.isHelper !== true) updates.take(partial.partition, partial.updates)
         yield partial
       }
+    } catch (error) {
+      throw this.#files.explainFailure(error)
     } finally {
       this.#running.delete(stop)
       updates.flush()

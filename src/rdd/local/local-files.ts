@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto'
 import { matchesGlob } from 'node:path'
-import { ShoalError } from '../../base/errors.ts'
 import { unescapeGlob } from '../../base/glob.ts'
-import { alreadyExists, notADirectory, notFound } from '../../base/path-errors.ts'
+import { alreadyExists, discardedCopy, notADirectory, notFound } from '../../base/path-errors.ts'
 import {
   checkAppend,
   FileNames,
@@ -224,8 +223,7 @@ export class LocalFiles implements FileResolver {
   block(blockId: string): Uint8Array {
     const content = this.#blocks.get(blockId)
     if (content !== undefined) return content
-    const advice = 'the copy of a file: input or a workbook ends with its batch, so create the dataset again'
-    throw new ShoalError('NOT_FOUND', { path: blockId }, `${blockId} does not exist: ${advice}`)
+    throw discardedCopy(blockId)
   }
 }
 

@@ -202,6 +202,8 @@ export interface FileResolver {
    * @param paths As in `FileVersion`.
    */
   discardCopies?(paths: readonly string[]): void
+  /** Names the cause if a job has failed because it reads such a copy. Otherwise it returns the same error. */
+  explainFailure?(error: unknown): unknown
   /** Has the next `discardCopies` of this path call `discard`. */
   onDiscardCopies?(path: string, discard: () => void): void
   /**

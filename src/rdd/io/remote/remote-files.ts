@@ -71,6 +71,10 @@ export class RemoteFiles implements FileResolver {
     }
   }
 
+  explainFailure(error: unknown): unknown {
+    return this.#inner.explainFailure?.(error) ?? error
+  }
+
   onDiscardCopies(path: string, discard: () => void): void {
     getOrInsert(this.#discards, path, () => []).push(discard)
   }
