@@ -37,7 +37,12 @@ console.log(JSON.stringify(sums))
 
 const JOB = `
 import type { Mesh } from 'shoal'
-export default async (mesh: Mesh) => console.log(await mesh.range(5).sum())
+export default async (mesh: Mesh) => {
+  // For validate, Shoal itself passes a function to tasks, here from inside node_modules.
+  await mesh.fs.put('/in.txt', 'a')
+  for await (const _ of mesh.newFiles('/in.txt', { checkpoint: 'c', validate: paths => mesh.textFile(paths) }))
+    console.log(await mesh.range(5).sum())
+}
 `
 
 const PROBE_SOURCES = `
