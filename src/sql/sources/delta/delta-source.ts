@@ -62,7 +62,7 @@ export async function deltaSource(
     isZoned = false,
     warn,
   }: { database: Database; isZoned?: boolean; warn: (text: string) => void },
-): Promise<Required<Omit<TableSource, 'origins' | 'withText'>>> {
+): Promise<Required<Pick<TableSource, 'columns' | 'relation' | 'skipping'>>> {
   const snapshot = isZoned ? withZonedInstants(given.snapshot) : given.snapshot
   const { path, fields } = snapshot
   const odd = options.keys().find(name => !OPTIONS.includes(name))
