@@ -6,6 +6,7 @@ import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-rec
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
 import { checkOptions, checkOptionsOf, emitWarning } from '../known-options.ts'
+import { unlessMuted } from './muted-warnings.ts'
 import { partitionCount } from '../lineage/arguments.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import * as sources from '../lineage/sources.ts'
@@ -121,8 +122,8 @@ export class DatasetContext {
       optimize = true,
       maxClosureBytes,
       globals,
-      onWarning = emitWarning,
     } = options
+    const onWarning = unlessMuted(options.onWarning ?? emitWarning)
     this.#variables = new SharedVariables({
       onWarning,
       globals,

@@ -224,7 +224,7 @@ async function tableOf(
   checkOptionsFor(format, inspection.options)
   const { options } = inspection
   const isByName = options.isByName ?? (mergesSchema && format !== 'json' ? true : undefined)
-  const inspected = await TABLES[format]({ ...inspection, options: { ...options, isByName } })
+  const inspected = await TABLES[format]({ ...inspection, mergesSchema, options: { ...options, isByName } })
   if (inspected === undefined) return undefined
   const { columns: stored, readings, readingOf, ...layout } = inspected
   const filled = new Set(layout.splits.map(({ file }) => file))

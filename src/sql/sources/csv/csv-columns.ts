@@ -39,7 +39,7 @@ export interface HeaderGroup extends Dialect {
 /** Infers the column types across all header groups, and how tasks read and check them. */
 export async function csvColumns(
   groups: readonly HeaderGroup[],
-  { database, options }: InspectionContext,
+  { database, options, mergesSchema = false }: InspectionContext,
 ): Promise<Pick<InspectionResult, 'columns' | 'readings' | 'warnings' | 'inference'>> {
   const { syntax } = options
   // A header alone would make all columns text.
@@ -116,6 +116,8 @@ export async function csvColumns(
       ? column
       : { ...column, type: { ...column.type, meaning: 'no-values' } }
   const hasRecords = filled.length > 0 || groups.some(group => !group.sample.isComplete)
+  const mayHaveNewColumns = mergesSchema || common.warnings.length > 0
+  const omission = mayHaveNewColumns ? outsideSchemaWarning(filled, options) : undefined
   return {
     columns: hasRecords ? markEmptyColumns(columns, all, [...samples.values()]) : columns.map(withoutValues),
     readings: readingsOf([]),
@@ -123,7 +125,7 @@ export async function csvColumns(
       names: columns.map(({ name }) => name).filter(name => !named.has(name)),
       withText: texts => ({ readings: readingsOf(texts) }),
     },
-    warnings: [...forms, ...common.warnings, ...typeWarnings],
+    warnings: [...forms, ...(omission === undefined ? common.warnings : [omission]), ...typeWarnings],
   }
 }
 
@@ -263,6 +265,18 @@ function readingOf(
     ...(skipsEmptyRows !== undefined && { skipsEmptyRows }),
     ...(footerLines !== undefined && { footerLines }),
   }
+}
+
+/** Neither `mergeSchema` nor `unionByName` adds columns to a DataFrame with a schema. */
+function outsideSchemaWarning(groups: readonly HeaderGroup[], options: ReaderOptions): string | undefined {
+  if (!options.syntax.isFrame || options.isByName === false) return undefined
+  const wider = groups.find(({ columns }) => outsideSchema(columns, options).length > 0)
+  if (wider === undefined) return undefined
+  const names = outsideSchema(wider.columns, options).map(name => `"${name}"`)
+  return (
+    `${wider.path}: columns that the schema lacks are left out: ${names.join(', ')}; ` +
+    `{ types, unionByName: true } in place of { schema } reads them, and a select() after that leaves them out without this warning`
+  )
 }
 
 /** A DataFrame with a schema lacks these columns, so their values make no record malformed. */

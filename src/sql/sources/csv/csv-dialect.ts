@@ -1,11 +1,13 @@
 import { createReadStream } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
+import { hasCode } from '../../../base/errors.ts'
 import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { parseColumns } from '../../../rows/types/duckdb-types.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { hasDates, withCheckedHeader } from './csv-header.ts'
+import { openQuoteAdvice } from '../files/file-errors.ts'
 import { withSampleErrors, type InspectionContext } from '../files/file-inspection.ts'
 import { DATE_OPTIONS, passedOn, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import { checkColumnCount } from '../files/record-limits.ts'
@@ -155,6 +157,12 @@ export async function sniffDialect(
   const quote = seenQuote.replace('(empty)', passed.has('quote') || /(?:^|[,;\t|])"/m.test(head) ? '' : '"')
   // The sniffer gives up quoting for one stray quote, and the good records with quoted delimiters would be dropped.
   if (quote === '' && options.dropsMalformed && !passed.has('quote')) return await sniffWith({ quote: `'"'` })
+  // It also does so for a truncated file, whose values would all keep their quotes.
+  if (quote === '' && sampled.hasOpenQuote && !passed.has('quote'))
+    return await sniffWith({ quote: `'"'` }).catch((error: unknown) => {
+      if (!hasCode(error, 'BAD_CONTENT')) throw error
+      throw badContent(path, `a quote is never closed; ${openQuoteAdvice(syntax)}`)
+    })
   const escape = seenEscape.replace('(empty)', passed.has('escape') ? '' : quote)
   const settings = { delim: delimiter, quote, escape, comment, dateformat: date, timestampformat: timestamp }
   const header = lines.findIndex(

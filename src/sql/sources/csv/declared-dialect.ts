@@ -1,3 +1,4 @@
+import { badContent } from '../../../base/content/bad-content.ts'
 import { hasCode } from '../../../base/errors.ts'
 import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -58,13 +59,32 @@ export function declaredIn(
   return types
 }
 
-/** @throws SQL_INVALID for a declared column that no file has */
+/** Such a file, as an error page or one without its header, would give rows of only NULL. */
+function refuseUnrelated(
+  { path, columns, warnings }: Dialect & { path: string },
+  options: ReaderOptions,
+): void {
+  const { declared, syntax } = options
+  if (declared?.option !== 'schema' || declaredIn(columns, options).size > 0) return
+  const constants = constantNames(path, options)
+  const wanted = declared.columns.find(({ name }) => !constants.has(folded(name)))
+  if (wanted === undefined) return
+  const names = columns.map(({ name }) => `"${name}"`).join(', ')
+  const problem = `schema has the column "${wanted.name}", but the file has ${names}, and none of the schema's columns`
+  const remedy =
+    `if it lacks a header, add one, or read it with ${syntax.options({ header: false })}; ` +
+    `types in place of schema, with ${syntax.options({ unionByName: true })}, gives NULL for columns that only other files have`
+  throw badContent(path, [problem, ...warnings, remedy].join('; '))
+}
+
+/** @throws BAD_CONTENT for a file with no column of the schema, SQL_INVALID for a declared column that no file has */
 export function checkDeclaredNames(
   dialects: readonly (Dialect & { path: string })[],
   options: ReaderOptions,
 ): void {
   const { declared } = options
   if (declared === undefined) return
+  for (const dialect of dialects) refuseUnrelated(dialect, options)
   const { path, columns, warnings } = dialects[0]!
   const known = constantNames(path, options)
   for (const dialect of dialects)

@@ -17,6 +17,10 @@ type Advice = [sign: RegExp, text: string][]
 
 const ADVICE = { csv: csvAdvice, json: jsonAdvice, parquet: (): Advice => [] }
 
+export function openQuoteAdvice(syntax: ReaderSyntax): string {
+  return `if the file is truncated, replace it; ${syntax.call('csv', { quote: '' })} reads quotes as text`
+}
+
 function csvAdvice(syntax: ReaderSyntax): Advice {
   const dropping = syntax.isFrame ? `{ mode: 'dropMalformed' }` : 'ignore_errors = true'
   return [
@@ -27,7 +31,10 @@ function csvAdvice(syntax: ReaderSyntax): Advice {
         `or infer it from all records with ${syntax.options({ sampleSize: -1 })}`,
     ],
     [/Maximum line size/, `allow longer ones with ${syntax.call('csv', { maxLineSize: 16_000_000 })}`],
-    [/unterminated quote/, `if its values have line ends in them, store it with --format csv`],
+    [
+      /unterminated quote/,
+      `if its values have line ends in them, store it with --format csv; ${openQuoteAdvice(syntax)}`,
+    ],
     [
       /Number of Columns|sniffing/,
       `name its form with ${syntax.call('csv', { delimiter: ',', skip: 0, comment: '#' })}; ` +

@@ -29,6 +29,8 @@ export interface InspectionContext extends InspectedFiles {
   options: ReaderOptions
   database: Database
   isZoned: boolean
+  /** The files are read for a write with `mergeSchema`. */
+  mergesSchema?: boolean
 }
 
 export interface InspectionResult extends Pick<

@@ -40,6 +40,8 @@ export interface Sample {
   isComplete: boolean
   /** The `CSV_MARKS` that occur in the sample. */
   marks: Set<string>
+  /** By standard CSV quoting, one of the files ends inside a quoted value. */
+  hasOpenQuote: boolean
 }
 
 interface SampleOptions {
@@ -95,7 +97,13 @@ export async function sampleOf(
 ): Promise<Sample> {
   const { database, options } = inspection
   const { syntax } = options
-  const sample = { path: database.newPath(), lines: 0, isComplete: true, marks: new Set<string>() }
+  const sample = {
+    path: database.newPath(),
+    lines: 0,
+    isComplete: true,
+    marks: new Set<string>(),
+    hasOpenQuote: false,
+  }
   const output = openSync(sample.path, 'w')
   using _closing = { [Symbol.dispose]: () => closeSync(output) }
   const append = (text: Uint8Array): void => {
@@ -125,8 +133,7 @@ export async function sampleOf(
       if (isEnough() && bytes >= leastBytes && end !== undefined) {
         append(chunk.subarray(0, end))
         sample.isComplete = false
-        last = NEWLINE
-        break
+        return
       }
       append(chunk)
       sample.lines += countLines(chunk)
@@ -138,6 +145,7 @@ export async function sampleOf(
             `or store one record a line and leave out ${syntax.name('sampleSize')}`,
         )
     }
+    if (quotes?.isOpen) sample.hasOpenQuote = true
     if (last === NEWLINE) return
     sample.lines++
     writeFileSync(output, '\n')

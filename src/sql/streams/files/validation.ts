@@ -1,4 +1,5 @@
 import { hasCode, toWire, type ErrorCode } from '../../../base/errors.ts'
+import { withoutWarningsAbout } from '../../../rdd/dataset/muted-warnings.ts'
 import { isOutage } from '../../../rdd/io/remote/outage.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { FileEntry } from '../checkpoint-record.ts'
@@ -47,11 +48,14 @@ async function badAmong(inbox: Inbox, files: FileEntry[], isSubset = false): Pro
 
 async function readAll({ options: { validate, signal } }: Inbox, files: FileEntry[]): Promise<void> {
   if (validate === undefined) return
-  const dataset = validate(files.map(({ path }) => patternOf(path)))
+  const paths = files.map(({ path }) => path)
+  const dataset = validate(paths.map(path => patternOf(path)))
   if (typeof dataset !== 'object' || dataset === null || !('saveAsTable' in dataset))
     throw invalid(VALIDATE_USAGE)
   const rows = 'rdd' in dataset ? dataset.rdd : dataset
   // The optimizer would leave out all columns, since none is used.
   // The function is a built-in one, because tasks cannot receive a private function of an installed package.
-  await rows.forEach(Boolean, { name: 'validate', optimize: false, signal })
+  await withoutWarningsAbout(paths, () =>
+    rows.forEach(Boolean, { name: 'validate', optimize: false, signal }),
+  )
 }

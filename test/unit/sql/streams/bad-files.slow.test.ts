@@ -82,6 +82,79 @@ describe('validate', () => {
   })
 })
 
+describe('CSV', () => {
+  const types = { id: 'INTEGER', name: 'VARCHAR' }
+  const GOOD = 'id,name\n1,"a"\n'
+  const WIDER = 'id,name,w\n2,b,x\n'
+  const TRUNCATED = 'id,name\n1,"d"\n2,"e'
+  const merging = { mode: 'append', mergeSchema: true }
+  const merged = [
+    { id: 1, name: 'a', w: null },
+    { id: 2, name: 'b', w: 'x' },
+  ]
+
+  test.each([
+    ['an error page', '<!DOCTYPE html>\n<html>\n<body>Not found</body>\n</html>\n', {}],
+    ['a file without a header', '2,b\n3,c\n', { unionByName: true }],
+    ['a truncated file', TRUNCATED, { unionByName: true }],
+  ])('%s is set aside, alone or not, and new columns load', async (_, bad, options) => {
+    const { mesh, statuses, warnings } = inbox({ '/in/1': GOOD, '/in/2': WIDER, '/in/3': bad, '/in/4': bad })
+    const validate = paths => mesh.read.csv(paths, { schema: types, ...options })
+    for await (const { paths, txn } of mesh.newFiles('/in', { checkpoint: 'c', validate, maxFiles: 3 }))
+      await mesh.read.csv(paths, { types }).saveAsTable('t', { ...merging, ...txn })
+    expect(await mesh.sql('from t order by id').collect()).toEqual(merged)
+    expect(await statuses()).toEqual(['bad /in/3', 'bad /in/4'])
+    expect(warnings.filter(text => !text.includes(' aside '))).toEqual([])
+  })
+
+  test('a file without a header never gives rows of NULL', async () => {
+    const { mesh } = inbox({ '/in/1': GOOD, '/in/2': '2,b\n' })
+    await expect(mesh.read.csv('/in', { schema: types }).saveAsTable('t', merging)).rejects.toThrow(
+      /\/in\/2.*header: false/,
+    )
+    expect(await mesh.read.csv('/in/2', { schema: types, header: false }).collect()).toEqual([
+      { id: 2, name: 'b' },
+    ])
+  })
+
+  test('a quote that is never closed is an error, unlike a stray one', async () => {
+    const { mesh } = inbox({
+      '/good': GOOD,
+      '/cut': TRUNCATED,
+      '/long': `id,name\n${'1,"d"\n'.repeat(200)}2,"e`,
+      '/stray': 'id,name\n1,5" disk\n2,"Al" B\n3,"c"',
+    })
+    const names = async (path, options) => (await mesh.read.csv(path, options).collect()).map(row => row.name)
+    for (const paths of ['/cut', '/long', ['/good', '/cut'], ['/cut', '/good']])
+      await expect(names(paths)).rejects.toMatchObject({
+        code: 'BAD_CONTENT',
+        message: expect.stringContaining("quote: ''"),
+      })
+    expect(await names('/cut', { quote: '' })).toEqual(['"d"', '"e'])
+    expect(await names('/stray')).toEqual(['5" disk', '"Al" B', '"c"'])
+  })
+
+  test('a new column outside the schema gets a warning', async () => {
+    const { mesh, warnings } = inbox({ '/in/1': GOOD, '/in/2': WIDER })
+    await mesh.read.csv('/in/2', { schema: types }).saveAsTable('t', merging)
+    await mesh.read.csv('/in', { schema: types }).collect()
+    const all = mesh.read.csv('/in', { types, unionByName: true })
+    expect(await all.orderBy('id').collect()).toEqual(merged)
+    await all.select('id', 'name').saveAsTable('t', merging)
+    const warning = expect.stringContaining('the schema lacks are left out: "w"')
+    expect(warnings).toEqual([warning, warning])
+  })
+
+  test.each([
+    ['a DataFrame', (mesh, paths) => mesh.read.csv(paths)],
+    ['an RDD', (mesh, paths) => mesh.csv(paths, { header: true, types: true })],
+  ])('validate does not repeat a warning of %s', async (_, reader) => {
+    const { load, read, warnings } = inbox({ '/in/1': 'id,v\n1,"2,5"\n' }, reader)
+    await load({ validate: read })
+    expect(warnings).toEqual([expect.stringContaining('decimal')])
+  })
+})
+
 describe('a file of an unfinished batch', () => {
   test('is loaded after a repair if no table has taken the batch', async () => {
     const { load, put, numbers, warnings } = inbox({ '/in/1': line(1), '/in/2': CUT })
