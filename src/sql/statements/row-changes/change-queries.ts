@@ -44,6 +44,12 @@ export function checkQuery(change: RowChange): string {
   return `${prefix} ${[`SELECT 1 ${pairs}`, ...selects].join(' UNION ALL ')}`
 }
 
+/** Only for binding: the columns of what the table is joined with, which may refer to the table. */
+export function joinedQuery({ prefix, alias, join }: RowChange, targetNames: readonly string[]): string {
+  const own = [...targetNames, FILE].map(name => `${alias}.${identifier(name)}`)
+  return `${prefix} SELECT * EXCLUDE (${own.join(', ')}) FROM ${TARGET} AS ${alias}, ${join!.from}`
+}
+
 /** Each file with rows to update or delete: their number, the deleted ones, and the most matches of one row. */
 export function touchedQuery(change: RowChange): string {
   const { prefix, alias, join } = change

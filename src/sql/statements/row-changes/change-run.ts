@@ -2,12 +2,14 @@ import { posix } from 'node:path'
 import { z } from 'zod'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Add } from '../../delta/log/actions.ts'
+import { dataTypeOf } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { rowCountOf } from '../../delta/read/statistics.ts'
 import { schemaOf } from '../../delta/write/table-layout.ts'
 import type { Transaction } from '../../delta/write/transaction.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
+import type { TableColumn } from '../../sources/table-source.ts'
 import { generated } from '../script.ts'
 import { Pins } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
@@ -16,6 +18,7 @@ import {
   clashQuery,
   FILE,
   insertQuery,
+  joinedQuery,
   namesIn,
   readQuery,
   rewriteQuery,
@@ -25,6 +28,7 @@ import {
   touchedQuery,
   type RowChange,
 } from './change-queries.ts'
+import { refuseHiddenAliases } from './hidden-aliases.ts'
 
 /** How often one attempt searches the files of concurrent writes, which may commit faster than that. */
 const CONFLICT_CHECKS_MAX = 20
@@ -60,10 +64,18 @@ export class ChangeRun {
     this.#position = position
   }
 
-  /** Binds all expressions of the change. @throws SQL_INVALID */
-  async check(change: RowChange, snapshot: Snapshot): Promise<void> {
+  /** Binds all expressions of the change. @param source Empty except in a MERGE. @throws SQL_INVALID, SQL_REFUSED */
+  async check(change: RowChange, snapshot: Snapshot, source: readonly TableColumn[]): Promise<void> {
     this.pins.bind(TARGET, snapshot, FILE)
     await this.#query(checkQuery(change), query => query.columns())
+    if (change.join === undefined) return
+    const target = snapshot.fields.map(({ name, type }) => ({ name, type: dataTypeOf(type) }))
+    const names = target.map(({ name }) => name)
+    const joined =
+      source.length > 0
+        ? source
+        : await this.#query(joinedQuery(change, names), query => query.givenColumns())
+    refuseHiddenAliases(change, target, joined)
   }
 
   async isSourceEmpty(): Promise<boolean> {

@@ -223,7 +223,7 @@ export class RowChangeStatement implements ParsedStatement {
     const schema = mergedSchema(schemaOf(snapshot), added)
     const unknown = assigned.find(({ column }) => !fieldNamed(schema.fields, column))
     if (unknown !== undefined) throw this.#target.invalid(`${table} has no column "${unknown.column}"`)
-    await run.check(change, { ...snapshot, fields: schema.fields })
+    await run.check(change, { ...snapshot, fields: schema.fields }, source)
     return { change, schema, warnings }
   }
 }

@@ -56,6 +56,33 @@ test.each(STATEMENTS)('the table and row count match DuckDB after: %s', async st
   }
 })
 
+describe('an alias that is also a column', () => {
+  const create = (value: string): Promise<unknown> =>
+    mesh.execute(`create table t as select 1 id, ${value} c; create table s as from t`)
+  const upsert = 'when matched then update set * when not matched then insert *'
+  const statements = (alias: string): string[] => [
+    `merge into t using s ${alias} using (id) ${upsert}`,
+    `merge into t using s ${alias} on t.id = ${alias}.id ${upsert}`,
+    `merge into t ${alias} using s using (id) ${upsert}`,
+    `update t ${alias} set id = 1 from s, (select 1 id) again where ${alias}.id = s.id`,
+    `delete from t ${alias} using s where ${alias}.id = s.id`,
+  ]
+
+  test.each(['{id: 7}', `map {'id': 7}`])('is refused for %s, and another works', async value => {
+    await create(value)
+    for (const sql of statements('c')) await expect(mesh.execute(sql)).rejects.toThrow('another alias')
+    for (const sql of statements('x')) expect((await mesh.execute(sql)).rowCount).toBe(1)
+    expect(await mesh.sql('from t').collect()).toEqual([])
+  })
+
+  test('means the table if the column has no fields', async () => {
+    await create(`'text'`)
+    await mesh.execute('update t c set id = n from (select c.id as n)')
+    for (const sql of statements('c')) expect((await mesh.execute(sql)).rowCount).toBe(1)
+    expect(await mesh.sql('from t').collect()).toEqual([])
+  })
+})
+
 /** A table whose rows with the ids 1 and 2 share a file, as do 3 and 4. */
 async function createTable(): Promise<void> {
   await mesh.execute(
