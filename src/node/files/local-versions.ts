@@ -1,5 +1,13 @@
 import { hash } from 'node:crypto'
-import { createReadStream, lstatSync, renameSync, statSync, unlinkSync, type Stats } from 'node:fs'
+import {
+  createReadStream,
+  existsSync,
+  lstatSync,
+  renameSync,
+  statSync,
+  unlinkSync,
+  type Stats,
+} from 'node:fs'
 import { link, lstat, mkdir, open, realpath, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -12,7 +20,7 @@ import { localFiles, versionOf } from './local-paths.ts'
 
 type Identified = Required<FileVersion>
 
-/** The versions of `file:` files. A file is read once for its digest, and again only if its version changes. */
+/** The versions of `file:` files. A file is read once for its digest, and again if its version changes or it is to be removed. */
 export const localVersions: FileVersions = {
   async list(pattern) {
     const files = await localFiles(pattern, true)
@@ -24,8 +32,8 @@ export const localVersions: FileVersions = {
     return found
   },
   async removeUnchanged(file, options) {
-    const source = await identify(file, options)
-    if (source === undefined) return 'done'
+    const source = await reread(file, options)
+    if (source === undefined) return removeDanglingLink(file)
     return source.digest === file.digest ? removeVersion(source) : 'changed'
   },
   async moveUnchanged(file, target, options) {
@@ -33,6 +41,7 @@ export const localVersions: FileVersions = {
       return await move(file, fileURLToPath(target), options)
     } catch (error) {
       options.signal?.throwIfAborted()
+      if (isMissing(error) && !existsSync(fileURLToPath(file.path))) return removeDanglingLink(file)
       throw localFailure(fileURLToPath(target), 'write', error)
     }
   },
@@ -63,14 +72,34 @@ async function identify(
   }
 }
 
-/** File systems have no conditional removal. Synchronous calls leave only microseconds after the check. */
-function removeVersion({ path: url, stamp }: Identified): 'done' | 'changed' {
-  const path = fileURLToPath(url)
+/** Ignores the known digest: a file keeps its stamp if it is overwritten with the same size and time, as by `cp -p`. */
+function reread(
+  { path, sizeBytes, stamp }: FileVersion,
+  options: AbortOptions,
+): Promise<Identified | undefined> {
+  return identify({ path, sizeBytes, stamp }, options)
+}
+
+/** A file that seems gone may be a symbolic link to another input, which was removed first. */
+function removeDanglingLink(file: FileVersion): 'done' {
+  const path = fileURLToPath(file.path)
   try {
-    if (versionOf(statSync(path)) !== stamp) return 'changed'
+    if (lstatSync(path).isSymbolicLink() && !existsSync(path)) unlinkSync(path)
+  } catch (error) {
+    if (!isMissing(error)) throw localFailure(path, 'remove', error)
+  }
+  return 'done'
+}
+
+/** File systems have no conditional removal. Synchronous calls leave only microseconds after the check. */
+function removeVersion(file: Identified): 'done' | 'changed' {
+  const path = fileURLToPath(file.path)
+  try {
+    if (versionOf(statSync(path)) !== file.stamp) return 'changed'
     unlinkSync(path)
   } catch (error) {
     if (!isMissing(error)) throw localFailure(path, 'remove', error)
+    return removeDanglingLink(file)
   }
   return 'done'
 }
@@ -79,8 +108,8 @@ function removeVersion({ path: url, stamp }: Identified): 'done' | 'changed' {
 async function move(file: Identified, to: string, options: AbortOptions): Promise<MoveOutcome> {
   const from = fileURLToPath(file.path)
   await rm(temporaryPath(from, to), { force: true })
-  const source = await identify(file, options)
-  if (source === undefined) return 'done'
+  const source = await reread(file, options)
+  if (source === undefined) return removeDanglingLink(file)
   const isUnchanged = source.digest === file.digest
   if (entryAt(to) === undefined) {
     if (!isUnchanged) return 'changed'
@@ -88,7 +117,7 @@ async function move(file: Identified, to: string, options: AbortOptions): Promis
     if (outcome !== 'done') return outcome
   } else {
     await checkDistinct(from, to)
-    const occupant = await identify({ ...file, path: pathToFileURL(to).href }, options)
+    const occupant = await reread({ ...file, path: pathToFileURL(to).href }, options)
     const hasContent = occupant?.digest === file.digest && entryAt(to)?.isFile() === true
     if (!hasContent && !areLinked(from, to)) return 'taken'
   }

@@ -52,6 +52,31 @@ describe('file:', () => {
     expect(await readdir(disk.folder)).toEqual(['a-moved', 'b'])
   })
 
+  test('a file that is overwritten with the same size and time stays', async () => {
+    const disk = await onDisk()
+    const first = await stored(disk, 'a', 'one')
+    await utimes(new URL(first.path), 1_000, 1_000)
+    const [file] = await localVersions.identify([first], {})
+    await disk.put(first.path, 'two')
+    await utimes(new URL(first.path), 1_000, 1_000)
+    expect(await localVersions.removeUnchanged(file!, {})).toBe('changed')
+    expect(await localVersions.moveUnchanged(file!, disk.pathOf('b'), {})).toBe('changed')
+    expect(await readdir(disk.folder)).toEqual(['a'])
+  })
+
+  test('symbolic links are removed with their file, or after it', async () => {
+    const disk = await onDisk()
+    const file = await stored(disk, 'in/a', 'one')
+    for (const name of ['b', 'c', 'd']) await symlink('a', join(disk.folder, 'in', name))
+    const move = (name: string): Promise<string> =>
+      localVersions.moveUnchanged({ ...file, path: disk.pathOf(`in/${name}`) }, disk.pathOf(name), {})
+    expect(await Promise.all([move('a'), move('b')])).toEqual(['done', 'done'])
+    expect(await move('c')).toBe('done')
+    expect(await localVersions.removeUnchanged({ ...file, path: disk.pathOf('in/d') }, {})).toBe('done')
+    expect(await readdir(join(disk.folder, 'in'))).toEqual([])
+    expect(await disk.get(disk.pathOf('a'))).toBe('one')
+  })
+
   test('what cannot be linked is copied with its time', async () => {
     const disk = await onDisk()
     await symlink('real', join(disk.folder, 'a'))
