@@ -1,3 +1,4 @@
+import { hasCode } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/parallel.ts'
 import { AttemptMarker } from '../../delta/commit/log-markers.ts'
 import { AUTO_COMPACT, AUTO_VACUUM, isEnabled } from '../../delta/log/properties.ts'
@@ -37,13 +38,18 @@ export async function maintainTable(session: Session, write: FinishedWrite): Pro
       table = await loadSnapshot(files, path, { signal })
       if (table !== undefined && isWanted(table)) await run(session, table)
     } catch (error) {
-      const [reason] = (error instanceof Error ? error.message : String(error)).split('\n')
       session.warn(
-        `version ${version} of ${path} was written, but its automatic ${command} did not finish (${reason}). ` +
+        `version ${version} of ${path} was written, but its automatic ${command} did not finish (${reasonOf(error)}). ` +
           `Do not repeat the write: a later one tries again, or run ${command} ${literal(path)}`,
       )
     }
   }
+}
+
+function reasonOf(error: unknown): string {
+  // Its own message advises repeating the write.
+  if (hasCode(error, 'WRITE_CONFLICT')) return 'another write has changed the table'
+  return (error instanceof Error ? error.message : String(error)).split('\n')[0]!
 }
 
 /** It neither reruns after a conflict nor reserves the table for that: other writes come first. */

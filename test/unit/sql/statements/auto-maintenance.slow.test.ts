@@ -139,7 +139,9 @@ describe('auto compaction', () => {
     atCompaction(() => mesh.execute('delete from t where id = 1'))
     await save({ autoCompact: true })
     expect(await rows('select id from t')).toEqual([[2]])
-    expect(warnings).toEqual([expect.stringContaining('another write')])
+    expect(warnings).toEqual([
+      expect.stringContaining('(another write has changed the table). Do not repeat'),
+    ])
   })
 
   test('does not fail the write when it is aborted', async () => {
