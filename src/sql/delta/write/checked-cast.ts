@@ -316,6 +316,16 @@ function castNested(source: Source, target: Target, to: Nested): string {
     if (newKey === key && newEntry === entry) return value
     return `map_from_entries(list_transform(map_entries(${value}), lambda ${item}: {'key': ${newKey}, 'value': ${newEntry}}))`
   }
+  // JSON objects are inferred as a map if all of them are empty, and otherwise as a struct.
+  if (type.kind === 'map' && to.type === 'struct') {
+    const empty = castNested({ value, type: { kind: 'struct', fields: [] } }, target, to)
+    return checked(source, target, `cardinality(${value}) = 0`, empty)
+  }
+  if (type.kind === 'struct' && to.type === 'map' && !target.isExact) {
+    const change = `ALTER COLUMN ${target.path.map(identifier).join('.')} TYPE ${sqlName(type)}`
+    const advice = `: convert the value to a MAP or, if the column has only empty objects so far, run ALTER TABLE with ${change}`
+    return checked(source, target, 'false', 'NULL', literal(advice))
+  }
   if (type.kind !== 'struct' || to.type !== 'struct') return checked(source, target, 'false', 'NULL')
   const indexes = fieldIndexes(type.fields, to.fields, target)
   let isSame = true

@@ -2,7 +2,7 @@ import { INTEGER, isInstant, isNumeric, type DataType } from '../../../rows/type
 import { deltaName } from '../../../rows/types/delta-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema.ts'
+import { dataTypeOf, duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 import { alterStatement, type TypePath } from './type-paths.ts'
 
 /** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
@@ -29,6 +29,24 @@ export function zoneWarning(path: string, field: Field, type: DataType): string 
     `column "${field.name}" of ${path} holds text, so its new Date values are stored in UTC without a zone: ` +
     `write toISOString() or cast them to TIMESTAMPTZ to keep it. The option types declares a column that is null in the first save`
   )
+}
+
+/** The warning for a column that gets booleans where it holds numbers. */
+export function booleansWarning(path: string, field: Field, type: DataType): string | undefined {
+  if (!hasBooleanForNumber(type, dataTypeOf(field.type))) return undefined
+  return (
+    `column "${field.name}" of ${path} is ${duckTypeOf(field.type)}, so true and false are stored as 1 and 0 where it holds ` +
+    `numbers. A cast to a number does that without this warning`
+  )
+}
+
+function hasBooleanForNumber(given: DataType, stored: DataType): boolean {
+  if (given.kind === 'list' && stored.kind === 'list') return hasBooleanForNumber(given.item, stored.item)
+  if (given.kind === 'map' && stored.kind === 'map') return hasBooleanForNumber(given.value, stored.value)
+  if (given.kind !== 'struct' || stored.kind !== 'struct')
+    return given.kind === 'boolean' && isNumeric(stored)
+  const types = new Map(stored.fields.map(({ name, type }) => [folded(name), type]))
+  return given.fields.some(({ name, type }) => hasBooleanForNumber(type, types.get(folded(name)) ?? type))
 }
 
 /** @param name The column, or the value nested in it. */

@@ -20,7 +20,7 @@ import {
   type TableFiles,
   type TableSchema,
 } from './table-layout.ts'
-import { numbersWarning, zoneWarning } from './text-warnings.ts'
+import { booleansWarning, numbersWarning, zoneWarning } from './text-warnings.ts'
 import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
 import type { Field } from '../log/schema.ts'
 import { statisticsOf } from '../read/statistics.ts'
@@ -148,7 +148,10 @@ export class Transaction implements Disposable {
     const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
     for (const add of adds) this.adds.push(add)
     for (const { field, type } of layout.given) {
-      const warning = numbersWarning(this.#path, field, type) ?? zoneWarning(this.#path, field, type)
+      const warning =
+        numbersWarning(this.#path, field, type) ??
+        zoneWarning(this.#path, field, type) ??
+        booleansWarning(this.#path, field, type)
       // A NULL literal is described as INTEGER.
       if (warning !== undefined && adds.some(add => hasValues(add, field))) this.#warnOfText(field, warning)
     }
