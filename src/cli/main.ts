@@ -67,7 +67,7 @@ export async function main(argv: readonly string[]): Promise<void> {
 /** Exits once stdout has drained, which a pager can delay. */
 function exitWhenRead(): void {
   if (process.stdout.writableLength === 0) process.exit()
-  process.stdout.once('drain', () => process.exit())
+  else process.stdout.once('drain', () => process.exit())
 }
 
 /** All commands with their options. */
