@@ -9,14 +9,22 @@ import { runs } from '../../../support/seeds.ts'
 
 const MAIN = fileURLToPath(new URL('../../../support/optimizer/mutants-main.ts', import.meta.url))
 
-test('further generated programs, on other data, agree with their unoptimized runs', async () => {
-  const share = await checkPrograms(firstSeed() + 1000, runs(300, 1000))
-  expect(share('prunes a source')).toBeGreaterThan(0.45)
-  expect(share('prunes a shuffle')).toBeGreaterThan(0.03)
-  expect(share('filters row groups')).toBeGreaterThan(0.07)
-  expect(share('skips files')).toBeGreaterThan(0.005)
-  expect(share('throws')).toBeLessThan(0.1)
-})
+const PROGRAMS = runs(300, 1000)
+/** The timeout only ends a hang, so it grows with the work. */
+const timeout = PROGRAMS * 800
+
+test(
+  'further generated programs, on other data, agree with their unoptimized runs',
+  { timeout },
+  async () => {
+    const share = await checkPrograms(firstSeed() + 1000, PROGRAMS)
+    expect(share('prunes a source')).toBeGreaterThan(0.45)
+    expect(share('prunes a shuffle')).toBeGreaterThan(0.03)
+    expect(share('filters row groups')).toBeGreaterThan(0.07)
+    expect(share('skips files')).toBeGreaterThan(0.005)
+    expect(share('throws')).toBeLessThan(0.1)
+  },
+)
 
 test('an error about a field that the shuffle no longer carries is no difference', async () => {
   const share = await checkPrograms(154_863_477, 1)
