@@ -15,7 +15,7 @@ function inbox(files, reader = (mesh, paths) => mesh.jsonLines(paths)) {
     warnings,
     read,
     put: (path, text) => mesh.fs.put(path, text, { parents: true, overwrite: true }),
-    async load(options, after = () => {}) {
+    load: async (options, after = () => {}) => {
       for await (const batch of mesh.newFiles('/in', { checkpoint: 'c', ...options })) {
         await read(batch.paths).saveAsTable('t', { mode: 'append', ...batch.txn })
         after()
@@ -224,13 +224,13 @@ describe('skip and retry', () => {
     const { mesh, load, put, numbers } = inbox({ '/in/1': line(1), '/other': '1' })
     await load()
     await expect(mesh.skipStreamFile('c', '/in/1')).rejects.toThrow('has loaded /in/1 already')
-    for (const request of [mesh.skipStreamFile, mesh.retryStreamFile])
+    for (const request of ['skipStreamFile', 'retryStreamFile'])
       for (const given of [
         ['c', '/in/typo'],
         ['c', '/other'],
         ['typo', '/in/1'],
       ])
-        await expect(request.apply(mesh, given)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+        await expect(mesh[request](...given)).rejects.toMatchObject({ code: 'NOT_FOUND' })
     await put('/in/1', line(2))
     await expect(load()).rejects.toThrow('streams skip c PATH')
     await mesh.skipStreamFile('c', '/in/1')

@@ -259,7 +259,7 @@ describe('under a running loop', () => {
   })
 
   it('a RESTORE is noticed if it commits during an append', async () => {
-    const { commit } = Transaction.prototype
+    const commit = Reflect.get(Transaction.prototype, 'commit')
     await runUntil(2, save)
     vi.spyOn(Transaction.prototype, 'commit').mockImplementationOnce(async function (
       this: Transaction,

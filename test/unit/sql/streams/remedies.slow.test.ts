@@ -129,7 +129,7 @@ describe('a second write', () => {
   it('is noticed if the first commits only during the next run', async () => {
     await loadNew(1)
     await arrive(2, 3)
-    const { commit } = Transaction.prototype
+    const commit = Reflect.get(Transaction.prototype, 'commit')
     const reached = Promise.withResolvers<void>()
     const released = Promise.withResolvers<void>()
     let writes: Promise<unknown>[] = []
