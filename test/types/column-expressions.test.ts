@@ -76,6 +76,7 @@ test('only bigints give bigints', () => {
     valueOf(e.big.avg()).toEqualTypeOf<number | null>()
     valueOf(e.big.coalesce(0)).toEqualTypeOf<number>()
     valueOf(f.when(e.flag, e.big).otherwise(0n)).toEqualTypeOf<bigint>()
+    valueOf(f.array(f.array(1), f.array(e.maybe)).flatten()).toEqualTypeOf<(number | null)[]>()
     valueOf(f.array(e.big, e.maybe)).toEqualTypeOf<(number | null)[]>()
     valueOf(f.struct({ a: e.big, b: 1 })).toEqualTypeOf<{ a: bigint; b: number }>()
     valueOf(f.lit('a')).toEqualTypeOf<string>()

@@ -34,7 +34,12 @@ type Plain<T> = { number: number | bigint; string: string }[T extends unknown
 /** The non-null values that `T` can be compared or combined with. */
 type Kind<T> = (T extends null ? never : T extends Numeric ? number | bigint : Base<T>) | Plain<T>
 export type Comparable<T> = Kind<T> | Typed<Kind<T> | null>
-export type Alternative<T> = [T] extends [null] ? Argument : Operand<Kind<T> | null>
+export type Alternative<T> = [T] extends [null] ? Argument : Operand<Kind<T> | WithNullParts<T> | null>
+
+/** A list or struct like `T`, whose items or fields may be NULL. */
+type WithNullParts<T> = T extends readonly unknown[] | Record<string, unknown>
+  ? { [Key in keyof T]: T[Key] | WithNullParts<T[Key]> | null }
+  : never
 
 /** The values that `T` can equal. A text outside a union of literals is probably misspelt. */
 export type Equal<T> = (T extends string ? T : Kind<T>) | Plain<T>
