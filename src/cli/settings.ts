@@ -51,6 +51,11 @@ export function settingsOf(command: Command): Settings {
   }
 }
 
+/** Whether `--wait` was given. Its value is also true by default, as the opposite of the shared `--no-wait`. */
+export function hasWaitFlag(command: Command): boolean {
+  return command.getOptionValue('wait') === true && command.getOptionValueSource('wait') === 'cli'
+}
+
 /** The settings that say which mesh to connect to, as the library names them. */
 export function connectOptions({ peer, key }: Settings): { peer?: string; keyFile?: string } {
   return { ...(peer === undefined ? {} : { peer }), ...(key === undefined ? {} : { keyFile: key }) }

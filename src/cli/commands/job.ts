@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { hasWaitFlag } from '../settings.ts'
 import { command } from './command-builder.ts'
 
 export function jobCommand(): Command {
@@ -30,7 +31,11 @@ export function jobCommand(): Command {
     .option('--timeline', 'draw a timeline of tasks by peer')
     .option('--events', 'print the raw job events as JSON lines')
     .examples('shoal job 1f0c9a2b3d4e/7 --timeline', 'shoal job --follow')
-    .runs(async () => (await import('../mesh/show-job.ts')).showJob)
+    .action(async (job, options, settings, self) => {
+      const { showJob } = await import('../mesh/show-job.ts')
+      await showJob(job, hasWaitFlag(self) ? { ...options, follow: true } : options, settings)
+    })
+    .option('--wait', 'the same as --follow')
     .addCommand(result)
     .addCommand(resume)
     .addCommand(cancelCommand())

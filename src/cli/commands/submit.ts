@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { RUN_LIMITS, RUNS } from '../../node/run-config.ts'
-import { byteCount, duration, several, wholeNumber } from '../settings.ts'
+import { hasWaitFlag, byteCount, duration, several, wholeNumber } from '../settings.ts'
 import { command } from './command-builder.ts'
 
 export function submitCommand(): Command {
@@ -55,10 +55,8 @@ export function submitCommand(): Command {
       "shoal submit nightly.ts --name nightly --schedule '0 3 * * *' --time-zone Europe/Berlin",
     )
     .action(async (file, args, options, settings, self) => {
-      // The value is also true by default, as the opposite of the shared --no-wait.
-      const follow = self.getOptionValue('wait') === true && self.getOptionValueSource('wait') === 'cli'
       const { submitJob } = await import('../submit/submit-job.ts')
-      await submitJob(file, args, { ...options, follow }, settings)
+      await submitJob(file, args, { ...options, follow: hasWaitFlag(self) }, settings)
     })
     .option('--wait', 'print its output until it ends, and exit with its exit code')
 }

@@ -93,7 +93,7 @@ test('a schedule is paused, triggered, resumed and removed, and its run is cance
   ])
   expect((await mesh.run('schedule', 'remove', 'yearly')).stderr).toContain(`shoal cancel ${jobId}`)
   expect((await mesh.run('cancel', jobId, '--reason', 'enough')).stdout).toBe(`run ${jobId} is cancelled\n`)
-  expect(await shoal(['job', jobId, '--follow'], { cwd })).toMatchObject({
+  expect(await shoal(['job', jobId, '--wait'], { cwd })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining(`run ${jobId} was cancelled: enough`),
   })
