@@ -52,6 +52,9 @@ console.log(Mesh === (await import(${JSON.stringify(join(ROOT, 'src/index.ts'))}
 
 let folder: Awaited<ReturnType<typeof tempFolder>>
 
+/** Beside other tests, the build and the installation take three minutes, which is close to the default. */
+const INSTALL_TIMEOUT_MS = 600_000
+
 /** Installs the tarball as a user does. Its other packages come from the registry, and nothing links to the checkout. */
 beforeAll(async () => {
   folder = await tempFolder('package')
@@ -69,7 +72,7 @@ beforeAll(async () => {
   })
   await writeFile(join(folder.path, 'program.ts'), PROGRAM)
   await writeFile(join(folder.path, 'job.ts'), JOB)
-})
+}, INSTALL_TIMEOUT_MS)
 
 afterAll(async () => {
   await folder?.[Symbol.asyncDispose]()
