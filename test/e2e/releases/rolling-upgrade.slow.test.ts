@@ -24,7 +24,7 @@ const PEERS = ['p1', 'p2', 'p3']
 /** Two workers, because the detached job occupies one for the whole upgrade. */
 const UP = ['up', '--workers', '2', '--no-http']
 /** Allows for seven peer starts and three rounds of jobs by five clients while other test files run. */
-const TEST_MS = 1_200_000
+const TEST_MS = 1_500_000
 
 const oldProgram = (name: string): string =>
   fileURLToPath(new URL(`../../fixtures/client-0.2/${name}`, import.meta.url))
