@@ -221,6 +221,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/duckdb': [
     {
       parquet: 'decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer',
+      version: 'supported',
     },
   ],
   'src/sql/frame': [

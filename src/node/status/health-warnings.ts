@@ -31,7 +31,7 @@ export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
     ...linkWarnings({ status, peers }),
     ...found,
     ...mixedVersions(peers, 'version', 'an upgrade is not finished'),
-    ...mixedVersions(peers, 'duckdb', 'SQL runs only on the peers that have the DuckDB of its program'),
+    ...mixedVersions(peers, 'duckdb', 'the peers have different versions of DuckDB, so some may run no SQL'),
   ]
 }
 

@@ -42,7 +42,7 @@ export function fatalError(
     task.fetchFailures += 1 / slowdown
     return task.fetchFailures > SCHEDULER.fetchFailuresMax ? error : undefined
   }
-  // A peer without the planner's DuckDB leaves fragments of SQL to the others.
+  // A peer whose DuckDB cannot run the plan leaves its SQL tasks to the others.
   if (error.code === 'PACKAGE_MISSING' && error.details['package'] === DUCKDB_PACKAGE) {
     task.errors.push({ peer, error })
     return task.errors.length >= executors ? error : undefined
