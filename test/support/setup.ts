@@ -3,6 +3,7 @@ import * as fc from 'fast-check'
 import { beforeAll, expect } from 'vitest'
 import { pinSlowdown } from '../../src/base/time/overload.ts'
 import { hasManySeeds } from './seeds.ts'
+import './sql/fallbacks.ts'
 
 // By default, every run has the same cases. With SHOAL_SEEDS=many they are new each time, and a failure prints its
 // seed.

@@ -20,6 +20,7 @@ import { weightOfAll } from '../../planner/steps/relation.ts'
 import { wholeStep, type Input, type Step } from '../../planner/steps/step.ts'
 import { copied, expressionsIn, fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { reportFallback } from './fallbacks.ts'
 
 type Basics = Pick<PlannerContext, 'binder' | 'catalog'> & Sizing
 
@@ -69,11 +70,14 @@ export async function planQuery(query: Query, planning: PlannerContext, depth = 
         ? await planSelect(copied(outer), planning)
         : await planSetOperation(outer, planning, plan)
     },
-    reason =>
-      withFallback(
+    async reason => {
+      const step = await withFallback(
         () => singleTaskWithPrescans(copied(inlined), reason, planning),
         () => singleTask(query, inputs, reason, planning),
-      ),
+      )
+      reportFallback(reason, step.sql)
+      return step
+    },
   )
 }
 

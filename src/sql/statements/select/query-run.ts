@@ -7,6 +7,7 @@ import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
 import { keepFormerConversions } from '../../parser/former-types.ts'
+import { reportFallback } from './fallbacks.ts'
 import type { Pins } from './pins.ts'
 import { checkNames, standInsFor } from './planned-functions.ts'
 import { defineFunctions } from '../../udf/define-functions.ts'
@@ -343,6 +344,7 @@ class QueryRun {
         : await this.#binder.describeText(sql).catch(async (error: unknown) => {
             throw await bindError(error, this.#statement, this.#binder)
           })
+    reportFallback(reason, this.#statement.text)
     await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
     return this.#bound(
       await withInstants(sql, withUniqueNames(columns), schemas, this.#binder),
