@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { version } from '@duckdb/node-api'
 import { sleep } from '../../../src/base/index.ts'
 import { humanBytes } from '../../../src/base/units.ts'
 import { BenchMesh, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
@@ -50,6 +51,7 @@ interface Contest {
 
 /** TPC-H beside one DuckDB and Spark SQL, a small query, and the memory of peers. */
 export async function tables(figures: Figures, options: TablesOptions): Promise<void> {
+  console.log(`  The rival is the DuckDB that Shoal uses, ${version()}.`)
   for (const scale of options.scales) {
     await using stack = new AsyncDisposableStack()
     const contest = await prepare(stack, CORES, scale, options)

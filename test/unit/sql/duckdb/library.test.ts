@@ -30,3 +30,16 @@ test('another patch release of DuckDB is accepted', async () => {
   await using mesh = createLocal()
   expect(await mesh.sql('select 1 as a').collect()).toEqual([{ a: 1 }])
 })
+
+test('a query that was planned before an upgrade of DuckDB runs after it', async () => {
+  await using mesh = createLocal()
+  manifest.version = '1.5.0-r.1'
+  const planned = mesh.sql('select 1 as a')
+  await planned.columns()
+  manifest.version = installed
+  expect(await planned.collect()).toEqual([{ a: 1 }])
+})
+
+test.each(['1.50.0', '9.0.0'])('a plan of the unlisted DuckDB %s is refused', version => {
+  expect(() => loadLibrary(version)).toThrow(`planned with DuckDB ${version}, and the peers run plans of 1.5`)
+})
