@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { zstdDecompressSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Recorded } from '../../../scripts/fixture/record.ts'
+import type { SqlJobIds } from '../../../scripts/fixture/sql-contents.ts'
 import { complaint } from '../../../scripts/surface/list.ts'
 import { connect, createPeer, viewJob, type Mesh } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
@@ -143,6 +144,69 @@ describe('a mesh of 0.5.0', () => {
       const runs = (await mesh.jobs()).filter(({ name }) => name === `${when}-yearly`)
       expect(runs.map(({ status }) => status)).toEqual(['done', 'done'])
     })
+  })
+})
+
+describe('SQL that 0.5.0 stored with DuckDB 1.5', () => {
+  const jobIds: SqlJobIds = JSON.parse(readFileSync(new URL('sql-0.5/recorded.json', FIXTURES), 'utf8'))
+  const IDS = upTo(60)
+  const rowOf = (id: number) => ({
+    id,
+    'main."trim"(shop)': `s${id % 12}`,
+    'CAST(id AS VARCHAR)': String(id),
+    'main.list_value(id)': [id],
+    next: [id + 1],
+    rest: null,
+    // A partial match would also accept s10 and s11.
+    matches: id % 12 === 1,
+    unset: null,
+    pair: `(${id}, ${Math.floor(id / 30)})`,
+  })
+  const totalOf = (shop: number): number => IDS.filter(id => id % 12 === shop).reduce((a, b) => a + b)
+  let mesh: Mesh
+
+  async function savedLines(job: keyof SqlJobIds) {
+    await mesh.detachedJob(jobIds[job]).wait()
+    const rows = await mesh.jsonLines<{ id: number; isEarly?: boolean }>(`/${job}`).collect()
+    return rows.toSorted((a, b) => a.id - b.id)
+  }
+
+  beforeAll(async () => {
+    await open('sql-0.5')
+    mesh = await connect({ from: stored.cwd })
+  })
+  afterAll(async () => {
+    await mesh?.close()
+    await stored[Symbol.asyncDispose]()
+  })
+
+  test('a join keeps its finished parts, and computes the last from a new shuffle', async () => {
+    const rows = await savedLines('shuffled')
+    expect(rows).toEqual(
+      IDS.map(id => ({ ...rowOf(id), total: totalOf(id % 12), isEarly: expect.any(Boolean) })),
+    )
+    // The part with the id 0 was unfinished.
+    expect(rows[0]).toMatchObject({ isEarly: false })
+    expect(rows.map(({ isEarly }) => isEarly)).toContain(true)
+  })
+
+  test('an unfinished query finds the unaliased column of its subquery', async () => {
+    expect(await savedLines('whole')).toEqual(IDS.filter(id => id % 12 !== 0).map(rowOf))
+  })
+
+  test('views keep their meaning and their column names', async () => {
+    expect(await mesh.sql('from expressions order by id').collect()).toEqual(IDS.map(rowOf))
+    expect(await mesh.sql('from totals order by total').collect()).toEqual(
+      upTo(12).map(shop => ({ shop: `s${shop}`, total: totalOf(shop) })),
+    )
+  })
+
+  test('a schedule runs its SQL with the same meaning', async () => {
+    const runId = await mesh.triggerSchedule('report')
+    const output = await Array.fromAsync(mesh.runOutput(runId, { follow: true }))
+    await expect(mesh.sql('from report').collect(), output.map(({ text }) => text).join('')).resolves.toEqual(
+      [{ 'upper(main."trim"(shop))': 'S1', next: [totalOf(1) + 1], rest: null }],
+    )
   })
 })
 
