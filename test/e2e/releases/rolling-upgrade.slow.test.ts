@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, statSync } from 'node:fs'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -10,7 +10,7 @@ import { findMesh } from '../../../src/node/client/find-mesh.ts'
 import type { MeshReport } from '../../../src/node/control.ts'
 import { VERSION } from '../../../src/node/version.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
-import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
+import { PROGRAM, shoal, startShoal } from '../../support/cli/cli-process.ts'
 import { runOf } from '../../support/cli/submit-project.ts'
 import { bytesOf } from '../../support/file-bytes.ts'
 import { releasedBuild } from '../../support/releases/released-build.ts'
@@ -29,6 +29,7 @@ const TEST_MS = 1_500_000
 const oldProgram = (name: string): string =>
   fileURLToPath(new URL(`../../fixtures/client-0.2/${name}`, import.meta.url))
 const ROWS_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.4/rows.mjs', import.meta.url))
+const HELD_SQL_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.5/held-sql.mjs', import.meta.url))
 
 const COMMITS = { '0.2.0': '435fdb2', '0.3.0': '4685dcb9', '0.4.0': '41714c5f', '0.5.0': '627a0f17' }
 const PREVIOUS = '0.5.0'
@@ -55,6 +56,31 @@ async function run(program: string, { cwd }: CliMesh, ...args: string[]): Promis
 async function restart(mesh: CliMesh, name: string, program: string): Promise<void> {
   await run(program, mesh, 'stop', name)
   await run(program, mesh, ...UP)
+}
+
+/** Upgrades a peer while a client of the previous release is in the midst of a SQL shuffle and a MERGE. */
+async function upgradeDuringSql(mesh: CliMesh, name: string): Promise<void> {
+  const folder = join(mesh.cwd, `held-${name}`)
+  await mkdir(folder)
+  const otherPeer = name === 'p1' ? 'p2' : 'p1'
+  const command = startShoal(['run', '--peer', otherPeer, HELD_SQL_PROGRAM, `/held-${name}`, folder], {
+    cwd: mesh.cwd,
+    program: released[PREVIOUS],
+    timeoutMs: TEST_MS / 3,
+  })
+  try {
+    const expectHeld = async () => {
+      expect((await readdir(folder)).toSorted(), command.output()).toEqual(['join', 'merge'])
+      return true
+    }
+    await waitFor('a task of the join and one of the MERGE', expectHeld, 180_000)
+    await restart(mesh, name, PROGRAM)
+    await writeFile(join(folder, 'released'), '')
+    const ran = await command.ended
+    expect(ran, ran.stderr).toMatchObject({ code: 0, stdout: 'done\n' })
+  } finally {
+    command.kill('SIGKILL')
+  }
 }
 
 async function leaderOf({ cwd }: CliMesh): Promise<string> {
@@ -262,7 +288,7 @@ test(
     const last = await leaderOf(mesh)
     const [first = '', second = ''] = PEERS.filter(name => name !== last)
     await feedStream(client, first)
-    await restart(mesh, first, PROGRAM)
+    await upgradeDuringSql(mesh, first)
     expect((await shoal(replace, { cwd })).stderr).toContain('--replace needs Shoal 0.6.0 on all peers')
     await expectStreamed(client, streamId, 'old-leader')
     await expectFilesAndStatus(mesh, 'old-leader', [first])
@@ -288,7 +314,7 @@ test(
     await expectStreamed(client, streamId, 'new-leader')
 
     await feedStream(client, last)
-    await restart(mesh, last, PROGRAM)
+    await upgradeDuringSql(mesh, last)
     expect(
       await client
         .range(0, 10)
