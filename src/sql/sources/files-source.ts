@@ -73,8 +73,8 @@ const EXTENSIONS = [
 /** Per table. Further warnings appear once these are fixed. */
 const WARNINGS_MAX = 20
 
-/** Keyed by file versions. The size is counted as splits times columns. */
-const tableCache = new LRUCache<string, InspectedTable>({ maxSize: 1_000_000 })
+/** Keyed by file versions. The size is counted as splits times columns, but even the smallest table takes kilobytes. */
+const tableCache = new LRUCache<string, InspectedTable>({ max: 1_000, maxSize: 1_000_000 })
 
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
 export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {

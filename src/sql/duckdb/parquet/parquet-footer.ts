@@ -96,9 +96,12 @@ export class ParquetFooter {
   #groupsAt: Extent = { start: 0, end: 0 }
 
   private constructor(stored: Buffer, keepsBloomFilters = true) {
-    const bytes = withoutUndefinedBounds(stored)
+    const defined = withoutUndefinedBounds(stored)
+    // Footers are cached, and a small Buffer would retain a whole slab of Node's pool.
+    const bytes = Buffer.allocUnsafeSlow(defined.length)
+    bytes.set(defined)
     this.bytes = bytes
-    this.hasUndefinedBounds = bytes !== stored
+    this.hasUndefinedBounds = defined !== stored
     const reader = new ThriftReader(bytes)
     reader.struct(field => {
       const start = reader.at
@@ -140,7 +143,7 @@ export class ParquetFooter {
       throw badContent(path, `its Parquet footer claims to have ${length} bytes`)
     if (length > tail.length) tail = await last(length)
     try {
-      const footer = new ParquetFooter(Buffer.from(tail.subarray(-length, -TAIL_BYTES)))
+      const footer = new ParquetFooter(tail.subarray(-length, -TAIL_BYTES))
       if (footer.groups.every(({ start, end }) => start >= 0 && start < end && end <= sizeBytes))
         return footer
       throw new RangeError('a row group lies outside the file')

@@ -133,3 +133,9 @@ test.each([
   const { path, fetchedBytes } = await stage(1)
   expect([await codecOf(path, 1), fetchedBytes]).toEqual(['SNAPPY', 0])
 })
+
+test('a footer retains only its own bytes', async () => {
+  const read = await ParquetFooter.readLocal(await written('footer', 'compression snappy'))
+  for (const { bytes } of [read, ParquetFooter.withoutBloomFilters(read.bytes)])
+    expect(bytes.buffer.byteLength).toBe(bytes.length)
+})
