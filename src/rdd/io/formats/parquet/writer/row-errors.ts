@@ -12,6 +12,9 @@ export interface RowTarget {
   option: 'columns' | 'types'
 }
 
+/** The suggested type suits the value that has failed, but perhaps not the others. */
+const MIXED_NUMBERS = `. Fractions beside integers beyond 2^53 need 'DECIMAL(38,18)', or 'JSON' if that has too few digits`
+
 /** Explains a row that does not fit, with the column, the value and a remedy. */
 export function rowError({ value, path, field, message }: Mismatch, target: RowTarget): TypeError {
   const { operator, columns } = target
@@ -25,7 +28,10 @@ export function rowError({ value, path, field, message }: Mismatch, target: RowT
   const typeName = columns[column] ?? ''
   const type = parseDeclaredType(String(column), typeName)
   const steps = inside.map(step => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
-  const remedy = `convert the value, or name a type that holds all values, ${example(target, column, suggestedType(type, value))}`
+  const isNumber = isNumeric(type) && (typeof value === 'number' || typeof value === 'bigint')
+  const remedy =
+    `convert the value, or name a type that holds all values, ${example(target, column, suggestedType(type, value))}` +
+    (isNumber ? MIXED_NUMBERS : '')
   const isInferred = target.option === 'types'
   const reason = isScalar(type) ? remedy : isInferred ? `${message}; ${remedy}` : message
   return new TypeError(
