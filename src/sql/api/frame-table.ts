@@ -46,7 +46,7 @@ export function frameTable<Row extends object = Record<string, unknown>>(
     const query = await frameQuery(
       step,
       { context, options: { ...accepted, ...options }, keepsOrder, origins },
-      { runsJobs: false, options: given },
+      { runsJobs: false, options: given.mergesFrames ? { ...given, mergesSchema: true } : given },
     )
     text = query.text
     return query

@@ -74,8 +74,11 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
         return written
       }
       const table = { path: target.path, fields }
+      // By position, there is no place for the columns that only later files have.
+      const mayAddColumns = session.mergeSchema === true && !isByPosition && names === undefined
+      const binding = { mergesSchema: mayAddColumns && isByName, mergesFrames: mayAddColumns }
       const { version, rowCount, skipped } = await withTargetTypes(session, query, table, typed =>
-        session.withQuery(typed, insert, { mergesSchema: session.mergeSchema === true && !isByPosition }),
+        session.withQuery(typed, insert, binding),
       )
       if (skipped) return target.skipped(version)
       const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`

@@ -15,7 +15,11 @@ import { plannedPeers, type SqlStep, type Step } from './step.ts'
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
 export interface ActionContext extends Pick<Probe, 'runsJobs'> {
   /** `mayUse` tells which columns the query that is being bound may read. @default all */
-  options: Probe['options'] & { mayUse?: ((column: string) => boolean) | undefined }
+  options: Probe['options'] & {
+    mayUse?: ((column: string) => boolean) | undefined
+    /** Like `mergesSchema`, but only for the sources of DataFrames. */
+    mergesFrames?: boolean | undefined
+  }
 }
 
 /** A dry run assumes this selectivity and row size for each step. */

@@ -14,6 +14,8 @@ export interface Binding {
   texts?: readonly FileValue[]
   /** Its sources get the columns of all their files. */
   mergesSchema?: boolean
+  /** Only its DataFrames do, which an INSERT matches by name. */
+  mergesFrames?: boolean
   /** Overrides the number of tasks per step. */
   parts?: number
   /** The parameters of a generated query. @default those of the script */

@@ -66,6 +66,8 @@ export interface QuerySpec {
   textSources: TextSources | undefined
   /** Its sources get the columns of all their files, whatever the action. */
   mergesSchema?: boolean
+  /** Only its DataFrames do. */
+  mergesFrames?: boolean
   /** Without them, each binding reads the clock. */
   clocks: Pins['clocks'] | undefined
   days: Pins['days'] | undefined
@@ -113,7 +115,9 @@ export async function withBound<T>(
     // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
     const mayUse = tree && !part && !spec.isZoned ? mayUseColumn.bind(undefined, tree) : undefined
     const mergesSchema = spec.mergesSchema || given.options.mergesSchema
-    const action = { runsJobs: given.runsJobs, options: { ...given.options, signal, mayUse, mergesSchema } }
+    const mergesFrames = spec.mergesFrames || given.options.mergesFrames
+    const options = { ...given.options, signal, mayUse, mergesSchema, mergesFrames }
+    const action = { runsJobs: given.runsJobs, options }
     await database.applySettings(spec.settings)
     const before: SqlStep[] = []
     const statement = await withPivotValues(written, binder, values =>

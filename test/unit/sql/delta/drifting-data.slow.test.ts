@@ -138,6 +138,41 @@ test.each<[string, () => Promise<unknown>]>([
   expect(warnings.join()).not.toContain('left out')
 })
 
+test.each([
+  `t from '/in'`,
+  `t from '/in' union select 1, 'a'`,
+  't (id, name) from s',
+  't by position from s',
+  't from f',
+  't from q',
+])('with mergeSchema, INSERT INTO %s warns of a column that only a later CSV file has', async text => {
+  mesh.files.write('/in/1.csv', 'id,name\n1,a\n')
+  mesh.files.write('/in/2.csv', 'id,colour,name\n2,red,b\n')
+  await mesh.execute('create table t (id bigint, name text)')
+  await mesh.execute(`insert into ${text}`, {
+    mergeSchema: true,
+    tables: { s: mesh.read.csv('/in'), f: '/in', q: mesh.sql(`from '/in'`) },
+  })
+  expect(await rows('from t order by id')).toEqual([
+    [1, 'a'],
+    [2, 'b'],
+  ])
+  expect(warnings).toEqual([expect.stringContaining('colour')])
+})
+
+test('a save of fractions beside integers beyond 2^53 names types that hold both', async () => {
+  mesh.files.write('/in/1', '{"n":9007199254740993}\n{"n":1.5}\n')
+  mesh.files.write('/in/2', '{"n":1e-30}\n')
+  for (const n of ['BIGINT', 'DOUBLE', 'DECIMAL(38,18)'] as const)
+    await expect(lines(['/in'], { types: { n } })).rejects.toThrow(`need 'DECIMAL(38,18)', or 'JSON'`)
+  await lines(['/in/1'], { types: { n: 'DECIMAL(38,18)' } })
+  expect(await rows(`select rtrim(n::text, '0') from t order by n`)).toEqual([['1.5'], ['9007199254740993.']])
+  await lines(['/in'], { mode: 'overwrite', types: { n: 'JSON' } })
+  expect(await rows('select n::text from t order by 1')).toEqual([['1.5'], ['1e-30'], ['9007199254740993']])
+  await json(['/in/1'], { mode: 'overwrite' })
+  expect(await rows('select n::text from t order by 1')).toEqual([['1.5'], ['9007199254740993.0']])
+})
+
 test('with mergeSchema, a DataFrame that was counted saves all columns of the counted files', async () => {
   mesh.files.write('/in/1.csv', 'id,name\n1,1.10\n')
   mesh.files.write('/in/2.csv', 'id,name,size\n2,2.10,XL\n')
