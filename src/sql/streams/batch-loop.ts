@@ -43,7 +43,7 @@ export async function* batchLoop<Content extends object>(
     signal?.throwIfAborted()
     if (!isReplay) await checkpoint.write(() => state.begin(step))
     using opened = await source.open(step, state, { signal, isReplay })
-    using writes = new BatchWrites(context, checkpoint, { isReplay, retry })
+    using writes = new BatchWrites(context, checkpoint, { isReplay, retry, advice: source.adviceOn?.(step) })
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
     const tables = writes.finish()
     await checkpoint.write(() => state.done(step, tables, Date.now()))

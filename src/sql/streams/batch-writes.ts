@@ -1,3 +1,4 @@
+import { hasCode } from '../../base/errors.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import type { Txn } from '../delta/log/actions.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
@@ -65,6 +66,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   readonly #checkpoint: HeldCheckpoint
   readonly #isReplay: boolean
   readonly #retry: Retry
+  readonly #advice: string | undefined
   readonly #writers = new Map<string, Writer>()
   /** The tables that have passed the check. From then on, a write that failed may have committed. */
   readonly #admitted = new Set<string>()
@@ -75,7 +77,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   constructor(
     context: WriteContext,
     checkpoint: HeldCheckpoint,
-    { isReplay, retry }: { isReplay: boolean; retry: Retry },
+    { isReplay, retry, advice }: { isReplay: boolean; retry: Retry; advice: string | undefined },
   ) {
     const { head } = checkpoint.state
     this.txn = { txnAppId: appIdOf(checkpoint.name, head), txnVersion: head.batch }
@@ -83,6 +85,7 @@ export class BatchWrites implements OpenBatch, Disposable {
     this.#checkpoint = checkpoint
     this.#isReplay = isReplay
     this.#retry = retry
+    this.#advice = advice
     openBatches.set(this.txn.txnAppId, this)
   }
 
@@ -92,6 +95,10 @@ export class BatchWrites implements OpenBatch, Disposable {
     this.#runningCount++
     try {
       return await this.#retry(() => this.#attempt(given, call))
+    } catch (error) {
+      const mayBeOfValue = hasCode(error, 'SQL_FAILED') || hasCode(error, 'TASK_FAILED')
+      if (mayBeOfValue && this.#advice !== undefined) appendLine(error, this.#advice)
+      throw error
     } finally {
       this.#runningCount--
     }
@@ -201,6 +208,13 @@ export class BatchWrites implements OpenBatch, Disposable {
     if (known === undefined || known.partialBatch !== undefined || known.begun?.batch !== begun?.batch)
       await updateTable(this.#checkpoint, path, { partialBatch: undefined, begun })
   }
+}
+
+/** Changes the error in place, so that it keeps its cause and the stack frames of the user's code. */
+function appendLine(error: Error, line: string): void {
+  const { message, stack } = error
+  error.message = `${message}\n${line}`
+  if (stack !== undefined) error.stack = stack.replace(message, () => error.message)
 }
 
 function secondWrite(path: string): Error {

@@ -39,6 +39,8 @@ export interface StreamSource<Content> {
     progress: Progress,
     options: AbortOptions & { isReplay: boolean },
   ): Promise<({ content: Content } & Disposable) | undefined>
+  /** What to add to the error of a write that may have failed because of a value in this batch. */
+  adviceOn?(step: Step): string
   /** Resolves when the source may have changed since the last scan began. */
   changed(options: AbortOptions): Promise<void>
 }

@@ -157,3 +157,10 @@ function exceptions(summary: TextSummary, values: readonly string[]): Flaw | und
     typed >= 2 * others && strays.length <= STRAYS_MAX && strays.every(value => WORD.test(value))
   return isLone || areWords ? { kind: 'strays', example, type, values: [...strays, ...markers] } : undefined
 }
+
+/** For a CSV file without records: a warning if its header has a number or time. Years are common as names. */
+export function loneHeaderWarning(names: readonly string[]): string | undefined {
+  const value = names.find(name => /^[+-]?\d[\d.,:/ TZ+-]*$/.test(name) && !/^(?:19|20)\d\d$/.test(name))
+  if (value === undefined) return undefined
+  return `it gives no rows, but its header has "${value}", and so may be a record: if it is, add a header above it`
+}

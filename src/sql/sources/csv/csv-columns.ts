@@ -1,3 +1,4 @@
+import { loneHeaderWarning } from '../../../rdd/io/untidy/classifier.ts'
 import {
   BIGINT,
   DOUBLE,
@@ -199,8 +200,10 @@ function formWarnings(
   hasText: boolean,
   syntax: ReaderSyntax,
 ): string[] {
-  const { columns, quoting, isSpaced, hasHeader } = group
-  const warnings: string[] = []
+  const { columns, quoting, isSpaced, hasHeader, sample, headLines } = group
+  const isOnlyHeader = hasHeader && sample.isComplete && sample.lines <= headLines
+  const ofHeader = isOnlyHeader ? loneHeaderWarning(columns.map(column => column.name)) : undefined
+  const warnings = ofHeader === undefined ? [] : [ofHeader]
   const { name } = columns.at(-1)!
   const dropping = syntax.isFrame ? `drop('${name}')` : `SELECT * EXCLUDE (${name})`
   if (

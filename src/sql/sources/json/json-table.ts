@@ -3,7 +3,7 @@ import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import { containsType, isDateOrTimestamp, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { printCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { unknownKey } from './json-keys.ts'
-import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { jsonColumns } from './json-columns.ts'
@@ -105,7 +105,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   })
   return {
     columns,
-    warnings,
+    warnings: [...warnings, ...(await outsideSchemaWarnings(detected.columns, paths, context))],
     ...withText([]),
     inference: { names: isNamed ? [] : columns.map(({ name }) => name), withText },
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
@@ -192,6 +192,22 @@ async function checkNames(
     files[0]!.path,
     `its key "${renamed}" is empty or differs from another only in case; ${syntax.call('json', { schema: {} })} names the keys to read`,
   )
+}
+
+/** A write with `mergeSchema` expects new keys, but a reader with a schema never passes them on. */
+async function outsideSchemaWarnings(
+  columns: readonly TypedColumn[],
+  paths: readonly string[],
+  { database, files, options, mergesSchema }: InspectionContext,
+): Promise<string[]> {
+  if (!mergesSchema || options.declared?.option !== 'schema' || !haveKeys(columns)) return []
+  // The sample may end within a record.
+  const key = await unknownKey(database, paths, columns).catch(ignoreDuckError)
+  if (key === undefined) return []
+  return [
+    `${files[0]!.path}${files.length > 1 ? ' or a later file' : ''}: keys that the schema lacks are left out, such as "${key}"; ` +
+      `mergeSchema adds them if you declare them, or read without a schema`,
+  ]
 }
 
 /** DuckDB returns a single column `json` if the values are not objects, or have too many distinct keys. */

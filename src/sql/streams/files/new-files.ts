@@ -128,6 +128,15 @@ export class NewFiles implements StreamSource<Content> {
     }
   }
 
+  adviceOn({ files = [] }: Step): string {
+    const { checkpoint } = this.#inbox.options
+    return (
+      `The batch has ${namesOf(files)} (see \`shoal streams files ${checkpoint}\`). If a file is at fault, ` +
+      `leave it out with \`shoal streams skip ${checkpoint} PATH\`, and run again. ` +
+      `The option validate sets aside each file that cannot be read with the types that it declares`
+    )
+  }
+
   async changed(): Promise<void> {
     this.#trigger = await this.#watcher.wait()
   }

@@ -82,6 +82,44 @@ describe('validate', () => {
   })
 })
 
+describe('a value that does not fit names the files of its batch', () => {
+  test.each([
+    ['skip', ({ mesh }) => mesh.skipStreamFile('c', '/in/1')],
+    ['validate', ({ mesh }) => ({ validate: paths => mesh.read.json(paths, { schema: { n: 'INTEGER' } }) })],
+  ])('and the others load with %s', async (_, remedy) => {
+    const context = inbox({ '/in/1': line('"x"'), '/in/2': line('"2"') })
+    await context.mesh.execute('create table t (n integer)')
+    const text = expect.stringMatching(/does not fit.*\nThe batch has \/in\/1, \/in\/2 .*streams skip c PATH/)
+    await expect(context.load()).rejects.toMatchObject({ code: 'SQL_FAILED', message: text, stack: text })
+    await context.load(await remedy(context))
+    expect(await context.numbers()).toEqual([2])
+  })
+
+  test('or the first of many', async () => {
+    const files = Array.from({ length: 12 }, (_, n) => [`/in/${n}`, line(n === 9 ? '"x"' : n)])
+    await expect(inbox(Object.fromEntries(files)).load()).rejects.toMatchObject({
+      code: 'TASK_FAILED',
+      message: expect.stringMatching(/The batch has \/in\/0, .* and \d+ more/),
+    })
+  })
+})
+
+test('with mergeSchema, a JSON key outside the schema gets a warning', async () => {
+  const { mesh, warnings } = inbox({ '/in/1': '{"s":{"a":"x"},"w":"y"}', '/in/2': '{"s":{"a":"z","b":"v"}}' })
+  const schema = { s: 'STRUCT(a VARCHAR)' }
+  const merging = { mode: 'append', mergeSchema: true }
+  for await (const { paths, txn } of mesh.newFiles('/in', { checkpoint: 'c', maxFiles: 1 }))
+    await mesh.read.json(paths, { schema }).saveAsTable('t', { ...merging, ...txn })
+  await mesh.read.json('/in', { schema }).saveAsTable('t', { mode: 'overwrite' })
+  await mesh.read.json('/in/1', { schema: { ...schema, w: 'VARCHAR' } }).saveAsTable('t', merging)
+  await mesh.read.json('/in/2').saveAsTable('t', merging)
+  expect(await mesh.sql('select max(w) w, max(s.b) b from t').first()).toEqual({ w: 'y', b: 'v' })
+  expect(warnings).toEqual([
+    expect.stringMatching(/^\/in\/1: .*"w"/),
+    expect.stringMatching(/^\/in\/2: .*"s.b"/),
+  ])
+})
+
 describe('CSV', () => {
   const types = { id: 'INTEGER', name: 'VARCHAR' }
   const GOOD = 'id,name\n1,"a"\n'
@@ -115,6 +153,19 @@ describe('CSV', () => {
     expect(await mesh.read.csv('/in/2', { schema: types, header: false }).collect()).toEqual([
       { id: 2, name: 'b' },
     ])
+  })
+
+  test.each([
+    ['a DataFrame', (mesh, paths) => mesh.read.csv(paths, { header: true })],
+    ['an RDD', (mesh, paths) => mesh.csv(paths, { header: true, types: true })],
+  ])('%s warns of a single record that is read as a header', async (_, reader) => {
+    const files = { '/in/1': 'n,s\n1,a\n', '/in/2': '2,b', '/in/3': 'n,2026\n' }
+    const { load, put, numbers, warnings } = inbox(files, reader)
+    await load()
+    await put('/in/2', 'n,s\n2,b')
+    await load({ onChange: 'reload' })
+    expect(await numbers()).toEqual([1, 2])
+    expect(warnings).toEqual([expect.stringMatching(/\/in\/2.*may be a record/)])
   })
 
   test('a quote that is never closed is an error, unlike a stray one', async () => {

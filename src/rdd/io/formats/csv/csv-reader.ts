@@ -53,7 +53,7 @@ export function csvReader(options: CsvOptions, common: CommonTypes = []): FileRe
         input.path,
         `the rows that { skipFooter } skips begin before its last partition: store it again with another partition size`,
       )
-    if (isLast) maker.end()
+    if (isLast) maker.end(input.start === 0)
   }
 }
 

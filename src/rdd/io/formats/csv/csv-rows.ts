@@ -1,5 +1,5 @@
 import { narrower, recordBuilder, type RecordBuilder } from '../../../../rows/index.ts'
-import { TOTAL_LABEL, totalLabel } from '../../untidy/classifier.ts'
+import { loneHeaderWarning, TOTAL_LABEL, totalLabel } from '../../untidy/classifier.ts'
 import { isDropping } from '../bad-record-options.ts'
 import { pointAdvice, pointWarning, type CsvColumn } from './csv-columns.ts'
 import {
@@ -91,11 +91,14 @@ export class CsvRows {
     return this.#partitionValues === undefined ? row : Object.assign(row, this.#partitionValues)
   }
 
-  /** Call at the end of the file. */
-  end(): void {
+  /** Call at the end of the file. @param isWhole This reader has had all its records. */
+  end(isWhole: boolean): void {
     const { header, skipFooter } = this.#options
     if (header === true && skipFooter === undefined && totalLabel(this.#last))
       this.#warn(totalWarning(this.#last))
+    const isOnlyHeader = header === true && isWhole && this.#last.length === 0
+    const warning = isOnlyHeader ? loneHeaderWarning(this.#head.names ?? []) : undefined
+    if (warning !== undefined) this.#warn(['csv lone header', warning])
   }
 
   #skipsEmpty(values: readonly string[]): boolean {
