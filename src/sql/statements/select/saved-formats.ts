@@ -3,6 +3,7 @@ import {
   DECIMAL_DIGITS_MAX,
   decimalType,
   isInstant,
+  isUnnamedStruct,
   TIMESTAMP,
   transformType,
   type DataType,
@@ -137,7 +138,7 @@ function columnsOf(all: TypedColumn[], saved: SavedFormat): TypedColumn[] {
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
   if (saved.columns === undefined)
-    return all.map(({ name, type }) => ({ name, type: withExactIntegers(type) }))
+    return all.map(({ name, type }) => ({ name, type: transformType(type, parquetType) }))
   return Object.entries(saved.columns).map(([name, typeName]) => {
     const given = find(name).type
     const declared = parseDeclaredType(name, typeName)
@@ -147,11 +148,12 @@ function columnsOf(all: TypedColumn[], saved: SavedFormat): TypedColumn[] {
   })
 }
 
-/** DuckDB would write HUGEINT, the type of all integer sums, to Parquet as DOUBLE. */
-function withExactIntegers(type: DataType): DataType {
-  return transformType(type, part =>
-    part.kind === 'integer' && part.bits === 128 ? decimalType(DECIMAL_DIGITS_MAX, 0) : part,
-  )
+function parquetType(type: DataType): DataType {
+  // DuckDB would write HUGEINT, the type of all integer sums, as DOUBLE.
+  if (type.kind === 'integer' && type.bits === 128) return decimalType(DECIMAL_DIGITS_MAX, 0)
+  if (type.kind !== 'struct' || !isUnnamedStruct(type)) return type
+  // Fields without names could not be read back. DuckDB 2.0 gives them the same names.
+  return { ...type, fields: type.fields.map((field, at) => ({ ...field, name: `element${at + 1}` })) }
 }
 
 function copyOptions(saved: SavedFormat, columns: readonly TypedColumn[] = []): string[] {

@@ -146,15 +146,14 @@ describe('the length of an RLE run', () => {
 test.each([`(1, 'a')`, '(1, (2, 3))', `[{nested: (1, 'a')}]`])(
   'a struct without field names, %s, fails with a specific error even with ignoreCorruptFiles',
   async value => {
-    await using mesh = createLocal()
-    await mesh.sql(`select 7 as id, ${value} as pair`).saveAsParquet('/out')
-    await expect(mesh.parquet('/out', { ignoreCorruptFiles: true }).collect()).rejects.toMatchObject({
+    await using mesh = await meshWith(`select 7 as id, ${value} as pair`)
+    await expect(mesh.parquet('/f.parquet', { ignoreCorruptFiles: true }).collect()).rejects.toMatchObject({
       code: 'BAD_CONTENT',
       message: expect.stringContaining(
         'column "pair" has a struct with unnamed fields or duplicate field names',
       ),
     })
-    expect(await mesh.parquet('/out', { columns: ['id'] }).collect()).toEqual([{ id: 7 }])
+    expect(await mesh.parquet('/f.parquet', { columns: ['id'] }).collect()).toEqual([{ id: 7 }])
   },
 )
 
@@ -164,4 +163,17 @@ test.each(['{a: 1}', '[{a: 1}]', 'map {1: 2}'])('a map with the key %s is refuse
   const mesh = createLocal({ files: { '/maps.parquet': readFileSync(path) } })
   await expect(mesh.parquet('/maps.parquet').collect()).rejects.toThrow('column "m" has a map whose keys')
   expect(await mesh.parquet('/maps.parquet', { columns: ['lists'] }).first()).toEqual({ lists: { '1,2': 3 } })
+})
+
+test('a Parquet save names the fields of a tuple, so that RDDs and SQL can read it', async () => {
+  await using mesh = createLocal()
+  await mesh.sql(`select (1, ('a', 2::hugeint)) as pair, list_zip([3], ['b']) as pairs`).saveAsParquet('/out')
+  const rows = [
+    {
+      pair: { element1: 1, element2: { element1: 'a', element2: 2 } },
+      pairs: [{ element1: 3, element2: 'b' }],
+    },
+  ]
+  expect(await mesh.parquet('/out').collect()).toEqual(rows)
+  expect(await mesh.sql(`from '/out'`).collect()).toEqual(rows)
 })
