@@ -9,10 +9,11 @@ import { firstSeed } from '../../support/programs/first-seed.ts'
 import { releasedBuild } from '../../support/releases/released-build.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
+import { runs } from '../../support/seeds.ts'
 
 const RELEASE = '435fdb2'
 const MAIN = fileURLToPath(new URL('../../support/programs/programs-main.ts', import.meta.url))
-const SEEDS = 2
+const SEEDS = runs(1, 2)
 
 describe.each([1, 4])('generated programs on peers with %i workers', workers => {
   const cluster = useCluster(3, { workers })

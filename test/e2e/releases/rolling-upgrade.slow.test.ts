@@ -17,6 +17,7 @@ import { releasedBuild } from '../../support/releases/released-build.ts'
 import { sparkFiles } from '../../support/sql/spark-tables.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
+import { hasManySeeds, runs } from '../../support/seeds.ts'
 
 /** Runs real releases from the git history: upgrades peers of 0.5.0 under load, and checks that older peers are refused. */
 
@@ -129,8 +130,10 @@ async function expectFolderDownload(mesh: CliMesh, round: string): Promise<void>
   }
 }
 
-async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<void> {
+/** @param clients Those that run in this round by default. With `SHOAL_SEEDS=many`, all run in every round. */
+async function expectJobs(mesh: CliMesh, round: string, peer: string, clients: string[]): Promise<void> {
   for (const [name, program] of Object.entries({ ...released, new: PROGRAM })) {
+    if (!hasManySeeds && !clients.includes(name)) continue
     const directory = `/${round}/${name}`
     expect(
       await run(program, mesh, 'run', '--peer', peer, oldProgram('jobs.mjs'), directory),
@@ -210,7 +213,7 @@ function startLoad(client) {
       const pairs = client.textFile('/first/file-*').map(line => [line, turn])
       expect(await pairs.reduceByKey((a, b) => a + b, 6).collect()).toEqual([['first', FIRST_LINES * turn]])
       if (isOver) return
-      await setTimeout(500)
+      await setTimeout(runs(3_000, 500))
     }
   })()
   running.catch(() => {})
@@ -293,7 +296,7 @@ test(
     await expectStreamed(client, streamId, 'old-leader')
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
-    await expectJobs(mesh, 'old-leader', first)
+    await expectJobs(mesh, 'old-leader', first, [PREVIOUS])
     expect(await runPrunable(client)).toEqual([true, true])
     const profiled = ['run', '--peer', first, '--profile', 'profiles', oldProgram('jobs.mjs'), '/profiled']
     expect(await shoal(profiled, { cwd, timeoutMs: 180_000 })).toMatchObject({
@@ -306,7 +309,7 @@ test(
     // Restarting the old leader transfers leadership to an upgraded peer.
     if ((await leaderOf(mesh)) === last) await restart(mesh, last, old)
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
-    await expectJobs(mesh, 'new-leader', last)
+    await expectJobs(mesh, 'new-leader', last, ['new'])
     await expectTypedRows(mesh, 'new-leader')
     await expectPlainSaves(client, 'new-leader')
     expect(await calling.collect()).toEqual([{ n: 8 }])
@@ -322,7 +325,7 @@ test(
         .sum(),
     ).toBe(90)
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
-    await expectJobs(mesh, 'upgraded', last)
+    await expectJobs(mesh, 'upgraded', last, Object.keys(released))
     await expectTypedRows(mesh, 'upgraded')
     expect(await runPrunable(client)).toEqual([true, true])
     expect(await calling.collect()).toEqual([{ n: 8 }])

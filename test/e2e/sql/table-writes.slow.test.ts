@@ -8,6 +8,7 @@ import { hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { compareRandomChanges } from '../../support/sql/random-changes.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
+import { runs } from '../../support/seeds.ts'
 
 describe('writes to tables on a mesh', () => {
   const cluster = useSharedCluster()
@@ -154,7 +155,7 @@ describe('writes to tables on a mesh', () => {
     expect(await mesh.table('busy').collect()).toEqual([{ id: 0 }])
   })
 
-  test.each([101, 102])(
+  test.each([101, 102].slice(0, runs(1, 2)))(
     'random statements of seed %i leave the same table as in one DuckDB, and deltalake reads each version',
     async seed => {
       await mesh.execute('drop table if exists t')
