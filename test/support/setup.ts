@@ -1,9 +1,9 @@
 import { flushCompileCache } from 'node:module'
 import * as fc from 'fast-check'
-import { beforeAll, expect } from 'vitest'
+import { afterEach, beforeAll, expect } from 'vitest'
 import { pinSlowdown } from '../../src/base/time/overload.ts'
 import { hasManySeeds } from './seeds.ts'
-import './sql/fallbacks.ts'
+import { expectNoUnexpectedFallbacks } from './sql/fallbacks.ts'
 
 // By default, every run has the same cases. With SHOAL_SEEDS=many they are new each time, and a failure prints its
 // seed.
@@ -15,6 +15,8 @@ pinSlowdown(/test\/(?:e2e|chaos)\//.test(expect.getState().testPath ?? '') ? und
 
 // Node writes the compile cache at exit. Until then, in a fresh clone, every other process would compile the same modules again.
 beforeAll(() => flushCompileCache())
+
+afterEach(expectNoUnexpectedFallbacks)
 
 /** A fast path for equal byte arrays, which vitest compares slowly. Unequal ones fall through, so that it prints a diff. */
 function areEqualBytes(left: unknown, right: unknown): true | undefined {
