@@ -17,7 +17,7 @@ export interface PlantedBug {
  */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'acknowledges a block before it is synced': {
-    from: 136,
+    from: 180,
     mutant: { store: { acksBeforeSync: true } },
     profile: 'crashes',
     harm: /no disk has a good copy|not healed|nobody has put/,
@@ -26,13 +26,13 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     mutant: { writer: { claimsUnacknowledged: true } },
     profile: 'everything',
     harm: /no disk has a good copy|not healed/,
-    from: 8,
+    from: 50,
   },
   'commits without any acknowledgement': {
     mutant: { writer: { needsNoAck: true } },
     profile: 'everything',
     harm: /no disk has a good copy|not healed/,
-    from: 13,
+    from: 21,
   },
   'counts a replica as soon as its copy is requested, and deletes the old one': {
     mutant: { nameNode: { countsCopiesUnmade: true } },
@@ -44,12 +44,12 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     mutant: { nameNode: { dropsUnchecked: true } },
     profile: 'rot and fewer copies',
     harm: /last good copy|no disk has a good copy/,
-    from: 6,
+    from: 26,
   },
   'completes a slot move before the new owners have a replica': {
     // Anti-entropy is off too, or the new owners would report the missing replicas in time to hide the bug.
     mutant: { nameNode: { retiresAtOnce: true }, blocks: { noAntiEntropy: true } },
-    from: 7,
+    from: 8,
     profile: 'churn',
     harm: /last good copy|no disk has a good copy|named as holder .* no good copy/,
   },
@@ -73,7 +73,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     mutant: { blocks: { collectsWithoutBarrier: true } },
     profile: 'churn',
     harm: /which an open write has under its lease|no disk has a good copy|last good copy/,
-    from: 6,
+    from: 10,
   },
   'reads without verifying checksums': {
     mutant: { store: { readsUnverified: true }, blocks: { readsUnchecked: true } },
@@ -88,13 +88,13 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'never scrubs its blocks': {
     mutant: { blocks: { noScrub: true } },
-    from: 3,
+    from: 4,
     profile: 'rot',
     harm: /named as holder .* no good copy/,
   },
   'does not report the loss of its disk': {
     mutant: { blocks: { noAntiEntropy: true } },
-    from: 6,
+    from: 9,
     profile: 'rot',
     harm: /named as holder .* no good copy/,
   },
@@ -102,10 +102,11 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     mutant: { raft: { ignoresFailedFlush: true } },
     profile: 'disks',
     harm: /before it is synced|no majority of disks|lacks/,
+    from: 2,
   },
   'treats each retry of a mutation as a new request': {
     mutant: { log: { newSessionEachTry: true } },
-    from: 72,
+    from: 82,
     profile: 'everything',
     harm: /not linearizable/,
   },
@@ -123,6 +124,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     mutant: { log: { appliesTwiceAfterRestore: true } },
     profile: 'crashes',
     harm: /is not what the log makes of it|answers/,
+    from: 4,
   },
   'garbage-collects blocks that only snapshots reference': {
     mutant: { blocks: { collectsSnapshots: true } },
@@ -135,7 +137,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     harm: /leaves while it (owns|is a holder)|no disk has a good copy/,
   },
   'votes after losing its log': {
-    from: 48,
+    from: 62,
     mutant: { raft: MUTANTS['votes after losing its log'] },
     profile: 'amnesia',
     // If it elects itself, no leader is left to settle its log.
@@ -150,5 +152,6 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     mutant: { log: { readsWithoutBarrier: true } },
     profile: 'partitions',
     harm: /not linearizable/,
+    from: 55,
   },
 }
