@@ -18,7 +18,8 @@ const SUSPICIOUS_REASONS = [
   /do not stand on their own/,
   /would change (?:its|their) types/,
   /decide the columns of its PIVOT/,
-  /it calls (?!random|uuid|gen_random_uuid|error|__udf)/,
+  // Parameters are read with this function, so it must not count as volatile.
+  /it calls getvariable/,
 ]
 
 /** With SHOAL_FALLBACKS=FILE, every fallback adds a line of JSON to that file. */

@@ -4,6 +4,7 @@ import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
+import { allowFallback } from '../../support/sql/fallbacks.ts'
 
 /** Corners of DuckDB's dialect that the random SELECTs do not reach, and that a planner may take for something simpler. */
 const SELECTS = [
@@ -98,6 +99,8 @@ beforeAll(async () => {
 afterAll(() => judge[Symbol.dispose]())
 
 test.for(SELECTS)('the result matches single-node DuckDB: %s', async sql => {
+  // A subquery that refers to a grouping key does not bind after the grouping.
+  if (sql.endsWith('where u.k = t.k) from t group by k')) allowFallback('do not stand on their own')
   const wanted = await judge.answer(sql)
   for (const way of ['in place', 'by key'] as const) {
     const table = local.sql(sql, { tables: { t: '/t', u: '/u', v: '/v' }, tuning: WAYS[way], asText: true })

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 import type { SqlOptions } from '../../../../src/sql/api/table-registry.ts'
 import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { allowFallback } from '../../../support/sql/fallbacks.ts'
 
 /** A DATE that has been a `Date` in JavaScript keeps its day in every time zone. */
 
@@ -176,6 +177,7 @@ test('a query that excludes many columns from * converts its days', async () => 
 })
 
 test('a query that runs as written warns that its Dates stay instants', async () => {
+  allowFallback('does not print')
   await using db = await open('Europe/Berlin')
   await db.column('select 1. * n from t where day < $1', { values: [SECOND] })
   expect(db.warnings).toContainEqual(expect.stringContaining(`(x AT TIME ZONE 'UTC')::DATE`))

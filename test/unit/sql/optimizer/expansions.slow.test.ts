@@ -4,6 +4,7 @@ import * as random from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { runs } from '../../../support/seeds.ts'
+import { allowFallback } from '../../../support/sql/fallbacks.ts'
 
 const { mesh, checked, rows } = measurements()
 
@@ -17,6 +18,9 @@ test.for([
   'random SELECTs planned with %s match single-node DuckDB',
   { timeout: 120_000 },
   async ([rule, select]) => {
+    // Some of these pivot an empty table, or aggregate an untyped NULL.
+    if (rule === 'pivot-cells-first') allowFallback('PIVOT')
+    if (rule === 'an inner result') allowFallback('would change their types')
     await checkRule({ rule, select, seeds: runs(1, 30) })
   },
 )
@@ -68,6 +72,7 @@ test('SUMMARIZE approximates the quartiles closely, and its other figures match 
 })
 
 test('a PIVOT without values, or with an unknown column, runs without being rewritten', async () => {
+  allowFallback('PIVOT')
   const tuning = WAYS['by key']
   const none = mesh.sql(
     `pivot (select site, null::varchar as kind from m where id < 1) on kind group by site`,

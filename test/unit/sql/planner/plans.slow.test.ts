@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { allowFallback } from '../../../support/sql/fallbacks.ts'
 
 /** Each planner rule, with a similar case where it does not apply. Single-node DuckDB is the reference. */
 
@@ -272,6 +273,7 @@ test.each([
   ['does not print', `select 1. * sum(units) as n from sales`],
   ['PIVOT', `pivot sales on shop in (select 1) using sum(units) group by item order by item`],
 ])('a query runs in a single task, and explain() gives the reason: %s', async (reason, sql) => {
+  allowFallback(reason)
   expect(await explained(sql, BY_KEY)).toMatch(new RegExp(`whole \\(1 task\\): because .*${reason}`))
 })
 

@@ -2,6 +2,7 @@ import { inspect } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { allowFallback } from '../../../support/sql/fallbacks.ts'
 
 const PETS = 'name,age\nRex,3\nTom,5\nKit,\n'
 const failure = (code: string, text: RegExp) => ({ code, message: expect.stringMatching(text) })
@@ -319,6 +320,7 @@ describe('SQL statements', () => {
   })
 
   test('a single-task PIVOT returns the same rows when saved as a table or registered under a name', async () => {
+    allowFallback('PIVOT')
     const { mesh, rows } = open()
     const pivot = `pivot (select name collate nocase as name, age from '/pets.csv') on name using max(age)`
     expect(await mesh.sql(pivot).explain()).toMatch(/decide the columns/)
