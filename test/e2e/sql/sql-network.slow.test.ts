@@ -5,7 +5,10 @@ import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 /** Two replicas on five peers, so a peer lacks three fifths of each table. */
 describe('SQL between machines', () => {
-  const cluster = useCluster(5, { throughProxies: true })
+  // These tests measure the planner's choice of peers. On a loaded machine, a starved peer looks like one with a slow link, and
+  // the scheduler would move its tasks away from their replicas, which trades traffic for time.
+  const scheduler = { slowLinkFactor: 1e9, localityWaitMs: 60_000 }
+  const cluster = useCluster(5, { throughProxies: true, scheduler })
   const tuning = { network: true, reuse: false }
   const rows = count =>
     `select nullif(i * 7919 % ${count}, 5) as id, i % 100 as kind, hash(i) as a, hash(i, 1) as b, hash(i, 2) as c from range(${count}) t(i)`
@@ -30,7 +33,7 @@ describe('SQL between machines', () => {
       sizes.set(name, content.length)
       await mesh.fs.put(tables[name], content, { format: 'binary', partitionBytes: 2e6, replication: 2 })
     }
-  }, 60_000)
+  })
   afterAll(() => duck[Symbol.asyncDispose]())
 
   /** Checks the answer. @returns the bytes between peers, as a fraction of the size of these tables */

@@ -10,12 +10,12 @@ import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
  * A peer process for tests. It takes its settings from the first argument, logs to stderr and reports over IPC. It
  * exits when its parent exits or is killed.
  */
-const { meshKeyHex, logLevel, clockOffsetMs, slowdown, sessionLeaseMs, ...options } = JSON.parse(
+const { meshKeyHex, logLevel, clockOffsetMs, slowdown, sessionLeaseMs, scheduler, ...options } = JSON.parse(
   process.argv[2] ?? '{}',
 ) as PeerSettings
 
 pinSlowdown(slowdown)
-Object.assign(SCHEDULER, { leaseMs: sessionLeaseMs ?? SCHEDULER.leaseMs })
+Object.assign(SCHEDULER, scheduler, { leaseMs: sessionLeaseMs ?? SCHEDULER.leaseMs })
 enableFaultInjection()
 setClock(clockOffsetMs ?? 0)
 

@@ -14,6 +14,8 @@ export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'mesh
   slowdown?: number
   /** The lease of sessions. Clients must use the same. @default SCHEDULER.leaseMs */
   sessionLeaseMs?: number
+  /** Overrides of `SCHEDULER`, which decide when a task leaves the peer that was planned for it. */
+  scheduler?: { slowLinkFactor: number; localityWaitMs: number }
 }
 
 /** A message from a peer process to its parent. */
