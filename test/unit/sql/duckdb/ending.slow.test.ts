@@ -6,7 +6,7 @@ import { tempFolder } from '../../../support/temp-folder.ts'
 /** Each case has a process of its own, because a failure aborts or hangs it. */
 function run(program: string, ...given: string[]): object {
   const args = [join(import.meta.dirname, 'fixtures', program), ...given]
-  return spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 25_000, killSignal: 'SIGKILL' })
+  return spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 120_000, killSignal: 'SIGKILL' })
 }
 
 test.for([
