@@ -9,6 +9,7 @@ import {
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { allowFallback } from '../../../support/sql/fallbacks.ts'
 
 test.for([
   ['any-as-extremes', quantifiedComparison],
@@ -20,6 +21,8 @@ test.for([
   'the rewrite %s preserves the results of random queries',
   { timeout: 120_000 },
   async ([rule, select]) => {
+    // Some of these have an alias that hides a grouping key, and are not distributed.
+    if (rule === 'subquery-over-groups') allowFallback('do not stand on their own')
     await checkRule({ rule, select })
   },
 )
