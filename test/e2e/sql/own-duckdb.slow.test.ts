@@ -60,7 +60,7 @@ test('SQL is refused in a program that has imported another DuckDB, and runs aft
   await install(`@duckdb/node-api@${OTHER_VERSION}-r.1`)
   const refused = await runProgram()
   expect(refused).toMatchObject({ count: 3, result: { code: 'PACKAGE_MISSING' } })
-  expect(refused.result.message).toContain(`the program has loaded its own DuckDB ${OTHER_VERSION}`)
+  expect(refused.result.message).toContain(`the program or a task has loaded its own DuckDB ${OTHER_VERSION}`)
 
   await install(/`npm install (.*)`/.exec(refused.result.message)[1])
   expect(await runProgram()).toMatchObject({ result: [{ a: 1 }] })

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -24,6 +24,18 @@ test.each(['2.0.0', '1.6.0', '1.50.0', '1.4.4'])(
     expect(await mesh.range(0, 3).count()).toBe(3)
   },
 )
+
+test('the error for another loaded DuckDB holds whether the program or a task has loaded it', async () => {
+  await using mesh = createLocal()
+  const planned = mesh.sql('select 1 as a')
+  await planned.collect()
+  using version = vi.spyOn(require('@duckdb/node-api/lib/version.js'), 'version')
+  version.mockReturnValue('v2.0.0')
+  await expect(mesh.execute('select 1')).rejects.toThrow(/the program or a task has loaded .* child process$/)
+  await expect(planned.count()).rejects.toThrow(
+    /the program or a task has loaded .* unless you use createLocal/,
+  )
+})
 
 test('another patch release of DuckDB is accepted', async () => {
   manifest.version = '1.5.99-r.2'
