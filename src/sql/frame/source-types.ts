@@ -19,8 +19,8 @@ export interface ValueOptions<I = Integers, D = Decimals, T = Dates> {
   /** With `'string'`, DECIMAL columns become text with all digits. @default 'number' */
   decimals?: D & string
   /**
-   * With `'string'`, dates and timestamps become text with all digits. `'date'` accepts that a Date drops microseconds,
-   * which otherwise causes a warning.
+   * With `'string'`, dates and timestamps become text with all digits of their SQL type. `'date'` accepts that a Date
+   * drops microseconds, which otherwise causes a warning.
    */
   dates?: T & string
 }

@@ -58,10 +58,14 @@ export class NeededColumns {
     for (const node of queriesIn(query)) if (node.type === 'SELECT_NODE') this.#visitSelect(node)
   }
 
+  includes(table: BaseTable, column: string): boolean {
+    return this.#entire.has(table) || this.#names.has(folded(column))
+  }
+
   /** Returns at least one column, to preserve the row count. */
   of(table: BaseTable, relation: Relation): TypedColumn[] {
     const { columns } = relation
-    const needed = columns.filter(({ name }) => this.#entire.has(table) || this.#names.has(folded(name)))
+    const needed = columns.filter(({ name }) => this.includes(table, name))
     if (needed.length > 0) return needed
     const fractionOf = ({ name }: TypedColumn): number =>
       relation.kind === 'stored' ? (relation.columnFractions?.get(folded(name)) ?? 0) : 0

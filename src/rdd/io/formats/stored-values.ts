@@ -33,10 +33,12 @@ export function millisecondsFor(
     const rest = count % perMs
     if (rest !== 0n && !isSilent) {
       isSilent = true
+      const exception =
+        perMs > 1_000n ? ` (only microseconds of Parquet's INT96 and timestamps with a time zone)` : ''
       task.warn(
         `rounded timestamps in ${column}`,
         `column "${column}" has timestamps with microseconds or nanoseconds, which a Date drops: ` +
-          `mesh.read or sql() with { dates: 'string' } keeps all digits, and { dates: 'date' } accepts the loss`,
+          `mesh.read or sql() with { dates: 'string' } keeps all digits${exception}, and { dates: 'date' } accepts the loss`,
       )
     }
     return Number(count / perMs) - (rest < 0n ? 1 : 0)

@@ -9,7 +9,12 @@ import {
   METADATA,
   STATISTICS,
 } from '../../../rdd/io/formats/parquet/footer-fields.ts'
-import { integerBytes, structListHead, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import {
+  integerBytes,
+  structListHead,
+  ThriftReader,
+  TYPE,
+} from '../../../rdd/io/formats/parquet/thrift-reader.ts'
 import { withoutUndefinedBounds } from '../../../rdd/io/formats/parquet/undefined-bounds.ts'
 import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 
@@ -63,6 +68,8 @@ interface SchemaElement {
   children: number
   convertedType?: number
   hasLogicalType?: boolean
+  /** A timestamp in nanoseconds with `isAdjustedToUTC`. */
+  isZonedNanoseconds?: boolean
   field_id?: number
 }
 
@@ -78,6 +85,8 @@ const BLOOM_BYTES_MAX = 2 ** 20 + 256
 /** The id of a key in the key-value metadata, and a converted type. */
 const KEY = 1
 const TIMESTAMP_MILLIS = 9
+/** The ids of the logical type, of its fields, and of one of its units. */
+const TIMESTAMP = { id: 8, isAdjustedToUtc: 1, unit: 2, nanoseconds: 3 } as const
 /** Bytes of a value, by physical type: INT32 and INT64. */
 const INTEGER_BYTES: Record<number, number> = { 1: 4, 2: 8 }
 
@@ -200,7 +209,10 @@ export class ParquetFooter {
         else if (field === ELEMENT.children) element.children = reader.integer()
         else if (field === ELEMENT.convertedType) element.convertedType = reader.integer()
         else if (field === ELEMENT.id) element.field_id = reader.integer()
-        else if (field === ELEMENT.logicalType) element.hasLogicalType = true
+        else if (field === ELEMENT.logicalType) {
+          element.hasLogicalType = true
+          element.isZonedNanoseconds = reader.field(TIMESTAMP.id, () => isZonedNanoseconds(reader)) ?? false
+        }
       })
       return element
     })
@@ -232,6 +244,18 @@ export class ParquetFooter {
     tail.writeUInt32LE(tail.length - TAIL_BYTES, tail.length - TAIL_BYTES)
     return tail
   }
+}
+
+/** Consumes a TimestampType. */
+function isZonedNanoseconds(reader: ThriftReader): boolean {
+  let isZoned = false
+  let isNanoseconds = false
+  reader.struct((field, type) => {
+    if (field === TIMESTAMP.isAdjustedToUtc) isZoned = type === TYPE.true
+    else if (field === TIMESTAMP.unit)
+      isNanoseconds = reader.field(TIMESTAMP.nanoseconds, () => true) ?? false
+  })
+  return isZoned && isNanoseconds
 }
 
 function markedColumn(reader: ThriftReader): string[] {

@@ -35,7 +35,14 @@ export interface InspectionContext extends InspectedFiles {
 
 export interface InspectionResult extends Pick<
   StoredTable,
-  'columns' | 'splits' | 'columnFractions' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
+  | 'columns'
+  | 'splits'
+  | 'columnFractions'
+  | 'weights'
+  | 'footers'
+  | 'warnings'
+  | 'columnWarnings'
+  | 'readingsFor'
 > {
   readings: Reading[]
   /** For each file, the index of its reading. */

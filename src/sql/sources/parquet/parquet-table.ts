@@ -14,6 +14,7 @@ import {
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
 import { asDates, withZones } from '../../duckdb/instants.ts'
+import { LostNanoseconds } from './lost-nanoseconds.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
@@ -33,6 +34,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     }
   >()
   const groups = new RowGroups()
+  const nanoseconds = new LostNanoseconds()
   const splits: InputSplit[][] = []
   const readingOf = files.map(() => -1)
   for (const [index, footer] of footers.entries()) {
@@ -66,6 +68,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       )
     }
     readingOf[index] = kind.index
+    nanoseconds.add(file.path, footer, kind.columns)
     const columns = kind.columns.map(({ name, type }) => ({ name: folded(name), type }))
     kind.hasRows ||= footer.groups.length > 0
     for (const { column, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks))
@@ -95,6 +98,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     ...groups.sizes(),
     columns: common.columns.map(each => (instants.has(folded(each.name)) ? asDates(each) : each)),
     warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
+    columnWarnings: nanoseconds.warnings,
     readings: [...kinds.values()].map(kind => ({
       names: kind.columns.map(({ name }) => name),
       options,

@@ -161,7 +161,7 @@ class QueryRun {
   readonly #action: ActionContext
   readonly #runner: StepRunner
   readonly #relations = new Map<TableSource, Relation>()
-  /** The keys of the bottlenecks that have been reported. */
+  /** The keys of the bottlenecks, and the warnings about columns, that have been reported. */
   readonly #warned = new Set<string>()
   /** Small queries are planned without them. */
   #functions: Functions | undefined
@@ -259,6 +259,8 @@ class QueryRun {
       const skipped = await withoutSkippedFiles(tree, declared, binder, this.#action)
       for (const [name, source] of declared)
         catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
+      for (const table of tablesIn(tree))
+        this.#warnOfColumns(catalog.relations.get(table.table_name), name => needed.includes(table, name))
       const small = await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small
       const [functions, mesh] = await Promise.all([Functions.of(binder), this.#spec.workers(this.#action)])
@@ -338,6 +340,7 @@ class QueryRun {
       const inputs = []
       for (const [name, source] of named) {
         const relation = await this.#relationOf(source)
+        this.#warnOfColumns(relation, () => true)
         inputs.push(allOf({ name, columns: relation.columns }, relation))
       }
       return wholeStep(`because ${reason}`, sql, [], inputs)
@@ -378,15 +381,22 @@ class QueryRun {
   }
 
   async #warnOf(step: Step): Promise<void> {
-    const { tuning, environment } = this.#spec
+    const { tuning } = this.#spec
     const bottlenecks = bottlenecksOf(step, tuning)
     if (bottlenecks.length === 0) return
     // No plan would be faster on one worker.
     if ((tuning.parts ?? countOf(await this.#spec.workers(this.#action))) <= 1) return
-    for (const { key, warning } of bottlenecks) {
-      if (!this.#warned.has(key)) environment.onWarning(warning)
-      this.#warned.add(key)
-    }
+    for (const { key, warning } of bottlenecks) this.#warnOnce(warning, key)
+  }
+
+  #warnOfColumns(relation: Relation | undefined, mayUse: (column: string) => boolean): void {
+    if (relation?.kind !== 'stored') return
+    for (const [column, warning] of relation.columnWarnings ?? []) if (mayUse(column)) this.#warnOnce(warning)
+  }
+
+  #warnOnce(warning: string, key = warning): void {
+    if (!this.#warned.has(key)) this.#spec.environment.onWarning(warning)
+    this.#warned.add(key)
   }
 
   async #relationOf(source: TableSource): Promise<Relation> {

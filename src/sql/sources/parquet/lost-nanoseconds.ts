@@ -1,0 +1,62 @@
+import { getOrInsert } from '../../../base/maps.ts'
+import { STATISTICS } from '../../../rdd/io/formats/parquet/footer-fields.ts'
+import { ThriftReader, TYPE } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import type { ColumnChunk, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+
+/** Some writers, such as fastparquet, set only the deprecated fields. */
+const BOUNDS: readonly number[] = [
+  STATISTICS.min,
+  STATISTICS.max,
+  STATISTICS.deprecatedMin,
+  STATISTICS.deprecatedMax,
+]
+
+/**
+ * DuckDB reads nanoseconds that are adjusted to UTC as TIMESTAMPTZ, which has microseconds. Most such columns have no
+ * further digits, so those whose bounds are all whole microseconds get no warning.
+ */
+export class LostNanoseconds {
+  /** By folded column name. Each names the first file that may lose digits. */
+  readonly warnings = new Map<string, string>()
+  /** The indexes of the leaves of that type, by schema. */
+  readonly #leaves = new Map<string, number[]>()
+
+  add(path: string, footer: ParquetFooter, columns: readonly TypedColumn[]): void {
+    for (const leaf of getOrInsert(this.#leaves, footer.schema, () => zonedNanosecondLeaves(footer))) {
+      const chunk = footer.groups
+        .flatMap(({ chunks }) => chunks[leaf] ?? [])
+        .find(each => mayLoseDigits(each, footer))
+      const name = chunk && columns[chunk.column]?.name
+      if (name !== undefined) getOrInsert(this.warnings, folded(name), () => warningFor(path, name))
+    }
+  }
+}
+
+function zonedNanosecondLeaves(footer: ParquetFooter): number[] {
+  const leaves = footer.elements().filter(({ children }) => children === 0)
+  return leaves.flatMap(({ isZonedNanoseconds }, at) => (isZonedNanoseconds ? [at] : []))
+}
+
+function mayLoseDigits({ isAllNull, statisticsAt }: ColumnChunk, footer: ParquetFooter): boolean {
+  if (isAllNull) return false
+  if (statisticsAt === undefined) return true
+  const bounds: Buffer[] = []
+  const reader = new ThriftReader(footer.bytes)
+  reader.at = statisticsAt
+  reader.struct((field, type) => {
+    if (BOUNDS.includes(field) && type === TYPE.binary) bounds.push(reader.binary())
+  })
+  return (
+    bounds.length === 0 || bounds.some(bound => bound.length !== 8 || bound.readBigInt64LE() % 1000n !== 0n)
+  )
+}
+
+function warningFor(path: string, column: string): string {
+  return (
+    `${path}: column "${column}" has nanosecond timestamps with a time zone, which SQL and DataFrames cut to microseconds. ` +
+    `To keep all digits, write the files with these times in UTC and without a zone, as with .dt.tz_convert(None) in pandas. ` +
+    `A table can then store their epoch_ns()`
+  )
+}
