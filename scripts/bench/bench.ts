@@ -38,7 +38,13 @@ import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { rowChange, tableMaintenance } from './sql/table-changes.ts'
 import { STREAM_PARTS, streams, type StreamsOptions } from './streams/streams.ts'
 import { survival } from './failures/survival.ts'
-import { tables, tablesFirstRun, tablesSurvival, type TablesOptions } from './sql/tables.ts'
+import {
+  tables,
+  tablesAgainstRelease,
+  tablesFirstRun,
+  tablesSurvival,
+  type TablesOptions,
+} from './sql/tables.ts'
 import type { ThroughputOptions } from './throughput/against-release.ts'
 import { appends } from './throughput/appends.ts'
 import { saveCommits, saveRoundTrips } from './throughput/save-commits.ts'
@@ -108,6 +114,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   survival,
   'table-maintenance': tableMaintenance,
   tables,
+  'tables-release': tablesAgainstRelease,
   'tables-first-run': tablesFirstRun,
   'tables-survival': tablesSurvival,
   thumbnails,

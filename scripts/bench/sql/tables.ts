@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import { version } from '@duckdb/node-api'
 import { sleep } from '../../../src/base/index.ts'
 import { humanBytes } from '../../../src/base/units.ts'
-import { BenchMesh, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
+import { BenchMesh, CHECKOUT, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
 import { interleaved, median, ms, timeMs, type Figures } from '../figures.ts'
+import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
 import { tpchFolder } from '../tpch/data.ts'
 import { TABLES } from '../tpch/generate.ts'
 import { answerOf, difference, Judge, type Answer } from '../tpch/judge.ts'
@@ -19,6 +20,8 @@ const PEER_MEMORY_MIB = 4096
 const SCANS = [1, 6, 14]
 /** The target of the first run, which holds for all questions from this scale on. */
 const FIRST_RUN = { scaleMin: 3, atMost: 1.35 } as const
+const SMALL_QUERY = 'select n_regionkey, count(*) from nation group by 1 order by 1'
+const RELEASE_RATIO_MAX = 1.1
 
 export interface TablesOptions {
   scales: number[]
@@ -72,8 +75,7 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
     )
     compare(figures, `${name}, ${all.length} questions`, 'DuckDB', all, scale >= 10 ? 1.3 : undefined)
 
-    const small = 'select n_regionkey, count(*) from nation group by 1 order by 1'
-    const { smallMs } = await interleaved(21, { smallMs: () => timeMs(() => ask(small)) })
+    const { smallMs } = await interleaved(21, { smallMs: () => timeMs(() => ask(SMALL_QUERY)) })
     figures.add({
       name: `${name}, a small query`,
       value: ms(smallMs),
@@ -182,13 +184,61 @@ export async function tablesSurvival(figures: Figures, options: TablesOptions): 
   }
 }
 
+/** TPC-H and a small query, in turn on this checkout and on the previous release. Both must use one version of DuckDB. */
+export async function tablesAgainstRelease(figures: Figures, options: TablesOptions): Promise<void> {
+  for (const scale of options.scales)
+    await onRelease(async build => {
+      await using stack = new AsyncDisposableStack()
+      const ours = await prepare(stack, CORES, scale, options)
+      const theirs = await prepare(stack, CORES, scale, options, build)
+      await compareBuilds(figures, `TPC-H ${scale}`, { ours, theirs }, options.rounds)
+    }, PREVIOUS_RELEASE)
+}
+
+async function compareBuilds(
+  figures: Figures,
+  name: string,
+  { ours, theirs }: Record<'ours' | 'theirs', Contest>,
+  rounds: number,
+): Promise<void> {
+  const rival = PREVIOUS_RELEASE.version
+  for (let round = 0; round <= rounds; round++) {
+    const all: Measured[] = []
+    for (const question of ours.asked)
+      all.push({
+        ...question,
+        ours: await costOf(ours.bench.peers, () => ours.ask(question.sql)),
+        theirs: await costOf(theirs.bench.peers, () => theirs.ask(question.sql)),
+      })
+    compare(
+      figures,
+      `${name}, ${round === 0 ? 'first run' : `warm run ${round}`}`,
+      rival,
+      all,
+      RELEASE_RATIO_MAX,
+    )
+  }
+  const { oursMs, theirsMs } = await interleaved(101, {
+    oursMs: () => timeMs(() => ours.ask(SMALL_QUERY)),
+    theirsMs: () => timeMs(() => theirs.ask(SMALL_QUERY)),
+  })
+  figures.add({
+    name: `${name}, a small query`,
+    value: ms(oursMs),
+    against: `${ms(theirsMs)} in ${rival}`,
+    score: oursMs / theirsMs,
+    target: { atMost: RELEASE_RATIO_MAX },
+  })
+}
+
 async function prepare(
   stack: AsyncDisposableStack,
   peers: number,
   scale: number,
   options: TablesOptions,
+  build = CHECKOUT,
 ): Promise<Contest> {
-  const bench = stack.use(await BenchMesh.start({ peers, workers: 1, memory: `${PEER_MEMORY_MIB}mb` }))
+  const bench = stack.use(await BenchMesh.start({ peers, workers: 1, memory: `${PEER_MEMORY_MIB}mb`, build }))
   const folder = await tpchFolder(options.tpch ?? bench.directory, scale)
   const judge = stack.use(await Judge.open(CORES))
   for (const name of TABLES) {
