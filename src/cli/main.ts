@@ -25,6 +25,7 @@ import { settingsOf, type Settings } from './settings.ts'
 import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
 import { forTerminal } from './terminal/own-colors.ts'
 import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
+import { postgresCommand, readerCommand } from './commands/postgres.ts'
 
 /** How long open connections may keep the process alive after the command is done. */
 const LINGER_MS = 3_000
@@ -101,7 +102,7 @@ export function program(): Command {
       logsCommand(),
       openCommand(),
     ],
-    'Administer:': [...adminCommands(), tokenCommand(), chaosCommand()],
+    'Administer:': [...adminCommands(), tokenCommand(), postgresCommand(), readerCommand(), chaosCommand()],
     'Setup and help:': [jupyterCommand(version), completionCommand(), helpCommand(), versionCommand(version)],
   }
   for (const [heading, commands] of Object.entries(groups))

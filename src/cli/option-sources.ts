@@ -52,10 +52,10 @@ function readSettings(file: string, own: readonly Option[]): Record<string, stri
 
 /** Parses a value as on the command line. A repeatable option takes a list separated by commas or spaces. */
 function valueOf(option: Option, text: string, place: string): unknown {
-  if (option.isBoolean() || option.negate) {
-    if (/^(1|true|yes|on)$/i.test(text)) return !option.negate
+  if (option.isBoolean() || option.negate || option.optional) {
+    if (/^(1|true|yes|on)$/i.test(text)) return option.presetArg ?? !option.negate
     if (/^(0|false|no|off)$/i.test(text)) return undefined
-    throw invalidOption(place, `it is true or false, not ${JSON.stringify(text)}`)
+    if (!option.optional) throw invalidOption(place, `it is true or false, not ${JSON.stringify(text)}`)
   }
   const { parseArg } = option
   if (parseArg === undefined) return text

@@ -1,9 +1,11 @@
+import { hash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { networkInterfaces } from 'node:os'
 import { accessToken, includesScope, TicketValidator, verifyToken, type Grant } from './access-token.ts'
 import { delegatedToken } from './hadoop-token.ts'
 import { hostAndPort } from './http-address.ts'
 import { text, type Reply, type Route } from './route.ts'
+import type { Reader, ReaderDirectory } from '../node/readers.ts'
 
 export interface AccessControlOptions {
   meshKey: () => Uint8Array
@@ -13,6 +15,7 @@ export interface AccessControlOptions {
   /** Allowed Host header values, in addition to the machine's addresses. */
   hosts: readonly string[]
   isSecure: boolean
+  readers: ReaderDirectory | undefined
 }
 
 /** CSRF protection: a cross-origin page cannot set a custom header. */
@@ -39,6 +42,16 @@ export class AccessControl {
     return this.#verify(tokenIn(request, url)) ?? this.#verify(this.#cookieIn(request))
   }
 
+  /** The reader whose name and password the request has, by Basic authentication. */
+  readerOf({ headers: { authorization = '' } }: IncomingMessage): Reader | undefined {
+    const pair = Buffer.from(/^basic +(\S+)$/i.exec(authorization)?.[1] ?? '', 'base64').toString()
+    const colon = pair.indexOf(':')
+    const reader = this.#options.readers?.find(pair.slice(0, colon))
+    if (reader === undefined) return undefined
+    const given = Buffer.from(hash('sha256', pair.slice(colon + 1), 'base64'))
+    return timingSafeEqual(given, Buffer.from(reader.verifier.passwordHash)) ? reader : undefined
+  }
+
   /** Whether the request may not see internal paths. `--http-open read` opens all files, including those. */
   isRestricted(request: IncomingMessage, url: URL): boolean {
     const scope = this.grantOf(request, url)?.scope
@@ -62,7 +75,9 @@ export class AccessControl {
     const { origin } = request.headers
     if (changes && origin !== undefined && URL.parse(origin)?.host !== host)
       return refuse('A page of another server may change nothing here.', 403)
-    // Any reader may learn that a path does not exist.
+    if (this.readerOf(request) !== undefined)
+      return route?.allowsReaders ? undefined : refuse('A reader can only use POST /api/v1/sql.', 403)
+    // Any token may learn that a path does not exist.
     const needed = route === undefined ? 'read' : (route.scope ?? 'full')
     if (!changes && this.#options.open === 'read' && includesScope('read', needed)) return undefined
     const token = tokenIn(request, url)

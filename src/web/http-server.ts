@@ -22,11 +22,14 @@ import { RequestHandler } from './request-handler.ts'
 import type { Route, RouteParts } from './route.ts'
 import { Router } from './router.ts'
 import { QueryPool } from './sql/query-pool.ts'
-import { sqlRoutes, type SqlParts } from './sql/sql-routes.ts'
+import { sqlRoutes } from './sql/sql-routes.ts'
 import { StreamCache } from './stream-cache.ts'
 import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
+import type { SqlParts } from './sql/start-query.ts'
 
-export interface HttpServerOptions {
+export interface HttpServerOptions extends Pick<SqlParts, 'readers'> {
+  /** Shared with the peer's other servers, which must stop first. @default its own */
+  queries?: QueryPool
   mesh: Mesh
   meshId: string
   /** Called at each use, so that the token follows a key rotation. */
@@ -66,7 +69,7 @@ export interface HttpServer extends AsyncDisposable {
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const { tls, at = {}, signal, log } = options
   const host = at.host ?? HTTP_SERVER.host
-  const queries = new QueryPool()
+  const { queries = new QueryPool() } = options
   const handler = createHandler(options, queries)
   const settings = {
     maxHeaderSize: HTTP_SERVER.headerBytes,
@@ -124,14 +127,15 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 }
 
 function createHandler(options: HttpServerOptions, queries: QueryPool): RequestHandler {
-  const { mesh, meshId, meshKey, addresses, open, hosts = [], tls, log } = options
+  const { mesh, meshId, meshKey, addresses, open, hosts = [], tls, readers, log } = options
   const ticket = (grant: Grant): string => loginTicket(meshKey(), Date.now(), grant)
-  const router = new Router(allRoutes({ mesh, ticket, queries, addresses, meshKey, log }))
+  const router = new Router(allRoutes({ mesh, ticket, queries, addresses, meshKey, readers, log }))
   const access = new AccessControl({
     meshKey,
     meshId,
     ...(open === undefined ? {} : { open }),
     hosts: hosts.map(host => host.toLowerCase()),
+    readers,
     isSecure: tls !== undefined,
   })
   return new RequestHandler(access, router, log)

@@ -130,8 +130,9 @@ export class RequestHandler {
     const body = new RequestBody(request, response, signal)
     try {
       const grant = (): Grant | undefined => this.#access.grantOf(request, url)
-      const isRestricted = this.#access.isRestricted(request, url)
-      return await route.handle({ request, url, params, grant, isRestricted, signal, body })
+      const reader = this.#access.readerOf(request)
+      const isRestricted = reader !== undefined || this.#access.isRestricted(request, url)
+      return await route.handle({ request, url, params, grant, isRestricted, reader, signal, body })
     } catch (error) {
       const reply = route.onError?.(error, request) ?? errorReply(error)
       if (body.hasTimedOut) return withConnectionClose({ ...reply, status: 408 })

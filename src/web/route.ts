@@ -1,6 +1,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Mesh } from '../node/index.ts'
 import type { Grant, Scope } from './access-token.ts'
+import type { Reader } from '../node/readers.ts'
 
 /** An authorized request, as passed to a route. */
 export interface RequestContext {
@@ -16,6 +17,8 @@ export interface RequestContext {
   readonly grant: () => Grant | undefined
   /** True for a scoped token, which may neither change anything nor see internal paths. */
   readonly isRestricted: boolean
+  /** Set if the request has the name and password of a reader. */
+  readonly reader: Reader | undefined
   /** Aborts when the response ends, the client disconnects, or the peer stops. */
   readonly signal: AbortSignal
   /**
@@ -47,6 +50,8 @@ export interface Route {
    * `--http-open read` opens a GET to everyone. @default 'full'
    */
   scope?: Scope
+  /** It also serves readers, and limits them to their tables. @default false */
+  allowsReaders?: true
   /** Needs no authentication. @default false */
   open?: true
   /** Its response never ends, so a stopping peer does not wait for it. @default false */

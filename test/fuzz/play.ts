@@ -9,6 +9,7 @@ import { statements } from './statements.ts'
 import type { FuzzTarget } from './target.ts'
 import { textCutting, textLines } from './text.ts'
 import { workbooks } from './workbooks.ts'
+import { postgresMessages } from './postgres.ts'
 
 /** Our own parsers of untrusted input. */
 export const FUZZ_TARGETS: readonly FuzzTarget[] = [
@@ -21,6 +22,7 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   planCodec,
   frames,
   globs,
+  postgresMessages,
   statements,
   deltaLogs,
   workbooks,

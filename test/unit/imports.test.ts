@@ -12,12 +12,13 @@ import { expect, test } from 'vitest'
 const LAYERS: Record<string, Record<string, string>[]> = {
   src: [
     { cli: 'main' },
-    { web: 'access-token hadoop-token http-address http-server' },
+    { postgres: 'config listener login scram' },
+    { web: 'access-token hadoop-token http-address http-server sql/query-pool sql/query-scope sql/start-query' },
     {
       chaos: 'index',
-      node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local run-config shoal-context shorten-error submit files/*',
+      node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local readers run-config shoal-context shorten-error submit files/*',
     },
-    { sql: 'client duckdb/sql-text index parser/tokens streams/checkpoint-record worker' },
+    { sql: 'client duckdb/sql-text index parser/tokens serving streams/checkpoint-record worker' },
     {
       dht: 'client index worker',
       gossip: 'index',
@@ -95,7 +96,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/net/libp2p': [{ tls: 'handshake-queue secured-stream threaded-tls' }],
   'src/net/rpc': [{ bodies: '*' }],
   'src/node': [
-    { peer: 'create-peer peer peer-meter', local: 'create-local' },
+    { peer: 'create-peer peer peer-meter reader-service', local: 'create-local' },
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },
     {
       client:
@@ -129,6 +130,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { requester: 'job-client program-environment' },
   ],
   'src/node/log': [{ runs: '*' }],
+  'src/postgres': [{ session: '*' }, { catalog: 'catalog-pool', mesh: '' }, { statements: '*', values: '*' }, { wire: '*' }],
   'src/rdd': [
     { local: 'local-files local-runner local-store' },
     {
@@ -193,7 +195,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
     {
-      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine sql-context table table-registry text-table udf',
+      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served-query sql-context table table-registry text-table udf',
     },
     { frame: '*', streams: '*' },
     {
@@ -271,7 +273,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       workbook: 'workbook-files',
     },
     {
-      catalog: 'catalog listing named-tables views',
+      catalog: 'catalog listing named-tables table-grant views',
       files: '*',
       inference:
         'common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',
@@ -291,7 +293,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       api: 'api-routes api-types file-browser page-routes table-format',
       metrics: 'metrics-routes',
-      sql: 'query-pool sql-routes stored-tables',
+      sql: 'query-pool query-scope sql-routes start-query stored-tables',
       webhdfs: 'webhdfs-routes',
     },
   ],

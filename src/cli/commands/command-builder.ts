@@ -83,6 +83,20 @@ export class CommandBuilder<Args extends unknown[], Options> {
     return new CommandBuilder(this.#command.option(flags, description, parse, byDefault))
   }
 
+  /** An option such as `--x [value]`. @param preset Its value if it is given without one. */
+  optionWithPreset<Flags extends string>(
+    flags: Flags,
+    description: string,
+    preset: string,
+  ): CommandBuilder<Args, Options & Partial<Record<NameOf<Flags>, string>>> {
+    return new CommandBuilder(this.#command.addOption(new Option(flags, description).preset(preset)))
+  }
+
+  /** Adds the options that several commands share. */
+  with<Extended>(add: (builder: CommandBuilder<Args, Options>) => Extended): Extended {
+    return add(this)
+  }
+
   requiredOption<Flags extends string>(
     flags: Flags,
     description: string,

@@ -3,6 +3,7 @@ import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
 import { byteCount, several, wholeNumber } from '../settings.ts'
 import { command } from './command-builder.ts'
+import { withPostgresOptions } from './postgres.ts'
 
 /** The options of `shoal join` that describe a peer, which a client does not start. */
 const PEER_OPTIONS = 'peers name data listen announce host zone workers memory resources http'.split(' ')
@@ -65,6 +66,7 @@ export function joinCommand(): Command {
     )
     .option('--http <address>', 'HTTP server address (default: 127.0.0.1 and the first free port from 4040)')
     .option('--no-http', 'disable the HTTP server')
+    .with(withPostgresOptions)
     .examples('shoal join CODE', 'shoal join CODE --peers 4', 'shoal join CODE --client', 'shoal join')
     .runs(async () => (await import('../mesh/mesh-join.ts')).joinMesh)
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { wholeNumber } from '../settings.ts'
 import { command } from './command-builder.ts'
 import { withBudgetOptions } from './budget-options.ts'
+import { withPostgresOptions } from './postgres.ts'
 
 const DIR = 'directory that contains .shoal (default: search upwards from here)'
 
@@ -58,6 +59,7 @@ function upCommand(): Command {
       'HTTP server address, such as 0.0.0.0; peers use consecutive ports (default: 127.0.0.1 and the first free port from 4040)',
     )
     .option('--no-http', 'disable the HTTP server')
+    .with(withPostgresOptions)
     .option('--allow-chaos', 'let `shoal chaos` inject network partitions and full disks')
     .option('--foreground', 'stay in the foreground, and stop all peers on Ctrl-C')
     .examples('shoal up --peers 5', 'shoal up --peers 2 --memory 512mb', 'shoal up --listen 0.0.0.0')

@@ -3,6 +3,7 @@ import { givenOptions } from '../option-sources.ts'
 import { byteCount, numberFrom, several, wholeNumber } from '../settings.ts'
 import { command } from './command-builder.ts'
 import { withBudgetOptions } from './budget-options.ts'
+import { withPostgresOptions } from './postgres.ts'
 
 /** A smaller log would not hold a peer's start-up messages. */
 const LOG_BYTES_MIN = 64 * 1024
@@ -55,6 +56,7 @@ export function peerCommand(): Command {
       'HTTP server address, such as 10.0.0.1:4040 (default: 127.0.0.1 and the last port used, or the first free port from 4040)',
     )
     .option('--no-http', 'disable the HTTP server')
+    .with(withPostgresOptions)
     .choice('--http-open <scope>', 'allow reads without a token, for trusted networks', ['read'])
     .option('--http-host <name>', 'additional host name that HTTP clients may use (repeatable)', several)
     .option('--http-cert <file>', 'TLS certificate (PEM), enables HTTPS')

@@ -18,6 +18,7 @@ import {
   type PeerStatus,
 } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
+import { shifted } from '../peer/machine-shares.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import { oversubscription, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
 import { listenAddress } from '../peer/listen-address.ts'
@@ -163,7 +164,7 @@ interface StartParts {
  */
 async function start(directory: MeshDirectory, options: UpOptions, parts: StartParts): Promise<FailedPeer[]> {
   const { names, missing, isMember, workersOf, line, signal } = parts
-  const { http, listen, packages, allowChaos = false } = options
+  const { http, postgres, listen, packages, allowChaos = false } = options
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
@@ -173,6 +174,7 @@ async function start(directory: MeshDirectory, options: UpOptions, parts: StartP
       await startPeer(directory, {
         ...options,
         ...(http !== undefined && { http: httpOf(http, names.indexOf(name)) }),
+        ...(postgres !== undefined && { postgres: shifted(postgres, names.indexOf(name), '--postgres') }),
         ...(listen !== undefined && { listen: listenAddress(listen, names.indexOf(name)) }),
         ...(packages !== undefined && { packages: resolve(packages) }),
         allowChaos,

@@ -5,6 +5,7 @@ import { ShoalError, toWire, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
 import type { HttpServer, HttpServerOptions } from '../../web/http-server.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
+import type { QueryPool } from '../../web/sql/query-pool.ts'
 
 /** The HTTP options of `shoal peer`. */
 export interface HttpSettings {
@@ -55,8 +56,14 @@ class PeerHttpServer {
   }
 
   /** Never rejects: a peer serves its mesh even without HTTP. */
-  async open(peer: Peer, data: string, log: Logger, onOpen: (url: string) => Promise<void>): Promise<void> {
-    this.#opening = this.#open(peer, data, log)
+  async open(
+    peer: Peer,
+    data: string,
+    queries: QueryPool,
+    log: Logger,
+    onOpen: (url: string) => Promise<void>,
+  ): Promise<void> {
+    this.#opening = this.#open(peer, data, queries, log)
     try {
       const server = await this.#opening
       peer.beforeStop(deadline => server.drain(deadline))
@@ -67,7 +74,7 @@ class PeerHttpServer {
     }
   }
 
-  async #open(peer: Peer, data: string, log: Logger): Promise<HttpServer> {
+  async #open(peer: Peer, data: string, queries: QueryPool, log: Logger): Promise<HttpServer> {
     // Loaded lazily, so that it does not delay the peer's start.
     const { startHttpServer } = await import('../../web/http-server.ts')
     const file = join(data, PORT_FILE)
@@ -76,6 +83,8 @@ class PeerHttpServer {
       ...this.#options,
       hosts: [...this.#options.hosts, ...peer.addresses().map(hostOf)],
       mesh: peer.mesh,
+      queries,
+      readers: peer.readers,
       meshId: peer.meshId,
       meshKey: () => peer.meshKey(),
       addresses: () => peer.listening(),
@@ -94,7 +103,10 @@ class PeerHttpServer {
   }
 }
 
-async function readCertificate(certFile: string, keyFile: string): Promise<{ cert: Buffer; key: Buffer }> {
+export async function readCertificate(
+  certFile: string,
+  keyFile: string,
+): Promise<{ cert: Buffer; key: Buffer }> {
   const pair = { cert: await readPem(certFile), key: await readPem(keyFile) }
   try {
     createSecureContext(pair)
@@ -115,6 +127,6 @@ async function readPem(path: string): Promise<Buffer> {
 }
 
 /** `10.0.0.1` of `/ip4/10.0.0.1/tcp/4001/p2p/…` */
-function hostOf(address: string): string {
+export function hostOf(address: string): string {
   return address.split('/')[2] ?? ''
 }

@@ -23,7 +23,20 @@ import { checkPeerName, freeName, nameFromHost } from './peer-name.ts'
 import { readStartRecord, writeStartRecord, type StartRecord } from './start-record.ts'
 
 export interface JoinedPeerOptions extends Partial<
-  Pick<StartOptions, 'name' | 'announce' | 'host' | 'zone' | 'workers' | 'memory' | 'resources' | 'http'>
+  Pick<
+    StartOptions,
+    | 'name'
+    | 'announce'
+    | 'host'
+    | 'zone'
+    | 'workers'
+    | 'memory'
+    | 'resources'
+    | 'http'
+    | 'postgres'
+    | 'postgresCert'
+    | 'postgresKey'
+  >
 > {
   data?: string
   listen?: string

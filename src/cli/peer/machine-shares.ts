@@ -51,18 +51,19 @@ export function machineShares(
 
 /** Derives the options of a peer from those of the first. */
 function optionsAt({ resources, ...options }: Partial<StartRecord>, index: number): Partial<StartRecord> {
-  const { listen, announce, http } = options
+  const { listen, announce, http, postgres } = options
   return {
     ...options,
     ...(resources !== undefined && index === 0 && { resources }),
     ...(listen !== undefined && { listen: shifted(listenAddress(listen), index, '--listen') }),
     ...(announce !== undefined && { announce: announce.map(each => shifted(each, index, '--announce')) }),
     ...(typeof http === 'string' && { http: shifted(http, index, '--http') }),
+    ...(postgres !== undefined && { postgres: shifted(postgres, index, '--postgres') }),
   }
 }
 
 /** Adds `index` to the port of an address. One that leaves the port to the system stays as it is. */
-function shifted(address: string, index: number, option: string): string {
+export function shifted(address: string, index: number, option: string): string {
   if (index === 0) return address
   const next = (port: number): number => {
     if (port + index > PORT_MAX)

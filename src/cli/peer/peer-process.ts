@@ -26,6 +26,7 @@ import { print } from '../terminal/terminal.ts'
 import { prepareHttpServer, type HttpSettings } from './http-server.ts'
 import { checkPeerName } from './peer-name.ts'
 import type { StartRecord } from './start-record.ts'
+import { QueryPool } from '../../web/sql/query-pool.ts'
 
 export interface PeerProcessOptions extends HttpSettings, Partial<Omit<StartRecord, 'listen'>> {
   data?: string
@@ -70,6 +71,11 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   process.on('SIGHUP', signal => (file === undefined ? onSignal(signal) : file.reopen()))
 
   const server = await prepareHttpServer(options)
+  const openPostgres =
+    options.postgres === undefined
+      ? undefined
+      : await (await import('./postgres-listener.ts')).preparePostgres(options.postgres, options)
+  await using queries = new QueryPool()
   const join = await seedsOf(options, home)
   const meshKey = await keyOf(options, home)
   const { allowChaos, name, listen, announce, host, zone, weight, copyRate } = options
@@ -104,9 +110,10 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     ...(packages === undefined ? {} : { packages: resolve(packages) }),
   })
   try {
+    await openPostgres?.(peer, home.data, queries, log)
     await register(peer, home)
     printAddresses(peer, home, settings)
-    void server?.open(peer, home.data, log, async http => {
+    void server?.open(peer, home.data, queries, log, async http => {
       // A stopping peer has unregistered.
       if (stop.signal.aborted) return
       await register(peer, home, http)

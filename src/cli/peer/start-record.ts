@@ -25,6 +25,11 @@ const record = z.object({
   packagesDisk: z.number().exactOptional(),
   /** Address to serve HTTP at; false: none. @default loopback, at the first free port from 4040 on */
   http: z.union([z.string(), z.literal(false)]).exactOptional(),
+  /** Address to serve PostgreSQL clients at. @default none */
+  postgres: z.string().exactOptional(),
+  /** Absolute paths of PEM files. */
+  postgresCert: z.string().exactOptional(),
+  postgresKey: z.string().exactOptional(),
   /** Accepts fault injection by `shoal chaos`. */
   allowChaos: z.boolean().exactOptional(),
 })

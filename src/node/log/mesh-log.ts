@@ -41,6 +41,8 @@ import type { RunsResult } from './runs/runs.machine.ts'
 import { packParts, unpackParts } from './state-bytes.ts'
 import { VERSION } from '../version.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
+import type { ReadersCommand } from '../messages/reader-messages.ts'
+import type { ReadersResult } from './readers.machine.ts'
 
 export interface MeshLogOptions {
   transport: PeerTransport
@@ -197,6 +199,10 @@ export class MeshLog implements AsyncDisposable {
 
   async proposeInvitation(command: InvitationCommand, options?: AbortOptions): Promise<InvitationResult> {
     return (await this.#propose({ part: 'invitations', command }, options)) as InvitationResult
+  }
+
+  async proposeReaders(command: ReadersCommand, options?: AbortOptions): Promise<ReadersResult> {
+    return (await this.#propose({ part: 'readers', command }, options)) as ReadersResult
   }
 
   async proposeRuns(command: RunsCommand, options?: AbortOptions): Promise<RunsResult> {

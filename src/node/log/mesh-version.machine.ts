@@ -14,6 +14,7 @@ export const MESH_VERSION_MIN = 4
 const ENTRIES_SINCE: Readonly<Record<string, number>> = {
   'dht.hold-files': 5,
   'dht.move-unchanged': 5,
+  readers: 5,
   'runs.replace': 5,
 }
 

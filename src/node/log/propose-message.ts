@@ -7,6 +7,7 @@ import { invitationCommand } from './invitations.machine.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
 import { runsCommand } from './runs/runs-command.ts'
+import { readersCommand } from '../messages/reader-messages.ts'
 
 const versionCommand: z.ZodType<VersionCommand> = z.object({
   type: z.literal('raise-version'),
@@ -24,6 +25,7 @@ const logCommand: z.ZodType<LogCommand & z.infer<typeof proposal>> = z.discrimin
   proposal.extend({ part: z.literal('rdd'), command: jobsCommand }),
   proposal.extend({ part: z.literal('mesh'), command: versionCommand }),
   proposal.extend({ part: z.literal('invitations'), command: invitationCommand }),
+  proposal.extend({ part: z.literal('readers'), command: readersCommand }),
   proposal.extend({ part: z.literal('runs'), command: runsCommand }),
 ])
 

@@ -6,6 +6,8 @@ import { Invitations, type InvitationCommand, type InvitationResult } from './in
 import { MeshVersion, type VersionCommand, type VersionResult } from './mesh-version.machine.ts'
 import type { RunsCommand } from './runs/runs-command.ts'
 import { Runs } from './runs/runs.machine.ts'
+import type { ReadersCommand } from '../messages/reader-messages.ts'
+import { Readers } from './readers.machine.ts'
 
 /** A log entry. `part` selects the state machine that applies the command. */
 export type LogCommand =
@@ -14,6 +16,7 @@ export type LogCommand =
   | { part: 'rdd'; command: JobsCommand }
   | { part: 'mesh'; command: VersionCommand }
   | { part: 'invitations'; command: InvitationCommand }
+  | { part: 'readers'; command: ReadersCommand }
   | { part: 'runs'; command: RunsCommand }
 
 export type LogResult =
@@ -38,6 +41,7 @@ export class ReplicatedState {
   readonly version = new MeshVersion()
   readonly jobs = new Jobs(this.version)
   readonly invitations = new Invitations()
+  readonly readers = new Readers()
   readonly runs: Runs = new Runs(this.version, path => this.namespace.exists(path))
   #namespace: Namespace
 
@@ -76,6 +80,8 @@ export class ReplicatedState {
           return this.version.apply(command.command)
         case 'invitations':
           return this.invitations.apply(command.command, context)
+        case 'readers':
+          return this.readers.apply(command.command)
         case 'runs':
           return this.runs.apply(command.command, context)
       }
@@ -94,6 +100,7 @@ export class ReplicatedState {
   snapshot(): unknown[] {
     const mesh = this.version.snapshot()
     const invitations = this.invitations.snapshot()
+    const readers = this.readers.snapshot()
     const runs = this.runs.snapshot()
     const first = {
       version: SNAPSHOT_VERSION,
@@ -102,6 +109,7 @@ export class ReplicatedState {
       jobs: this.jobs.snapshot(),
       ...(mesh === undefined ? {} : { mesh }),
       ...(invitations === undefined ? {} : { invitations }),
+      ...(readers === undefined ? {} : { readers }),
       ...(runs === undefined ? {} : { runs }),
     }
     return [first, ...this.namespace.snapshot()]
@@ -114,7 +122,7 @@ export class ReplicatedState {
   /** Restores a snapshot incrementally. The last step replaces the old state atomically. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
     const iterator = parts[Symbol.iterator]()
-    const { version, members, slots, jobs, mesh, invitations, runs } = (iterator.next().value ??
+    const { version, members, slots, jobs, mesh, invitations, readers, runs } = (iterator.next().value ??
       {}) as Record<string, unknown>
     if (version !== SNAPSHOT_VERSION)
       throw new Error(`a snapshot of version ${String(version)} cannot be read`)
@@ -125,6 +133,7 @@ export class ReplicatedState {
     this.jobs.restore(jobs)
     this.version.restore(mesh)
     this.invitations.restore(invitations)
+    this.readers.restore(readers)
     this.runs.restore(runs)
     this.#namespace = namespace
   }
@@ -136,6 +145,7 @@ export class ReplicatedState {
     this.jobs.assertInvariants()
     this.version.assertInvariants()
     this.invitations.assertInvariants()
+    this.readers.assertInvariants()
     this.runs.assertInvariants()
   }
 }

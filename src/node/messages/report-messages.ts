@@ -100,6 +100,8 @@ const peerVitals = documented({
   slotsOwned: count,
   /** Where it serves HTTP, if it does: `http://10.0.0.1:4040/`. */
   http: z.string().max(1_024).optional(),
+  /** Where it serves PostgreSQL clients, if it does: `postgresql://10.0.0.1:5433/shoal?sslmode=require`. */
+  postgres: z.string().max(1_024).optional(),
   /** Its block store. */
   store: documented({
     /** The number of replicas. */

@@ -17,7 +17,7 @@ import {
   type InvitationAnswer,
   type InvitationAttempt,
 } from '../../net/security/invitation.ts'
-import { AttemptLimiter } from './attempt-limiter.ts'
+import { AttemptLimiter } from '../../base/time/attempt-limiter.ts'
 
 export interface InvitationParts {
   transport: Transport

@@ -49,6 +49,7 @@ import { createExecutor, createProgramHost, executorCapacity, type PeerCapacity 
 import { reporterParts } from './reporter-parts.ts'
 import { checkUpgrade } from './upgrade-check.ts'
 import { serveJobEvents } from '../jobs/events/event-service.ts'
+import { readerDirectory, serveReaders, type ReaderDirectory } from './reader-service.ts'
 
 /** A peer that runs in this process. {@link createPeer} starts one, and disposing of it calls {@link Peer.stop}. */
 export interface Peer extends AsyncDisposable {
@@ -68,6 +69,10 @@ export interface Peer extends AsyncDisposable {
   readonly mesh: Mesh
   /** Advertises the URL of this peer's HTTP server, which `shoal status` then shows. */
   tellHttp(url: string): void
+  /** Advertises the URL of its PostgreSQL listener. @internal */
+  tellPostgres(url: string): void
+  /** @internal */
+  readonly readers: ReaderDirectory
   /** Makes `stop` and `leave` first await `drain`, while `mesh` still works. It must resolve once `deadline` aborts. */
   beforeStop(drain: (deadline: AbortSignal) => Promise<void>): void
   /** Resolves when the peer is a member, a leader is known, and the mesh has its target number of voters. */
@@ -136,7 +141,7 @@ class RunningPeer implements Peer {
   #reporter: PeerReporter | undefined
   readonly #startedMs = systemClock.nowMs()
   #leading: number | undefined
-  #http: string | undefined
+  readonly #servers: { http?: string; postgres?: string } = {}
   /** Owns the `PeerCore`, which is closed last. */
   resources: AsyncDisposableStack | undefined
 
@@ -274,6 +279,7 @@ class RunningPeer implements Peer {
       meshLog: this.#meshLog,
       log: this.#core.log,
     })
+    serveReaders(this.#transport, this.#meshLog, this.#core.log)
     serveElectionView({ transport: this.#transport, meshLog: this.#meshLog, name: this.name })
     const statusParts = reporterParts(this.#core, {
       executor: this.#executor,
@@ -281,7 +287,7 @@ class RunningPeer implements Peer {
       membership: this.#membership.gossip,
       files: this.#ports,
       blocks: () => this.#files.health.status(),
-      http: () => this.#http,
+      servers: this.#servers,
       startedMs: this.#startedMs,
     })
     serveStatus(statusParts)
@@ -311,7 +317,15 @@ class RunningPeer implements Peer {
   }
 
   tellHttp(url: string): void {
-    this.#http = url
+    this.#servers.http = url
+  }
+
+  tellPostgres(url: string): void {
+    this.#servers.postgres = url
+  }
+
+  get readers(): ReaderDirectory {
+    return readerDirectory(this.#meshLog)
   }
 
   beforeStop(drain: (deadline: AbortSignal) => Promise<void>): void {

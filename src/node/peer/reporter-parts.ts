@@ -8,7 +8,7 @@ import type { PeerCapacity } from './create-executor.ts'
 
 interface ReportedServices extends Pick<
   ReporterParts,
-  'membership' | 'files' | 'blocks' | 'http' | 'startedMs'
+  'membership' | 'files' | 'blocks' | 'servers' | 'startedMs'
 > {
   executor: Executor
   capacity: PeerCapacity

@@ -26,7 +26,7 @@ export interface ReporterParts extends StatusParts {
   /** The id and size of the block store's disk. */
   diskId(): Promise<{ disk: string; diskBytes: number }>
   /** Where the peer serves HTTP, if it does. */
-  http(): string | undefined
+  servers: { readonly http?: string; readonly postgres?: string }
 }
 
 /**
@@ -119,7 +119,6 @@ export class PeerReporter implements Disposable {
     const { meshLog, executor, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
     const { space, forgot, appliedIndex } = meshLog.log.status()
     const damages = meshLog.damagedLogs()
-    const http = this.#parts.http()
     const last = damages.at(-1)
     // A failed disk may not report its id.
     const disk = await this.#parts.diskId().catch(() => undefined)
@@ -158,7 +157,7 @@ export class PeerReporter implements Disposable {
         ? {}
         : { damagedLog: { reason: last.reason.slice(0, 1_000), folder: last.folder } }),
       slotsOwned: countOwnedSlots(this.#parts),
-      ...(http === undefined ? {} : { http }),
+      ...this.#parts.servers,
       store: {
         blocks: store.blocks,
         usedBytes: store.usedBytes,

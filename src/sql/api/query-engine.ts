@@ -1,6 +1,6 @@
 /** The parts of the SQL engine that the API loads lazily, on the first query. */
 export { writablePath } from '../sources/catalog/catalog.ts'
-export { storedNames } from '../sources/catalog/listing.ts'
+export { visibleNames } from '../sources/catalog/listing.ts'
 export { frameQuery, type Origin } from './frame-query.ts'
 export { preview, type Preview } from './preview.ts'
 export type { SavedFormat } from '../statements/select/saved-formats.ts'

@@ -239,8 +239,8 @@ export class SqlContext extends DatasetContext {
       path: string | null
     }[]
   > {
-    const { storedNames } = await import('./query-engine.ts')
-    return await storedNames(this.#environment.files, options)
+    const { visibleNames } = await import('./query-engine.ts')
+    return await visibleNames(this.#environment.files, options)
   }
 
   /** Lists the checkpoints of `newFiles` and `tableChanges`, as `shoal streams` does. It runs no job. */

@@ -53,6 +53,13 @@ export let holdQuery: (table: Table<object>) => HeldSource<SqlQuery>
 /** The rows of a table's query, for writes to Delta tables. */
 export let rowsOf: (table: Table<object>) => RowsOpener
 
+/** Streams a table as CSV without a header, with the caller's spelling of values. */
+export let textRows: (
+  table: Table<object>,
+  textOf: NonNullable<SavedFormat['textOf']>,
+  signal: AbortSignal,
+) => AsyncIterable<Uint8Array>
+
 /**
  * The lazy result of a query: an RDD of row objects with a known schema. An action runs the query as a series of jobs,
  * and the plan decides which of them shuffle. Saves do not convert the rows to JavaScript. Methods reject with
@@ -94,6 +101,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
     }
+    textRows = (table, textOf, signal) =>
+      table.#derive<Uint8Array>((query, action) =>
+        query.files({ format: 'csv', header: false, textOf }, true, action),
+      ).toLocalIterator({ name: 'sql', signal })
     queryOf = (table, options) => table.#query.get(options)
     rowsOf = table => queryRows(action => table.#preparedQuery(action))
   }

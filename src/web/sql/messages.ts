@@ -1,5 +1,6 @@
 import type { WireError } from '../../base/index.ts'
 import type { ResultFormat } from './formats.ts'
+import type { ListedReader } from '../../node/readers.ts'
 
 /** What a peer and its query process send each other. The process runs one query at a time. */
 
@@ -10,11 +11,15 @@ export type Question =
   | { kind: 'tables' }
   /** The first rows of a path of the mesh, as JSON. */
   | { kind: 'preview'; path: string }
+  /** For other protocols: what the module's `answer(request, scope)` yields. */
+  | { kind: 'module'; url: string; request: unknown }
 
 export interface Query {
   question: Question
   /** Refuses statements that change something, and internal paths. */
   isRestricted: boolean
+  /** Also limits it to queries of some tables. */
+  reader: ListedReader | undefined
   /** Multiaddrs of the peer. */
   peers: string[]
   /** In a message, because other users can read arguments, and children inherit the environment. */
@@ -30,5 +35,7 @@ export type ToQueryProcess =
 export type FromQueryProcess =
   | { type: 'piece'; bytes: Uint8Array }
   | { type: 'warning'; text: string }
+  /** For the peer's log. */
+  | { type: 'note'; text: string }
   /** The last message of a query. `isSpent`: the process must not be reused. */
   | { type: 'end'; error: WireError | undefined; isSpent: boolean }

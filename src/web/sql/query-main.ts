@@ -1,25 +1,31 @@
 import { flushCompileCache } from 'node:module'
 import { raceAbort, ShoalError, toWire, withDeadline, type WireError } from '../../base/index.ts'
 import { watchThisProcess } from '../../node/child-processes.ts'
-import { attach, previewOf, type Mesh } from '../../node/index.ts'
-import { shortened, shortenedText } from '../../node/shorten-error.ts'
+import { previewOf } from '../../node/index.ts'
+import { shortened } from '../../node/shorten-error.ts'
 import { SQL_API } from '../config.ts'
 import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
 import { parseRequest } from './query-request.ts'
 import { resultBytes, type Chunks } from './result-bytes.ts'
 import { listStoredTables } from './stored-tables.ts'
+import { QueryScope } from './query-scope.ts'
 
 /**
- * Entry of a query process: a client of the mesh that parses and plans the queries of HTTP requests. Its argument is its memory
+ * Entry of a query process: a client of the mesh that parses and plans the queries of a peer's servers. Its argument is its memory
  * limit in bytes. Each request gets a new connection, so nothing of one request is visible to the next.
  */
 
 class QueryRun {
   readonly #cancelled = new AbortController()
-  readonly #warnings: string[] = []
-  #mesh: Mesh | undefined
+  readonly #question: Query['question']
+  readonly #scope: QueryScope
   /** Settles when the peer has taken the last piece. */
   #taken: PromiseWithResolvers<void> | undefined
+
+  constructor(query: Query) {
+    this.#question = query.question
+    this.#scope = new QueryScope(query, this.#cancelled.signal, send)
+  }
 
   onMore(): void {
     this.#taken?.resolve()
@@ -29,13 +35,13 @@ class QueryRun {
     this.#cancelled.abort(new ShoalError('CANCELLED', { what: 'the query' }, 'the query was cancelled'))
   }
 
-  async run(query: Query): Promise<void> {
+  async run(): Promise<void> {
     let error: WireError | undefined
     try {
-      await this.#streamResult(query)
+      await this.#streamResult()
     } catch (thrown) {
       // It may quote a value of any size, which the peer would have to hold and encode.
-      error = shortened(toWire(thrown))
+      error = shortened(toWire(this.#scope.shown(thrown)))
     }
     const isClosed = await this.#close()
     // Node writes the cache only on a normal exit, and this process is killed.
@@ -47,46 +53,32 @@ class QueryRun {
   }
 
   /** The body of the response. */
-  async #chunks(query: Query): Promise<Chunks> {
-    const { signal } = this.#cancelled
-    const { question } = query
+  async #chunks(): Promise<Chunks> {
+    const question = this.#question
+    const scope = this.#scope
+    const { signal } = scope
+    if (question.kind === 'module') return (await import(question.url)).answer(question.request, scope)
     if (question.kind === 'tables')
-      return [JSON.stringify(await listStoredTables(await this.#attach(query), signal))]
+      return [JSON.stringify(await listStoredTables(await scope.attach(), signal))]
     if (question.kind === 'preview')
-      return [JSON.stringify(await previewOf(await this.#attach(query), question.path, signal))]
+      return [JSON.stringify(await previewOf(await scope.attach(), question.path, signal))]
     const { sql, values, timeZone, escapeFormulas, jobGroup } = parseRequest(question.body)
-    const mesh = await this.#attach(query)
-    mesh.setJobGroup(jobGroup ?? undefined)
-    const result = await mesh.execute(sql, {
+    scope.note(sql)
+    await scope.attach(jobGroup ?? undefined)
+    const result = await scope.execute(sql, {
       ...(values && { values }),
       ...(typeof timeZone === 'string' && { timeZone }),
-      meshOnly: true,
-      ...(query.isRestricted && { onStart: refuseChanges }),
-      signal,
     })
     return await resultBytes(result, {
       format: question.format,
       escapeFormulas: escapeFormulas ?? false,
-      warnings: this.#warnings,
-      signal,
+      scope,
     })
   }
 
-  async #attach({ peers, meshKey, isRestricted }: Query): Promise<Mesh> {
-    this.#mesh = await attach({
-      peers,
-      meshKey,
-      isRestricted,
-      name: 'http sql',
-      signal: this.#cancelled.signal,
-      onWarning: text => this.#warn(shortenedText(text)),
-    })
-    return this.#mesh
-  }
-
-  async #streamResult(query: Query): Promise<void> {
+  async #streamResult(): Promise<void> {
     const { signal } = this.#cancelled
-    for await (const chunk of await this.#chunks(query)) {
+    for await (const chunk of await this.#chunks()) {
       const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk
       for (let at = 0; at < bytes.byteLength; at += SQL_API.pieceBytes) {
         if (this.#taken !== undefined) await raceAbort(this.#taken.promise, signal)
@@ -96,30 +88,16 @@ class QueryRun {
     }
   }
 
-  #warn(text: string): void {
-    if (this.#warnings.length === SQL_API.warningsMax || this.#warnings.includes(text)) return
-    this.#warnings.push(text)
-    send({ type: 'warning', text })
-  }
-
   /** Never rejects: the statement has taken effect, or failed, either way. @returns whether the connection closed in time */
   async #close(): Promise<boolean> {
     try {
       using deadline = withDeadline('closing the connection of a query', SQL_API.cancelMs)
-      if (this.#mesh !== undefined) await raceAbort(this.#mesh.close(), deadline)
+      await raceAbort(this.#scope.close(), deadline)
       return true
     } catch {
       return false
     }
   }
-}
-
-/** EXPLAIN of a write runs only its query. */
-function refuseChanges(commands: readonly string[]): void {
-  const change = commands.find(command => command !== 'SELECT' && command !== 'EXPLAIN')
-  if (change === undefined) return
-  const reason = `a token with the scope read allows only queries, not ${change}`
-  throw new ShoalError('ACCESS_DENIED', { reason }, reason)
 }
 
 function send(message: FromQueryProcess): void {
@@ -133,7 +111,7 @@ process.on('message', (message: ToQueryProcess) => {
   if (message.type === 'more') current?.onMore()
   else if (message.type === 'cancel') current?.cancel()
   else {
-    current = new QueryRun()
-    void current.run(message.query)
+    current = new QueryRun(message.query)
+    void current.run()
   }
 })

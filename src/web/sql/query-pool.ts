@@ -16,15 +16,20 @@ export class QueryPool implements AsyncDisposable {
    * Waits for a slot, and starts the query.
    * @param read Called only then, so that waiting requests hold no bodies in memory.
    * @param signal Cancels the query. It must abort when the response is over, or an unread result would hold its slot.
+   * @param onNote Gets lines for the log.
    * @throws BUSY, and what `read` does
    */
-  async run(read: () => Promise<Query>, signal: AbortSignal): Promise<RunningQuery> {
+  async run(
+    read: () => Promise<Query>,
+    signal: AbortSignal,
+    onNote?: (text: string) => void,
+  ): Promise<RunningQuery> {
     await this.#acquire(signal)
     try {
       const query = await read()
       signal.throwIfAborted()
       const process = this.#take()
-      const running = process.run(query, signal)
+      const running = process.run(query, signal, onNote)
       void running.finished.then(() => {
         this.#giveBack(process)
         this.#release()

@@ -26,6 +26,7 @@ interface Inbox {
   end: { error: Error | undefined } | undefined
   changed: PromiseWithResolvers<void>
   onEnd: () => void
+  onNote: ((text: string) => void) | undefined
 }
 
 /** The peer's end of a process that runs one query at a time (query-main.ts). */
@@ -78,7 +79,7 @@ export class QueryProcess {
   }
 
   /** The signal cancels the query. A process that does not stop in time is killed. */
-  run(query: Query, signal: AbortSignal): RunningQuery {
+  run(query: Query, signal: AbortSignal, onNote?: (text: string) => void): RunningQuery {
     const finished = Promise.withResolvers<void>()
     let killing: NodeJS.Timeout | undefined
     const cancel = (): void => {
@@ -90,6 +91,7 @@ export class QueryProcess {
       warnings: [],
       end: undefined,
       changed: Promise.withResolvers(),
+      onNote,
       onEnd: () => {
         signal.removeEventListener('abort', cancel)
         clearTimeout(killing)
@@ -133,6 +135,7 @@ export class QueryProcess {
       if (message.isSpent) this.kill()
       this.#end(message.error && fromWire(message.error))
     } else if (message.type === 'warning') this.#inbox?.warnings.push(message.text)
+    else if (message.type === 'note') this.#inbox?.onNote?.(message.text)
     else {
       this.#inbox?.pieces.push(message.bytes)
       this.#inbox?.changed.resolve()

@@ -2,6 +2,7 @@ import { strictJsonLines } from '../../base/content/json-rows.ts'
 import { toWire } from '../../base/index.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { ResultFormat } from './formats.ts'
+import type { QueryScope } from './query-scope.ts'
 
 type StatementResult = Awaited<ReturnType<Mesh['execute']>>
 export type Chunks = Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array>
@@ -9,21 +10,20 @@ export type Chunks = Iterable<string | Uint8Array> | AsyncIterable<string | Uint
 interface ResultOptions {
   format: ResultFormat
   escapeFormulas: boolean
-  /** Grows while the query runs. */
-  warnings: readonly string[]
-  signal: AbortSignal
+  scope: QueryScope
 }
 
 /** The body of the response. */
 export async function resultBytes(result: StatementResult, options: ResultOptions): Promise<Chunks> {
   const { command, table } = result
   if (table === undefined) return await summaryBytes(result, options)
-  const { format, escapeFormulas, warnings, signal } = options
+  const { format, escapeFormulas, scope } = options
+  const { signal } = scope
   if (format === 'csv') return table.bytes('csv', { escapeFormulas, signal })
   if (format === 'parquet') return table.bytes('parquet', { signal })
   const lines = strictJsonLines(table.bytes('json', { signal }))
   if (format === 'ndjson') return lines
-  return jsonDocument({ command, columns: await table.columns({ signal }) }, lines, warnings)
+  return jsonDocument({ command, columns: await table.columns({ signal }) }, lines, scope)
 }
 
 const SUMMARY_COLUMNS = [
@@ -36,11 +36,11 @@ const SUMMARY_COLUMNS = [
  * The one row of a statement that is not a query. No job writes it: a job that failed after the commit would make the client
  * repeat the statement.
  */
-async function summaryBytes(result: StatementResult, { format, warnings }: ResultOptions): Promise<Chunks> {
+async function summaryBytes(result: StatementResult, { format, scope }: ResultOptions): Promise<Chunks> {
   const { command, message, rowCount: rows = null, version = null } = result
   const line = `${JSON.stringify({ message, rows, version })}\n`
   if (format === 'ndjson') return [line]
-  if (format === 'json') return jsonDocument({ command, columns: SUMMARY_COLUMNS }, [line], warnings)
+  if (format === 'json') return jsonDocument({ command, columns: SUMMARY_COLUMNS }, [line], scope)
   if (format === 'csv')
     return [`message,rows,version\n"${message.replaceAll('"', '""')}",${rows ?? ''},${version ?? ''}\n`]
   const { parquetWriteBuffer } = await import('hyparquet-writer')
@@ -58,7 +58,7 @@ async function summaryBytes(result: StatementResult, { format, warnings }: Resul
 async function* jsonDocument(
   head: object,
   pieces: Iterable<string> | AsyncIterable<string>,
-  warnings: readonly string[],
+  scope: QueryScope,
 ): AsyncGenerator<string, void> {
   yield `${JSON.stringify(head).slice(0, -1)},"rows":[`
   let separator = '\n'
@@ -68,10 +68,10 @@ async function* jsonDocument(
       separator = ',\n'
     }
   } catch (error) {
-    const { code, message, details } = toWire(error)
+    const { code, message, details } = toWire(scope.shown(error))
     // Without the closing brace, so that no parser takes the rows for complete.
     yield `\n],"error":${JSON.stringify({ code, message, details })}\n`
     throw error
   }
-  yield `\n],"warnings":${JSON.stringify(warnings)}}\n`
+  yield `\n],"warnings":${JSON.stringify(scope.warnings)}}\n`
 }

@@ -13,18 +13,8 @@ import type { Reply, Route, RequestContext } from '../route.ts'
 import { errorReply } from '../send-reply.ts'
 import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from './formats.ts'
 import type { Question } from './messages.ts'
-import type { QueryPool } from './query-pool.ts'
 import type { RunningQuery } from './query-process.ts'
-
-export interface SqlParts {
-  queries: QueryPool
-  /** Multiaddrs at which a process of this machine can attach to the peer. */
-  addresses: () => string[]
-  meshKey: () => Uint8Array
-  log: Logger
-}
-
-type Requester = Pick<RequestContext, 'isRestricted' | 'signal'>
+import { startQuery, type Requester, type SqlParts } from './start-query.ts'
 
 const PATH = '/api/v1/sql'
 const RETRY_AFTER_S = '5'
@@ -39,6 +29,7 @@ export function sqlRoutes(parts: SqlParts): Route[] {
       description:
         'Runs SQL and streams the result. Statements that write need the full token. Disconnecting cancels the query.',
       scope: 'read',
+      allowsReaders: true,
       handle: context => handleQuery(parts, context),
       onError,
     },
@@ -53,18 +44,6 @@ export function sqlRoutes(parts: SqlParts): Route[] {
       onError,
     },
   ]
-}
-
-/** Waits for a query process, and starts the query that `read` gives then. */
-function startQuery(
-  { queries, addresses, meshKey }: SqlParts,
-  { isRestricted, signal }: Requester,
-  read: () => Promise<Question>,
-): Promise<RunningQuery> {
-  return queries.run(
-    async () => ({ question: await read(), isRestricted, peers: addresses(), meshKey: meshKey() }),
-    signal,
-  )
 }
 
 /** Replies with the whole answer of a query process, which is JSON. */

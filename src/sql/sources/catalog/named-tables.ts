@@ -3,7 +3,7 @@ import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remote-access.ts'
 import { findStored, tablePath, viewSql } from './catalog.ts'
-import { listingSql, storedNames, type ListedName } from './listing.ts'
+import { listingSql, storedNames, visibleNames, type ListedName } from './listing.ts'
 import { changesSince, changesSource, checkedKeys, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
@@ -21,6 +21,7 @@ import {
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
 import { View } from './views.ts'
+import { checkReaderQuery, grantOf, type TableGrant } from './table-grant.ts'
 
 /** Paths of the mesh, datasets and other queries, by folded name. */
 export type TableNames = ReadonlyMap<string, string | TableSource>
@@ -73,6 +74,11 @@ export class NamedTables {
     return new NamedTables(new Map(), { ...this.#shared, files: new Map(), tables: new Map() })
   }
 
+  /** Set for a reader's own query. Its views may read anything. */
+  grantFor({ resolver }: Pick<TableLookup, 'resolver'>): TableGrant | undefined {
+    return this.#views.length === 0 ? grantOf(resolver) : undefined
+  }
+
   /** The implicit alias of a table. */
   aliasOf(name: string, { readers }: Statement): string {
     return this.#names.has(folded(name)) ? name : (readers.get(name)?.name ?? defaultAlias(name))
@@ -89,6 +95,7 @@ export class NamedTables {
       tree === undefined
         ? await this.#candidateNames(statement, lookup)
         : outerTables(copied(tree)).map(nameOf)
+    if (this.grantFor(lookup) !== undefined) checkReaderQuery(statement, names)
     const rethrowAt = (name: string) => (error: unknown) => {
       throw isAboutTable(error)
         ? withPosition(error, statement.origin(namePosition(statement.sql, name)))
@@ -165,6 +172,8 @@ export class NamedTables {
     at: VersionChoice | undefined,
     lookup: TableLookup,
   ): Promise<TableSource | undefined> {
+    // To a reader, it is the same as a table that does not exist.
+    if (this.grantFor(lookup)?.(name) === false) return undefined
     const views = [...this.#views, folded(name)]
     if (this.#views.includes(folded(name)))
       throw sqlInvalid(`a view cannot read itself: ${views.join(' → ')}`)
@@ -178,11 +187,12 @@ export class NamedTables {
       throw sqlRefused(
         `a view reads at most ${VIEWS.countMax} other views, nested at most ${VIEWS.depthMax} deep`,
       )
-    return this.#view(name, viewSql(name, view), new NamedTables(new Map(), this.#shared, views, expanded))
+    const tables = new NamedTables(new Map(), this.#shared, views, expanded)
+    return this.#view(name, viewSql(name, view), tables, grantOf(lookup.resolver) !== undefined)
   }
 
-  #view(name: string, sql: string, tables: NamedTables): View {
-    return new View(name, sql, tables, this.#shared.queryOf(sql, tables))
+  #view(name: string, sql: string, tables: NamedTables, isSecret = false): View {
+    return new View(name, sql, tables, this.#shared.queryOf(sql, tables), isSecret)
   }
 
   readonly #viewOf: ViewOf = (sql, tables) =>
@@ -219,12 +229,14 @@ export class NamedTables {
         path: typeof source === 'string' && source !== '' ? shownPath(source) : null,
       }
     })
-    return [...registered, ...(await storedNames(resolver, { signal }))]
+    return [...registered, ...(await visibleNames(resolver, { signal }))]
   }
 
   async #listing(hasColumns: boolean, lookup: TableLookup, { options }: ActionContext): Promise<View> {
     const { signal } = lookup
     if (this.#views.length > 0) throw sqlRefused('a view cannot use SHOW TABLES')
+    if (hasColumns && this.grantFor(lookup) !== undefined)
+      throw sqlRefused('a reader cannot use SHOW ALL TABLES: use SHOW TABLES and DESCRIBE')
     const columnsOf: (name: string) => ReturnType<TableSource['columns']> = async name => {
       const source = await this.#stored(name, undefined, lookup)
       if (source === undefined) throw noTable(name, [])

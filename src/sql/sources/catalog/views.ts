@@ -9,6 +9,7 @@ import { withoutLine } from '../../parser/source-text.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { replaceNode, type Query } from '../../parser/tree.ts'
+import { onlyPicksColumns, withoutViewDetails } from './table-grant.ts'
 
 /** Further views are materialized instead of inlined, to bound the size of the tree. */
 const INLINED_MAX = 100
@@ -27,12 +28,15 @@ export class View implements TableSource {
   readonly sql: string
   readonly scope: Scope
   readonly #query: TableSource
+  /** A reader may see its rows, but nothing of how they come about. */
+  readonly #isSecret: boolean
 
-  constructor(name: string, sql: string, scope: Scope, query: TableSource) {
+  constructor(name: string, sql: string, scope: Scope, query: TableSource, isSecret = false) {
     this.name = name
     this.sql = sql
     this.scope = scope
     this.#query = query
+    this.#isSecret = isSecret
   }
 
   async columns(action: ActionContext): ReturnType<TableSource['columns']> {
@@ -40,12 +44,20 @@ export class View implements TableSource {
       return await this.#query.columns(action)
     } catch (error) {
       if (!(error instanceof ShoalError) || error === action.options.signal?.reason) throw error
-      throw new ShoalError(error.code, error.details, `in the view ${this.name}: ${withoutLine(error)}`)
+      const named = new ShoalError(
+        error.code,
+        error.details,
+        `in the view ${this.name}: ${withoutLine(error)}`,
+        this.#isSecret ? { cause: error.cause } : {},
+      )
+      throw this.#isSecret ? withoutViewDetails(named) : named
     }
   }
 
   relation(action: ActionContext): ReturnType<TableSource['relation']> {
-    return this.#query.relation(action)
+    return this.#query.relation(action).catch((error: unknown) => {
+      throw this.#isSecret ? withoutViewDetails(error) : error
+    })
   }
 }
 
@@ -56,7 +68,12 @@ export class View implements TableSource {
 export async function inlineViews(
   tree: Query,
   given: Sources,
-  { binder, lookup, action }: { binder: Binder; lookup: TableLookup; action: ActionContext },
+  {
+    binder,
+    lookup,
+    action,
+    isOfReader,
+  }: { binder: Binder; lookup: TableLookup; action: ActionContext; isOfReader: boolean },
 ): Promise<Sources> {
   if (!given.values().some(source => source instanceof View)) return given
   const sources = new Map(given)
@@ -67,7 +84,7 @@ export async function inlineViews(
     if (!(view instanceof View) || inlined === INLINED_MAX) continue
     const statement = await readStatement(view.sql, new Map(), binder)
     const { tree: body } = statement
-    if (body === undefined) continue
+    if (body === undefined || (isOfReader && !onlyPicksColumns(statement))) continue
     const own = await view.scope.findAll(statement, lookup, action)
     await pinColumnNames(body, binder)
     inlined++

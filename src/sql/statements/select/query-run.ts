@@ -88,6 +88,10 @@ type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
 export interface BoundQuery {
   columns: TypedColumn[]
   origins: ColumnOrigins
+  /** Undefined if the query runs as its text. */
+  tree: Query | undefined
+  /** It knows the tables of the tree. */
+  binder: Binder
   /** Whether it provably gives the same rows each time. */
   isDeterministic(): Promise<boolean>
   /** Runs all steps but the last. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
@@ -220,7 +224,9 @@ class QueryRun {
     const dates: DateColumn[] = []
     wrapSummarize(tree)
     await pinColumnNames(tree, binder)
-    const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, action: this.#action })
+    const lookup = this.#lookup
+    const isOfReader = tables.grantFor(lookup) !== undefined
+    const sources = await inlineViews(tree, named, { binder, lookup, action: this.#action, isOfReader })
     for (const table of outerTables(tree)) {
       const written = nameOf(table)
       const found = sources.get(written)!
@@ -377,6 +383,8 @@ class QueryRun {
     return {
       columns,
       origins,
+      tree,
+      binder: this.#binder,
       isDeterministic: async () => tree !== undefined && (await isDeterministic(tree, this.#binder)),
       plan: async rowsMax => {
         const step = await last(rowsMax)

@@ -5,6 +5,7 @@ import {
   isInstant,
   isUnnamedStruct,
   TIMESTAMP,
+  VARCHAR,
   transformType,
   type DataType,
   type TypedColumn,
@@ -36,6 +37,8 @@ import {
 interface Spelling {
   /** The query is that of a DataFrame. */
   isFrame?: boolean
+  /** SQL for the text of a column in CSV. @default Shoal's own spelling */
+  textOf?: (column: TypedColumn) => string
   /** Those of the directory that the files are appended to. */
   pointZeroFolders?: PointZeroFolders
 }
@@ -98,6 +101,7 @@ function fileValue(given: TypedColumn, wanted: TypedColumn, saved: SavedFormat):
     case 'json':
       return inJson(given)
     case 'csv': {
+      if (saved.textOf !== undefined) return { sql: saved.textOf(given), type: VARCHAR }
       const value = inCsv(given, saved.isFrame === true)
       return saved.escapeFormulas === true ? withFormulaEscaped(value, given) : value
     }

@@ -159,6 +159,11 @@ export class SqlQuery implements ComputedSource {
     return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
   }
 
+  /** Binds the query for as long as `use` takes. */
+  inspect<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {
+    return this.#bound(action, use)
+  }
+
   /** The origins of its columns, for a write of its own rows. */
   async ownOrigins(action: ActionContext): Promise<ColumnOrigins> {
     await this.columns(action)

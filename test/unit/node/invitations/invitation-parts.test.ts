@@ -6,7 +6,7 @@ import { INVITATIONS_MAX, type InvitationCommand } from '../../../../src/node/lo
 import { ReplicatedState } from '../../../../src/node/log/replicated-state.machine.ts'
 import { decodeInvitation, encodeInvitation } from '../../../../src/net/invitations.ts'
 import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
-import { AttemptLimiter } from '../../../../src/node/peer/attempt-limiter.ts'
+import { AttemptLimiter } from '../../../../src/base/time/attempt-limiter.ts'
 
 const HOUR_MS = 3_600_000
 

@@ -8,7 +8,7 @@ export interface AttemptLimits {
 const OTHERS = '*'
 
 /**
- * Limits each source's attempts to redeem an invitation, in fixed windows. Attempts count when they start, so
+ * Limits each source's attempts to prove a secret, in fixed windows. Attempts count when they start, so
  * concurrency does not evade it. There is no global limit, with which one source could lock out all others.
  */
 export class AttemptLimiter {

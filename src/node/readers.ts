@@ -1,0 +1,54 @@
+/** The part of this folder that `shoal reader` and the servers of a peer use. */
+import { hasCode, ShoalError } from '../base/index.ts'
+import { openAccess } from './client/client-access.ts'
+import { findMesh } from './client/find-mesh.ts'
+import type { ControlConnectOptions } from './control.ts'
+import {
+  changeReaders,
+  listReaders,
+  type ListedReader,
+  type ReadersCommand,
+} from './messages/reader-messages.ts'
+
+export {
+  PATTERNS_MAX,
+  READER_NAME,
+  type ListedReader,
+  type Reader,
+  type Verifier,
+} from './messages/reader-messages.ts'
+export type { ReaderDirectory } from './peer/reader-service.ts'
+
+export interface ReaderAdmin extends AsyncDisposable {
+  list(): Promise<ListedReader[]>
+  /** @throws ALREADY_EXISTS, TOO_OLD, NO_QUORUM */
+  change(command: ReadersCommand): Promise<void>
+}
+
+export async function connectReaderAdmin(options: ControlConnectOptions): Promise<ReaderAdmin> {
+  const { signal } = options
+  const { access, close } = await openAccess({ ...options, ...(await findMesh(options)) })
+  return {
+    async list() {
+      const readers: ListedReader[] = []
+      for (;;) {
+        const after = readers.at(-1)?.name ?? ''
+        const { head } = await access.callAttached(listReaders, { after }, { signal }).catch(explainOldPeer)
+        if (head.readers.length === 0) return readers
+        readers.push(...head.readers)
+      }
+    },
+    change: async command =>
+      void (await access.callAttached(changeReaders, command, { signal }).catch(explainOldPeer)),
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+function explainOldPeer(error: unknown): never {
+  if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
+  throw new ShoalError(
+    'TOO_OLD',
+    { what: 'the mesh', version: 4, needed: 5 },
+    'readers need Shoal 0.6.0 on all peers',
+  )
+}

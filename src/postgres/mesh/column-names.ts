@@ -1,0 +1,64 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { folded } from '../../sql/duckdb/sql-text.ts'
+import type { Token } from '../../sql/parser/tokens.ts'
+import { ownExpressions, type Expression, type Query } from '../../sql/serving.ts'
+import { postgresType } from '../values/types.ts'
+
+const BY_NODE_TYPE: Readonly<Record<string, string>> = {
+  OPERATOR_COALESCE: 'coalesce',
+  ARRAY_CONSTRUCTOR: 'array',
+}
+/** DuckDB's parser turns special syntax into calls in the schema `main`. */
+const BY_SYNTAX: Readonly<Record<string, string>> = {
+  date_part: 'extract',
+  trim: 'btrim',
+  list_value: 'array',
+}
+
+/** Names the columns of a result as PostgreSQL would: `count` for `count(*)`, and `?column?` for `a + 1`. */
+export function withPostgresNames(
+  columns: TypedColumn[],
+  written: Query | undefined,
+  tokens: readonly Token[],
+): TypedColumn[] {
+  const items = written === undefined ? [] : selectList(written)
+  const quoted = new Set(tokens.flatMap(({ kind, value }) => (kind === 'name' ? value : [])))
+  const isStar = (item: Expression): boolean => ownExpressions(item).some(each => each.class === 'STAR')
+  // A star stands for an unknown number of columns, so the items before and after all stars are matched from the ends.
+  const firstStar = items.findIndex(isStar)
+  const lastStar = items.findLastIndex(isStar)
+  if (firstStar < 0 && items.length !== columns.length) return columns
+  return columns.map((column, at) => {
+    const fromEnd = at + items.length - columns.length
+    if (at >= firstStar && fromEnd <= lastStar) return column
+    const item = items[at < firstStar ? at : fromEnd]!
+    if (item.alias !== '')
+      return { ...column, name: quoted.has(item.alias) ? item.alias : folded(item.alias) }
+    return item.class === 'COLUMN_REF' ? column : { ...column, name: nameOf(item) ?? weakName(item, column) }
+  })
+}
+
+function selectList(query: Query): Expression[] {
+  if (query.type === 'SELECT_NODE') return query.select_list
+  return 'left' in query ? selectList(query.left) : []
+}
+
+function nameOf(item: Expression | null | undefined): string | undefined {
+  if (item == null || item.is_operator === true) return undefined
+  if (item.subquery_type === 'EXISTS') return 'exists'
+  if (item.subquery !== undefined) {
+    const [inner] = item.subquery_type === 'SCALAR' ? selectList(item.subquery.node) : []
+    return inner?.alias || nameOf(inner)
+  }
+  const call = item.function_name
+  if (call === 'count_star') return 'count'
+  if (call !== undefined) return (item.schema === 'main' && BY_SYNTAX[call]) || call
+  const operand = item.type === 'ARRAY_EXTRACT' ? item.children?.[0] : (item.child ?? item.else_expr)
+  return item.column_names?.at(-1) ?? BY_NODE_TYPE[item.type] ?? nameOf(operand)
+}
+
+function weakName(item: Expression, { type }: TypedColumn): string {
+  if (item.class === 'CASE') return 'case'
+  // DuckDB parses TRUE as a cast.
+  return item.class === 'CAST' && type.kind !== 'boolean' ? postgresType(type).name : '?column?'
+}

@@ -1,0 +1,84 @@
+/** What a session asks of a query process or a catalog process, and what they answer. */
+
+/** A column of a result. */
+export interface Field {
+  name: string
+  oid: number
+  /** The precision and scale of a numeric, or −1. */
+  modifier: number
+}
+
+export interface Description {
+  /** The OID of each parameter. */
+  parameters: number[]
+  fields: Field[]
+}
+
+export type Format = 'text' | 'binary'
+
+export interface BoundValue {
+  format: Format
+  bytes: Uint8Array | null
+}
+
+export interface CopyOptions {
+  format: 'text' | 'csv' | 'binary'
+  hasHeader: boolean
+  delimiter: string
+  nullText: string
+  quote: string
+  escape: string
+  quotesAll: boolean
+}
+
+/** A query within a client's text. */
+export interface QueryText {
+  route: 'mesh' | 'catalog'
+  sql: string
+  /** The characters before it, for the positions of errors. */
+  offset: number
+}
+
+export interface Binding {
+  values: BoundValue[]
+  /** Of the result: none for text, one for all columns, or one for each. */
+  formats: Format[]
+}
+
+export interface QueryRequest {
+  query: QueryText
+  /** 0, or a missing entry, asks for inference. */
+  parameters: number[]
+  timeZone: string
+  /** Without it, the query is only described. */
+  binding: Binding | undefined
+  copy: CopyOptions | undefined
+}
+
+/** A stored table or view, as the catalog shows it. */
+export interface CatalogTable {
+  name: string
+  type: 'table' | 'view'
+  columns: { name: string; type: string; isRequired: boolean }[]
+}
+
+/**
+ * An answer is framed like PostgreSQL's messages. It has a head with JSON, and then DataRow or CopyData messages that the
+ * peer passes on. An error, also with JSON, may come at any point.
+ */
+export const ANSWER = { head: 'J', error: 'E' } as const
+
+export function formatAt(formats: readonly Format[], index: number): Format {
+  return formats[formats.length === 1 ? 0 : index] ?? 'text'
+}
+
+/** The head of each answer has the statements, the tables, or the query's `Description`. */
+export type MeshQuestion =
+  | { kind: 'parse'; text: string }
+  | { kind: 'tables' }
+  | { kind: 'query'; request: QueryRequest }
+
+export interface CatalogQuestion {
+  request: QueryRequest
+  tables: CatalogTable[]
+}

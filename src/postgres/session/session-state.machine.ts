@@ -1,0 +1,145 @@
+import { invariant } from '../../base/errors.ts'
+import { POSTGRES } from '../config.ts'
+import { failure } from '../errors.ts'
+import type { StateChange, Statement } from '../statements/statement.ts'
+import { settingName, SETTINGS, settingValue } from './settings.ts'
+
+type Values = Readonly<Record<string, string>>
+
+interface Settings {
+  current: Values
+  /** What remains after a commit: the same without SET LOCAL. */
+  lasting: Values
+}
+
+/** The transaction and the settings of a connection. Nothing is written, so a rollback only restores settings. */
+export class SessionState {
+  #status: 'idle' | 'open' | 'failed' = 'idle'
+  readonly #atLogin: Values
+  #settings: Settings
+  /** The start of the transaction, which has no name, and then its savepoints. */
+  #marks: { name: string | undefined; settings: Settings }[] = []
+  #reported: Values = {}
+
+  /** @throws PostgresError for an unsupported setting */
+  constructor(given: Iterable<[name: string, value: string]>) {
+    const values = Object.fromEntries(Object.entries(SETTINGS).map(([name, { initial }]) => [name, initial]))
+    for (const [name, value] of given) values[settingName(name)] = settingValue(settingName(name), value)
+    this.#atLogin = values
+    this.#settings = { current: values, lasting: values }
+  }
+
+  get status(): 'idle' | 'open' | 'failed' {
+    return this.#status
+  }
+
+  setting(name: string): string {
+    return this.#settings.current[settingName(name)]!
+  }
+
+  /** The settings whose new values the client has yet to learn. */
+  takeReports(): [name: string, value: string][] {
+    const { current } = this.#settings
+    const changed = Object.entries(current).filter(
+      ([name, value]) => SETTINGS[name]!.isReported && this.#reported[name] !== value,
+    )
+    this.#reported = current
+    return changed
+  }
+
+  onError(): void {
+    if (this.#status === 'open') this.#status = 'failed'
+  }
+
+  /** A failed transaction allows only statements that end it. */
+  checkAllowed({ kind }: Statement): void {
+    if (this.#status === 'failed' && !['commit', 'rollback', 'rollback-to', 'empty'].includes(kind))
+      throw failure(
+        'failedTransaction',
+        'current transaction is aborted, commands ignored until end of transaction block',
+      )
+  }
+
+  /** @returns the tag of the command */
+  apply(change: StateChange): string {
+    this.checkAllowed(change)
+    switch (change.kind) {
+      case 'begin':
+        this.#begin()
+        return 'BEGIN'
+      case 'commit':
+      case 'rollback':
+        return this.#end(change.kind === 'commit' && this.#status !== 'failed', change.isChained)
+      case 'savepoint':
+        this.#requireTransaction()
+        if (this.#marks.length > POSTGRES.savepointsMax)
+          throw failure('limitExceeded', `a transaction may have ${POSTGRES.savepointsMax} savepoints`)
+        this.#marks.push({ name: change.name, settings: this.#settings })
+        return 'SAVEPOINT'
+      case 'release':
+        this.#marks.length = this.#indexOf(change.name)
+        return 'RELEASE'
+      case 'rollback-to':
+        this.#marks.length = this.#indexOf(change.name) + 1
+        this.#settings = this.#marks.at(-1)!.settings
+        this.#status = 'open'
+        return 'ROLLBACK'
+      case 'set':
+        this.#set(settingName(change.name), change.value, change.isLocal)
+        return change.tag
+      case 'reset-all':
+        this.#settings = { current: this.#atLogin, lasting: this.#atLogin }
+        return 'RESET'
+    }
+  }
+
+  /** Outside a transaction, SET LOCAL lasts until the end of its message. */
+  endMessage(): void {
+    if (this.#status === 'idle') this.#end(true, false)
+  }
+
+  assertInvariants(): void {
+    invariant((this.#status === 'idle') === (this.#marks.length === 0), 'exactly a transaction has a start')
+    invariant(
+      this.#marks.every(({ name }, at) => (name === undefined) === (at === 0)),
+      'only the start has no name',
+    )
+    invariant(this.#marks.length <= POSTGRES.savepointsMax + 1, 'savepoints are bounded')
+  }
+
+  #begin(): void {
+    if (this.#status === 'idle') this.#marks.push({ name: undefined, settings: this.#settings })
+    this.#status = 'open'
+  }
+
+  #end(isCommitted: boolean, isChained: boolean): string {
+    if (isChained) this.#requireTransaction()
+    const { lasting } = isCommitted ? this.#settings : (this.#marks[0]?.settings ?? this.#settings)
+    this.#settings = { current: lasting, lasting }
+    this.#marks = []
+    this.#status = 'idle'
+    if (isChained) this.#begin()
+    return isCommitted ? 'COMMIT' : 'ROLLBACK'
+  }
+
+  #set(name: string, given: string | undefined, isLocal: boolean): void {
+    const changed = { [name]: given === undefined ? this.#atLogin[name]! : settingValue(name, given) }
+    const { current, lasting } = this.#settings
+    this.#settings = {
+      current: { ...current, ...changed },
+      lasting: isLocal ? lasting : { ...lasting, ...changed },
+    }
+  }
+
+  #indexOf(savepoint: string): number {
+    this.#requireTransaction()
+    const index = this.#marks.findLastIndex(({ name }) => name === savepoint)
+    if (index < 0) throw failure('unknownSavepoint', `savepoint "${savepoint}" does not exist`)
+    return index
+  }
+
+  #requireTransaction(): void {
+    if (this.#status === 'idle')
+      throw failure('noTransaction', 'this statement can only be used in transaction blocks')
+  }
+}

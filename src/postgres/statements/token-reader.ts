@@ -1,0 +1,93 @@
+import { argumentsAt, isSign, isWord, type Token } from '../../sql/parser/tokens.ts'
+import { failure } from '../errors.ts'
+
+const ESCAPES: Readonly<Record<string, string>> = { b: '\b', t: '\t', n: '\n', f: '\f', r: '\r' }
+/** PostgreSQL's own limit is 63 bytes. */
+const NAME_CHARS_MAX = 256
+
+/** Reads the tokens of one statement. Its methods throw syntax errors. */
+export class TokenReader {
+  /** The client's whole text. */
+  readonly text: string
+  readonly #tokens: readonly Token[]
+  #at = 0
+
+  constructor(text: string, tokens: readonly Token[]) {
+    this.text = text
+    this.#tokens = tokens
+  }
+
+  get next(): Token | undefined {
+    return this.#tokens[this.#at]
+  }
+
+  /** Consumes a phrase of keywords and signs, such as `with hold`, if it comes next. */
+  accept(phrase: string): boolean {
+    const parts = phrase.split(' ')
+    const ahead = this.#tokens.slice(this.#at, this.#at + parts.length)
+    if (!parts.every((part, at) => isWord(ahead[at], part) || isSign(ahead[at], part))) return false
+    this.#at += parts.length
+    return true
+  }
+
+  /** @returns the phrase that it has consumed */
+  acceptAny<Phrase extends string>(...phrases: Phrase[]): Phrase | undefined {
+    return phrases.find(phrase => this.accept(phrase))
+  }
+
+  expect(phrase: string): void {
+    if (!this.accept(phrase)) throw this.unexpected()
+  }
+
+  take(): Token {
+    if (this.next === undefined) throw this.unexpected()
+    return this.#tokens[this.#at++]!
+  }
+
+  name(): string {
+    if (!isIdentifier(this.next) || this.next!.value.length > NAME_CHARS_MAX) throw this.unexpected()
+    return this.take().value
+  }
+
+  /** A string, a word or a number with its sign. */
+  constant(): string {
+    const sign = this.acceptAny('-', '+') ?? ''
+    if (this.next?.kind !== 'text') return sign + this.name() + (this.accept('.') ? `.${this.name()}` : '')
+    const { value, start } = this.take()
+    if (this.text[start] === "'") return value
+    if (this.text[start] === '$' || /\\[\dxu]/i.test(value))
+      throw failure('notSupported', 'write this string in plain single quotes')
+    return value.slice(2, -1).replaceAll(/[\\']([^])/g, (_, char: string) => ESCAPES[char] ?? char)
+  }
+
+  /** The tokens between the parentheses that come next, if any do. */
+  parenthesized(): Token[] | undefined {
+    if (!isSign(this.next, '(')) return undefined
+    const { close } = argumentsAt(this.#tokens, this.#at)
+    const inner = this.#tokens.slice(this.#at + 1, close)
+    if (inner.length === 0) throw this.unexpected()
+    this.#at = close
+    this.expect(')')
+    return inner
+  }
+
+  /** Consumes all remaining tokens, of which there must be one. */
+  rest(): Token[] {
+    const rest = [this.take(), ...this.#tokens.slice(this.#at)]
+    this.#at = this.#tokens.length
+    return rest
+  }
+
+  end(): void {
+    if (this.next !== undefined) throw this.unexpected()
+  }
+
+  unexpected(): Error {
+    const place = this.next === undefined ? 'at end of input' : `at or near "${this.next.value.slice(0, 60)}"`
+    return failure('syntaxError', `syntax error ${place}`)
+  }
+}
+
+export function isIdentifier(token: Token | undefined): boolean {
+  return token?.kind === 'word' || token?.kind === 'name'
+}

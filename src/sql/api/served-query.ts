@@ -1,0 +1,61 @@
+import { toWire } from '../../base/errors.ts'
+import { environmentOf } from '../../rdd/dataset/context.ts'
+import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
+import { loadSnapshot } from '../delta/log/table-log.ts'
+import { inferParameterTypes } from '../parser/parameter-types.ts'
+import type { Query } from '../parser/tree.ts'
+import { grantTables } from '../sources/catalog/table-grant.ts'
+import type { BoundQuery } from '../statements/select/query-run.ts'
+import type { SqlContext } from './sql-context.ts'
+import { queryOf, type Table } from './table.ts'
+
+/** What a server needs to know about a query beyond the public API. None of it runs a job, except for a dynamic PIVOT. */
+
+export interface ResultShape {
+  /** Unlike in `Table.columns`, equal names stay equal. */
+  columns: TypedColumn[]
+  /** The syntax tree of the client's own text, if DuckDB can parse that. */
+  written: Query | undefined
+}
+
+/** Makes all queries of a context those of a reader. It does not restrict statements or RDDs. */
+export function restrictToTables(context: SqlContext, patterns: readonly string[]): void {
+  grantTables(environmentOf(context).files, patterns)
+}
+
+export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {
+  return await inspect(table, signal, async ({ columns, tree, binder }) => {
+    const named = tree === undefined ? columns : await binder.describe(tree)
+    const written = await binder.parse(text).catch((error: unknown) => {
+      if (toWire(error).code !== 'SQL_INVALID') throw error
+      return undefined
+    })
+    return { columns: columns.map(({ type }, at) => ({ name: named[at]!.name, type })), written }
+  })
+}
+
+/** The types of the query's `untypedParameter`s, by number. */
+export async function parameterTypes(table: Table, signal: AbortSignal): Promise<Map<number, DataType>> {
+  return await inspect(table, signal, async ({ tree, binder }) =>
+    tree ? await inferParameterTypes(tree, binder) : new Map(),
+  )
+}
+
+/** The names of a stored table's NOT NULL columns. */
+export async function requiredColumns(
+  context: SqlContext,
+  path: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const snapshot = await loadSnapshot(environmentOf(context).files, path, { signal })
+  return snapshot?.fields.flatMap(({ name, nullable }) => (nullable ? [] : name)) ?? []
+}
+
+async function inspect<T>(
+  table: Table,
+  signal: AbortSignal,
+  use: (query: BoundQuery) => Promise<T>,
+): Promise<T> {
+  const query = await queryOf(table, { signal })
+  return await query.inspect({ runsJobs: false, options: { signal } }, use)
+}

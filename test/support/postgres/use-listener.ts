@@ -1,0 +1,70 @@
+import { Client } from 'pg'
+import { afterAll, beforeAll, onTestFinished } from 'vitest'
+import { silentLogger } from '../../../src/base/index.ts'
+import type { Peer } from '../../../src/node/index.ts'
+import { connectReaderAdmin } from '../../../src/node/readers.ts'
+import { PostgresListener } from '../../../src/postgres/listener.ts'
+import { verifierOf } from '../../../src/postgres/scram.ts'
+import { accessToken } from '../../../src/web/access-token.ts'
+import { startHttpServer } from '../../../src/web/http-server.ts'
+import { QueryPool } from '../../../src/web/sql/query-pool.ts'
+import { InProcessMesh } from '../cluster/in-process-mesh.ts'
+
+/** A peer in this process with both of its servers, for all tests of a file. */
+export function useListener() {
+  const stack = new AsyncDisposableStack()
+  let peer: Peer
+  let keyFile: string
+  const server = {
+    port: 0,
+    httpUrl: '',
+    /** The lines of the log, as JSON. */
+    logged: [] as string[],
+    get peer() {
+      return peer
+    },
+    url: (user = 'read.never', password = accessToken(peer.meshKey(), { scope: 'read' })) =>
+      `postgresql://${user}:${password}@127.0.0.1:${server.port}/shoal`,
+    async addReader(name: string, password: string, tables: string[]) {
+      await using admin = await server.admin()
+      await admin.change({ type: 'add-reader', reader: { name, tables, verifier: await verifierOf(password) } })
+    },
+    admin: () => connectReaderAdmin({ peer: peer.addresses()[0]!, keyFile }),
+  }
+  beforeAll(async () => {
+    const mesh = stack.use(await InProcessMesh.start(1))
+    peer = mesh.peers[0]!
+    const directory = mesh.dataDirectory(peer)
+    keyFile = `${directory}/mesh.key`
+    const parts = {
+      queries: stack.use(new QueryPool()),
+      readers: peer.readers,
+      meshKey: () => peer.meshKey(),
+      addresses: () => peer.listening(),
+      log: { ...silentLogger, info: (fields: object) => void server.logged.push(JSON.stringify(fields)) },
+    }
+    const at = { host: '127.0.0.1', port: 0 }
+    const { signal } = new AbortController()
+    server.httpUrl = stack.use(await startHttpServer({ ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal })).url
+    server.port = await stack.use(new PostgresListener({ ...parts, directory })).listen(at)
+  })
+  afterAll(() => stack.disposeAsync())
+  return server
+}
+
+/** A connection of node-postgres for one test. Its values are the server's text. */
+export async function connectTo(connectionString: string) {
+  const client = new Client({ connectionString, types: { getTypeParser: () => String } })
+  const ended = new Promise<Error>(resolve => client.on('error', resolve))
+  await client.connect()
+  onTestFinished(() => client.end())
+  const result = (text: string, values: unknown[] = []) => client.query({ text, values, rowMode: 'array' })
+  return {
+    client,
+    ended,
+    result,
+    /** The values of all rows, in one list. */
+    values: async (text: string, values?: unknown[]) => (await result(text, values)).rows.flat(),
+    sqlstate: (text: string, values?: unknown[]) => result(text, values).then(() => 'no error', error => error.code),
+  }
+}

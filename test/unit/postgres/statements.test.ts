@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest'
+import { SessionState } from '../../../src/postgres/session/session-state.machine.ts'
+import { parseScript } from '../../../src/postgres/statements/parse-script.ts'
+
+const parsed = (text: string) => parseScript(text)[0]
+
+test.each([
+  'insert into t values (1)',
+  '/* c */ CREATE temp table t (a int)',
+  'with gone as (delete from t returning *) select 1',
+  'with s as (select 1) update t set a = 1',
+  'explain analyze delete from t',
+  'select * into u from t',
+  'select * from t for update',
+  'copy t from stdin',
+  "copy t to '/out'",
+  'copy (delete from t returning *) to stdout',
+  'optimize t',
+])('a write is refused: %s', text => {
+  expect(parsed(text)).toMatchObject({ error: { sqlstate: '25006' } })
+})
+
+test.each([
+  'begin isolation level serializable',
+  'start transaction read only, isolation level repeatable read',
+  'set session characteristics as transaction isolation level serializable',
+  'fetch backward 1 from c',
+  'with t as (select 1) select * from public.t',
+])('what would silently mean something else is refused: %s', text => {
+  expect(parsed(text)).toMatchObject({ error: { sqlstate: '0A000' } })
+})
+
+test.each([
+  ['select pg_rating, version, extract(day from pg_day) from films', 'mesh'],
+  ["select 'from pg_class' -- pg_catalog.x", 'mesh'],
+  ['select * from public.pg_export', 'mesh'],
+  ['select * from t, pg_class', 'catalog'],
+  ['select * from INFORMATION_SCHEMA.tables', 'catalog'],
+  ["select 't'::regclass", 'catalog'],
+])('%s goes to the %s', (text, route) => {
+  expect(parsed(text)).toMatchObject({ query: { route } })
+})
+
+test('public. is dropped before tables, but not as a struct or in text', () => {
+  const { query } = parsed("select public.a, public.a.b, 'public.t', public.t.c from shoal.public.t, (public.u join public.v on true)")
+  expect(query.sql.replaceAll(/ +/g, ' ')).toBe("select public.a, public.a.b, 'public.t', t.c from t, ( u join v on true)")
+})
+
+test.each([
+  ["set time zone 'asia/tokyo'", 'Asia/Tokyo'],
+  ['set time zone -7', 'Etc/GMT+7'],
+  ["set timezone to 'GMT-09:00'", 'Etc/GMT-9'],
+  ['begin; set time zone 1; commit', 'Etc/GMT-1'],
+  ['begin; set time zone 1; rollback', 'UTC'],
+  ['begin; set time zone 1; set local time zone 2; commit', 'Etc/GMT-1'],
+  ['begin; set time zone 1; savepoint a; set time zone 2; savepoint b; rollback to a; release a', 'Etc/GMT-1'],
+  ['set time zone 1; reset all', 'UTC'],
+])('after %s, the time zone is %s', (script, zone) => {
+  const state = new SessionState([])
+  for (const statement of parseScript(script)) state.apply(statement)
+  expect(state.setting('timezone')).toBe(zone)
+})
+
+test('a failed transaction refuses statements, and its COMMIT rolls back', () => {
+  const state = new SessionState([])
+  state.apply(parsed('begin'))
+  state.onError()
+  expect(() => state.checkAllowed(parsed('select 1'))).toThrow('aborted')
+  expect([state.apply(parsed('commit')), state.status]).toEqual(['ROLLBACK', 'idle'])
+})
+
+test.each([
+  ['default_transaction_isolation', 'serializable'],
+  ['client_encoding', 'latin1'],
+  ['datestyle', 'german'],
+  ['standard_conforming_strings', 'off'],
+])('%s cannot be %s', (name, value) => {
+  expect(() => new SessionState([[name, value]])).toThrow('can only be')
+})
