@@ -62,6 +62,7 @@ export class BenchMesh implements AsyncDisposable {
     memory?: string
     tasks?: TaskIsolation
     http?: boolean
+    postgres?: boolean
     build?: Build
     onWarning?: (text: string) => void
   }): Promise<BenchMesh> {
@@ -73,6 +74,7 @@ export class BenchMesh implements AsyncDisposable {
       if (tasks !== undefined) up.push('--tasks', tasks)
       if (memory !== undefined) up.push('--memory', memory)
       if (options.http === false) up.push('--no-http')
+      if (options.postgres === true) up.push('--postgres')
       const formedMs = await timeMs(() => shoal(up, build))
       const local = new MeshDirectory(join(directory, MESH_DIRECTORY))
       const peers = await local.peers()
@@ -109,9 +111,9 @@ export class BenchMesh implements AsyncDisposable {
     await shoal(this.#up, this.#build)
   }
 
-  /** Runs a `shoal` command against this mesh. */
-  async command(...args: string[]): Promise<void> {
-    await run([this.#build.program, ...args], process.env, this.directory)
+  /** Runs a `shoal` command against this mesh. @returns its output */
+  async command(...args: string[]): Promise<string> {
+    return await run([this.#build.program, ...args], process.env, this.directory)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

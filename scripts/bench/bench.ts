@@ -26,6 +26,7 @@ import { roundTrips } from './network/round-trips.ts'
 import { notebook } from './notebook.ts'
 import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
+import { postgres } from './postgres.ts'
 import { VARIANTS } from './records/engines.ts'
 import { EVERYDAY_PROGRAMS } from './records/everyday-programs.ts'
 import { RECORD_JOB_NAMES } from './records/jobs.ts'
@@ -79,6 +80,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   idle,
   appends,
   latency,
+  postgres,
   peers,
   growth,
   cores,
