@@ -3,6 +3,7 @@ import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { createProject, followBlocks, isFile, isProgram } from '../../support/docs/follow-blocks.ts'
+import { testsPostgres } from '../../support/postgres-server.ts'
 import { hasS3, useS3 } from '../../support/rdd/use-s3.ts'
 import { blocksOf, type ReadmeBlock } from '../../support/readme-blocks.ts'
 
@@ -64,7 +65,8 @@ describe('with a mesh of three peers', () => {
   })
 })
 
-test.for(pages.filter(startsMesh))('%s works as written, with a mesh of its own', async page => {
+test.for(pages.filter(startsMesh))('%s works as written, with a mesh of its own', async (page, { skip }) => {
+  skip(page === 'guides/postgres.md' && !testsPostgres, 'psql is not installed')
   await using mesh = new CliMesh(basename(page, '.md'))
   await createProject(mesh.cwd)
   try {
