@@ -1,7 +1,7 @@
 /** The entry point for the processes that answer other people's queries. */
 export { parameterTypes, requiredColumns, restrictToTables, resultShape } from './api/served-query.ts'
 export { textRows } from './api/table.ts'
-export { jsonValue } from './duckdb/json-value.ts'
+export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'
 export { untypedParameter } from './parser/parameter-types.ts'
 export { edited, errorPosition, withoutLine, type EditedText } from './parser/source-text.ts'

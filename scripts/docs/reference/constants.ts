@@ -21,6 +21,7 @@ const AREAS: Partial<Record<string, string>> = {
   gossip: 'Membership and consensus',
   net: 'Network',
   node: 'Peers and clients',
+  postgres: 'PostgreSQL listener',
   rdd: 'Jobs and datasets',
   sql: 'SQL',
   web: 'HTTP server',

@@ -1,10 +1,10 @@
 import { isInstant, isScalar, type DataType, type ScalarType } from '../../rows/types/data-type.ts'
-import { jsonValue, zonedText } from '../../sql/serving.ts'
+import { jsonText, zonedText } from '../../sql/serving.ts'
 
 /** SQL for PostgreSQL's text of a value. Tasks evaluate it, so that results need no conversion on their way out. */
 export function postgresText(value: string, type: DataType): string {
   if (isScalar(type)) return scalarText(value, type)
-  if (type.kind !== 'list' || !isScalar(type.item)) return `${jsonValue(value, type, 0)}::VARCHAR`
+  if (type.kind !== 'list' || !isScalar(type.item)) return jsonText(value, type, 0)
   const texts = `list_transform(${value}, lambda __item: ${scalarText('__item', type.item)})`
   const items = `list_transform(${texts}, lambda __text: ${arrayItem('__text')})`
   return `CASE WHEN ${value} IS NOT NULL THEN concat('{', array_to_string(${items}, ','), '}') END`

@@ -1,37 +1,40 @@
 import { isUnnamedStruct, type DataType, type ScalarType } from '../../rows/types/data-type.ts'
 import { atUtc } from './instants.ts'
-import { identifier } from './sql-text.ts'
+import { literal } from './sql-text.ts'
 
 /**
- * SQL for a value as JSON, spelled as the arrays and objects of an RDD are, so that equal values have equal text.
+ * SQL for a value as JSON text, spelled as the arrays and objects of an RDD are, so that equal values have equal text.
+ * The parts are concatenated, because `to_json` would parse them again and round their numbers to doubles.
  * @param depth The number of enclosing lambdas, used to make parameter names unique.
  */
-export function jsonValue(value: string, type: DataType, depth: number): string {
+export function jsonText(value: string, type: DataType, depth: number): string {
   const item = `__v${depth}`
-  if (type.kind === 'list')
-    return `to_json(list_transform(${value}, lambda ${item}: ${jsonValue(item, type.item, depth + 1)}))`
+  const member = (part: string, its: DataType): string => `coalesce(${jsonText(part, its, depth + 1)}, 'null')`
+  const enclosed = ([open, close]: '[]' | '{}', texts: string): string =>
+    `CASE WHEN ${value} IS NOT NULL THEN concat('${open}', list_aggr(${texts}, 'string_agg', ','), '${close}') END`
+  if (type.kind === 'list') return enclosed('[]', `list_transform(${value}, lambda ${item}: ${member(item, type.item)})`)
   if (type.kind === 'map') {
-    const values = jsonValue(item, type.value, depth + 1)
-    return `to_json(map(map_keys(${value}), list_transform(map_values(${value}), lambda ${item}: ${values})))`
+    const key = `to_json(struct_extract_at(${item}, 1)::VARCHAR)::VARCHAR`
+    const entry = `${key} || ':' || ${member(`struct_extract_at(${item}, 2)`, type.value)}`
+    return enclosed('{}', `list_transform(map_entries(${value}), lambda ${item}: ${entry})`)
   }
-  if (type.kind === 'union') return `to_json(${value})`
-  if (type.kind !== 'struct') return jsonScalar(value, type)
+  if (type.kind === 'union') return `to_json(${value})::VARCHAR`
+  if (type.kind !== 'struct') return `${jsonScalar(value, type)}::VARCHAR`
   const members = type.fields.map((field, at) => {
-    const member = jsonValue(`struct_extract_at(${value}, ${at + 1})`, field.type, depth)
-    return field.name === '' ? member : `${identifier(field.name)} := ${member}`
+    const text = member(`struct_extract_at(${value}, ${at + 1})`, field.type)
+    return field.name === '' ? text : `${literal(`${JSON.stringify(field.name)}:`)} || ${text}`
   })
-  const packed = `${isUnnamedStruct(type) ? 'list_value' : 'struct_pack'}(${members.join(', ')})`
-  return `CASE WHEN ${value} IS NOT NULL THEN to_json(${packed}) END`
+  return enclosed(isUnnamedStruct(type) ? '[]' : '{}', `list_value(${members.join(', ')})`)
 }
 
 function jsonScalar(value: string, type: ScalarType): string {
   switch (type.kind) {
     case 'float':
-      return `regexp_replace(to_json(${value})::VARCHAR, '[.]0$', '')::JSON`
+      return `regexp_replace(to_json(${value})::VARCHAR, '[.]0$', '')`
     case 'decimal': {
       // DuckDB omits the leading zero of a decimal without integer digits.
       const withZero = String.raw`regexp_replace(${value}::VARCHAR, '^(-?)[.]', '\10.')`
-      return String.raw`regexp_replace(${withZero}, '[.]0+$|([.]\d*[1-9])0+$', '\1')::JSON`
+      return String.raw`regexp_replace(${withZero}, '[.]0+$|([.]\d*[1-9])0+$', '\1')`
     }
     case 'blob':
       return `to_json(to_base64(${value}))`

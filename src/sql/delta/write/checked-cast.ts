@@ -20,7 +20,7 @@ import { dayOf, isUtcMidnight } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { withLists } from '../../duckdb/sql-types.ts'
-import { jsonValue } from '../../duckdb/json-value.ts'
+import { jsonText } from '../../duckdb/json-value.ts'
 import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 import { DECLARED_TYPE, typesIn } from './table-schema.ts'
 import { LEADING_ZERO } from './text-warnings.ts'
@@ -187,7 +187,7 @@ function adviceFor(source: Source, { path, advise, adviseWider }: Target, to: De
 }
 
 function asText({ value, type }: Source, depth: number): string {
-  if (isContainer(type)) return `${jsonValue(value, type, depth)}::VARCHAR`
+  if (isContainer(type)) return jsonText(value, type, depth)
   return isJsNumber(type) ? `regexp_replace(${value}::VARCHAR, '[.]0$', '')` : `${value}::VARCHAR`
 }
 

@@ -12,7 +12,7 @@ import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { instantText, numberText, withoutPointZero, zonedText } from '../../duckdb/value-text.ts'
-import { jsonValue } from '../../duckdb/json-value.ts'
+import { jsonText } from '../../duckdb/json-value.ts'
 
 /** How a query spells its values where no type is stored: in JSON lines, in CSV and in folder names. */
 
@@ -115,7 +115,7 @@ export function inCsv({ name, type }: TypedColumn, isFrame: boolean): SavedValue
     case 'nested': {
       // Bytes keep DuckDB's spelling, because a column that is declared as BLOB would read base64 as its letters.
       const isJson = isFrame && !containsKind(type, 'blob', 'union')
-      return isJson ? text(`${jsonValue(value, type, 0)}::VARCHAR`) : unchanged
+      return isJson ? text(jsonText(value, type, 0)) : unchanged
     }
     case 'exact-number':
     case 'bytes':
