@@ -35,15 +35,28 @@ export async function postgres(figures: Figures, { rounds }: { rounds: number })
       ours.push(await seconds(() => connection.count(sql, values)))
       theirs.push(await seconds(() => countOverHttp(`${http}api/v1/sql`, password, { sql, values })))
     }
-    const shown = (all: number[]): string => `${(1000 * all[0]!).toFixed(0)} / ${(1000 * median(all.slice(1))).toFixed(0)} ms`
+    const shown = (all: number[]): string =>
+      `${(1000 * all[0]!).toFixed(0)} / ${(1000 * median(all.slice(1))).toFixed(0)} ms`
     const score = median(ours.slice(1)) / median(theirs.slice(1))
-    figures.add({ name: `${name}, against HTTP: first / warm`, value: shown(ours), against: shown(theirs), score, target: { atMost: 1.3 } })
+    figures.add({
+      name: `${name}, against HTTP: first / warm`,
+      value: shown(ours),
+      against: shown(theirs),
+      score,
+      target: { atMost: 1.3 },
+    })
   }
   await dashboards(figures, url)
   const small = await peakDuring(pid, connection.count('from sales'))
   const large = await peakDuring(pid, connection.count('from sales, range(10)'))
   const name = "the peer's memory for ten million rows, against one million"
-  figures.add({ name, value: humanBytes(large), against: humanBytes(small), score: large / small, target: { atMost: 1.5 } })
+  figures.add({
+    name,
+    value: humanBytes(large),
+    against: humanBytes(small),
+    score: large / small,
+    target: { atMost: 1.5 },
+  })
 }
 
 async function dashboards(figures: Figures, url: string): Promise<void> {
@@ -51,7 +64,8 @@ async function dashboards(figures: Figures, url: string): Promise<void> {
   const load = async (shop: number): Promise<void> => {
     await using connection = await connect(url)
     const sql = `select date_trunc('month', day), sum(price) from sales where shop = $1 and id > $2 group by 1`
-    for (let chart = 0; chart < DASHBOARDS.charts; chart++) assert.equal(await connection.count(sql, [`shop ${shop}`, chart]), 12)
+    for (let chart = 0; chart < DASHBOARDS.charts; chart++)
+      assert.equal(await connection.count(sql, [`shop ${shop}`, chart]), 12)
   }
   await Promise.all(Array.from({ length: DASHBOARDS.count }, (_, shop) => load(shop)))
   const value = `all answered in ${((performance.now() - startMs) / 1000).toFixed(1)} s`
@@ -65,14 +79,22 @@ async function connect(connectionString: string) {
   const count = (sql: string, values: unknown[] = []): Promise<number> =>
     new Promise((resolve, reject) => {
       let rows = 0
-      client.query(new Query(sql, values)).on('row', () => rows++).on('end', () => resolve(rows)).on('error', reject)
+      client
+        .query(new Query(sql, values))
+        .on('row', () => rows++)
+        .on('end', () => resolve(rows))
+        .on('error', reject)
     })
   return { count, [Symbol.asyncDispose]: () => client.end() }
 }
 
 /** JSON is the default format. It has a line for each row, and two around them. */
 async function countOverHttp(url: string, token: string, request: object): Promise<number> {
-  const response = await fetch(url, { method: 'POST', headers: { authorization: `Bearer ${token}` }, body: JSON.stringify(request) })
+  const response = await fetch(url, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token}` },
+    body: JSON.stringify(request),
+  })
   return (await response.text()).trimEnd().split('\n').length - 2
 }
 

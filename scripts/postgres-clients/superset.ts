@@ -7,11 +7,16 @@ const [base = '', uri = ''] = process.argv.slice(2)
 const TIMEOUT_MS = 180_000
 
 await waitFor('Superset', async () => (await fetch(`${base}/health`)).ok, TIMEOUT_MS)
-await using browser = await chromium.launch({ executablePath: process.env['CHROME_PATH'] ?? '/usr/bin/chromium' })
+await using browser = await chromium.launch({
+  executablePath: process.env['CHROME_PATH'] ?? '/usr/bin/chromium',
+})
 const page = await browser.newPage({ baseURL: base, viewport: { width: 1400, height: 900 } })
 page.setDefaultTimeout(TIMEOUT_MS)
 // Superset's pages report their use to a third party.
-await page.route(url => url.origin !== base, route => route.abort())
+await page.route(
+  url => url.origin !== base,
+  route => route.abort(),
+)
 
 await page.goto('/login/')
 await page.locator('#username').fill('admin')
@@ -21,7 +26,12 @@ await page.waitForURL(url => !url.pathname.includes('login'))
 
 const headers: Record<string, string> = {}
 async function api(path: string, data?: object) {
-  const response = await page.request.fetch(`/api/v1/${path}`, { method: data ? 'POST' : 'GET', headers, data, timeout: TIMEOUT_MS })
+  const response = await page.request.fetch(`/api/v1/${path}`, {
+    method: data ? 'POST' : 'GET',
+    headers,
+    data,
+    timeout: TIMEOUT_MS,
+  })
   assert.ok(response.ok(), `${path}: ${await response.text()}`)
   return await response.json()
 }
@@ -37,14 +47,25 @@ const form = {
   viz_type: 'echarts_timeseries_bar',
   x_axis: 'sold',
   time_grain_sqla: 'P1M',
-  metrics: [{ expressionType: 'SIMPLE', column: { column_name: 'price' }, aggregate: 'SUM', label: 'Revenue' }],
+  metrics: [
+    { expressionType: 'SIMPLE', column: { column_name: 'price' }, aggregate: 'SUM', label: 'Revenue' },
+  ],
   adhoc_filters: [
     { subject: 'shop', operator: 'IN', comparator: ['north'] },
     { subject: 'sold', operator: 'TEMPORAL_RANGE', comparator: '2026-01-01 : 2026-03-01' },
   ].map(filter => ({ ...filter, clause: 'WHERE', expressionType: 'SIMPLE' })),
 }
-const chart = await api('chart/', { slice_name: 'Revenue by month', viz_type: form.viz_type, datasource_id: dataset.id, datasource_type: 'table', params: JSON.stringify(form) })
-const [response] = await Promise.all([page.waitForResponse(/api\/v1\/chart\/data/), page.goto(`/explore/?slice_id=${chart.id}`)])
+const chart = await api('chart/', {
+  slice_name: 'Revenue by month',
+  viz_type: form.viz_type,
+  datasource_id: dataset.id,
+  datasource_type: 'table',
+  params: JSON.stringify(form),
+})
+const [response] = await Promise.all([
+  page.waitForResponse(/api\/v1\/chart\/data/),
+  page.goto(`/explore/?slice_id=${chart.id}`),
+])
 assert.ok(response.ok(), await response.text())
 assert.deepEqual((await response.json()).result[0].data, [
   { sold: Date.UTC(2026, 0), Revenue: 60 },

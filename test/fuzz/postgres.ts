@@ -11,7 +11,12 @@ import { damaged } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 
 const STATEMENTS = [
-  'begin read only', 'savepoint a', 'rollback to a', 'release a', 'commit and chain', 'rollback',
+  'begin read only',
+  'savepoint a',
+  'rollback to a',
+  'release a',
+  'commit and chain',
+  'rollback',
   "set local time zone E'UTC'",
   'declare c binary cursor with hold for with w(a) as (select $1) select * from public.t, w',
   'fetch forward 5 from c',
@@ -56,12 +61,14 @@ export const postgresMessages: FuzzTarget = {
       D: [cstring('Ss')],
       E: [cstring(''), int32(10)],
     }
-    for (const [type, parts] of Object.entries(bodies)) refusesOrAccepts(() => parseMessage(type, fuzzed(...parts)))
+    for (const [type, parts] of Object.entries(bodies))
+      refusesOrAccepts(() => parseMessage(type, fuzzed(...parts)))
     refusesOrAccepts(() => parseStartup(fuzzed(int32(3 << 16), ...['user', 'ann', ''].map(cstring))))
     refusesOrAccepts(() => new ScramExchange(Buffer.from(fuzzed(Buffer.from('n,,n=,r=abc'))).toString(), ''))
     const { oid, arrayOid } = pick(random, Object.values(SCALARS))!
     const format = below(random, 2) === 0 ? 'text' : 'binary'
-    for (const each of [oid, arrayOid]) refusesOrAccepts(() => parameterOf(each, { format, bytes: fuzzed(pick(random, VALUES)!) }))
+    for (const each of [oid, arrayOid])
+      refusesOrAccepts(() => parameterOf(each, { format, bytes: fuzzed(pick(random, VALUES)!) }))
     playScript(random)
   },
 }

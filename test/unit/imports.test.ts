@@ -13,7 +13,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   src: [
     { cli: 'main' },
     { postgres: 'config listener login scram' },
-    { web: 'access-token hadoop-token http-address http-server sql/query-pool sql/query-scope sql/start-query' },
+    {
+      web: 'access-token hadoop-token http-address http-server sql/query-pool sql/query-scope sql/start-query',
+    },
     {
       chaos: 'index',
       node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local readers run-config shoal-context shorten-error submit files/*',
@@ -130,7 +132,12 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { requester: 'job-client program-environment' },
   ],
   'src/node/log': [{ runs: '*' }],
-  'src/postgres': [{ session: '*' }, { catalog: 'catalog-pool', mesh: '' }, { statements: '*', values: '*' }, { wire: '*' }],
+  'src/postgres': [
+    { session: '*' },
+    { catalog: 'catalog-pool', mesh: '' },
+    { statements: '*', values: '*' },
+    { wire: '*' },
+  ],
   'src/rdd': [
     { local: 'local-files local-runner local-store' },
     {

@@ -59,7 +59,11 @@ export class MeshQuery {
     const parameters = await this.#parameterOids()
     // DuckDB forgets the type of `name || NULL`, so with NULL a column could have another type than with other values.
     const hasNull = parameters.some((_, at) => binding?.values[at]?.bytes == null)
-    const usual = hasNull ? await resultShape(await this.#table(parameters, true), query.sql, signal).catch(ignoring('SQL_INVALID', 'NOT_FOUND', 'INVALID_PATH')) : undefined
+    const usual = hasNull
+      ? await resultShape(await this.#table(parameters, true), query.sql, signal).catch(
+          ignoring('SQL_INVALID', 'NOT_FOUND', 'INVALID_PATH'),
+        )
+      : undefined
     const table = await this.#table(parameters)
     const shape = usual ?? (await resultShape(table, query.sql, signal))
     const columns = withPostgresNames(shape.columns, shape.written, this.#tokens)

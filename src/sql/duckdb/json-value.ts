@@ -9,10 +9,12 @@ import { literal } from './sql-text.ts'
  */
 export function jsonText(value: string, type: DataType, depth: number): string {
   const item = `__v${depth}`
-  const member = (part: string, its: DataType): string => `coalesce(${jsonText(part, its, depth + 1)}, 'null')`
+  const member = (part: string, its: DataType): string =>
+    `coalesce(${jsonText(part, its, depth + 1)}, 'null')`
   const enclosed = ([open, close]: '[]' | '{}', texts: string): string =>
     `CASE WHEN ${value} IS NOT NULL THEN concat('${open}', list_aggr(${texts}, 'string_agg', ','), '${close}') END`
-  if (type.kind === 'list') return enclosed('[]', `list_transform(${value}, lambda ${item}: ${member(item, type.item)})`)
+  if (type.kind === 'list')
+    return enclosed('[]', `list_transform(${value}, lambda ${item}: ${member(item, type.item)})`)
   if (type.kind === 'map') {
     const key = `to_json(struct_extract_at(${item}, 1)::VARCHAR)::VARCHAR`
     const entry = `${key} || ':' || ${member(`struct_extract_at(${item}, 2)`, type.value)}`

@@ -21,7 +21,8 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
 
   const urlOf = async (...args: string[]) => (await mesh.json<{ url: string }>(...args)).url
   const psql = async (at: string, ...commands: string[]) =>
-    (await run('psql', ['-X', '-At', '-v', 'ON_ERROR_STOP=1', at, ...commands.flatMap(each => ['-c', each])])).stdout
+    (await run('psql', ['-X', '-At', '-v', 'ON_ERROR_STOP=1', at, ...commands.flatMap(each => ['-c', each])]))
+      .stdout
 
   async function expectSame(observe: (at: string) => Promise<unknown>) {
     const [ours, theirs] = await Promise.all([observe(url), observe(postgres().url)])
@@ -50,19 +51,49 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
   )
 
   test.for([
-    [`select count(*), max(id)::text, 1 as a, 2 as a, 1 + 1, 'Big' as Big, 4 as "Quoted", 5::int, coalesce(1, 2), true from sales`],
-    [`select id + 1, *, (select max(id) from sales), case when paid then 1 end, extract(day from day) from sales where id = 1`],
+    [
+      `select count(*), max(id)::text, 1 as a, 2 as a, 1 + 1, 'Big' as Big, 4 as "Quoted", 5::int, coalesce(1, 2), true from sales`,
+    ],
+    [
+      `select id + 1, *, (select max(id) from sales), case when paid then 1 end, extract(day from day) from sales where id = 1`,
+    ],
     [`select * from north a join north b on a.id = b.id order by 1`],
     [`select public.sales.id from "public"."sales", public.north where north.id = sales.id order by 1`],
     [`with sales as (select id from public.sales) select public.id from sales public order by 1`],
-    [`select id, qty + $1 from sales where sold > $2 and shop like $3 order by id limit $4`, 1, new Date(0), 'n%', 5],
-    [`select id from sales where id = any($1) and shop <> all($2) and paid = $3`, [1, 2], ['a "b"', ''], true],
-    [`select round(price, $1), $2, day + $3::int from sales where price between $4 and $5`, 1, 'x', 2, '12.495', '12.5'],
-    [`select id from sales where day in ($1, $2) and sold::timestamp < $3`, '2026-03-01', null, '2026-03-01T11:00:00+09:00'],
+    [
+      `select id, qty + $1 from sales where sold > $2 and shop like $3 order by id limit $4`,
+      1,
+      new Date(0),
+      'n%',
+      5,
+    ],
+    [
+      `select id from sales where id = any($1) and shop <> all($2) and paid = $3`,
+      [1, 2],
+      ['a "b"', ''],
+      true,
+    ],
+    [
+      `select round(price, $1), $2, day + $3::int from sales where price between $4 and $5`,
+      1,
+      'x',
+      2,
+      '12.495',
+      '12.5',
+    ],
+    [
+      `select id from sales where day in ($1, $2) and sold::timestamp < $3`,
+      '2026-03-01',
+      null,
+      '2026-03-01T11:00:00+09:00',
+    ],
     [`select date_trunc($1, sold), count(*) from sales group by date_trunc($1, sold) order by 1`, 'month'],
     [`select null::text as nothing from sales`],
     [`select id from sales where false`],
-    [`select column_name, data_type, is_nullable from information_schema.columns where table_name = $1 order by 1`, 'sales'],
+    [
+      `select column_name, data_type, is_nullable from information_schema.columns where table_name = $1 order by 1`,
+      'sales',
+    ],
   ])('node-postgres gets the same names and values: %s', ([text, ...values]) =>
     expectSame(async at => {
       const { fields, rows, rowCount } = await (await connectTo(at)).result(text, values)
@@ -126,15 +157,21 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
     const [hosts] = /(?<=@)[^/]+/.exec(all)
     const connections = await Promise.all(hosts.split(',').map(host => connectTo(all.replace(hosts, host))))
     expect(await mesh.json('reader', 'list')).toEqual([{ name: 'finance', tables: ['north', 'report_*'] }])
-    expect((await mesh.run('reader', 'add', 'finance', '--tables', '*')).stderr).toContain('reader remove finance')
+    expect((await mesh.run('reader', 'add', 'finance', '--tables', '*')).stderr).toContain(
+      'reader remove finance',
+    )
     await mesh.json('reader', 'remove', 'finance')
-    expect(await Promise.all(connections.map(({ ended }) => ended))).toMatchObject(Array(3).fill({ code: '28000' }))
+    expect(await Promise.all(connections.map(({ ended }) => ended))).toMatchObject(
+      Array(3).fill({ code: '28000' }),
+    )
     await expect(psql(all, 'select 1')).rejects.toThrow('password authentication failed')
   })
 
   test('a killed peer fails its result, and a URL with several hosts leads to another', async () => {
     const all = await urlOf('reader', 'add', 'finance', '--tables', 'north', '--all-peers', '--peer', 'p1')
-    const copying = run('psql', ['-X', all, '-c', 'copy (from range(2000000)) to stdout'], { maxBuffer: 2 ** 26 })
+    const copying = run('psql', ['-X', all, '-c', 'copy (from range(2000000)) to stdout'], {
+      maxBuffer: 2 ** 26,
+    })
     copying.child.stdout.once('data', () => mesh.kill('p1'))
     await expect(copying).rejects.toThrow('connection to server was lost')
     expect(await psql(all, 'select count(*) from north')).toBe('2\n')

@@ -27,7 +27,10 @@ export function useListener() {
       `postgresql://${user}:${password}@127.0.0.1:${server.port}/shoal`,
     async addReader(name: string, password: string, tables: string[]) {
       await using admin = await server.admin()
-      await admin.change({ type: 'add-reader', reader: { name, tables, verifier: await verifierOf(password) } })
+      await admin.change({
+        type: 'add-reader',
+        reader: { name, tables, verifier: await verifierOf(password) },
+      })
     },
     admin: () => connectReaderAdmin({ peer: peer.addresses()[0]!, keyFile }),
   }
@@ -45,7 +48,9 @@ export function useListener() {
     }
     const at = { host: '127.0.0.1', port: 0 }
     const { signal } = new AbortController()
-    server.httpUrl = stack.use(await startHttpServer({ ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal })).url
+    server.httpUrl = stack.use(
+      await startHttpServer({ ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal }),
+    ).url
     server.port = await stack.use(new PostgresListener({ ...parts, directory })).listen(at)
   })
   afterAll(() => stack.disposeAsync())
@@ -65,6 +70,10 @@ export async function connectTo(connectionString: string) {
     result,
     /** The values of all rows, in one list. */
     values: async (text: string, values?: unknown[]) => (await result(text, values)).rows.flat(),
-    sqlstate: (text: string, values?: unknown[]) => result(text, values).then(() => 'no error', error => error.code),
+    sqlstate: (text: string, values?: unknown[]) =>
+      result(text, values).then(
+        () => 'no error',
+        error => error.code,
+      ),
   }
 }

@@ -36,7 +36,10 @@ describe('a connection', () => {
   test('answers pings and the resets of pools without a query process', async () => {
     override(SQL_API, { runningMax: 0, waitingMax: 0 })
     const { values, client, sqlstate } = await connectTo(`${server.url()}?options=-c%20TimeZone%3DAsia/Tokyo`)
-    expect(await values(`select 1, set_config('timezone', $1, false)`, ['europe/oslo'])).toEqual(['1', 'Europe/Oslo'])
+    expect(await values(`select 1, set_config('timezone', $1, false)`, ['europe/oslo'])).toEqual([
+      '1',
+      'Europe/Oslo',
+    ])
     await client.query('select pg_advisory_unlock_all(); close all; unlisten *; reset all; discard all')
     expect(await values('show time zone')).toEqual(['Asia/Tokyo'])
     expect(await sqlstate('from revenue')).toBe('53000')
@@ -45,7 +48,12 @@ describe('a connection', () => {
   test('sends other types as numeric, JSON and text, with all digits', async () => {
     const { values, sqlstate } = await connectTo(server.url())
     const query = `select (2::hugeint << 100), {d: 1234567890123456789.01, l: [[1], []]}, map {'a': 1}, '2026-01-01 00:00:00.000000001'::timestamp_ns`
-    expect(await values(query)).toEqual([String(2n ** 101n), '{"d":1234567890123456789.01,"l":[[1],[]]}', '{"a":1}', '2026-01-01 00:00:00.000000001'])
+    expect(await values(query)).toEqual([
+      String(2n ** 101n),
+      '{"d":1234567890123456789.01,"l":[[1],[]]}',
+      '{"a":1}',
+      '2026-01-01 00:00:00.000000001',
+    ])
     expect(await sqlstate(`select 'a' || chr(0)`)).toBe('22021')
     expect(await values(`select replace('a' || chr(0), chr(0), ''), encode(chr(0))`)).toEqual(['a', '\\x00'])
   })
@@ -53,7 +61,10 @@ describe('a connection', () => {
   test('runs a long text, and gives the position of an error in it', async () => {
     const { client } = await connectTo(server.url())
     const text = `select '${'😀'.repeat(9_000)}'; select amount from public.revenue where nothing`
-    await expect(client.query(text)).rejects.toMatchObject({ code: '42703', position: String(text.indexOf('nothing') - 9_000 + 1) })
+    await expect(client.query(text)).rejects.toMatchObject({
+      code: '42703',
+      position: String(text.indexOf('nothing') - 9_000 + 1),
+    })
   })
 
   test('reads only the mesh', async () => {
@@ -105,13 +116,20 @@ describe('a connection', () => {
 describe('a reader', () => {
   const overHttp = async (sql: string, path = 'api/v1/sql', password = 'right') => {
     const headers = { authorization: `Basic ${btoa(`finance:${password}`)}` }
-    const response = await fetch(server.httpUrl + path, { headers, ...(sql && { method: 'POST', body: JSON.stringify({ sql }) }) })
+    const response = await fetch(server.httpUrl + path, {
+      headers,
+      ...(sql && { method: 'POST', body: JSON.stringify({ sql }) }),
+    })
     return `${response.status} ${await response.text()}`
   }
 
   test('queries its tables and views, under its name', async () => {
     const { values } = await connectTo(server.url('finance', 'right'))
-    expect(await values('select * from REVENUE, report_names natural join report_ids')).toEqual(['5', '1', 'ann'])
+    expect(await values('select * from REVENUE, report_names natural join report_ids')).toEqual([
+      '5',
+      '1',
+      'ann',
+    ])
     expect(await overHttp('from report_names')).toMatch(/^200 .*"ann"/s)
     expect(JSON.stringify(await server.peer.mesh.jobs())).toContain('reader finance')
     expect(server.logged).toContain('{"reader":"finance","text":"from report_names"}')
@@ -153,13 +171,24 @@ describe('a reader', () => {
     expect(outcome.code, outcome.message).toBe(code)
     expect(response.startsWith('200')).toBe(code === undefined)
     const shown = JSON.stringify(outcome) + response
-    expect(sql.includes('secret_people') ? shown.replaceAll('secret_people', '') : shown).not.toContain('secret')
+    expect(sql.includes('secret_people') ? shown.replaceAll('secret_people', '') : shown).not.toContain(
+      'secret',
+    )
   })
 
   test('sees only its own names in the catalog, which neither reads nor escalates', async () => {
     const { values, sqlstate } = await connectTo(server.url('finance', 'right'))
-    const names = await values(`select relname from pg_class where relnamespace = 'public'::regnamespace order by 1`)
-    expect(names).toEqual(['report_broken', 'report_failing', 'report_ids', 'report_lost', 'report_names', 'revenue'])
+    const names = await values(
+      `select relname from pg_class where relnamespace = 'public'::regnamespace order by 1`,
+    )
+    expect(names).toEqual([
+      'report_broken',
+      'report_failing',
+      'report_ids',
+      'report_lost',
+      'report_names',
+      'revenue',
+    ])
     expect(String(await values(`select pg_get_viewdef('report_ids')`))).not.toContain('secret')
     expect(await sqlstate('select * from pg_class, revenue')).toBe('0A000')
     expect(await sqlstate(`select pg_catalog.table_to_xml('revenue', true, true, '')`)).toBe('0A000')
@@ -169,7 +198,8 @@ describe('a reader', () => {
   })
 
   test('can use no other route of HTTP', async () => {
-    for (const path of ['webhdfs/v1/tables?op=LISTSTATUS', 'api/v1/jobs', 'metrics']) expect(await overHttp('', path)).toMatch(/^403/)
+    for (const path of ['webhdfs/v1/tables?op=LISTSTATUS', 'api/v1/jobs', 'metrics'])
+      expect(await overHttp('', path)).toMatch(/^403/)
     expect(await overHttp('from revenue', 'api/v1/sql', 'wrong')).toMatch(/^401/)
   })
 
@@ -201,7 +231,8 @@ describe('the listener', () => {
   })
 
   test('stops checking passwords after too many failures', async () => {
-    for (let tries = 0; tries < POSTGRES.failedLoginsMax; tries++) await expect(connectTo(server.url('nobody', 'wrong'))).rejects.toThrow('failed')
+    for (let tries = 0; tries < POSTGRES.failedLoginsMax; tries++)
+      await expect(connectTo(server.url('nobody', 'wrong'))).rejects.toThrow('failed')
     await expect(connectTo(server.url())).rejects.toThrow('too many failed logins')
   })
 })

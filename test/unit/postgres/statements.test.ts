@@ -42,8 +42,12 @@ test.each([
 })
 
 test('public. is dropped before tables, but not as a struct or in text', () => {
-  const { query } = parsed("select public.a, public.a.b, 'public.t', public.t.c from shoal.public.t, (public.u join public.v on true)")
-  expect(query.sql.replaceAll(/ +/g, ' ')).toBe("select public.a, public.a.b, 'public.t', t.c from t, ( u join v on true)")
+  const { query } = parsed(
+    "select public.a, public.a.b, 'public.t', public.t.c from shoal.public.t, (public.u join public.v on true)",
+  )
+  expect(query.sql.replaceAll(/ +/g, ' ')).toBe(
+    "select public.a, public.a.b, 'public.t', t.c from t, ( u join v on true)",
+  )
 })
 
 test.each([
@@ -53,7 +57,10 @@ test.each([
   ['begin; set time zone 1; commit', 'Etc/GMT-1'],
   ['begin; set time zone 1; rollback', 'UTC'],
   ['begin; set time zone 1; set local time zone 2; commit', 'Etc/GMT-1'],
-  ['begin; set time zone 1; savepoint a; set time zone 2; savepoint b; rollback to a; release a', 'Etc/GMT-1'],
+  [
+    'begin; set time zone 1; savepoint a; set time zone 2; savepoint b; rollback to a; release a',
+    'Etc/GMT-1',
+  ],
   ['set time zone 1; reset all', 'UTC'],
 ])('after %s, the time zone is %s', (script, zone) => {
   const state = new SessionState([])

@@ -8,16 +8,22 @@ import { dataRow } from '../../../src/postgres/wire/server-messages.ts'
 
 test('CSV becomes the same rows wherever its chunks end', () => {
   const cell = fc.option(fc.string({ unit: fc.constantFrom('a', '"', ',', '\n', '😀') }))
-  const csvOf = text => (text === null ? '' : /^$|[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text)
+  const csvOf = text =>
+    text === null ? '' : /^$|[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
   const doubled = text => Buffer.from(text + text)
   fc.assert(
     fc.property(fc.array(fc.tuple(cell, cell)), fc.integer({ min: 1, max: 40 }), (rows, size) => {
       const csv = Buffer.from(rows.map(row => `${row.map(csvOf).join()}\n`).join(''))
-      const writer = new DataRowWriter([{ name: 'a', encode: doubled }, { name: 'b', encode: undefined }])
+      const writer = new DataRowWriter([
+        { name: 'a', encode: doubled },
+        { name: 'b', encode: undefined },
+      ])
       const written = []
       for (let at = 0; at < csv.length; at += size) written.push(writer.write(csv.subarray(at, at + size)))
       writer.end()
-      const wanted = rows.map(([a, b]) => dataRow([a === null ? a : doubled(a), b === null ? b : Buffer.from(b)]))
+      const wanted = rows.map(([a, b]) =>
+        dataRow([a === null ? a : doubled(a), b === null ? b : Buffer.from(b)]),
+      )
       expect(Buffer.concat(written)).toEqual(Buffer.concat(wanted))
     }),
   )
@@ -25,9 +31,16 @@ test('CSV becomes the same rows wherever its chunks end', () => {
 
 test('every binary date and timestamp survives its text', () => {
   fc.assert(
-    fc.property(fc.integer({ min: -2e9, max: 2 ** 31 - 1 }), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), (days, micros) => {
-      expect([daysOf(dateText(days)), timestampMicros(timestampText(micros, '+00'))]).toEqual([days, micros])
-    }),
+    fc.property(
+      fc.integer({ min: -2e9, max: 2 ** 31 - 1 }),
+      fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
+      (days, micros) => {
+        expect([daysOf(dateText(days)), timestampMicros(timestampText(micros, '+00'))]).toEqual([
+          days,
+          micros,
+        ])
+      },
+    ),
   )
 })
 
@@ -36,7 +49,8 @@ test('SCRAM follows the example of RFC 7677', async () => {
   const nonce = '%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0'
   const exchange = new ScramExchange('n,,n=user,r=rOprNGfwEbeRWgbNEkqO', salt, nonce)
   const proof = `c=biws,r=rOprNGfwEbeRWgbNEkqO${nonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=`
-  const verify = async password => exchange.verify(proof, await verifierOf(password, Buffer.from(salt, 'base64')))
+  const verify = async password =>
+    exchange.verify(proof, await verifierOf(password, Buffer.from(salt, 'base64')))
   expect(await verify('pencil')).toBe('v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=')
   expect(await verify('pen')).toBeUndefined()
 })
@@ -45,10 +59,16 @@ test('a reader survives a snapshot, can be added twice, and waits for the upgrad
   const reader = { name: 'finance', tables: ['a*'], verifier: await verifierOf('password') }
   const state = new ReplicatedState()
   const add = each => state.apply({ part: 'readers', command: { type: 'add-reader', reader: each } }, {}).ok
-  expect([reader, reader, { ...reader, verifier: await verifierOf('other') }].map(add)).toEqual([true, true, false])
+  expect([reader, reader, { ...reader, verifier: await verifierOf('other') }].map(add)).toEqual([
+    true,
+    true,
+    false,
+  ])
   const restored = new ReplicatedState()
   restored.restore(state.snapshot())
   restored.readers.assertInvariants()
   expect(restored.readers.all()).toEqual([reader])
-  expect(() => state.version.requireAllowed('readers', 'add-reader')).toThrow('until all its peers are upgraded')
+  expect(() => state.version.requireAllowed('readers', 'add-reader')).toThrow(
+    'until all its peers are upgraded',
+  )
 })
