@@ -16,7 +16,8 @@ cd "$work"
 trap 'kill ${superset:-} 2>/dev/null || true; shoal down --dir "$work"; rm -rf "$work"' EXIT
 
 install postgres-clients asyncpg==0.32.0 adbc-driver-postgresql==1.13.0 pyarrow==27.0.0
-install superset apache-superset psycopg2-binary
+# Superset imports rich and cachetools without declaring them, and fails with a newer Flask-Caching.
+install superset apache-superset==6.1.0 psycopg2-binary==2.9.13 rich cachetools flask-caching==2.3.1
 jar="$tools/postgresql-42.7.7.jar"
 [ -f "$jar" ] || mvn --quiet dependency:copy -Dartifact=org.postgresql:postgresql:42.7.7 -DoutputDirectory="$tools"
 

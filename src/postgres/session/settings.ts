@@ -34,7 +34,7 @@ export const SETTINGS: Readonly<Record<string, Setting>> = {
   statement_timeout: { initial: '0', check: value => (durationMs(value) >= 0 ? value : undefined) },
   application_name: { ...inert(''), isReported: true },
   client_encoding: { ...fixed('UTF8', /^'?(?:utf-?8|unicode|sql_ascii)'?$/i), isReported: true },
-  DateStyle: { ...fixed('ISO, MDY', /^iso\b/i), isReported: true },
+  DateStyle: { ...fixed('ISO, MDY', /^iso(?:, *(?:mdy|ymd|us))?$/i), isReported: true },
   default_transaction_read_only: { ...fixed('on', /./), isReported: true },
   in_hot_standby: { initial: 'on', isReported: true },
   integer_datetimes: { initial: 'on', isReported: true },
@@ -54,7 +54,7 @@ export const SETTINGS: Readonly<Record<string, Setting>> = {
   idle_in_transaction_session_timeout: inert('0'),
   jit: inert('off'),
   lock_timeout: inert('0'),
-  search_path: inert('public'),
+  search_path: fixed('public', /\bpublic\b/i),
   work_mem: inert('4MB'),
 }
 

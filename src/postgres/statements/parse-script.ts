@@ -125,9 +125,17 @@ function parseSet(reader: TokenReader): Statement {
   const set = { kind: 'set', name: settingName(reader), isLocal, tag: 'SET' } as const
   reader.acceptAny('to', '=')
   if (reader.acceptAny('default', 'local')) return { ...set, value: undefined }
+  if (set.name === 'TimeZone' && reader.accept('interval')) return { ...set, value: hoursEast(reader) }
   const values = [reader.constant()]
   while (reader.accept(',')) values.push(reader.constant())
   return { ...set, value: values.join(', ') }
+}
+
+/** The rest of `INTERVAL '+02:00' HOUR TO MINUTE`, as a bare number. The setting refuses an offset with minutes. */
+function hoursEast(reader: TokenReader): string {
+  const offset = reader.constant()
+  reader.expect('hour to minute')
+  return offset.replace(/:00$/, '')
 }
 
 function parseReset(reader: TokenReader): Statement {

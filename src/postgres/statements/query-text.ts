@@ -2,6 +2,7 @@ import { argumentsAt, isSign, isWord, type Token } from '../../sql/parser/tokens
 import { DATABASE } from '../config.ts'
 import { failure } from '../errors.ts'
 import type { QueryText } from '../request.ts'
+import { clientLiterals, type Replacement } from './client-literals.ts'
 import { isIdentifier } from './token-reader.ts'
 
 /** Decides where a query runs. It reads tokens, because DuckDB cannot parse some catalog queries. */
@@ -37,10 +38,10 @@ export function queryText(text: string, tokens: readonly Token[]): QueryText {
   const { start } = tokens[0]!
   let sql = ''
   let copied = start
-  // Spaces preserve the positions of errors.
-  for (const blanked of isForCatalog ? [] : schemaPrefixes(tokens, tables)) {
-    sql += text.slice(copied, blanked.start) + ' '.repeat(blanked.end - blanked.start)
-    copied = blanked.end
+  for (const each of isForCatalog ? [] : replacements(tokens, tables)) {
+    // Spaces preserve the positions of errors.
+    sql += text.slice(copied, each.start) + each.text.padEnd(each.end - each.start)
+    copied = each.end
   }
   sql += text.slice(copied, tokens.at(-1)!.end)
   return { route: isForCatalog ? 'catalog' : 'mesh', sql, offset: characters(text.slice(0, start)) }
@@ -72,6 +73,11 @@ function refuseWrites(tokens: readonly Token[]): void {
     if (isWord(token, 'into') && !isWord(before, 'as') && !isWord(next, 'name'))
       throw readOnlyError('select into')
   }
+}
+
+function replacements(tokens: readonly Token[], tables: ReadonlySet<number>): Replacement[] {
+  const prefixes = schemaPrefixes(tokens, tables).map(({ start, end }) => ({ start, end, text: '' }))
+  return [...prefixes, ...clientLiterals(tokens)].toSorted((a, b) => a.start - b.start)
 }
 
 /** The indexes of the tokens at which the name of a table may begin. */

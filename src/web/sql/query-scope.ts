@@ -2,7 +2,7 @@ import { ShoalError, toWire, type ErrorCode } from '../../base/index.ts'
 import { attach, type Mesh } from '../../node/index.ts'
 import { shortenedText } from '../../node/shorten-error.ts'
 import type { SqlOptions, StatementResult } from '../../sql/client.ts'
-import { restrictToTables } from '../../sql/serving.ts'
+import { isWord, restrictToTables, tokensOf } from '../../sql/serving.ts'
 import { SQL_API } from '../config.ts'
 import type { FromQueryProcess, Query } from './messages.ts'
 
@@ -57,6 +57,7 @@ export class QueryScope {
   async execute(sql: string, given: Pick<SqlOptions, 'values' | 'timeZone'>): Promise<StatementResult> {
     const mesh = await this.attach()
     const options = { ...given, meshOnly: true }
+    if (this.isReader && isWord(tokensOf(sql)[0], 'explain')) throw denied('a reader cannot use EXPLAIN')
     if (this.isReader) return { command: 'SELECT', message: '', table: mesh.sql(sql, options) }
     return await mesh.execute(sql, {
       ...options,
@@ -100,7 +101,9 @@ export class QueryScope {
 /** EXPLAIN of a write runs only its query. */
 function refuseChanges(commands: readonly string[]): void {
   const change = commands.find(command => command !== 'SELECT' && command !== 'EXPLAIN')
-  if (change === undefined) return
-  const reason = `a token with the scope read allows only queries, not ${change}`
-  throw new ShoalError('ACCESS_DENIED', { reason }, reason)
+  if (change !== undefined) throw denied(`a token with the scope read allows only queries, not ${change}`)
+}
+
+function denied(reason: string): ShoalError {
+  return new ShoalError('ACCESS_DENIED', { reason }, reason)
 }

@@ -88,6 +88,10 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
       '2026-03-01T11:00:00+09:00',
     ],
     [`select date_trunc($1, sold), count(*) from sales group by date_trunc($1, sold) order by 1`, 'month'],
+    [
+      `select id from public.sales where day >= TO_DATE('2026-03-01', 'YYYY-MM-DD') and sold < TO_TIMESTAMP('2026-03-01 10:00:00.123457', 'YYYY-MM-DD HH24:MI:SS.US')`,
+    ],
+    [String.raw`select'\x41ff42'::bytea as some_bytes, '\x'::bytea as no_bytes`],
     [`select null::text as nothing from sales`],
     [`select id from sales where false`],
     [

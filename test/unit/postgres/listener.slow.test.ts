@@ -153,7 +153,7 @@ describe('a reader', () => {
     ['from report_ids, duckdb_columns()', '0A000'],
     [`from query_table('secret_people')`, '0A000'],
     [`from "read_parquet"('/tables/*/*')`, '0A000'],
-    ['explain from report_ids', '0A000'],
+    ['explain from report_ids', '42501'],
     ['show all tables', '0A000'],
     ['describe history revenue', '42601'],
     ['show tblproperties secret_people', '42601'],

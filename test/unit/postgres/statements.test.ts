@@ -52,6 +52,7 @@ test('public. is dropped before tables, but not as a struct or in text', () => {
 
 test.each([
   ["set time zone 'asia/tokyo'", 'Asia/Tokyo'],
+  ["set time zone interval '+02:00' hour to minute", 'Etc/GMT-2'],
   ['set time zone -7', 'Etc/GMT+7'],
   ["set timezone to 'GMT-09:00'", 'Etc/GMT-9'],
   ['begin; set time zone 1; commit', 'Etc/GMT-1'],
@@ -80,6 +81,8 @@ test.each([
   ['default_transaction_isolation', 'serializable'],
   ['client_encoding', 'latin1'],
   ['datestyle', 'german'],
+  ['datestyle', 'iso, dmy'],
+  ['search_path', 'other'],
   ['standard_conforming_strings', 'off'],
 ])('%s cannot be %s', (name, value) => {
   expect(() => new SessionState([[name, value]])).toThrow('can only be')

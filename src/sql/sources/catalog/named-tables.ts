@@ -161,7 +161,8 @@ export class NamedTables {
       return await this.#files({ paths: [name], ...version }, lookup)
     }
     const source = registered ?? (await this.#stored(name, version, lookup))
-    if (source === undefined) throw noTable(name, await this.#listed({ resolver, signal }))
+    if (source === undefined)
+      throw noTable(name, await this.#listed({ resolver, signal }), grantOf(resolver) !== undefined)
     if (version !== undefined && (source === registered || (source instanceof View && source.name === name)))
       throw sqlInvalid(`${name} is not a stored table, so it has no versions`)
     return source
@@ -284,10 +285,11 @@ async function versionOf({ sql, isTime }: TableVersion, { database }: TableLooku
   throw sqlInvalid(`the version of a table is a whole number from 0 on, not ${text ?? 'NULL'}`)
 }
 
-function noTable(name: string, known: readonly ListedName[]): ShoalError {
+function noTable(name: string, known: readonly ListedName[], isReader = false): ShoalError {
   const names = known.slice(0, SUGGESTED_MAX).map(each => each.name)
   const others =
     known.length === 0 ? '' : `; there are ${names.join(', ')}${known.length > names.length ? ', …' : ''}`
+  if (isReader) return sqlInvalid(`there is no table ${name}${others}`)
   return sqlInvalid(
     `there is no table ${name}${others}. Write a path in quotes, as in FROM '/sales/*.csv', or give the name with CREATE TABLE or registerTable()`,
   )
