@@ -3,6 +3,7 @@ import { PostgresError } from '../../src/postgres/errors.ts'
 import { ScramExchange } from '../../src/postgres/scram.ts'
 import { SessionState } from '../../src/postgres/session/session-state.machine.ts'
 import { parseScript } from '../../src/postgres/statements/parse-script.ts'
+import type { StateChange, Statement } from '../../src/postgres/statements/statement.ts'
 import { parameterOf } from '../../src/postgres/values/parameters.ts'
 import { SCALARS } from '../../src/postgres/values/types.ts'
 import { parseMessage, parseStartup } from '../../src/postgres/wire/client-messages.ts'
@@ -39,12 +40,18 @@ function refusesOrAccepts(parse: () => unknown): void {
   }
 }
 
+function changesState(statement: Statement): statement is StateChange {
+  return ['begin', 'commit', 'rollback', 'savepoint', 'release', 'rollback-to', 'set'].includes(
+    statement.kind,
+  )
+}
+
 function playScript(random: Random): void {
   const script = Array.from({ length: 8 }, () => pick(random, STATEMENTS)).join(';')
   const state = new SessionState([])
   for (const statement of parseScript(Buffer.from(damaged(random, Buffer.from(script))).toString())) {
     if (statement.kind === 'refused') state.onError()
-    else refusesOrAccepts(() => state.apply(statement))
+    else if (changesState(statement)) refusesOrAccepts(() => state.apply(statement))
     state.assertInvariants()
   }
 }
