@@ -123,8 +123,10 @@ export class PostgresListener implements Disposable {
   async #admit(socket: ClientSocket, key: Buffer): Promise<Session | undefined> {
     using _pending = this.#countAsPending(socket)
     const startup = await negotiate(socket, this.#tls)
-    if (startup.type === 'cancel')
-      return void this.#connections.get(startup.key.toString('hex'))?.session.cancel()
+    if (startup.type === 'cancel') {
+      this.#connections.get(startup.key.toString('hex'))?.session.cancel()
+      return undefined
+    }
     const account = await this.#authenticator.logIn(socket, startup.parameters.get('user') ?? '')
     const { user, reader } = account
     const own = [...this.#connections.values()].filter(each => each.account.user === user)

@@ -26,13 +26,13 @@ const TYPES: Partial<Record<LocalItem['call'], ScalarName>> = {
 const IS_LOCAL = 2
 
 export function describeLocal(items: readonly LocalItem[]): Description {
-  const parameters: number[] = []
+  const parameters: (number | undefined)[] = []
   for (const { operands } of items)
     for (const [at, operand] of operands.entries())
       if (typeof operand !== 'string')
         parameters[operand.parameter] = SCALARS[at === IS_LOCAL ? 'bool' : 'text'].oid
   return {
-    parameters: Array.from(parameters, (oid = SCALARS.text.oid) => oid),
+    parameters: Array.from(parameters, oid => oid ?? SCALARS.text.oid),
     fields: items.map(({ name, call }) => ({ name, oid: SCALARS[TYPES[call] ?? 'text'].oid, modifier: -1 })),
   }
 }

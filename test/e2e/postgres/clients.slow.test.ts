@@ -166,7 +166,7 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
     )
     await mesh.json('reader', 'remove', 'finance')
     expect(await Promise.all(connections.map(({ ended }) => ended))).toMatchObject(
-      Array(3).fill({ code: '28000' }),
+      Array.from({ length: 3 }, () => ({ code: '28000' })),
     )
     await expect(psql(all, 'select 1')).rejects.toThrow('password authentication failed')
   })
