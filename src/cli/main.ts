@@ -92,7 +92,15 @@ export function program(): Command {
     .option('--debug', 'show stack traces')
   const groups = {
     'Start and stop:': [...lifecycleCommands(), inviteCommand(), joinCommand(), peerCommand()],
-    'Files and queries:': [fsCommand(), sqlCommand(), typesCommand(), replCommand(), notebookCommand()],
+    'Files and queries:': [
+      fsCommand(),
+      sqlCommand(),
+      typesCommand(),
+      replCommand(),
+      notebookCommand(),
+      postgresCommand(),
+      readerCommand(),
+    ],
     'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand(), scheduleCommand()],
     'Monitor:': [
       statusCommand(),
@@ -102,7 +110,7 @@ export function program(): Command {
       logsCommand(),
       openCommand(),
     ],
-    'Administer:': [...adminCommands(), tokenCommand(), postgresCommand(), readerCommand(), chaosCommand()],
+    'Administer:': [...adminCommands(), tokenCommand(), chaosCommand()],
     'Setup and help:': [jupyterCommand(version), completionCommand(), helpCommand(), versionCommand(version)],
   }
   for (const [heading, commands] of Object.entries(groups))

@@ -41,6 +41,24 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
   })
   afterAll(() => mesh[Symbol.asyncDispose]())
 
+  test.each([
+    ['5 / 2', '5 // 2'],
+    [`'bar' ~ 'a'`, `regexp_matches('bar', 'a')`],
+    [String.raw`'a_b' like 'a\_b'`, String.raw`'a_b' like 'a\_b' escape '\'`],
+    ['0.123456789012::float', '0.123456789012::float8'],
+    ['n from generate_series(1, 3) n', 'n from generate_series(1, 3) t(n)'],
+    [
+      'percentile_cont(0.5) within group (order by x) from (values (0.1), (0.4)) t(x)',
+      'percentile_cont(0.5) within group (order by x::float8) from (values (0.1), (0.4)) t(x)',
+    ],
+    [`format('%s!', 'x')`, `printf('%s!', 'x')`],
+    [`extract(second from time '10:00:01.5')::float8`, `extract(microsecond from time '10:00:01.5') / 1e6`],
+    [`date_trunc('month', date '2025-03-04')`, `date_trunc('month', date '2025-03-04'::timestamptz)`],
+    [`to_char(date '2025-03-04', 'YYYY/MM')`, `strftime(date '2025-03-04', '%Y/%m')`],
+  ])("the guide's replacement for %s gives PostgreSQL's value", async (theirs, ours) => {
+    expect(await psql(url, `select ${ours}`)).toBe(await psql(postgres().url, `select ${theirs}`))
+  })
+
   test.each(['UTC', 'Asia/Kolkata'])('edge values have the same types and text in %s', zone =>
     expectSame(async at => {
       const { result } = await connectTo(at)

@@ -29,7 +29,7 @@ test.each(shells)('%s completes commands, subcommands and options', shell => {
     expect(stderr).toBe('')
     return stdout.split('\n').filter(line => line !== '')
   }
-  expect(offered('shoal', 're').sort()).toEqual(['recover', 'repl', 'report'])
+  expect(offered('shoal', 're').sort()).toEqual(['reader', 'recover', 'repl', 'report'])
   expect(offered('shoal', 'fs', 'get').sort()).toEqual(['get', 'getmerge'])
   expect(offered('shoal', '--json', 'fs', 'put', '--over')).toEqual(['--overwrite'])
   expect(offered('shoal', 'job', 'res')).toEqual(['result', 'resume'])

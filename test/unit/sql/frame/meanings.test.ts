@@ -56,6 +56,12 @@ test('a union does not round a long id inside lists and structs', async () => {
   })
 })
 
+test('a nested decimal keeps all its digits in CSV', async () => {
+  const digits = '12345678901234567890.12'
+  await mesh.sql(`select [[${digits}]] as prices`).toDF().saveAsCsv('/prices.csv')
+  expect(await mesh.textFile('/prices.csv').collect()).toEqual(['prices', `[[${digits}]]`])
+})
+
 test('an instant whose local offset has seconds is saved exactly', async () => {
   const rows = ['1890-01-01', '1960-01-01', ISO].map(text => ({ at: new Date(text) }))
   const frame = mesh.parallelize(rows, 1).toDF({ timeZone: 'Europe/Berlin' })
