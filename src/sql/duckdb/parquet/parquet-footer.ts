@@ -71,6 +71,7 @@ export interface RowGroup extends Extent {
 interface SchemaElement {
   name: string
   children: number
+  physicalType?: number
   convertedType?: number
   hasLogicalType?: boolean
   /** A timestamp in nanoseconds with `isAdjustedToUTC`. */
@@ -87,8 +88,9 @@ const FOOTER_BYTES_MAX = 256 * 2 ** 20
 /** Older writers omit the length of a Bloom filter. Theirs take at most 1 MiB plus a header. */
 const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
-/** The id of a key in the key-value metadata, and a converted type. */
+/** The id of a key in the key-value metadata, and converted types. */
 const KEY = 1
+const UTF8 = 0
 const TIMESTAMP_MILLIS = 9
 /** The ids of the logical type, of its fields, and of one of its units. */
 const TIMESTAMP = { id: 8, isAdjustedToUtc: 1, unit: 2, nanoseconds: 3 } as const
@@ -102,8 +104,8 @@ export class ParquetFooter {
   groups: RowGroup[] = []
   /** The encoded footer, without undefined bounds, and without the trailing length and magic. */
   readonly bytes: Buffer
-  /** The stored footer has bounds that Parquet does not define, so DuckDB must get `tailFor` instead of it. */
-  readonly hasUndefinedBounds: boolean
+  /** The stored footer has undefined bounds or unusable Bloom filters, so DuckDB must get `tailFor` instead of it. */
+  readonly isCorrected: boolean
   /** The columns that its key-value metadata marks as instants. */
   marked: string[] = []
   #rowsAt: Extent = { start: 0, end: 0 }
@@ -115,7 +117,12 @@ export class ParquetFooter {
     const bytes = Buffer.allocUnsafeSlow(defined.length)
     bytes.set(defined)
     this.bytes = bytes
-    this.hasUndefinedBounds = defined !== stored
+    let leaves: SchemaElement[] | undefined
+    const keepsBloomFilter = (leaf: number): boolean => {
+      if (!keepsBloomFilters) return false
+      leaves ??= this.elements().filter(({ children }) => children === 0)
+      return isProbedCorrectly(leaves[leaf])
+    }
     const reader = new ThriftReader(bytes)
     reader.struct(field => {
       const start = reader.at
@@ -127,13 +134,14 @@ export class ParquetFooter {
         this.#rowsAt = { start, end: reader.at }
       } else if (field === FILE.rowGroups) {
         this.groups = reader
-          .list(() => rowGroup(reader, bytes, keepsBloomFilters))
+          .list(() => rowGroup(reader, bytes, keepsBloomFilter))
           .filter(({ rows }) => rows > 0)
         this.#groupsAt = { start, end: reader.at }
       } else if (field === FILE.metadata) this.marked = reader.list(() => markedColumn(reader)).flat()
     })
     if (this.#rowsAt.end === 0 || this.#groupsAt.start < this.#rowsAt.end)
       throw new RangeError('it has no row groups')
+    this.isCorrected = !bytes.equals(stored)
   }
 
   /** Parses the `bytes` of another footer, and clears its Bloom filter offsets. */
@@ -221,6 +229,7 @@ export class ParquetFooter {
       const element: SchemaElement = { name: '', children: 0 }
       reader.struct(field => {
         if (field === ELEMENT.name) element.name = reader.binary().toString()
+        else if (field === ELEMENT.type) element.physicalType = reader.integer()
         else if (field === ELEMENT.children) element.children = reader.integer()
         else if (field === ELEMENT.convertedType) element.convertedType = reader.integer()
         else if (field === ELEMENT.id) element.field_id = reader.integer()
@@ -261,6 +270,14 @@ export class ParquetFooter {
   }
 }
 
+/**
+ * Only the Bloom filters of integers and texts are used. DuckDB 1.5 probes with the escaped text of a BLOB, and so skips
+ * row groups that match. Equal floats, such as 0 and -0, may have different bytes.
+ */
+function isProbedCorrectly({ physicalType = -1, convertedType }: Partial<SchemaElement> = {}): boolean {
+  return physicalType in INTEGER_BYTES || convertedType === UTF8
+}
+
 /** Consumes a TimestampType. */
 function isZonedNanoseconds(reader: ThriftReader): boolean {
   let isZoned = false
@@ -279,14 +296,19 @@ function markedColumn(reader: ThriftReader): string[] {
   return key.startsWith(INSTANT_KEY) ? [key.slice(INSTANT_KEY.length)] : []
 }
 
-function rowGroup(reader: ThriftReader, bytes: Buffer, keepsBloomFilters: boolean): RowGroup {
+function rowGroup(
+  reader: ThriftReader,
+  bytes: Buffer,
+  keepsBloomFilter: (leaf: number) => boolean,
+): RowGroup {
   const from = reader.at
   const columns = new Map<string, number>()
   const chunks: ColumnChunk[] = []
   let rows = 0
   const readChunk = (): void =>
     reader.struct(field => {
-      if (field === CHUNK_METADATA) chunks.push(columnChunk(reader, columns, keepsBloomFilters))
+      if (field === CHUNK_METADATA)
+        chunks.push(columnChunk(reader, columns, () => keepsBloomFilter(chunks.length)))
     })
   reader.struct(field => {
     if (field === GROUP.chunks) reader.list(readChunk)
@@ -313,7 +335,7 @@ const NUMBERS: readonly number[] = [
 function columnChunk(
   reader: ThriftReader,
   columns: Map<string, number>,
-  keepsBloomFilter: boolean,
+  keepsBloomFilter: () => boolean,
 ): ColumnChunk {
   const numbers: number[] = []
   let name = ''
@@ -321,7 +343,7 @@ function columnChunk(
   let statisticsAt: number | undefined
   let unencodedBytes: number | undefined
   reader.struct(field => {
-    if (field === METADATA.bloom && !keepsBloomFilter) reader.clearInteger()
+    if (field === METADATA.bloom && !keepsBloomFilter()) reader.clearInteger()
     else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
     else if (field === METADATA.path) name = String(reader.list(() => reader.binary())[0])
     else if (field === METADATA.sizeStatistics)

@@ -75,7 +75,7 @@ export async function stageParquet(
     chunks.push(...all.filter(({ column }) => columns.has(column)))
   }
   const [only, other] = file.blocks
-  const mayLink = other === undefined && groups.length === footer.groups.length && !footer.hasUndefinedBounds
+  const mayLink = other === undefined && groups.length === footer.groups.length && !footer.isCorrected
   if (mayLink && (await linked(staging, only))) {
     host.countRead(bytesOf(chunks))
     return

@@ -34,7 +34,7 @@ export function parquetJoiner(reading: Reading): Joiner<ParquetPart> {
       if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
       // Besides the schema, created_by and the key-value metadata affect how DuckDB reads values and statistics.
       const common = mayJoin ? footer.tailFor([]) : undefined
-      if (!footer.hasUndefinedBounds) return { content, footer, common }
+      if (!footer.isCorrected) return { content, footer, common }
       return { content: Buffer.concat([content, footer.tailFor(footer.groups)]), footer, common }
     },
     join(parts) {
