@@ -4,6 +4,7 @@ import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-c
 import { afterAll, expect, onTestFinished } from 'vitest'
 import { findChromium, launchChromium } from '../../../scripts/chromium.ts'
 import { requiresTools } from '../ci-tools.ts'
+import { hasManySeeds } from '../seeds.ts'
 
 export const hasBrowser = requiresTools || findChromium() !== undefined
 
@@ -70,6 +71,8 @@ export async function expectAccessible(page: Page, name: string): Promise<void> 
       ['dark', { runOnly: ['color-contrast'] }],
       ['light', {}],
     ] as const) {
+      // Colours hardly depend on the width.
+      if (colorScheme === 'dark' && width === 390 && !hasManySeeds) continue
       await page.emulateMedia({ colorScheme })
       const label = `${name.replaceAll(/\W+/g, '-')}-${width}-${colorScheme}`
       if (folder !== undefined) await page.screenshot({ path: join(folder, `${label}.png`), fullPage: true })
