@@ -3,7 +3,6 @@ import { registerCell, registerColumnMap } from '../../rdd/index.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { asSyntaxError } from '../job/job-file.ts'
 import { shadows } from './shadows.ts'
-import { parseSnippet } from './snippet-parser.ts'
 import { provideRuntime } from './snippet-runtime.ts'
 import { snippetOf, type Snippet } from './snippet.ts'
 
@@ -15,7 +14,6 @@ const GRACE_MS = 1_500
 
 export interface Prepared extends Omit<Snippet, 'code' | 'prefixLength'> {
   script: vm.Script
-  source: string
   file: string
   /** True when the code has a loop, which might never end. */
   hasLoop: boolean
@@ -30,7 +28,7 @@ export function prepare(source: string, file: string): Prepared {
     // Modules are looked up from the folder that the user is in.
     importModuleDynamically: vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
   })
-  return { script, source, file, ...facts, hasLoop: /\b(?:while|for|do)\b/.test(code) }
+  return { script, file, ...facts, hasLoop: /\b(?:while|for|do)\b/.test(code) }
 }
 
 /** Runs what is typed in this thread's global scope. Ctrl-C ends a loop, and ends a line at its next `await`. */
@@ -48,12 +46,12 @@ export class Evaluator {
   }
 
   /** @returns the awaited value, or INTERRUPTED. @throws what the code throws */
-  async run({ script, source, file, isAsync, hasLoop, shadowed, columnOf }: Prepared): Promise<unknown> {
+  async run({ script, text, file, isAsync, hasLoop, shadowed, columnOf }: Prepared): Promise<unknown> {
     const interrupted = Promise.withResolvers<symbol>()
     let timer: NodeJS.Timeout | undefined
     let isInterrupted = false
     for (const name of shadowed) shadows.declare(name)
-    registerCell(file, () => parseSnippet(source, file).text)
+    registerCell(file, () => text)
     registerColumnMap(file, columnOf)
     provideRuntime(value => {
       if (!isInterrupted) return value

@@ -9,6 +9,8 @@ import { RUNTIME } from './snippet-runtime.ts'
 /** User input, rewritten to run as a script in the global scope. */
 export interface Snippet {
   code: string
+  /** The input without its types. An object literal is in parentheses, so that it parses as a program. */
+  text: string
   /** Length of the generated code before the user's first line. */
   prefixLength: number
   /** Maps a position in the code after the prefix to its source column. */
@@ -97,6 +99,7 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
   ].join('')
   return {
     code: `${prefix}${edits.apply()}\n${isScopedWhole ? '}' : ''}${isAsync ? `})(${runtime})` : '}'}`,
+    text,
     prefixLength: prefix.length,
     columnOf: (line, column) => edits.oldColumn(line, column),
     isAsync,

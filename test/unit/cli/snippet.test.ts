@@ -1,9 +1,11 @@
+import dayjs from 'dayjs'
 import { expect, test } from 'vitest'
 import { Evaluator, prepare } from '../../../src/cli/repl/evaluator.ts'
 import { shadows } from '../../../src/cli/repl/shadows.ts'
 import { IncompleteSnippet } from '../../../src/cli/repl/snippet-parser.ts'
 import { snippetOf } from '../../../src/cli/repl/snippet.ts'
 import { SNIPPET_CASES } from '../../support/cli/snippet-cases.ts'
+import { createLocal } from '../../../src/index.ts'
 
 async function session(...lines: string[]): Promise<unknown> {
   let last: unknown
@@ -62,6 +64,17 @@ test.each([
   const lines = source.split('\n')
   const { stack } = await session(source).catch(error => error)
   expect(/REPL1:(\d+:\d+)/.exec(stack)?.[1]).toBe(`${lines.length}:${lines.at(-1).indexOf('boom') + 1}`)
+})
+
+test('after an object literal at the prompt, a function can still use a package', async () => {
+  await session('{ a: 1, b: 2 }')
+  await using mesh = createLocal()
+  expect(
+    await mesh
+      .parallelize(['2025-03-04'])
+      .map(day => dayjs(day).month())
+      .collect(),
+  ).toEqual([2])
 })
 
 test('transformed code keeps its line numbers', () => {
