@@ -1,4 +1,4 @@
-import { readFile, symlink } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
@@ -11,7 +11,6 @@ const ROOT = join(import.meta.dirname, '../../..')
 test('Getting started works as written', async () => {
   await using mesh = new CliMesh('getting-started')
   await createProject(mesh.cwd)
-  await symlink(join(ROOT, 'node_modules/@stdlib'), join(mesh.cwd, 'node_modules/@stdlib'))
   const page = await readFile(join(ROOT, 'docs/getting-started.md'), 'utf8')
   const session = blocksOf(page).find(({ code }) => code.startsWith('shoal> '))!
   const lines = session.code.trimEnd().split('\n')
