@@ -15,6 +15,11 @@ export interface PeerOptions {
    * all known addresses have changed.
    */
   join?: readonly string[]
+  /**
+   * In place of `join`, for peers that all start with the same options: the addresses of those that found the mesh. They
+   * do so only when all of them answer that they have none; otherwise a peer joins or waits. It needs `meshKey`.
+   */
+  founders?: readonly string[]
   /** The mesh's secret, which is required to join. @default read from the data directory, or generated for a new mesh */
   meshKey?: Uint8Array
   /** The display name. @default last six characters of the peer id */

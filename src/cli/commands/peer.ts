@@ -16,6 +16,11 @@ export function peerCommand(): Command {
       'address of a peer to join (repeatable); needed only at the first start, where omitting it creates a new mesh',
       several,
     )
+    .option(
+      '--founders <addresses>',
+      'instead of --join, the same on all peers: the peers that create the mesh once all of them run, such as a:4001,b:4001,c:4001',
+      (text: string, before: readonly string[] = []) => [...before, ...text.trim().split(/[,\s]+/)],
+    )
     .optionWithDefault('--mesh-key <file>', 'mesh key file, required to join', String, '.shoal/mesh.key')
     .optionWithDefault('--name <name>', 'peer name', String, 'p1')
     .option(
@@ -78,6 +83,7 @@ export function peerCommand(): Command {
     .examples(
       'shoal peer --name p1 --listen 10.0.0.1:4001',
       'shoal peer --name p2 --join 10.0.0.1:4001 --mesh-key mesh.key --listen 0.0.0.0:4001',
+      'shoal peer --founders a:4001,b:4001,c:4001 --mesh-key mesh.key --listen 0.0.0.0:4001 --data /data',
       'shoal peer --config /etc/shoal/peer.conf',
     )
     .action(async ({ config }, settings, self) => {

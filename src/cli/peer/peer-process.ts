@@ -31,6 +31,7 @@ import { QueryPool } from '../../web/sql/query-pool.ts'
 export interface PeerProcessOptions extends HttpSettings, Partial<Omit<StartRecord, 'listen'>> {
   data?: string
   join?: string[]
+  founders?: string[]
   meshKey?: string
   name?: string
   listen?: string[]
@@ -88,6 +89,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   const peer = await createPeer({
     dataDirectory: home.data,
     join,
+    founders: options.founders ?? [],
     log,
     signal: stop.signal,
     ...(home.local === undefined && name === undefined ? {} : { name: home.name }),
@@ -118,6 +120,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
       if (stop.signal.aborted) return
       await register(peer, home, http)
       if (!settings.json) print(`web UI: ${http} (shoal open ${peer.name} opens it)`)
+      flushCompileCache()
     })
     // Otherwise Node writes the compile cache at exit, which takes many seconds when peers stop together.
     flushCompileCache()
@@ -151,11 +154,11 @@ function homeOf({ data, name = DEFAULT_NAME }: PeerProcessOptions): Home {
  * Defaults to the running local peers, or those of the joined mesh, so that a second mesh is not founded by mistake.
  */
 async function seedsOf(
-  { join: given = [] }: PeerProcessOptions,
+  { join: given = [], founders }: PeerProcessOptions,
   { data, local, name }: Home,
 ): Promise<string[]> {
   const running = (await local?.peers()) ?? []
-  if (given.length > 0) {
+  if (given.length > 0 || founders !== undefined) {
     return given.flatMap(seed => running.find(peer => peer.name === seed)?.addresses ?? [seed])
   }
   const others = running.filter(peer => peer.name !== name)

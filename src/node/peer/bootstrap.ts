@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import {
   asMeshId,
   hasCode,
+  invalidOption,
   ShoalError,
   toWire,
   type Logger,
@@ -16,11 +17,19 @@ import type { DataDirectory } from '../disk/data-directory.ts'
 import { KeyStore } from '../disk/key-store.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
 import { keyRound, keyStep } from '../messages/key-messages.ts'
-import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from '../../net/client.ts'
+import {
+  asMultiaddr,
+  MESH_KEY_FILE,
+  newMeshKey,
+  readMeshKey,
+  replaceMeshKeyFile,
+  writeMeshKey,
+} from '../../net/client.ts'
 import { loadIdentity, PeerTransport } from '../../net/index.ts'
 import { isErrno } from '../../net/security/secret-file.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { joinBackoff } from './dial-seeds.ts'
+import { awaitFounders, foundersOf, serveFounders } from './founders.ts'
 
 export interface Bootstrapped {
   transport: PeerTransport
@@ -41,6 +50,7 @@ const DIRECTORY_ID = /^[0-9a-f]{24}$/
 /**
  * Starts a peer's transport for `openPeerCore`, and finds its mesh. The peer returns to the mesh that its data
  * directory names; otherwise it joins through the seeds (the `join` addresses), or founds a mesh if there are none.
+ * With `founders`, their answers decide between these two.
  */
 export async function bootstrap(
   directory: DataDirectory,
@@ -49,13 +59,16 @@ export async function bootstrap(
 ): Promise<Bootstrapped> {
   const identity = await loadIdentity(directory.path)
   const record = await directory.readMesh()
-  const seeds = options.join ?? []
+  const founders = foundersOf(options)
+  let seeds = options.join ?? []
   // True also for a founder that stopped before its log was made, as others may have joined it by then.
-  const founding = record === undefined ? seeds.length === 0 : record.founding === true
+  const founding = record === undefined ? seeds.length + founders.length === 0 : record.founding === true
+  const asksFounders = record === undefined && founders.length > 0
+  if (asksFounders) await takeGivenKey(directory, options.meshKey)
   await ensureMeshKey(directory, options.meshKey, record !== undefined && !founding, founding)
   const keys = await KeyStore.open(directory.path)
   const name = options.name ?? record?.name ?? identity.id.slice(-6)
-  const known = record?.meshId ?? (founding ? asMeshId(randomBytes(16).toString('hex')) : undefined)
+  const known = record?.meshId ?? (founding ? newMeshId() : undefined)
   if (founding && known !== undefined) await directory.writeMesh({ meshId: known, name, founding })
   const open = (listen: readonly string[]): Promise<PeerTransport> =>
     PeerTransport.open({
@@ -79,7 +92,19 @@ export async function bootstrap(
     },
   )
   serveKeyRotation(transport, keys, log)
+  serveFounders(transport, founders)
   try {
+    if (asksFounders) {
+      const secret = keys.ring.current
+      const decision = await awaitFounders({ transport, founders, secret, log, signal: options.signal })
+      if (decision.action === 'found') {
+        // The rest is the same as for a founder that stopped right after this write.
+        await transport.close()
+        await directory.writeMesh({ meshId: newMeshId(), name, founding: true })
+        return await bootstrap(directory, options, log)
+      }
+      seeds = [decision.seed, ...founders]
+    }
     let meshId = known
     if (meshId === undefined) {
       const met = await contactMesh(transport, seeds, log, options.signal)
@@ -96,6 +121,22 @@ export async function bootstrap(
     await transport.close()
     throw error
   }
+}
+
+function newMeshId(): MeshId {
+  return asMeshId(randomBytes(16).toString('hex'))
+}
+
+/** An earlier start may have stored a wrong key, which has been corrected since. */
+async function takeGivenKey(directory: DataDirectory, given: Uint8Array | undefined): Promise<void> {
+  const stored = await readMeshKey(directory.path).catch(() => undefined)
+  if (given === undefined && stored === undefined)
+    throw invalidOption(
+      'founders',
+      'all peers need one key: create it with `openssl rand -hex 32 > mesh.key`, and name it with --mesh-key',
+    )
+  if (given !== undefined && stored !== undefined)
+    await replaceMeshKeyFile(join(directory.path, MESH_KEY_FILE), [stored], given)
 }
 
 /** Replaces port 0 with the previous port, so that peers that were all killed at once find each other again. */

@@ -32,6 +32,8 @@ export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsPar
         answered.add(await transport.dialAddress(address, { signal }))
         return
       } catch (error) {
+        // A list that all peers share has this peer's own address.
+        if (toWire(error).message.includes('dial self')) return
         if (!signal.aborted)
           log.warn({ address, error: toWire(error).message }, 'could not connect to a seed')
         if (hasCode(error, 'CONFIG_INVALID') || hasCode(error, 'MESH_MISMATCH')) return

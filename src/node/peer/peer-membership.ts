@@ -117,7 +117,7 @@ export class PeerMembership {
     onChange()
   }
 
-  /** Contacts the saved addresses, the members and the `join` addresses. Searches the LAN while `isLost`. */
+  /** Contacts the saved addresses, the members and the seeds or founders. Searches the LAN while `isLost`. */
   discover(isLost: () => boolean): void {
     const { state, log } = this.#meshLog
     const seeds = [...this.#knownBefore]
@@ -127,7 +127,7 @@ export class PeerMembership {
     if (seeds.length > 0) this.gossip.join(seeds)
     void dialSeeds({
       transport: this.#transport,
-      addresses: this.#options.join ?? [],
+      addresses: [...(this.#options.join ?? []), ...(this.#options.founders ?? [])],
       isFound: () => log.status().leader !== undefined,
       signal: this.#closing,
       log: this.#log,

@@ -12,6 +12,7 @@ const REPAIR = { ...REPAIR_DEFAULTS, tickMs: true, leaseSweepMs: true, trashAgeM
 export const PEER_OPTIONS = {
   dataDirectory: true,
   join: true,
+  founders: true,
   meshKey: true,
   name: true,
   listen: true,
