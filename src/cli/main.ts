@@ -45,6 +45,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   quietOnExperiments()
   let settings: Partial<Settings> = {}
   let isJob = false
+  let lingerMs = LINGER_MS
   let hasThrown = false
   const fail = (error: unknown): void => {
     process.exit(reportError(error, { ...settings, isJob }))
@@ -54,6 +55,8 @@ export async function main(argv: readonly string[]): Promise<void> {
     const root = program().hook('preAction', (_root, command) => {
       settings = settingsOf(command)
       isJob = command.name() === 'run'
+      // A peer has closed all that it owns, but a timer of libp2p would run for another second.
+      if (command.name() === 'peer') lingerMs = 0
     })
     await root.parseAsync(argv, { from: 'user' })
   } catch (error) {
@@ -62,7 +65,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     hasThrown = true
   }
   // A job's module may still have asynchronous work pending. If it has thrown, a pool or a timer must not keep it alive.
-  if (!isJob || hasThrown) setTimeout(exitWhenRead, LINGER_MS).unref()
+  if (!isJob || hasThrown) setTimeout(exitWhenRead, lingerMs).unref()
 }
 
 /** Exits once stdout has drained, which a pager can delay. */

@@ -8,8 +8,12 @@ import { tooLarge } from '../rpc/rpc-errors.ts'
 
 type Listener = (from: PeerId, data: Uint8Array) => void
 
-/** Gossipsub's class has these methods, but the package's interface omits them. */
-type Router = GossipSub & { getMeshPeers(topic: string): string[]; heartbeat(): Promise<void> }
+/** Gossipsub's class has these members, but the package's interface omits them. */
+type Router = GossipSub & {
+  getMeshPeers(topic: string): string[]
+  heartbeat(): Promise<void>
+  status?: { heartbeatTimeout?: NodeJS.Timeout }
+}
 
 function assertRouter(pubsub: GossipSub): asserts pubsub is Router {
   checkPrivateMembers('@chainsafe/libp2p-gossipsub', pubsub, ['getMeshPeers', 'heartbeat'])
@@ -89,6 +93,11 @@ export class GossipTopics {
     }
     this.#pubsub.subscribe(topic)
     this.#listeners.set(topic, [listener])
+  }
+
+  /** Call before the host stops. Gossipsub leaves its heartbeat timer running, which would delay the exit of the process. */
+  stopHeartbeat(): void {
+    clearTimeout(this.#pubsub.status?.heartbeatTimeout)
   }
 
   /** Gossipsub has one fixed interval, which is set for an idle peer. This adds the heartbeats of an active one. */

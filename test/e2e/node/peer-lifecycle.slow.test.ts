@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -190,6 +190,24 @@ test('a peer stops with DATA_DIR_LOST when its data directory is removed or repl
   expect(reasons.map(({ code }) => code)).toEqual(['DATA_DIR_LOST', 'DATA_DIR_LOST'])
   expect(reasons[0].message).toContain('is gone')
   expect(reasons[1].message).toContain('is not what it was')
+})
+
+test('a stopped peer leaves no timer that keeps its program alive for long', async () => {
+  const program = `
+    import { createHook } from 'node:async_hooks'
+    import { createPeer } from '${new URL('../../../src/index.ts', import.meta.url).href}'
+    const timers = []
+    createHook({ init: (_id, type, _trigger, timer) => type === 'Timeout' && timers.push(timer) }).enable()
+    const peer = await createPeer({ dataDirectory: 'embedded', workers: 1 })
+    await peer.ready()
+    await peer.mesh.range(3).count()
+    await peer.stop()
+    console.log(timers.filter(timer => timer.hasRef() && !timer._destroyed).map(timer => timer._idleTimeout).filter(ms => ms > 1000))`
+  writeFileSync(join(directory, 'embed.mjs'), program)
+  expect(await startShoal([], { cwd: directory, program: 'embed.mjs' }).ended).toMatchObject({
+    code: 0,
+    stdout: '[]\n',
+  })
 })
 
 test('a peer process exits with 1 and a single error line when its data directory is removed', async () => {
