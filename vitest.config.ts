@@ -36,6 +36,8 @@ function project({ testTimeout = 240_000, ...options }: Project) {
       hookTimeout: testTimeout,
       expect: { poll: { timeout: 30_000 } },
       pool: 'forks' as const,
+      // The `shoal` command hides these too.
+      execArgv: ['--disable-warning=ExperimentalWarning'],
       // Files share processes, so what they load is loaded once.
       isolate: false,
       // Function.prototype.toString must be what Node itself sees: closures are captured from it.

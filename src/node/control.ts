@@ -17,6 +17,8 @@ export {
   JobViewer,
   partsDirectory,
   planOf,
+  profileLines,
+  profileOf,
   resumeAdvice,
   statusOf,
   tasksDone,
@@ -31,6 +33,7 @@ export type {
   Skew,
   Span,
   StageView,
+  StepProfile,
 } from '../rdd/watch.ts'
 export type { ElectionView, JobListing, LeaderWhy, PeerStatus } from './messages/log-messages.ts'
 export type { MeshOperations } from './client/mesh-control.ts'

@@ -194,6 +194,8 @@ export const QUERIES = {
   stepsMax: 64,
   /** Inputs that are shown of one step. */
   inputsMax: 16,
+  /** Operators, and udfs, in the profile of one step. The slowest are retained. */
+  operatorsMax: 32,
   /** Cancelled queries that a leader remembers, to refuse their next job. The oldest are evicted. */
   cancelledMax: 1_000,
 } as const

@@ -127,9 +127,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/node/jobs': [
     { leader: 'deferred-replies job-leader job-service' },
-    { detached: '*', events: '*' },
+    { detached: '*' },
     { runs: '*' },
     { requester: 'job-client program-environment' },
+    { events: '*' },
   ],
   'src/node/log': [{ runs: '*' }],
   'src/postgres': [
@@ -148,7 +149,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       lineage: '*',
       messages: '*',
-      events: 'job-entries job-event job-tracer.machine job-view job-viewer stage-label task-outcome',
+      events:
+        'job-entries job-event job-profile job-tracer.machine job-view job-viewer stage-label task-outcome',
     },
     {
       engine:
@@ -193,7 +195,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
   ],
   'src/rdd/lineage': [{ operators: '*' }],
-  'src/rdd/plan': [{ inputs: '*', schema: 'detached-schema fields fragment-schema plan-schema task-schema' }],
+  'src/rdd/plan': [
+    { inputs: '*', schema: 'detached-schema fields fragment-schema plan-schema step-profile task-schema' },
+  ],
   'src/rdd/scheduler': [{ state: '*' }],
   'src/rdd/task': [
     { blocks: 'block block-source iterables line-location line-text row-iterator slice-cutter text-lines' },

@@ -12,10 +12,11 @@ import { answerOf, difference, Judge, type Answer } from '../tpch/judge.ts'
 import { killInStep, stepTimesMs } from '../tpch/kill-in-step.ts'
 import { questions, type Question } from '../tpch/questions.ts'
 import { sparkCosts } from '../tpch/spark-sql.ts'
+import { byteCount } from '../../../src/cli/settings.ts'
 
 /** Shoal gets as many peers of one worker, DuckDB and Spark as many threads. */
 const CORES = 2
-const PEER_MEMORY_MIB = 4096
+const PEER_MEMORY = '4096mb'
 /** The questions that scan and add up. */
 const SCANS = [1, 6, 14]
 /** The target of the first run, which holds for all questions from this scale on. */
@@ -31,6 +32,8 @@ export interface TablesOptions {
   rounds: number
   /** A folder that keeps the tables for the next time. */
   tpch?: string
+  peerMemory?: string | undefined
+  baselineCommit?: string
 }
 
 interface Cost {
@@ -55,6 +58,8 @@ interface Contest {
 /** TPC-H beside one DuckDB and Spark SQL, a small query, and the memory of peers. */
 export async function tables(figures: Figures, options: TablesOptions): Promise<void> {
   console.log(`  The rival is the DuckDB that Shoal uses, ${version()}.`)
+  const { peerMemory = PEER_MEMORY } = options
+  const memoryBytes = byteCount('--peer-memory', 1)(peerMemory)
   for (const scale of options.scales) {
     await using stack = new AsyncDisposableStack()
     const contest = await prepare(stack, CORES, scale, options)
@@ -86,8 +91,8 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
     figures.add({
       name: `${name}, peaks of a peer and its workers`,
       value: humanBytes(peakBytes),
-      against: `--memory ${PEER_MEMORY_MIB}mb`,
-      score: peakBytes / 2 ** 20 / PEER_MEMORY_MIB,
+      against: `--memory ${peerMemory}`,
+      score: peakBytes / memoryBytes,
       target: { atMost: 1 },
     })
 
@@ -95,7 +100,7 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
       folder,
       queries: asked.map(({ sql }) => sql),
       cores: CORES,
-      memoryMiB: CORES * PEER_MEMORY_MIB,
+      memoryMiB: (CORES * memoryBytes) / 2 ** 20,
     })
     if (spark === undefined) continue
     assert.deepEqual(
@@ -187,21 +192,23 @@ export async function tablesSurvival(figures: Figures, options: TablesOptions): 
 /** TPC-H and a small query, in turn on this checkout and on the previous release. Both must use one version of DuckDB. */
 export async function tablesAgainstRelease(figures: Figures, options: TablesOptions): Promise<void> {
   for (const scale of options.scales)
-    await onRelease(async build => {
-      await using stack = new AsyncDisposableStack()
-      const ours = await prepare(stack, CORES, scale, options)
-      const theirs = await prepare(stack, CORES, scale, options, build)
-      await compareBuilds(figures, `TPC-H ${scale}`, { ours, theirs }, options.rounds)
-    }, PREVIOUS_RELEASE)
+    await onRelease(
+      async build => {
+        await using stack = new AsyncDisposableStack()
+        const ours = await prepare(stack, CORES, scale, options)
+        const theirs = await prepare(stack, CORES, scale, options, build)
+        await compareBuilds(figures, `TPC-H ${scale}`, { ours, theirs }, options)
+      },
+      { commit: options.baselineCommit ?? PREVIOUS_RELEASE.commit },
+    )
 }
 
 async function compareBuilds(
   figures: Figures,
   name: string,
   { ours, theirs }: Record<'ours' | 'theirs', Contest>,
-  rounds: number,
+  { rounds, baselineCommit: rival = PREVIOUS_RELEASE.version }: TablesOptions,
 ): Promise<void> {
-  const rival = PREVIOUS_RELEASE.version
   for (let round = 0; round <= rounds; round++) {
     const all: Measured[] = []
     for (const question of ours.asked)
@@ -238,7 +245,9 @@ async function prepare(
   options: TablesOptions,
   build = CHECKOUT,
 ): Promise<Contest> {
-  const bench = stack.use(await BenchMesh.start({ peers, workers: 1, memory: `${PEER_MEMORY_MIB}mb`, build }))
+  const bench = stack.use(
+    await BenchMesh.start({ peers, workers: 1, memory: options.peerMemory ?? PEER_MEMORY, build }),
+  )
   const folder = await tpchFolder(options.tpch ?? bench.directory, scale)
   const judge = stack.use(await Judge.open(CORES))
   for (const name of TABLES) {

@@ -179,9 +179,12 @@ export function describeLeader(report: MeshReport): string[] {
   else if (voters.length >= votersTarget) sets.push(green('ready'))
   const more = gone.length > 0 ? ' more' : ''
   if (spare > 0) sets.push(`${spare}${more} may be lost`)
-  else if (indispensable.length > 0) sets.push(yellow(`${indispensable.join(', ')} may not be lost`))
+  else if (indispensable.length > 0)
+    sets.push(yellow(`the mesh stops if ${indispensable.join(' or ')} fails`))
   else if (spare === 0)
-    sets.push(voters.length === 1 ? 'it may not be lost' : yellow(`no${more || 'ne'} may be lost`))
+    sets.push(
+      voters.length === 1 ? 'the mesh stops if it fails' : yellow(`the mesh stops if one${more} fails`),
+    )
   else sets.push(red(`${counted(-spare, 'voter')} must come back`))
   return [
     leads,

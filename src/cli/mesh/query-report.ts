@@ -2,11 +2,14 @@ import { ShoalError } from '../../base/errors.ts'
 import {
   groupJobs,
   planOf,
+  profileLines,
+  profileOf,
   viewJob,
   type JobEntry,
   type JobListing,
   type MeshOperations,
   type QueryStep,
+  type StepProfile,
 } from '../../node/control.ts'
 import { runLines } from '../job/job-report.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
@@ -20,7 +23,9 @@ type ListedQuery = JobEntry<JobListing> & { jobs: JobListing[] }
 export interface QueryDetails extends ListedQuery {
   text: string
   /** Empty when no peer that answers has the events of its latest job. */
-  steps: QueryStep[]
+  steps: (QueryStep & { profile?: StepProfile | undefined })[]
+  /** The calls that built a DataFrame. */
+  frameSteps?: string[] | undefined
 }
 
 /** @throws JOB_UNKNOWN */
@@ -44,8 +49,14 @@ export async function queryDetails(
   const entry = await listedQuery(mesh, id, signal)
   const { jobId } = entry.jobs.at(-1)!
   const { events } = await mesh.jobHistory(jobId, { signal })
-  const { text = entry.name, steps = [] } = planOf(viewJob(jobId, events)) ?? {}
-  return { ...entry, text, steps }
+  const { text = entry.name, steps = [], frameSteps } = planOf(viewJob(jobId, events)) ?? {}
+  const profiled: QueryDetails['steps'] = []
+  for (const [at, step] of steps.entries()) {
+    const job = entry.jobs.findLast(({ query }) => query?.step === at)
+    const history = job && (await mesh.jobHistory(job.jobId, { signal }))
+    profiled.push({ ...step, profile: history && profileOf(history.events) })
+  }
+  return { ...entry, text, steps: profiled, frameSteps }
 }
 
 /** The text of `shoal job` for a query. */
@@ -58,13 +69,18 @@ export function describeQuery(query: QueryDetails, nowMs: number): string {
     ...runLines(jobId),
     ...(reason === undefined ? [] : [indented(reason)]),
   ]
-  return [head.join('\n'), indented(text), stepTable(query, nowMs)].join('\n\n')
+  const source = query.frameSteps ? [query.name, ...query.frameSteps].join('\n  ') : text
+  const profiles = query.steps.flatMap(({ profile }, at) =>
+    profile ? [`step ${at + 1}`, ...profileLines(profile)].join('\n') : [],
+  )
+  return [head.join('\n'), indented(source), stepTable(query, nowMs), ...profiles].join('\n\n')
 }
 
 function stepTable({ steps, jobs }: QueryDetails, nowMs: number): string {
   const planned = steps.flatMap((step, at) => {
     const own = jobs.filter(({ query }) => query?.step === at)
-    const what = `${step.how}, ${step.what}${readsOf(step)}`
+    const name = step.operations ? `[${step.operations.join(', ')}] ` : ''
+    const what = `${name}${step.how}, ${step.what}${readsOf(step)}`
     const row = { step: at + 1, tasks: step.tasks, output: amountOf(step), what }
     return (own.length === 0 ? [undefined] : own).map(job => ({ ...row, job }))
   })

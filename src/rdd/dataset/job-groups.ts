@@ -61,12 +61,14 @@ export class JobGroups implements JobRunner {
     tags = [],
     speculation = this.#defaults.speculation,
     optimize,
+    name,
   }: Partial<JobLabels> = {}): JobLabels {
     checkOptimize(optimize)
     const { id, description } = this.#group ?? {}
     const callSite = actionSite()
     return {
       ...(callSite !== undefined && { callSite }),
+      ...(name !== undefined && { name }),
       tags: [...this.#tags, ...tags],
       speculation,
       ...(optimize !== undefined && { optimize }),

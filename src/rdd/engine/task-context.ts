@@ -124,7 +124,7 @@ export class TaskContext implements PipelineContext {
     this.metrics.cpuMs = (user + system) / 1_000
     if (this.metrics.largestGroup > 0) this.metrics.largestKey = shownKey(this.#largestKey)
     this.metrics.durationMs = performance.now() - this.#startedMs
-    this.metrics.spilledBytes = this.#spill.bytes
+    this.metrics.spilledBytes = this.#spill.bytes + (this.metrics.profile?.spilledBytes ?? 0)
     this.metrics.spilledRecords = this.#spill.records
     this.metrics.peakBytes = this.#memory.peakBytes
     return this.metrics

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { documented } from '../../base/documented-schema.ts'
 import { queryPlan } from '../plan/query-trace.ts'
 import { printedLine } from '../output/task-output.ts'
+import { stepProfile } from '../plan/schema/step-profile.ts'
 
 /** Raised when a field changes its meaning. The leader derives the events in `job-tracer.machine.ts`. */
 export const JOB_EVENT_VERSION = 1
@@ -309,6 +310,8 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     finished: count,
     /** The summed metrics of those tasks. */
     totals: stageTotals.exactOptional(),
+    /** The operators and udfs of those tasks, if they ran SQL. */
+    profile: stepProfile.exactOptional(),
     /** The skewed partitions, worst first. */
     skew: z.array(skew).exactOptional(),
   }),

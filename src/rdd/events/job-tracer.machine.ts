@@ -394,7 +394,7 @@ export class JobTracer {
     const { outputLines: lines = 0, outputSuppressed: suppressed = 0 } = outcome.metrics
     if (lines + suppressed > 0) this.#emitDroppable(job, { type: 'task-output', ...named, lines, suppressed })
     const stage = job.stages[id.stage]!
-    stage.figures.add(id.partition, figures)
+    stage.figures.add(id.partition, figures, outcome.metrics.profile)
     if (stage.figures.finished === stage.plan.tasks) this.#maybeFinished.push({ job, stage })
   }
 
@@ -526,6 +526,7 @@ export class JobTracer {
       finished: figures.finished,
     }
     if (figures.finished > 0) ended.totals = figures.totals()
+    if (figures.profile !== undefined) ended.profile = figures.profile
     const skew = figures.skew()
     if (skew.length > 0) ended.skew = skew
     this.#emit(job, ended)

@@ -1,6 +1,7 @@
 import { JOB_EVENTS } from '../config.ts'
 import type { Skew, StageTotals, TaskFigures } from './job-event.ts'
 import { addToSums, noSums } from './job-viewer.ts'
+import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
 
 interface Finished {
   partition: number
@@ -18,6 +19,8 @@ export class StageMetrics {
   /** The latest attempt of each partition. */
   readonly #finished = new Map<number, Finished>()
   readonly #sums = noSums()
+  /** Each partition counts once. */
+  profile: StepProfile | undefined
 
   get finished(): number {
     return this.#finished.size
@@ -28,7 +31,8 @@ export class StageMetrics {
   }
 
   /** A recomputed partition counts twice in the sums. */
-  add(partition: number, figures: TaskFigures): void {
+  add(partition: number, figures: TaskFigures, profile?: StepProfile): void {
+    if (profile !== undefined && !this.has(partition)) this.profile = addProfiles(this.profile, profile)
     const { inRecords: records, durationMs: time, largestGroup, largestKey } = figures
     const bytes = figures.inBytes + figures.shuffleReadBytes
     this.#finished.set(partition, { partition, records, bytes, time, largestGroup, largestKey })

@@ -23,6 +23,7 @@ import { decodeValue } from '../shared/shared-codec.ts'
 import type { SharedAtRequester } from '../shared/shared-variables.ts'
 import type { ShuffleInput, Stage, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import type { FragmentSource } from '../engine/branch-runner.ts'
+import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
 
 export interface LocalRunnerOptions {
   files?: LocalFiles
@@ -82,17 +83,22 @@ export class LocalRunner implements JobRunner {
     const plan = decodePlan(encodePlan(given))
     const job = `local/${++this.#jobs}`
     const outputs = new Map<NodeId, MapOutput[]>()
+    let lastProfile: StepProfile | undefined
     try {
       for (const stage of this.#missing(plan, outputs)) {
+        let profile: StepProfile | undefined
         for (const partition of stage.partitions) {
           options.signal?.throwIfAborted()
           const outcome = await this.#task(job, plan, stage, partition, outputs, options)
+          if (outcome.metrics.profile) profile = addProfiles(profile, outcome.metrics.profile)
           if (outcome.type === 'result') yield partialOf(partition, outcome)
         }
+        lastProfile = profile ?? lastProfile
         const { sink } = stage
         if (sink.kind === 'shuffle')
           this.#store(plan.nodes[sink.node]!.fingerprint, outputs.get(sink.node) ?? [])
       }
+      if (lastProfile !== undefined) options.onProfile?.(lastProfile)
     } finally {
       this.#engine.endJob(job)
     }

@@ -6,6 +6,7 @@ import type { FoundFile } from './inputs/file-layout.ts'
 import type { DropBroadcast, SharedAtRequester } from '../shared/shared-variables.ts'
 import type { Plan, StoredFile, TextSplit } from './plan.ts'
 import type { QueryTrace, TracedStep } from './query-trace.ts'
+import type { StepProfile } from './schema/step-profile.ts'
 
 /**
  * The ports through which the requester (the program that called an action) runs jobs and finds files. `src/node`
@@ -22,6 +23,8 @@ export interface JobLabels {
   speculation: boolean
   /** False turns the optimizer off. @default the option of the context */
   optimize?: boolean
+  /** The action's option `name`. */
+  name?: string
   /** Where the program called the action, as "job.ts:12". */
   callSite?: string
   /** Set as soon as the action turns out to run a query. */
@@ -43,6 +46,8 @@ export interface RunOptions extends AbortOptions {
   query?: QueryTrace
   /** The step of that query that it runs. @default the last */
   step?: TracedStep
+  /** Gets the profile of that step after the last result. The job then also waits for the reports of its tasks. */
+  onProfile?: ((profile: StepProfile) => void) | undefined
   /** By shuffle node: its map outputs may be dropped once these objects are garbage-collected. */
   shuffleOwners?: ReadonlyMap<number, readonly object[]>
 }

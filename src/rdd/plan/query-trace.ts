@@ -21,7 +21,9 @@ const queryInput = z.object({
 const queryStep = z.object({
   /** How its input is divided among its tasks, such as 'in place' or 'by key'. */
   how: z.string().max(QUERIES.nameChars),
-  /** The operation, such as a scan or a join. */
+  /** What it does, such as 'scan' and 'join'. */
+  operations: z.array(z.string().max(QUERIES.nameChars)).max(QUERIES.operatorsMax).exactOptional(),
+  /** A description of its rows, or why it is a single task. */
   what: z.string().max(QUERIES.nameChars),
   /** The number of its tasks. */
   tasks: count,
@@ -34,6 +36,10 @@ export type QueryStep = z.infer<typeof queryStep>
 /** In the event `job-started`: the steps that are planned so far, each after those that it reads. */
 export const queryPlan = z.object({
   text: z.string().max(QUERIES.textChars),
+  /** The text runs without the program's parameters, functions and names. */
+  isStandalone: z.boolean().exactOptional(),
+  /** The calls that built a DataFrame, such as "where() at job.ts:12", each after its inputs. */
+  frameSteps: z.array(z.string().max(QUERIES.nameChars)).max(QUERIES.stepsMax).exactOptional(),
   steps: z.array(queryStep).max(QUERIES.stepsMax),
   /** The rows and bytes of the job's result are the output of this step. */
   resultStep: count.exactOptional(),
@@ -44,7 +50,7 @@ export type QueryPlan = z.infer<typeof queryPlan>
 export const jobQuery = z.object({
   /** The same for all jobs of the query. */
   id: z.string().max(QUERIES.nameChars),
-  /** The start of the SQL text, on one line. */
+  /** The start of the SQL text on one line, or the action and line of a DataFrame. */
   text: z.string().max(QUERIES.nameChars),
   /** How long before this job the query began. */
   leadMs: count,
@@ -77,10 +83,10 @@ export interface TracedStep extends Omit<QueryStep, 'inputs'> {
 }
 
 /** The text of a DataFrame's query is known only once its sources are resolved. */
-export type QueryText = string | (() => string)
+export type QueryText = string | (() => Pick<QueryPlan, 'text' | 'isStandalone' | 'frameSteps'>)
 
 interface QueryAction extends AbortOptions {
-  labels?: { group?: string; query?: QueryTrace }
+  labels?: { group?: string; name?: string; callSite?: string; query?: QueryTrace }
 }
 
 /**
@@ -94,6 +100,7 @@ export class QueryTrace {
   readonly signal: AbortSignal | undefined
   readonly #text: QueryText
   readonly #group: string | undefined
+  readonly #frameTitle: string
   readonly #runsLast: boolean
   readonly #startedMs = performance.now()
   readonly #steps = new Map<TracedStep, number>()
@@ -102,6 +109,9 @@ export class QueryTrace {
   constructor(text: QueryText, { labels, signal }: QueryAction, runsLast: boolean) {
     this.#text = text
     this.#group = labels?.group
+    this.#frameTitle = ['DataFrame', labels?.name, labels?.callSite && `at ${labels.callSite}`]
+      .filter(Boolean)
+      .join(' ')
     this.signal = signal
     this.#runsLast = runsLast
   }
@@ -117,13 +127,17 @@ export class QueryTrace {
     const own = inner ?? all.at(-1)
     const step = own && this.#steps.get(own)
     const isResult = own?.gives === 'files' || (own?.gives === 'rows' && deliversLastStep(plan))
-    const sql = typeof this.#text === 'string' ? this.#text : this.#text()
+    const {
+      text: sql,
+      isStandalone,
+      frameSteps,
+    } = typeof this.#text === 'string' ? { text: this.#text } : this.#text()
     const shown = sql.trim().replaceAll(/(?:https?|s3a?):\/\/[^\s'"]+/gi, withoutSecrets)
     const text = cut(shown, QUERIES.textChars)
     return {
       query: {
         id,
-        text: cut(text.replaceAll(/\s+/g, ' ')),
+        text: cut(frameSteps ? this.#frameTitle : text.replaceAll(/\s+/g, ' ')),
         leadMs: Math.round(performance.now() - this.#startedMs),
         tasks: own?.tasks ?? 0,
         ...(typeof this.#group === 'string' && { group: cut(this.#group) }),
@@ -132,6 +146,8 @@ export class QueryTrace {
       },
       queryPlan: {
         text,
+        isStandalone: isStandalone === true && text === sql.trim(),
+        ...(frameSteps && { frameSteps: abridged(frameSteps) }),
         steps: all.map(each => this.#plain(each)),
         ...(isResult && step !== undefined && { resultStep: step }),
       },
@@ -158,6 +174,13 @@ export function beginQuery(action: QueryAction, text: QueryText, runsLast = true
   // A non-string text is refused later, when the query is bound.
   if (labels !== undefined && (typeof text === 'string' || typeof text === 'function'))
     labels.query ??= new QueryTrace(text, action, runsLast)
+}
+
+/** Leaves out the middle of a long list. */
+function abridged(steps: readonly string[]): string[] {
+  const omitted = steps.length - QUERIES.stepsMax + 1
+  const shown = omitted > 1 ? steps.toSpliced(QUERIES.stepsMax / 2, omitted, `… ${omitted} more`) : steps
+  return shown.map(step => cut(step))
 }
 
 function deliversLastStep({ action: { kind }, nodes, only }: Plan): boolean {

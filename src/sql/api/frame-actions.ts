@@ -107,6 +107,10 @@ withHints('frame', FrameActions.prototype)
 useCallerStacks(FrameActions.prototype)
 for (const name of [...ACTIONS, ...SAVES]) {
   const value = function (this: FrameActions<object>, ...given: unknown[]): unknown {
+    // The jobs of earlier steps are titled by the action too.
+    const [at] = TABLE_OPTIONS[name]
+    const options = given[at] ?? {}
+    if (name !== 'columns' && typeof options === 'object') given[at] = { name, ...options }
     return Reflect.apply(Table.prototype[name], this.rdd, given)
   }
   Object.defineProperty(FrameActions.prototype, name, { value, writable: true, configurable: true })

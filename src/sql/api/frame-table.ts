@@ -1,6 +1,6 @@
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { watchReads } from '../delta/read/stale-reads.ts'
-import { sourcesOf } from '../frame/compiler/step-graph.ts'
+import { callsOf, sourcesOf } from '../frame/compiler/step-graph.ts'
 import type { FrameSource, FrameStep } from '../frame/compiler/step.ts'
 import { NamedResult } from './named-result.ts'
 import type { Origin, QueryContext, QueryOptions } from './query-engine.ts'
@@ -53,7 +53,7 @@ export function frameTable<Row extends object = Record<string, unknown>>(
   }
   return new Table(
     context.environment,
-    () => text,
+    () => ({ text, frameSteps: callsOf(step) }),
     newQuery,
     () => checkAgain?.(),
   )

@@ -35,7 +35,8 @@ import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.
 /** The options of `Table.explain` and `Table.steps`. */
 export interface ExplainOptions extends Pick<ActionOptions, 'signal' | 'optimize'> {
   /**
-   * Runs all steps but the last, to report their actual sizes and the fullest task of each. Otherwise, unless an action
+   * Reports actual sizes, and the fullest task of each step. `steps` runs all steps but the last for that. `explain` runs
+   * the whole query, and adds the rows and time of its operators and udfs. Otherwise, unless an action
    * has run, sizes are estimates and the actual plan may differ.
    * @default false
    */
@@ -77,7 +78,11 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   readonly #onReuse: (() => void) | undefined
 
   /** @internal */
-  constructor(environment: DatasetEnvironment, text: QueryText, newQuery: NewQuery, onReuse?: () => void) {
+  constructor(environment: DatasetEnvironment, given: QueryText, newQuery: NewQuery, onReuse?: () => void) {
+    const text: QueryText =
+      typeof given === 'string'
+        ? () => ({ text: given, isStandalone: this.#query.value?.isStandalone === true })
+        : given
     const rows = async (probe: ActionContext): Promise<Lineage> =>
       (await this.#preparedQuery(probe)).rows(probe)
     super(
@@ -145,14 +150,14 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /**
-   * Describes each step of the plan: how it is partitioned or why it is not, and the size of its output. It runs the
+   * Describes each step of the plan: what it does, how it is partitioned or why it is not, and the size of its output. It runs the
    * query's steps only with `analyze`.
    * @example
    * const plan = await mesh.sql('select 7 as n').explain()
    * plan.includes('whole (1 task)') // → true
    */
   override async explain({ analyze = false, ...options }: ExplainOptions = {}): Promise<string> {
-    const action = this.#planningContext(analyze, options)
+    const action = this.#planningContext(analyze, { name: 'explain', ...options })
     return await (await this.#preparedQuery(action)).explain(action)
   }
 

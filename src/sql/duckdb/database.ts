@@ -80,6 +80,8 @@ export interface DatabaseOptions extends AbortOptions {
 export class Database implements AsyncDisposable {
   /** @internal */
   readonly library: Library
+  /** Called after each statement that has run to its end. Those of `rows` are lookups. */
+  onStatementEnd: ((isLookup?: boolean) => void) | undefined
   readonly #instance: Instance
   readonly #connection: DuckDBConnection
   readonly #prefix: string
@@ -169,7 +171,9 @@ export class Database implements AsyncDisposable {
     const connection = this.#connection
     const start = (): Promise<DuckDBResult> =>
       this.#isStepwise() ? this.#stepwise(connection.start(sql)) : connection.run(sql)
-    return await this.#enqueue(async () => (await start()).rowsChanged)
+    const rows = await this.#enqueue(async () => (await start()).rowsChanged)
+    this.onStatementEnd?.()
+    return rows
   }
 
   /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
@@ -181,6 +185,7 @@ export class Database implements AsyncDisposable {
   /** Fetches all rows of a small result. `Row` is not validated. @internal */
   async rows<Row extends JS[]>(sql: string): Promise<Row[]> {
     const result = await this.#enqueue(() => this.#connection.run(sql))
+    this.onStatementEnd?.(true)
     const rows: JS[][] = []
     guardSyncCall(() => {
       for (let index = 0; index < result.chunkCount; index++)
@@ -215,7 +220,8 @@ export class Database implements AsyncDisposable {
       // The collector does not know the size of a chunk, and would free its strings too late.
       guardSyncCall(() => chunk.reset())
     }
-    if (guardSyncCall(() => result.returnType) !== this.library.ResultReturnType.INVALID) return
+    if (guardSyncCall(() => result.returnType) !== this.library.ResultReturnType.INVALID)
+      return this.onStatementEnd?.()
     this.#instance.slots?.rethrow()
     // A failed stream ends without an error. Running the query again without streaming raises it.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)

@@ -4,6 +4,7 @@ import type { MapRange, NativePorts } from '../../rdd/plan/task.ts'
 import type { ByteSource } from './parquet/parquet-footer.ts'
 import { temporaryPrefix } from './temporary-folders.ts'
 import type { FieldSelection } from '../../rows/selection.ts'
+import type { StepProfile } from '../../rdd/plan/schema/step-profile.ts'
 
 /** The services that a task provides to its fragment. */
 export interface FragmentHost {
@@ -44,6 +45,8 @@ export interface FragmentHost {
   countRead(bytes: number): void
   /** Records the number of rows in the task's output files. */
   countSaved?(rows: number): void
+  /** Records where the fragment spent its time. */
+  addProfile?(profile: StepProfile): void
 }
 
 /** Whether the peer has less memory per worker than DuckDB's minimum. */

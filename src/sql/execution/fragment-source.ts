@@ -11,6 +11,7 @@ import { awaitMemory } from '../../rdd/task/borrowed-memory.ts'
 import type { StreamFunction } from '../../rdd/task/stream-step.ts'
 import type { TaskContext } from '../../rdd/engine/task-context.ts'
 import type { BranchRunner } from '../../rdd/engine/branch-runner.ts'
+import { addProfiles } from '../../rdd/plan/schema/step-profile.ts'
 
 /** The rest of a task's memory is left to the operators downstream of the fragment. */
 const CHARGED_FRACTION_MAX = 3 / 4
@@ -78,6 +79,7 @@ export function fragmentSource(
     warn: (topic, text) => task.warn(topic, text),
     countRead: bytes => void (metrics.bytesRead += bytes),
     countSaved: rows => void (metrics.recordsWritten = rows),
+    addProfile: profile => void (metrics.profile = addProfiles(metrics.profile, profile)),
   }
   return async function* (_none, _partition, signal) {
     // Only a plain scan skips data, and it has no rows if all its ranges are skipped.

@@ -16,6 +16,8 @@ import type { StagedInput } from './staged-input.ts'
 import { withinMemory } from './within-memory.ts'
 import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
 import { declareWarnings, reportWarnings } from '../duckdb/row-warnings.ts'
+import { TaskProfile } from './task-profile.ts'
+import type { UdfProfile } from '../../rdd/plan/schema/step-profile.ts'
 
 const MIB = 2 ** 20
 /** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */
@@ -37,13 +39,15 @@ export async function* runFragment(
     functions,
   })
   const views = new InputViews(database, fragment, host, signal)
+  const profile = new TaskProfile(database)
+  let udfs: UdfProfile[] = []
   try {
     const spareBytes = spareBytesIn(database.directory(), host)
     checkFreeSpace(fragment.fetchedBytes, database.directory(), host)
     // Rounded, so that the setting rarely changes between tasks.
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
-    defineFunctions(database, functions, host)
+    udfs = defineFunctions(database, functions, host)
     if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)
     const warnings = (fragment.output.kind === 'file' && fragment.output.warnings) || []
     await declareWarnings(warnings, database)
@@ -58,9 +62,11 @@ export async function* runFragment(
       fragment,
       host,
       spillBytes,
+      profile,
       stage,
       outputOf: (sql, buffers) => outputOf(database, { ...fragment, sql }, host, buffers),
     })
+    database.onStatementEnd = undefined
     await views.warn()
     await reportWarnings(warnings, database, host)
   } catch (error) {
@@ -71,6 +77,8 @@ export async function* runFragment(
       throw diskFull(host, 0, 'has filled the disk of its peer')
     if (!(error instanceof DuckError)) throw error
     throw (await views.asFileError(error)) ?? sqlFailed(withAdvice(error.reason))
+  } finally {
+    host.addProfile?.(profile.finish(udfs))
   }
 }
 

@@ -9,6 +9,7 @@ import { hasLongRows, rowBytesOf, type StagedInput } from './staged-input.ts'
 import { attemptsOf, fillsMemory, isSliced, isStreamed, type Attempt } from './task-attempts.ts'
 import { canSlice, computeInSlices } from './task-slices.ts'
 import type { WriteBuffers } from './written-files.ts'
+import type { TaskProfile } from './task-profile.ts'
 
 /** Runs a fragment's task, and retries with strategies that need less memory when it runs out. */
 
@@ -34,6 +35,7 @@ export interface FragmentTask {
   host: FragmentHost
   /** The disk space that DuckDB may use for spilling. */
   spillBytes: number
+  profile: TaskProfile
   /**
    * Fetches the inputs, and creates their views. That takes memory too, so it waits for the first grant.
    * @param inBatches Rewrites all inputs that allow it as small files, not only those that clearly need it.
@@ -70,6 +72,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
     try {
       await configure(task, attempt, isTight)
       if (isLong || isSplit) await keepVectorsSmall(database)
+      await task.profile.restart()
       if (isSplit ? canSlice(fragment) : isAtRisk)
         sql = await computeInSlices(database, fragment, inputs, { sliceBytes, isSplit })
       for await (const elements of task.outputOf(sql, buffersFor(fragment, attempt, inputs))) {

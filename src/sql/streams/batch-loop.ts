@@ -41,12 +41,15 @@ export async function* batchLoop<Content extends object>(
   async function* process(step: Step, isReplay: boolean): AsyncGenerator<Content & Batch, void, undefined> {
     if (!step.isBatch) return await checkpoint.write(() => state.done(step, state.head.tables, Date.now()))
     signal?.throwIfAborted()
+    const startMs = performance.now()
     if (!isReplay) await checkpoint.write(() => state.begin(step))
     using opened = await source.open(step, state, { signal, isReplay })
     using writes = new BatchWrites(context, checkpoint, { isReplay, retry, advice: source.adviceOn?.(step) })
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
     const tables = writes.finish()
-    await checkpoint.write(() => state.done(step, tables, Date.now()))
+    await checkpoint.write(() =>
+      state.done(step, tables, Date.now(), Math.round(performance.now() - startMs)),
+    )
   }
 
   for (;;) {

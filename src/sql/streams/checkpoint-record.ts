@@ -64,6 +64,16 @@ const step = z.object({
 })
 export type Step = z.infer<typeof step>
 
+const finishedBatch = z.object({
+  number: count,
+  /** Its files or versions. */
+  size: count,
+  doneMs: z.number(),
+  durationMs: count,
+  /** That of the program which ran it. */
+  session: z.string(),
+})
+
 const head = z.object({
   /** Random, so that a new checkpoint under an old name has another `txnAppId`. */
   id: z.string(),
@@ -79,6 +89,8 @@ const head = z.object({
   remaining: count,
   /** When the last batch was done. */
   doneMs: z.number().optional(),
+  /** The latest batches, oldest first, for monitoring only. Release 0.5.0 drops them. */
+  recent: z.array(finishedBatch).optional(),
   tables: z.array(writtenTable),
 })
 export type CheckpointHead = z.infer<typeof head>
@@ -99,6 +111,11 @@ export interface CheckpointRecord extends Pick<z.infer<typeof header>, 'after' |
 /** Whether a table may have rows of this file. */
 export function isLoaded({ status }: FileEntry): boolean {
   return status === undefined || status === 'partial'
+}
+
+/** The session of the latest holder. The ids of its jobs begin with it. */
+export function sessionOf({ lease }: CheckpointHead): string {
+  return lease.split('/')[2] ?? ''
 }
 
 /** The entry that deletes a file from a checkpoint. */

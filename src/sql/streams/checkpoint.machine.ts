@@ -1,9 +1,17 @@
 import { invariant } from '../../base/errors.ts'
-import type { CheckpointHead, CheckpointRecord, FileEntry, Step } from './checkpoint-record.ts'
+import {
+  sessionOf,
+  type CheckpointHead,
+  type CheckpointRecord,
+  type FileEntry,
+  type Step,
+} from './checkpoint-record.ts'
 import type { Progress } from './source.ts'
 
 /** A chain of this many records is compacted. */
 const CHAIN_MAX = 32
+/** Every record repeats the figures of this many batches. */
+const RECENT_MAX = 20
 
 /** A record of the chain. */
 interface Link {
@@ -70,12 +78,23 @@ export class CheckpointState implements Progress {
   }
 
   /** The record that finishes a step. @param tables The head's tables after it. */
-  done(step: Step, tables: CheckpointHead['tables'], nowMs: number): CheckpointRecord {
+  done(step: Step, tables: CheckpointHead['tables'], nowMs: number, durationMs = 0): CheckpointRecord {
     const { batch, position } = this.#head
     const moved = { position: step.position ?? position, remaining: step.remaining }
     if (!step.isBatch) return this.next(moved, step.files)
     const processed = step.files?.map(file => ({ ...file, batch }))
-    return this.next({ ...moved, batch: batch + 1, doneMs: nowMs, unfinished: undefined, tables }, processed)
+    const finished = {
+      number: batch,
+      size: step.size,
+      doneMs: nowMs,
+      durationMs,
+      session: sessionOf(this.#head),
+    }
+    const recent = [...(this.#head.recent ?? []), finished].slice(-RECENT_MAX)
+    return this.next(
+      { ...moved, recent, batch: batch + 1, doneMs: nowMs, unfinished: undefined, tables },
+      processed,
+    )
   }
 
   assertInvariants(): void {

@@ -2,10 +2,12 @@ import { ignoring, ShoalError, toWire } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
-import { CHECKPOINTS, decodeRecord, recordName, type CheckpointHead } from './checkpoint-record.ts'
+import { CHECKPOINTS, decodeRecord, recordName, sessionOf, type CheckpointHead } from './checkpoint-record.ts'
 import { checkpointPath, holderOf, loadCheckpoint, revokeLease, sequencesOf } from './checkpoint-store.ts'
 import { waitingFiles } from './files/unprocessed.ts'
 import { waitingVersions } from './waiting-versions.ts'
+
+const LISTED_FILES_MAX = 20
 
 /** A checkpoint of `newFiles` or `tableChanges`. */
 export interface StreamStatus {
@@ -19,10 +21,16 @@ export interface StreamStatus {
   failedRun?: { jobId: string; endedMs: number }
   /** The `txnVersion` of the last finished batch, and its time. */
   lastBatch?: { number: number; doneMs: number }
+  /** Up to 20 finished batches, oldest first. `size` counts their files or versions. */
+  recentBatches?: { number: number; size: number; doneMs: number; durationMs: number }[]
+  /** The programs that ran those batches, and the latest holder. The id of each of their jobs is `SESSION/NUMBER`. */
+  sessions?: string[]
   /** What is not processed yet. For a source outside the mesh it is not current, but as of the last batch. */
   backlog?: { count: number; unit: 'file' | 'version'; isCurrent: boolean }
   /** For `newFiles`: how many files are set aside because they cannot be parsed. */
   badFiles?: number
+  /** Up to 20 of them, if there are any. `streamFiles` lists all. */
+  someBadFiles?: { path: string; reason: string }[]
   /** Why fields are missing: the checkpoint is damaged, or its source cannot be read. */
   error?: string
 }
@@ -41,11 +49,15 @@ export async function listStreams(files: FileResolver, options: AbortOptions): P
     const fail = (error: unknown): void => void (stream.error = toWire(error).message)
     const state = await loadCheckpoint(files, stream.name, options).catch(fail)
     if (state === undefined) continue
-    const { source, batch, doneMs, unfinished, remaining } = state.head
+    const { source, batch, doneMs, unfinished, remaining, recent = [] } = state.head
     stream.source = shownPath(source.name)
     if (doneMs !== undefined) stream.lastBatch = { number: batch - 1, doneMs }
-    if (source.kind === 'files')
-      stream.badFiles = [...state.excluded.values()].filter(({ status }) => status === 'bad').length
+    stream.recentBatches = recent.map(({ session: _session, ...figures }) => figures)
+    stream.sessions = [...new Set([...recent.map(({ session }) => session), sessionOf(state.head)])]
+    const bad = [...state.excluded.values()].filter(({ status }) => status === 'bad')
+    if (source.kind === 'files') stream.badFiles = bad.length
+    if (bad.length > 0)
+      stream.someBadFiles = bad.slice(-LISTED_FILES_MAX).map(({ path, reason = '' }) => ({ path, reason }))
     // Each check waits for the next renewal of a session, so they run together.
     holders.push(addHolder(stream, state.head).catch(fail))
     // The name comes from a stored file, so it must not direct this process to its own disk or to S3.

@@ -18,6 +18,7 @@ import { BATCH_BYTES, batchesOf } from '../duckdb/vector-batches.ts'
 import type { UdfDefinition } from './definition.ts'
 import { ResultStrings } from './result-strings.ts'
 import { fillVector } from './result-vectors.ts'
+import type { UdfProfile } from '../../rdd/plan/schema/step-profile.ts'
 
 type Host = Pick<FragmentHost, 'warn'>
 
@@ -26,18 +27,34 @@ const ROWS = Array.from({ length: 2_048 }, (_, row) => row)
 /** How many texts of a vector `isRepeatable` may try. */
 const TRIALS_MAX = 8
 
-/** Lets queries call the functions that the database was opened with. A statement fails with whatever one throws. */
-export function defineFunctions(db: Database, given: ReadonlyMap<string, UdfDefinition>, host: Host): void {
+/**
+ * Lets queries call the functions that the database was opened with. A statement fails with whatever one throws.
+ * @returns the calls and time of each, which grow as statements run
+ */
+export function defineFunctions(
+  db: Database,
+  given: ReadonlyMap<string, UdfDefinition>,
+  host: Host,
+): UdfProfile[] {
   const functions = new Map<string, VectorFunction>()
+  const profiles: UdfProfile[] = []
   for (const [name, udf] of given) {
     const known = name.startsWith('__udf') ? udf.fn.name : name
-    const label = known === '' ? `at ${udf.site ?? 'an unknown line'}` : `${known}()`
-    functions.set(name, vectorFunction(db.library, udf, `the function ${label}`, host))
+    const place = `at ${udf.site ?? 'an unknown line'}`
+    const label = `the function ${known === '' ? place : `${known}()`}`
+    const profile = { name: known === '' ? place : `${known}() ${place}`, calls: 0, ms: 0 }
+    functions.set(name, vectorFunction(db.library, udf, { label, host, profile }))
+    profiles.push(profile)
   }
   if (functions.size > 0) db.define(functions)
+  return profiles
 }
 
-function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host: Host): VectorFunction {
+function vectorFunction(
+  duckdb: Library,
+  udf: UdfDefinition,
+  { label, host, profile }: { label: string; host: Host; profile: UdfProfile },
+): VectorFunction {
   const { fn, callsOnNull } = udf
   const api = loadBindings()
   const cannotGet = (what: string): string => `${label} gets ${what}: cast the argument to VARCHAR`
@@ -62,13 +79,16 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
   function computeResults(columns: unknown[][], count: number, strings?: ResultStrings): void {
     const [only] = columns.length === 1 ? columns : []
     let row = 0
+    let skipped = 0
     try {
       for (; row < count; row++) {
         let result: unknown
         if (only === undefined) {
           const args = columns.map(column => column[row])
           if (callsOnNull || !args.includes(null)) result = fn(...args)
+          else skipped++
         } else if (callsOnNull || only[row] !== null) result = fn(only[row])
+        else skipped++
         if (isPromise(result)) {
           // An unhandled rejection would replace this error.
           result.then(undefined, () => undefined)
@@ -77,6 +97,7 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
         add(result, 0)
         strings?.storeAbove(BATCH_BYTES)
       }
+      profile.calls += count - skipped
     } catch (error) {
       failedWith(error, only === undefined ? columns.map(column => column[row]) : only[row])
       if (!(error instanceof Mismatch)) throw error
@@ -113,6 +134,7 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
   }
 
   const call: VectorFunction['call'] = (input, output) => {
+    const startMs = performance.now()
     const size = api.data_chunk_get_size(input)
     const vectors = ROWS.slice(0, api.data_chunk_get_column_count(input)).map(at => {
       const handle = api.data_chunk_get_vector(input, at)
@@ -132,6 +154,7 @@ function vectorFunction(duckdb: Library, udf: UdfDefinition, label: string, host
     }
     strings.storeAbove(0)
     fillVector({ api, strings, vector: output, picks: repeats?.picks }, returns, [...leaves])
+    profile.ms += performance.now() - startMs
   }
   return { type: duckType(duckdb, returns), call }
 }

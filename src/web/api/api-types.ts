@@ -7,6 +7,7 @@ import type {
   PeerStatus,
   HealthWarning,
   Schedule,
+  StepProfile,
 } from '../../node/control.ts'
 import type { CachedDataset, MeshHistory, Placement, StreamStatus } from '../../node/index.ts'
 
@@ -24,6 +25,7 @@ export type {
   Skew,
   Span,
   StageView,
+  StepProfile,
 } from '../../node/control.ts'
 export type { CachedDataset, MeshEvent, MeshHistory, PeerSample, Placement } from '../../node/index.ts'
 
@@ -91,6 +93,7 @@ export interface ApiResponses {
   jobs: JobListing[]
   schedules: Schedule[]
   streams: StreamStatus[]
+  'step-profile': { profile?: StepProfile | undefined }
   cached: CachedDataset[]
   files: Listing
   'files/locate': Located

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { ShoalError, withDeadline } from '../../base/index.ts'
-import { groupJobs } from '../../node/control.ts'
+import { groupJobs, profileOf } from '../../node/control.ts'
 import type { Mesh } from '../../node/index.ts'
 import { json, type Route, type RequestContext } from '../route.ts'
 import type { JobEvent } from './api-types.ts'
@@ -49,6 +49,21 @@ export function jobRoutes(mesh: Mesh): Route[] {
         if (!jobs.some(({ jobId, submitted }) => jobId === runId && submitted !== undefined))
           throw new ShoalError('JOB_UNKNOWN', { job: runId }, `run ${runId} is not known`)
         return { headers: { ...NDJSON, 'x-accel-buffering': 'no' }, body: outputLines(mesh, runId, context) }
+      },
+    },
+    {
+      method: 'GET',
+      path: '/api/v1/step-profile',
+      description:
+        "The operators, udfs and spilled bytes of a query's step. The parameter `job` names its job, which must have ended.",
+      scope: 'read',
+      handle: async context => {
+        const jobId = context.url.searchParams.get('job') ?? ''
+        // The last tasks may report after the job is listed as done.
+        const events = await fromLeader(context, signal =>
+          Array.fromAsync(mesh.jobEvents(jobId, { follow: true, signal })),
+        )
+        return json({ profile: profileOf(events) })
       },
     },
     {

@@ -2,7 +2,7 @@ import { text, type Reply, type Route, type RequestContext } from '../route.ts'
 import { readPageFiles, type PageFiles } from './page-files.ts'
 
 /** All views share one HTML document; routing is client-side. */
-const VIEWS = ['/', '/jobs', '/jobs/*', '/files', '/files/*', '/sql', '/how', '/how/*']
+const VIEWS = ['/', '/jobs', '/jobs/*', '/streams/*', '/files', '/files/*', '/sql', '/how', '/how/*']
 
 /** Serves the web UI's static assets, which are read on the first request. */
 export function pageRoutes(): Route[] {

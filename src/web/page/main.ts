@@ -19,6 +19,7 @@ import { RunView } from './views/run-view.ts'
 import { TopBar, VIEW_NAMES } from './views/top-bar.ts'
 import type { ViewProps } from './views/view-props.ts'
 import { WithReplay } from './views/with-replay.ts'
+import { StreamView } from './views/stream-view.ts'
 
 /** Browser entry point. Renders the view for the current URL whenever the URL or the live state changes. */
 
@@ -48,7 +49,7 @@ function draw(): void {
   document.title = [subject, VIEW_NAMES.get(view), 'Shoal'].filter(Boolean).join(' · ')
   const page = el(
     'div.app',
-    h(TopBar, { view, live }),
+    h(TopBar, { view: view === 'streams' ? 'jobs' : view, live }),
     h(Banner, { view, live, cameFrom }),
     el(
       'main',
@@ -74,6 +75,8 @@ function viewOf(props: ViewProps): Child {
       if (isQueryId(rest)) return h(QueryView, props)
       if (job?.submitted !== undefined) return h(RunView, { ...props, run: job, details: job.submitted })
       return rest === '' ? h(JobsView, props) : h(WithReplay, { ...props, view: JobView })
+    case 'streams':
+      return h(StreamView, props)
     case 'how':
       return rest === '' ? h(HowChoice, props) : h(WithReplay, { ...props, view: HowView })
     case 'files':

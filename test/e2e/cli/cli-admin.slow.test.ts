@@ -168,7 +168,7 @@ test('while all holders of a file are dead, its read error and fsck name them an
   for (const name of dead) expect(text.stdout).toMatch(new RegExp(`0 of 3 replicas; .*${name}.* are down`))
 
   const shown = (await run('status', ...via)).stdout
-  expect(shown).toMatch(/^5 voters .*: p\d, p\d are not reachable; no more may be lost$/m)
+  expect(shown).toMatch(/^5 voters .*: p\d, p\d are not reachable; the mesh stops if one more fails$/m)
   expect(shown).toMatch(/^replicas: \d+ partitions? missing \(shoal fs fsck \/ lists them\)/m)
 
   // With all of them back everything is as it was.

@@ -28,7 +28,7 @@ describe('stored tables in the CLI', () => {
     expect((await mesh.run('sql', script)).stdout).toBe('b\n8\na\n7\n')
     // DROP VIEW has left an empty directory.
     expect(await mesh.json('sql', 'create table v (a int); drop table v')).toMatchObject({ name: 'v' })
-    expect((await mesh.run('sql', 'explain select 1')).stdout).toMatch(/^1\. whole/)
+    expect((await mesh.run('sql', 'explain select 1')).stdout).toMatch(/^1\. \[.*] whole/)
     expect(await mesh.run('sql', 'create table t (a int)', '--out', '/o')).toMatchObject({ code: 2 })
     expect(await mesh.run('sql', 'create table t (a int)', '--explain')).toMatchObject({ code: 1 })
     expect(await mesh.json('sql', 'create table t (a int)')).toMatchObject({ path: '/tables/t', version: 0 })

@@ -56,7 +56,7 @@ export async function checkRule({ rule, select, seeds = runs(3, 30), tuning }: R
       const table = local.sql(query.sql, { tables, tuning: way, asText: true })
       const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
       expect.soft(fault, `seed ${seed}: ${query.sql}`).toBeUndefined()
-      if (fault === undefined) hasFired ||= (await table.explain({ analyze: true })).includes(rule)
+      if (fault === undefined) hasFired ||= (await table.explain()).includes(rule)
     }
   }
   expect(hasFired, `some plan has "${rule}"`).toBe(true)

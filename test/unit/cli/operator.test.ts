@@ -1,5 +1,5 @@
 import { stripVTControlCharacters as plain } from 'node:util'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   add,
   describeChecked,
@@ -164,10 +164,10 @@ describe('shoal status', () => {
   test('reports when voters are still being added, and when no more voters may fail', () => {
     const growing = { ...STATUS, voters: ['id-1'], votersTarget: 3 }
     expect(shown({ ...REPORT, status: growing })).toContain(
-      '1 voter (p1): 1 of 3 voters, more are being added; it may not be lost',
+      '1 voter (p1): 1 of 3 voters, more are being added; the mesh stops if it fails',
     )
     const text = shown(withMembers(member(1), member(2), member(10, { state: 'down', liveness: 'dead' })))
-    expect(text).toContain('p10 is not reachable; no more may be lost')
+    expect(text).toContain('p10 is not reachable; the mesh stops if one more fails')
   })
 
   test('counts missing, under-replicated, unplaceable and corrupt data separately', () => {
@@ -444,11 +444,13 @@ describe('shoal fs verify', () => {
         yield { index: 0, blockId: 'b', bytes: 1, replicas: [replica(1, 'good', 'good')] }
       },
     }
+    using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
     const files = ['/gone', '/there'].map(path => ({ path, sizeBytes: 1 }))
     expect(await verifyFiles(files, { fs, json: true, reading: {} })).toEqual({
       sums: { ...none, partitions: 1, good: 1 },
       bad: [],
     })
+    expect(write).toHaveBeenCalledWith(expect.stringContaining('/gone was removed or renamed'))
   })
 })
 
@@ -479,7 +481,7 @@ describe('shoal status --check', () => {
       'a voter that is still to be added',
       { ...REPORT, status: { ...STATUS, voters: ['id-1', 'id-2'] } },
       'degraded',
-      /2 of 3 voters, more are being added; none may be lost$/m,
+      /2 of 3 voters, more are being added; the mesh stops if one fails$/m,
     ],
     ['a full disk', withPeer(vitals({ space: 'full' })), 'degraded', /^p1: its disk is full/m],
     [
@@ -557,7 +559,7 @@ describe('a partially connected mesh', () => {
 
   test('two voters behind routers depend on the third', () => {
     expect(reasonsOf(meshOf(3, [[2, 3, relayed]]))).toEqual([
-      '3 voters (p1, p2, p3): ready; p1 may not be lost',
+      '3 voters (p1, p2, p3): ready; the mesh stops if p1 fails',
       'p2 reaches p3 only through a relay (p1)',
     ])
   })
@@ -576,7 +578,7 @@ describe('a partially connected mesh', () => {
           3,
         ),
       ),
-    ).toContain('ready; p4 may not be lost')
+    ).toContain('ready; the mesh stops if p4 fails')
   })
 
   test('the number of tolerated voter failures assumes the worst case', () => {

@@ -142,8 +142,10 @@ export class TaskReports {
     let bytes = 0
     let count = 0
     for (const { task, kept } of this.#waiting) {
-      // Errors vary in size, whereas other outcomes are small and uniform.
-      bytes += 'error' in task.outcome ? pack(task.outcome).byteLength : REPORT_BYTES
+      // Errors and profiles vary in size, whereas other outcomes are small and uniform.
+      const { outcome } = task
+      const varies = 'error' in outcome || ('metrics' in outcome && outcome.metrics.profile !== undefined)
+      bytes += varies ? pack(outcome).byteLength : REPORT_BYTES
       bytes += kept.length * CACHE_CHANGE_BYTES
       if (count > 0 && bytes > EXECUTOR.reportBytesMax) break
       count += 1
@@ -152,6 +154,6 @@ export class TaskReports {
   }
 }
 
-/** The approximate size of a report without an error. */
+/** The approximate size of a report without an error or a profile. */
 const REPORT_BYTES = 512
 const CACHE_CHANGE_BYTES = 160

@@ -46,6 +46,10 @@ import { ResultFetcher } from './result-fetcher.ts'
 import { SessionLease } from './session-lease.ts'
 import { UnreachableShuffles } from './unreachable-shuffles.ts'
 import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
+import { profileOf } from '../../../rdd/watch.ts'
+import { followJobEvents } from '../events/event-reader.ts'
+
+const PROFILE_TIMEOUT_MS = 60_000
 
 /**
  * Runs the jobs of one `Mesh`, as their *requester*: actions call `run`, which submits a plan to the leader and yields
@@ -206,6 +210,15 @@ export class JobClient implements JobRunner {
       if (job.progress !== undefined) settled.progress = job.progress
       this.#emit(settled)
     }
+    if (options.onProfile !== undefined) await this.#readProfile(job.jobId, options)
+  }
+
+  async #readProfile(jobId: string, options: RunOptions): Promise<void> {
+    using signal = withDeadline(`reading the profile of job ${jobId}`, PROFILE_TIMEOUT_MS, options.signal)
+    const profile = profileOf(
+      await Array.fromAsync(followJobEvents(this.#access, jobId, { follow: true, signal })),
+    )
+    if (profile !== undefined) options.onProfile?.(profile)
   }
 
   #idOf(query: QueryTrace): string {

@@ -3,6 +3,7 @@ import type { ErrorCode, WireError } from '../../../base/errors.ts'
 import { resourcesSchema } from '../../../base/resources-schema.ts'
 import { JOB_EVENTS } from '../../config.ts'
 import { bytes, count } from './fields.ts'
+import { stepProfile } from './step-profile.ts'
 
 /** Identifies a task attempt. Each leader numbers attempts from 0, so its term is part of the id. */
 export const taskId = z.object({ stage: count, partition: count, attempt: count, term: count })
@@ -88,6 +89,8 @@ export const metrics = z.object({
   /** How long the attempt was queued for a worker, and the number of that worker. */
   waitedMs: z.number().exactOptional(),
   worker: count.exactOptional(),
+  /** Of a task that runs SQL. */
+  profile: stepProfile.exactOptional(),
   /** The last other peer that served it file data. */
   readFrom: z.string().max(JOB_EVENTS.messageMax).exactOptional(),
 })

@@ -21,3 +21,22 @@ export function readerCounts(last: FrameStep): Map<FrameStep, number> {
   }
   return counts
 }
+
+/** The calls that a query computes, such as "where() at job.ts:12", each after its inputs. */
+export function callsOf(last: FrameStep): string[] {
+  const unlistedReaders = readerCounts(last)
+  const ready = [last]
+  const calls: string[] = []
+  for (let step = ready.pop(); step !== undefined; step = ready.pop()) {
+    calls.push(
+      `${step.method}()${step.site === undefined ? '' : ` at ${step.site}`}${step.cached ? ', cached' : ''}`,
+    )
+    for (const input of sourceOf(step) === undefined ? step.inputs : []) {
+      const readers = unlistedReaders.get(input)! - 1
+      unlistedReaders.set(input, readers)
+      if (readers === 0) ready.push(input)
+    }
+  }
+  // One call may add several steps.
+  return calls.reverse().filter((call, at) => call !== calls[at - 1])
+}

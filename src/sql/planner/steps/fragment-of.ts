@@ -101,8 +101,9 @@ function settingsFor(step: Step, output: FragmentOutput, all: QuerySettings): Qu
 /** The maximum length of a step's description in job and stage names. */
 const LABEL_CHARS_MAX = 80
 
-function labelOf({ how, what }: Step): string {
-  const label = `sql: ${how}, ${what}`
+function labelOf({ how, what, operations }: Step): string {
+  // The description of a single task only says why it is one.
+  const label = `sql: ${how === 'whole' && operations ? operations.join(', ') : `${how}, ${what}`}`
   return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
 }
 

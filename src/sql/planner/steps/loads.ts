@@ -7,10 +7,11 @@ import { isPartitioned, type Input, type Load, type SqlStep, type Step, type Ste
 
 /** The step as `steps()` reports it. @param isMeasured The preceding steps have run, so their sizes are exact. */
 export function reportOf(step: Step, isMeasured: boolean): SqlStep {
-  const { how, what, parts } = step
+  const { how, what, parts, operations } = step
+  const outline = { how, what, parts, ...(operations && { operations }) }
   // Nothing is known of the rows of an RDD before a step has read them.
   const known = step.inputs.filter(({ relation }) => relation.kind === 'stored' || relation.bucketRows)
-  if (!isMeasured || known.length === 0) return { how, what, parts }
+  if (!isMeasured || known.length === 0) return outline
   const inputs: StepInput[] = []
   const partitioned: Load[][] = []
   for (const input of known) {
@@ -27,14 +28,15 @@ export function reportOf(step: Step, isMeasured: boolean): SqlStep {
   const tasks = Array.from({ length: parts }, (_, task) =>
     sumOf(partitioned.flatMap(loads => loads[task] ?? [])),
   )
-  return { how, what, parts, inputs, fullestTask: fullestOf(tasks) }
+  return { ...outline, inputs, fullestTask: fullestOf(tasks) }
 }
 
 /** The step as the plan of a query shows it. */
-export function traceOf({ how, what, parts, inputs }: Step): TracedStep {
+export function traceOf({ how, what, parts, inputs, operations }: Step): TracedStep {
   return {
     how,
     what,
+    ...(operations && { operations }),
     tasks: parts,
     inputs: inputs.map(input => {
       const { relation } = input

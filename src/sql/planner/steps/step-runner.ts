@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { parseColumns, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
@@ -10,7 +11,8 @@ import { NotDistributable } from '../../parser/not-distributable.ts'
 import { fragmentOf, type StepLineage } from './fragment-of.ts'
 import { reportOf, tablesOf } from './loads.ts'
 import { bytesOf, hasLongRows, type Exchange } from './relation.ts'
-import { plannedPeers, type SqlStep, type Step } from './step.ts'
+import { plannedPeers, type ProfiledStep, type Step } from './step.ts'
+import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
 export interface ActionContext extends Pick<Probe, 'runsJobs'> {
@@ -19,7 +21,16 @@ export interface ActionContext extends Pick<Probe, 'runsJobs'> {
     mayUse?: ((column: string) => boolean) | undefined
     /** Like `mergesSchema`, but only for the sources of DataFrames. */
     mergesFrames?: boolean | undefined
+    /** Steps run even if peers have their output, and their reports get profiles. */
+    isProfiled?: boolean | undefined
   }
+}
+
+export interface StepHooks {
+  /** Names what a step does. */
+  operationsOf?(step: Step): Promise<string[]>
+  /** Sees each step before it runs. */
+  inspect?(step: Step): Promise<void>
 }
 
 /** A dry run assumes this selectivity and row size for each step. */
@@ -31,25 +42,24 @@ const DRY_RUN_ESTIMATE = { selectivity: 0.01, rowBytes: 32 } as const
  */
 export class StepRunner {
   /** The steps so far, in start order. */
-  readonly reports: SqlStep[] = []
+  readonly reports: ProfiledStep[] = []
   readonly #environment: FreezeEnvironment
   #settings: QuerySettings
   readonly #action: ActionContext
-  readonly #inspect: ((step: Step) => Promise<void>) | undefined
+  readonly #hooks: StepHooks
   #isDeterministic = true
   /** The tail of the queue of steps with planned peers. */
   #placed: Promise<unknown> = Promise.resolve()
 
-  /** @param inspect Sees each step before it runs. */
   constructor(
     environment: FreezeEnvironment,
     settings: QuerySettings,
     action: ActionContext,
-    inspect?: (step: Step) => Promise<void>,
+    hooks: StepHooks = {},
   ) {
-    this.#inspect = inspect
+    this.#hooks = hooks
     this.#environment = environment
-    this.#settings = settings
+    this.#settings = action.options.isProfiled ? { ...settings, nonce: randomUUID() } : settings
     this.#action = action
   }
 
@@ -68,8 +78,7 @@ export class StepRunner {
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
     const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
     const lineage = namedByContent(steps(shuffled, 'exchange', [VALUES]))
-    const report = reportOf(step, this.#action.runsJobs)
-    this.reports.push(report)
+    const report = await this.#report(step)
     const tables = [...new Set(step.inputs.flatMap(({ relation }) => tablesOf(relation)))]
     const exchange = { kind: 'exchange', columns, lineage, cut, tables, step: pairs.step } as const
     const buckets = Array.from({ length: sizesBucket }, (_, bucket) => bucket)
@@ -79,8 +88,10 @@ export class StepRunner {
         step.inputs.reduce((sum, input) => sum + bytesOf(input.relation, input.columns), 0)
       return { ...exchange, bytes, rows: bytes / DRY_RUN_ESTIMATE.rowBytes, filled: buckets }
     }
-    await this.#inspect?.(step)
-    const sizes = await this.#enqueue(step, () => this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs))
+    await this.#hooks.inspect?.(step)
+    const sizes = await this.#enqueue(step, () =>
+      this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs, { report }),
+    )
     report.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
     report.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
     Object.assign(pairs.step, { rows: Math.round(report.rows), bytes: Math.round(report.bytes) })
@@ -124,14 +135,30 @@ export class StepRunner {
 
   /** Collects a step's small result for the planner, in any order. Undefined in a dry run. */
   async rowsOf<Row>(step: Step): Promise<Row[] | undefined> {
-    this.reports.push(reportOf(step, this.#action.runsJobs))
+    const report = await this.#report(step)
     if (!this.#action.runsJobs) return undefined
-    await this.#inspect?.(step)
+    await this.#hooks.inspect?.(step)
     const lineage = fragmentOf(step, { kind: 'rows', options: { dates: 'date' } }, this.#settings)
     const all = Array.from({ length: step.parts }, (_, part) => part)
-    const rows = await this.#collect<Row>(lineage, all, lineage)
+    const rows = await this.#collect<Row>(lineage, all, lineage, { report })
     lineage.step.rows = rows.length
     return rows
+  }
+
+  /** Runs the last step of a query for its profile, and discards its rows. As text, no value fails to convert. */
+  async drain(step: Step): Promise<ProfiledStep> {
+    const report = await this.#report(step)
+    const lineage = fragmentOf(step, { kind: 'rows', options: { asText: true } }, this.#settings)
+    const all = Array.from({ length: step.parts }, (_, part) => part)
+    await this.#collect(lineage, all, lineage, { report, kind: 'count' })
+    return report
+  }
+
+  async #report(step: Step): Promise<ProfiledStep> {
+    const report = reportOf(step, this.#action.runsJobs)
+    this.reports.push(report)
+    if (this.#hooks.operationsOf) report.operations = await this.#hooks.operationsOf(step)
+    return report
   }
 
   /** Steps planned for all workers run one at a time. Otherwise tasks would find their peers busy and lose locality. */
@@ -150,11 +177,15 @@ export class StepRunner {
     lineage: Lineage,
     only: number[],
     { label: name, step }: Pick<StepLineage, 'label' | 'step'>,
+    { report, kind = 'collect' }: { report?: ProfiledStep; kind?: 'collect' | 'count' } = {},
   ): Promise<Row[]> {
-    const { signal, labels, taskTimeoutMs } = this.#action.options
+    const { signal, labels, taskTimeoutMs, isProfiled } = this.#action.options
+    if (report?.operations) step.operations = report.operations
+    const onProfile =
+      isProfiled && report ? (profile: StepProfile) => void (report.profile = profile) : undefined
     const options = { signal, ...(labels && { labels }) }
-    const plan = await freeze(lineage, { kind: 'collect' }, this.#environment, { ...options, taskTimeoutMs })
-    const run = { ...options, name, step, ordered: false, isHelper: true }
+    const plan = await freeze(lineage, { kind }, this.#environment, { ...options, taskTimeoutMs })
+    const run = { ...options, name, step, onProfile, ordered: false, isHelper: true }
     const found: unknown[][] = []
     for await (const { rows } of partials(this.#environment.runner, { ...plan, only }, run)) found.push(rows)
     return found.flat() as Row[]

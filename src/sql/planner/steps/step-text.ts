@@ -1,17 +1,22 @@
 import { fractionOf, sumOf } from './loads.ts'
-import type { Load, SqlStep, StepInput } from './step.ts'
+import type { Load, ProfiledStep, StepInput } from './step.ts'
+import { profileLines } from '../../../rdd/events/job-profile.ts'
 
 /** The maximum number of table names shown per input. */
 const TABLES_MAX = 3
 
-/** The text of `explain()`. @param withLoads Each step gets a second line, with what its tasks read. */
-export function planText(steps: readonly SqlStep[], withLoads: boolean): string {
+/** The text of `explain()`. @param withLoads Each step gets further lines, with what its tasks read and did. */
+export function planText(steps: readonly ProfiledStep[], withLoads: boolean): string {
   const lines = steps.flatMap((step, index) => {
-    const { how, what, parts, rows, bytes = 0, inputs = [], fullestTask } = step
+    const { how, what, parts, rows, bytes = 0, inputs = [], fullestTask, operations, profile } = step
     const number = `${index + 1}. `
     const output = rows === undefined ? '' : ` → ${loadText({ rows, bytes })}`
-    const line = `${number}${how} (${counted(parts, 'task')}): ${what}${output}`
-    if (!withLoads || fullestTask === undefined) return [line]
+    const name = operations === undefined ? '' : `[${operations.join(', ')}] `
+    const line = `${number}${name}${how} (${counted(parts, 'task')}): ${what}${output}`
+    if (!withLoads) return [line]
+    const indent = ' '.repeat(number.length)
+    const times = profile === undefined ? [] : profileLines(profile).map(each => indent + each)
+    if (fullestTask === undefined) return [line, ...times]
     const whole = sumOf(inputs.filter(({ isBroadcast }) => !isBroadcast))
     const loads = [
       `fullest task: ${parts === 1 ? loadText(fullestTask) : fractionText(fullestTask, whole)}`,
@@ -19,7 +24,7 @@ export function planText(steps: readonly SqlStep[], withLoads: boolean): string 
         .filter(({ isBroadcast }) => isBroadcast)
         .map(input => `broadcast: ${loadText(input)} from ${tablesText([input])}`),
     ]
-    return [line, ' '.repeat(number.length) + loads.join('; ')]
+    return [line, indent + loads.join('; '), ...times]
   })
   return lines.join('\n')
 }

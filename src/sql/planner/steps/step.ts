@@ -4,6 +4,7 @@ import { identifier } from '../../duckdb/sql-text.ts'
 import type { ByPart } from '../../../rdd/plan/fragment.ts'
 import type { MapRange } from '../../../rdd/plan/task.ts'
 import type { Exchange, InputSplit, Relation, StoredTable } from './relation.ts'
+import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
 /** An amount of input. */
 export interface Load {
@@ -30,7 +31,9 @@ export interface SqlStep {
    * key`: a hash shuffle. `merge`: one task combines partial results.
    */
   how: 'whole' | 'in place' | 'by range' | 'by key' | 'merge'
-  /** A description of what the step computes. */
+  /** What it does, such as 'scan', 'filter', 'join', 'udf', 'aggregate', 'window' and 'sort'. */
+  operations?: string[]
+  /** A description of its rows, or why it is a single task. */
   what: string
   /** The number of tasks. */
   parts: number
@@ -42,6 +45,11 @@ export interface SqlStep {
   inputs?: StepInput[]
   /** The most that one task reads of the inputs that are not broadcast. */
   fullestTask?: Load
+}
+
+/** A step of a query that has run for `explain({ analyze: true })`. */
+export interface ProfiledStep extends SqlStep {
+  profile?: StepProfile
 }
 
 /** A table as a step reads it. */
@@ -69,7 +77,7 @@ export type Input = View & {
   )
 
 /** A plan fragment whose output is not yet chosen. */
-export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts'> {
+export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts' | 'operations'> {
   sql: string
   columns: TypedColumn[]
   inputs: Input[]

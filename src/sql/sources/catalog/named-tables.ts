@@ -56,6 +56,8 @@ export class NamedTables {
   readonly #expanded: { count: number }
   /** Views are not shared between queries: a cycle would go unnoticed. */
   readonly #found = new Map<string, TableSource>()
+  /** Whether a table found so far is a name of this program, or a file outside the mesh. */
+  needsProgram = false
 
   constructor(
     names: TableNames,
@@ -143,6 +145,7 @@ export class NamedTables {
     const name = changes?.name ?? at?.name ?? given
     const version = changes ?? (at && (await versionOf(at, lookup)))
     const registered = this.#names.get(folded(name))
+    this.needsProgram ||= registered !== undefined
     if (registered !== undefined && this.#views.length > 0)
       throw sqlRefused(`a view is stored for all connections, so it cannot read the registered name ${name}`)
     if (typeof registered === 'string') return await this.#files({ paths: [registered], ...version }, lookup)
@@ -207,6 +210,7 @@ export class NamedTables {
     const { paths, format, options = [], version, atMs } = named
     for (const path of paths) {
       if (meshOnly) checkInMesh(path)
+      this.needsProgram ||= isLocal(path) || isRemotePath(path)
       if (this.#views.length > 0 && isLocal(path))
         throw sqlRefused(`a view is stored for all machines, so it cannot read the local file ${path}`)
     }

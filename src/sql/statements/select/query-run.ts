@@ -29,7 +29,7 @@ import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf, type Workers } from '../../planner/steps/locality.ts'
 import { emptyTable, withFooters, type Exchange, type Relation } from '../../planner/steps/relation.ts'
-import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
+import { StepRunner, type ActionContext, type StepHooks } from '../../planner/steps/step-runner.ts'
 import { allOf, bucketByBucket, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
@@ -54,6 +54,7 @@ import { NO_ORIGINS, type ColumnOrigins } from '../../duckdb/file-values.ts'
 import type { TextSources } from '../../sources/text-sources.ts'
 import { columnOrigins } from './column-origins.ts'
 import { storeResult, type Store } from './computed-source.ts'
+import { operationsOf } from '../../planner/steps/operations.ts'
 
 /** A query as it was given, and the context that can run it. */
 export interface QuerySpec {
@@ -167,6 +168,10 @@ class QueryRun {
   readonly #binder: Binder
   readonly #action: ActionContext
   readonly #runner: StepRunner
+  readonly #hooks: StepHooks = {
+    inspect: step => this.#warnOf(step),
+    operationsOf: step => operationsOf(step, this.#binder),
+  }
   readonly #relations = new Map<TableSource, Relation>()
   /** The keys of the bottlenecks, and the warnings about columns, that have been reported. */
   readonly #warned = new Set<string>()
@@ -178,7 +183,7 @@ class QueryRun {
     this.#statement = statement
     this.#binder = binder
     this.#action = action
-    this.#runner = new StepRunner(spec.environment, spec.settings, action, step => this.#warnOf(step))
+    this.#runner = new StepRunner(spec.environment, spec.settings, action, this.#hooks)
   }
 
   /** @param before Steps that have run for it already. */
@@ -303,9 +308,7 @@ class QueryRun {
     const { environment, settings, tuning, store } = this.#spec
     const action = this.#action
     // The nonce keeps peers from reusing the output of an earlier action.
-    const runner = new StepRunner(environment, { ...settings, nonce: randomUUID() }, action, each =>
-      this.#warnOf(each),
-    )
+    const runner = new StepRunner(environment, { ...settings, nonce: randomUUID() }, action, this.#hooks)
     const computed = { relation: await resultOf(step, { runner, tuning }), steps: runner.reports }
     const { relation, steps } = action.runsJobs ? await storeResult(computed, store, action) : computed
     this.#runner.reports.push(...steps)
@@ -390,7 +393,8 @@ class QueryRun {
         const step = await last(rowsMax)
         if (this.#action.runsJobs) await this.#warnOf(step)
         const scan = tree?.type === 'SELECT_NODE' && isScanQuery(tree, this.#functions) && { scan: tree }
-        return { last: { ...step, columns }, before: this.#runner.reports, ...scan }
+        const operations = await operationsOf(step, this.#binder)
+        return { last: { ...step, columns, operations }, before: this.#runner.reports, ...scan }
       },
     }
   }

@@ -147,6 +147,13 @@ export class SqlQuery implements ComputedSource {
     return true
   }
 
+  /** Whether its text alone gives the same result in another program. False until it is bound. */
+  get isStandalone(): boolean {
+    const { parameters, settings, isZoned, tables } = this.#spec
+    const hasOptions = parameters.size > 0 || settings.functions !== undefined || isZoned
+    return this.#columns !== undefined && !hasOptions && !tables.needsProgram && !this.isStored
+  }
+
   get timeZone(): string {
     return this.#spec.settings.timeZone
   }
@@ -236,7 +243,21 @@ export class SqlQuery implements ComputedSource {
   }
 
   async explain(action: ActionContext): Promise<string> {
-    return planText(await this.steps(action), action.runsJobs)
+    if (!action.runsJobs) return planText(await this.steps(action), false)
+    const { labels } = action.options
+    // The optimizer would prune the columns of rows that are only counted.
+    const options = {
+      ...action.options,
+      isProfiled: true,
+      ...(labels && { labels: { ...labels, optimize: false } }),
+    }
+    const profiled = { ...action, options: { ...action.options, isProfiled: true } }
+    const planned = this.isStored
+      ? await this.#plan(action)
+      : await this.#bound(profiled, query => query.plan())
+    this.#planned ??= planned
+    const runner = new StepRunner(this.#spec.environment, this.#spec.settings, { ...action, options })
+    return planText([...planned.before, await runner.drain(planned.last)], true)
   }
 
   /** The lineage of the result rows. @param rowsMax Only the first `rowsMax` rows are guaranteed. */

@@ -1,8 +1,8 @@
 /** The parsed URL. It holds all view state, and is valid on every peer. */
 export interface Address {
-  /** `jobs`, `files`, `sql`, `how`; empty for the mesh. */
+  /** `jobs`, `streams`, `files`, `sql`, `how`; empty for the mesh. */
   view: string
-  /** The id of a job, or the path of a file without its first slash. */
+  /** The id of a job, the name of a stream, or the path of a file without its first slash. */
   rest: string
   query: URLSearchParams
 }
@@ -13,7 +13,7 @@ export function currentAddress(): Address {
 }
 
 export function linkTo(
-  view: 'jobs' | 'files' | 'sql' | 'how' | 'webhdfs/v1',
+  view: 'jobs' | 'streams' | 'files' | 'sql' | 'how' | 'webhdfs/v1',
   rest: string,
   query: Record<string, string> = {},
 ): string {

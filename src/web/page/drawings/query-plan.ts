@@ -1,6 +1,6 @@
 import type { ListedJob, QueryStep } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
-import { doneOf } from '../model/queries.ts'
+import { doneOf, stepTitle } from '../model/queries.ts'
 import { bytes, plural, took, whole } from '../model/format.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
 import { statusPill } from '../parts/frames.ts'
@@ -35,9 +35,10 @@ export function queryPlan(steps: readonly QueryStep[], jobs: readonly ListedJob[
   return el('ul.query-plan', roots)
 }
 
-function card({ how, what, tasks }: QueryStep, at: number, job: ListedJob | undefined, nowMs: number): Child {
-  const title = `Step ${at + 1}: ${how}`
-  const count = plural(tasks, 'task')
+function card(step: QueryStep, at: number, job: ListedJob | undefined, nowMs: number): Child {
+  const title = stepTitle(step, at)
+  const what = `${step.how}, ${step.what}`
+  const count = plural(step.tasks, 'task')
   if (job === undefined)
     return el('div.card', el('b', title), el('p', what), el('small', `${count}, ran earlier`))
   const { jobId, status, startedMs, endedMs = nowMs } = job

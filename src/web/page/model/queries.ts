@@ -1,5 +1,5 @@
-import { groupJobs, tasksDone, type JobEntry } from '../../../rdd/events/job-entries.ts'
-import type { JobOutline, ListedJob } from '../../api/api-types.ts'
+import { groupJobs, statusOf, tasksDone, type JobEntry } from '../../../rdd/events/job-entries.ts'
+import type { JobOutline, ListedJob, QueryStep } from '../../api/api-types.ts'
 
 export type ListedEntry = JobEntry<ListedJob>
 
@@ -13,6 +13,32 @@ export function entriesOf(jobs: readonly ListedJob[], nowMs: number): ListedEntr
       ? entry
       : { ...entry, name: beginningOf(entry.name), outline: outlineOf(entry.jobs, entry.tasks ?? 0) },
   )
+}
+
+/** Whether the entry has every word of the search, in any case. */
+export function matchesSearch(entry: ListedEntry, search: string): boolean {
+  const { jobId, name, query, callSite, reason, submitted, startedBy } = entry
+  const fields = [
+    jobId,
+    name,
+    statusOf(entry),
+    query?.text,
+    query?.group,
+    callSite,
+    reason,
+    submitted?.program.file,
+    startedBy?.runId,
+  ]
+  const text = fields.join(' ').toLowerCase()
+  return search
+    .toLowerCase()
+    .split(/\s+/)
+    .every(word => text.includes(word))
+}
+
+/** Programs before 0.6.0 send no operations. */
+export function stepTitle({ operations, how }: QueryStep, at: number): string {
+  return `Step ${at + 1}: ${operations?.join(', ') ?? how}`
 }
 
 /** The latest query of a job group. */

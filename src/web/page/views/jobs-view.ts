@@ -1,12 +1,13 @@
 import { h } from 'preact'
+import { useState } from 'preact/hooks'
 import { statusOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob } from '../../api/api-types.ts'
-import { linkTo } from '../data/address.ts'
+import { linkTo, setQueryParam } from '../data/address.ts'
 import type { LiveState } from '../data/connection.ts'
-import { entriesOf, type ListedEntry } from '../model/queries.ts'
+import { entriesOf, matchesSearch, type ListedEntry } from '../model/queries.ts'
 import { capital, clock, plural, shorten, spelled, took, whole } from '../model/format.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
-import { empty, headline, statusPill } from '../parts/frames.ts'
+import { empty, headline, panel, statusPill } from '../parts/frames.ts'
 import { table, type Column } from '../parts/table.ts'
 import { CachedPanel } from './cached-panel.ts'
 import { cancelButton } from './cancel-button.ts'
@@ -21,6 +22,16 @@ const STRIP_ROWS = 4
 export function JobsView(props: ViewProps): Child {
   const { mesh, nowMs } = props
   const jobs = entriesOf(props.jobs, nowMs)
+  const [search, setSearch] = useState(props.address.query.get('q') ?? '')
+  const found = jobs.filter(job => matchesSearch(job, search))
+  const searchField = el('input.far', {
+    type: 'search',
+    value: search,
+    placeholder: 'Name, line, status or id',
+    'aria-label': 'Search the jobs',
+    onInput: ({ currentTarget }) => setSearch(currentTarget.value),
+    onBlur: () => setQueryParam('q', search || undefined),
+  })
   const running = jobs.filter(({ status }) => status === 'running').length
   const text = `${capital(spelled(running, 'job is', 'jobs are'))} running. The history has ${spelled(jobs.length - running, 'completed job')}.`
   return [
@@ -29,7 +40,12 @@ export function JobsView(props: ViewProps): Child {
     h(CachedPanel, { mesh, nowMs }),
     h(SchedulesPanel, { nowMs }),
     h(StreamsPanel, { nowMs }),
-    el('div.panel', jobTable(jobs.toReversed(), nowMs, 'whole', props)),
+    panel(
+      { title: 'History', beside: jobs.length > 0 && searchField },
+      found.length === 0 && jobs.length > 0
+        ? el('p.quiet', { role: 'status' }, 'No job matches.')
+        : jobTable(found.toReversed(), nowMs, 'whole', props),
+    ),
   ]
 }
 
@@ -71,7 +87,7 @@ function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
   const origin = [
     jobs !== undefined && `query of ${plural(jobs.length, 'job')}`,
     submitted && `${submitted.isScheduled ? 'scheduled run' : 'run'} of ${submitted.program.file}`,
-    callSite,
+    callSite !== undefined && !name.endsWith(callSite) && callSite,
     startedBy && `attempt ${startedBy.attempt} of run ${startedBy.runId}`,
   ]
     .filter(Boolean)

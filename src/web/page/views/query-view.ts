@@ -3,7 +3,7 @@ import { planOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob, QueryPlan } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { queryPlan } from '../drawings/query-plan.ts'
-import { entriesOf, type ListedEntry } from '../model/queries.ts'
+import { entriesOf, stepTitle, type ListedEntry } from '../model/queries.ts'
 import { clock, plural, sentences, took } from '../model/format.ts'
 import { el, percent, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
@@ -11,6 +11,7 @@ import { scrolling } from '../parts/table.ts'
 import { cancelButton } from './cancel-button.ts'
 import { jobTable, runCrumb } from './jobs-view.ts'
 import type { ViewProps } from './view-props.ts'
+import { operatorsPanel } from './operators-panel.ts'
 
 const EXPLAIN =
   'Rows flow upwards, from the tables to the result. Each step is a job, which is planned once the sizes of its inputs are known. Every task of a step reads all of a broadcast input, and only its own part of any other.'
@@ -36,34 +37,47 @@ export function QueryView(props: ViewProps): Child {
       text: [`${address.rest} is not in the job history. `, el('a', { href: '/jobs' }, 'All jobs')],
     })
   const text = plan?.text ?? entry.query?.text ?? ''
-  // An ellipsis stands for what the mesh has not stored.
-  const isWhole = plan !== undefined && !text.includes('…')
+  const sql = el('pre.query-text', { tabindex: 0, role: 'group', 'aria-label': 'Text of the query' }, text)
+  const open = plan?.isStandalone && el('a.far', { href: linkTo('sql', '', { q: text }) }, 'Open in SQL')
+  const frameSteps = plan?.frameSteps?.map(call => el('li', call))
   const noPlan =
     job?.end === undefined ? 'Reading the plan …' : 'No peer that answers has the plan of this query.'
   return [
-    queryHeadline(entry, props),
-    panel(
-      {
-        title: 'Text',
-        beside: isWhole && el('a.far', { href: linkTo('sql', '', { q: text }) }, 'Open in SQL'),
-      },
-      el('pre.query-text', { tabindex: 0, role: 'group', 'aria-label': 'Text of the query' }, text),
-    ),
+    queryHeadline(frameSteps ? entry.name : 'Query', entry, props),
+    frameSteps
+      ? panel(
+          { title: 'DataFrame' },
+          el('ol.frame-steps', frameSteps),
+          el('details', el('summary', 'Generated SQL'), sql),
+        )
+      : panel({ title: 'Text', beside: open }, sql),
     panel(
       { title: 'Plan', explain: EXPLAIN },
       plan === undefined ? el('p.quiet', noPlan) : scrolling('Steps', queryPlan(plan.steps, jobs, nowMs)),
     ),
-    panel({ title: 'Its jobs' }, jobTable(jobs.map(asStep), nowMs, 'whole')),
+    plan !== undefined && operatorsPanel(plan.steps, jobs),
+    panel(
+      { title: 'Its jobs' },
+      jobTable(
+        jobs.map(each => asStep(each, plan)),
+        nowMs,
+        'whole',
+      ),
+    ),
   ]
 }
 
 /** Named after its step, and counted as the plan counts it: without the tasks of earlier steps. */
-function asStep({ query, outline: _outline, callSite: _callSite, ...job }: ListedJob): ListedJob {
+function asStep(
+  { query, outline: _outline, callSite: _callSite, ...job }: ListedJob,
+  plan: QueryPlan | undefined,
+): ListedJob {
   if (query?.step === undefined) return job
-  return { ...job, name: `Step ${query.step + 1}: ${job.name.replace(/^sql: /, '')}`, tasks: query.tasks }
+  const step = plan?.steps[query.step]
+  return { ...job, name: step ? stepTitle(step, query.step) : job.name, tasks: query.tasks }
 }
 
-function queryHeadline(entry: ListedEntry, props: ViewProps): Child {
+function queryHeadline(title: string, entry: ListedEntry, props: ViewProps): Child {
   const { nowMs } = props
   const {
     jobId,
@@ -88,7 +102,7 @@ function queryHeadline(entry: ListedEntry, props: ViewProps): Child {
         ` / ${jobId}`,
         callSite !== undefined && ` · ${callSite}`,
       ],
-      head: ['Query ', statusPill(status, ` ${word} ${took(Math.max(0, endedMs - startedMs))}`)],
+      head: [`${title} `, statusPill(status, ` ${word} ${took(Math.max(0, endedMs - startedMs))}`)],
       text: sentences(
         `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
         `It began at ${clock(startedMs, nowMs)}.`,

@@ -6,7 +6,7 @@ import { panel, statusPill } from '../parts/frames.ts'
 import { useApi } from '../parts/hooks.ts'
 import { table, type Column } from '../parts/table.ts'
 
-const REFRESH_MS = 2_000
+export const REFRESH_MS = 2_000
 const EXPLAIN = 'Checkpoints of newFiles and tableChanges. With very many files, the list may be minutes old.'
 
 export function StreamsPanel({ nowMs }: { nowMs: number }): Child {
@@ -16,7 +16,10 @@ export function StreamsPanel({ nowMs }: { nowMs: number }): Child {
     el('small', error ?? (backlog?.isCurrent === false && 'as of the last batch')),
   ]
   const columns: Column<StreamStatus>[] = [
-    ['Checkpoint', ({ name, source }) => [el('b', name), el('small', source)]],
+    [
+      'Checkpoint',
+      ({ name, source }) => [el('a', { href: linkTo('streams', name) }, name), el('small', source)],
+    ],
     ['Holder', holderCell],
     ['Last batch', ({ lastBatch: last }) => last && `${last.number} at ${clock(last.doneMs, nowMs)}`],
     ['Backlog', backlogCell],

@@ -71,12 +71,19 @@ test('each action is listed as its own query, even when actions run concurrently
   const listed = newGroup()
   const table = mesh.sql(SUMS, STEPS)
   await Promise.all([table.count(), mesh.sql(SUMS, STEPS).take(1)])
-  await table.explain({ analyze: true })
+  await table.steps({ analyze: true })
   await table.saveAsParquet('/sums')
   await Array.fromAsync(table.bytes('csv'))
   await mesh.sql(SUMS, STEPS).explain({ analyze: true })
   for (const { text } of await listed('done', 5)) expect(text).toBe(SUMS)
   expect((await mesh.jobs()).filter(({ query }) => query === undefined)).toEqual([])
+})
+
+test('explain() and `shoal job` sum the profiles that the tasks report', async () => {
+  const listed = newGroup()
+  const profiles = / 4 rows +(?:filtered )?scan [^]* 3 rows +sort /
+  expect(await mesh.sql(SUMS, STEPS).explain({ analyze: true })).toMatch(profiles)
+  expect(describeQuery((await listed('done'))[0]!, Date.now())).toMatch(profiles)
 })
 
 test('the last step reports its row count for every kind of action', async () => {

@@ -54,7 +54,7 @@ describe('declared classes', () => {
   })
 
   test('the error for a method that a shuffled row has lost suggests registerClass', async () => {
-    const sums = createLocal()
+    const sums = createLocal({ onWarning() {} })
       .range(0, 6, 1, 2)
       .map(n => [n % 2, new Vector(n)] as const)
       .reduceByKey((a, b) => a.plus(b))
@@ -119,7 +119,7 @@ describe('declared classes', () => {
   })
 
   test('instances keep their class through shuffles, sorts, spills and results', async () => {
-    const mesh = createLocal({ memoryLimitBytes: 256 * 1024 })
+    const mesh = createLocal({ memoryLimitBytes: 256 * 1024, onWarning() {} })
     class Plain {
       x: number
       constructor(x: number) {

@@ -162,7 +162,7 @@ describe('partitionBy', () => {
       columns: { lang: 'STRING', id: 'INT32' },
     })
     await rows.saveAsParquet('/out', { mode: 'append', partitionBy: 'lang', columns: { id: 'INT32' } })
-    expect(await local.parquet('/out').collect()).toEqual([{ id: 1 }, { id: 1 }])
+    expect(await local.parquet('/out', { folderColumns: false }).collect()).toEqual([{ id: 1 }, { id: 1 }])
     expect(await local.parquet('/out', { folderColumns, columns: ['lang'] }).collect()).toEqual([
       { lang: 'en' },
       { lang: 'en' },

@@ -15,7 +15,7 @@ async function pruningOf(rdd, kind) {
 }
 
 beforeAll(async () => {
-  mesh = createLocal()
+  mesh = createLocal({ onWarning() {} })
   const row = version => ({ id: version % 5, version, a: version * 2, b: `b${version}`, c: 1, d: 2 })
   await mesh
     .parallelize(

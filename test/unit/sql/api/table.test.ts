@@ -6,7 +6,7 @@ import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const files = { '/pets/a.csv': 'name,age\nRex,3\nTom,5\n', '/pets/b.csv': 'name,age\nKit,1\n' }
-const mesh = createLocal({ files })
+const mesh = createLocal({ files, onWarning() {} })
 const tuning = { wholeBytes: 0, parts: 2 }
 const failure = (code, text) => ({ code, message: expect.stringMatching(text) })
 
@@ -18,7 +18,7 @@ test('columns() and explain() run no tasks', async () => {
     { name: 'name_1', type: 'HUGEINT' },
   ])
   expect(await table.explain()).toBe(
-    '1. in place (2 tasks): partial groups of pets\n2. merge (1 task): groups',
+    '1. [scan, aggregate] in place (2 tasks): partial groups of pets\n2. [aggregate] merge (1 task): groups',
   )
   expect(local.runner.tasksRun.size).toBe(0)
   expect(await table.explain({ analyze: true })).toMatch(/→ 3 rows/)
@@ -183,7 +183,7 @@ test('large integers are saved to Parquet, CSV and JSON Lines without losing dig
 
 test('an abort signal cancels a long-running query', async () => {
   const endless = mesh.sql('select sum(hash(range)) from range(10000000000000)')
-  await endless.explain({ analyze: true })
+  await endless.steps({ analyze: true })
   await expect(endless.collect({ signal: AbortSignal.timeout(200) })).rejects.toMatchObject({
     name: 'TimeoutError',
   })

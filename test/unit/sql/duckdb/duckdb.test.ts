@@ -57,7 +57,7 @@ describe('DuckDB reads what Shoal saves', () => {
 
   test('as Parquet, without declared columns', async () => {
     await each(async (rows, parts) => {
-      const local = createLocal()
+      const local = createLocal({ onWarning() {} })
       await local.parallelize(rows, parts).saveAsParquet('/rows')
       const read = await duck.query(`from read_parquet('${await duck.take(local, '/rows', '.parquet')}')`)
       const plain = read.map(row =>
@@ -69,7 +69,7 @@ describe('DuckDB reads what Shoal saves', () => {
 
   test('as JSON lines', async () => {
     await each(async (rows, parts) => {
-      const local = createLocal()
+      const local = createLocal({ onWarning() {} })
       await local.parallelize(rows, parts).saveAsJsonLines('/rows')
       const files = await duck.take(local, '/rows', '.jsonl')
       const read = await duck.query(
@@ -81,7 +81,7 @@ describe('DuckDB reads what Shoal saves', () => {
 
   test('as CSV, where an empty string becomes NULL', async () => {
     await each(async (rows, parts) => {
-      const local = createLocal()
+      const local = createLocal({ onWarning() {} })
       await local.parallelize(rows, parts).saveAsCsv('/rows', { header: true, columns: Object.keys(TYPES) })
       const files = await duck.take(local, '/rows', '.csv')
       const read = await duck.query(
@@ -97,7 +97,7 @@ describe('DuckDB reads what Shoal saves', () => {
 describe('Shoal reads what DuckDB writes', () => {
   /** Has DuckDB write the rows. They reach it as Shoal's Parquet, which the tests above verify. */
   const written = async (rows: Row[], format: string): Promise<ReturnType<typeof createLocal>> => {
-    const local = createLocal()
+    const local = createLocal({ onWarning() {} })
     await local.parallelize(rows, 1).saveAsParquet('/rows', { columns: TYPES })
     const path = duck.newPath(`.${format}`)
     await duck.query(
@@ -157,7 +157,7 @@ describe('Shoal reads what DuckDB writes', () => {
   test('as JSON lines with nested values', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(JSON_VALUE, { minLength: 1, maxLength: 6 }), async values => {
-        const local = createLocal()
+        const local = createLocal({ onWarning() {} })
         await local
           .parallelize(
             values.map(v => ({ v: [v] })),
@@ -213,7 +213,7 @@ const DIFFERENCES: readonly [sql: string, why: string, parquet: unknown, csv: st
 
 describe('intended differences from DuckDB', () => {
   test.each(DIFFERENCES)('%s: %s', async (sql, _why, parquet, csv, json) => {
-    const local = createLocal()
+    const local = createLocal({ onWarning() {} })
     for (const format of ['parquet', 'csv', 'json']) {
       const path = duck.newPath(`.${format}`)
       await duck.query(`copy (select ${sql} as v) to '${path}'`)

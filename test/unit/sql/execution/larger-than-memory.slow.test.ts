@@ -41,11 +41,11 @@ async function explained(sql: string, isOrdered = false, tuning = SMALL_TASKS): 
 }
 
 test.for([
-  ['a scan', 'from t order by s', /^1.*a sample of t\n2.*\n3. by range \(\d\d tasks\): ORDER BY$/],
+  ['a scan', 'from t order by s', /^1.*a sample of t\n2.*\n3. \[.*] by range \(\d\d tasks\): ORDER BY$/],
   ['directions, NULL and NaN', 'select id, s from t order by x desc nulls first, w, l desc, id', /by range/],
   ['a key of few bytes', 'select id::integer as i, s, w from t order by i desc', /by range/],
   ['a filter that leaves many rows', 'from t where n > 3 order by w desc, id', /by range/],
-  ['a filter that leaves few', 'from t where n = 3 order by s', /^1.*\n2. merge/],
+  ['a filter that leaves few', 'from t where n = 3 order by s', /^1.*\n2. \[.*] merge/],
   [
     'intervals, which compare by length',
     `select s from t order by if(id % 2 = 0, to_months((id % 5)::int), to_days((id % 150)::int)), id`,
@@ -127,11 +127,11 @@ test('a window keeps its WHERE when a sample shows that its partitions fit', asy
   mesh.registerTable('sorted', '/sorted')
   expect(
     await explained(`select g, rank() over (partition by g order by n) from sorted where s < 'a'`),
-  ).toMatch(/a sample of .*\n2. by range/)
+  ).toMatch(/a sample of .*\n2. \[.*] by range/)
 })
 
 test('a query that fits in memory runs in a single task', async () => {
-  expect(await mesh.sql('from t order by s').explain()).toMatch(/^1. whole/)
+  expect(await mesh.sql('from t order by s').explain()).toMatch(/^1. \[.*] whole/)
 })
 
 describe('tasks that run out of memory', () => {

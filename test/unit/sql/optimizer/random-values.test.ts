@@ -36,7 +36,9 @@ test('uuid() is unique per row, and all references to a CTE see the same values'
 test('a percentage sample has about that share of the rows, and is aggregated in the scan tasks', async () => {
   const sql = `select count(*) as n, avg(id) as mean from m using sample 50%`
   expect(await drawn(sql)).toEqual([{ n: between(1300, 1700), mean: between(1380, 1620) }])
-  expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. in place \(3 tasks\): partial groups of m/)
+  expect(await mesh.sql(sql, { tuning }).explain()).toMatch(
+    /^1. \[.*] in place \(3 tasks\): partial groups of m/,
+  )
 })
 
 test('calls of random() are uniform, and independent of each other and of the run', async () => {
@@ -64,7 +66,7 @@ test.for([
   `select list_transform([1, 2], lambda x: random()) from m`,
   `select uuid(), uuidv7() from m`,
 ])('%s runs in one task', async sql => {
-  expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. whole [^\n]*$/)
+  expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. \[.*] whole [^\n]*$/)
 })
 
 test('numbering rows by value gives the same numbers for any input order', async () => {

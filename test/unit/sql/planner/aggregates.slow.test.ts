@@ -18,7 +18,7 @@ test('two-column statistics are merged from partial results, also for one row, n
   const rows = `select least(id, 2) + (id > 2500)::integer + (id > 2800)::integer as g,
     case when g = 3 then same when id > 0 then n end as x, if(g = 4, same, site) as y from m`
   const steps = await checked(`select g, ${calls.join(', ')} from (${rows}) group by g`, IN_PLACE)
-  expect(steps).toMatch(/^1. in place \(3 tasks\): partial groups/)
+  expect(steps).toMatch(/^1. \[.*] in place \(3 tasks\): partial groups/)
 })
 
 test('corr and covar_samp keep their precision for values far from zero', async () => {
@@ -27,7 +27,7 @@ test('corr and covar_samp keep their precision for values far from zero', async 
 
 test('approx_count_distinct merged from partial results matches single-node DuckDB', async () => {
   const sql = `select kind, approx_count_distinct(ts), approx_count_distinct(site) filter (id < 0) from m group by 1`
-  expect(await checked(sql, IN_PLACE)).toMatch(/^1. in place \(3 tasks\): partial groups/)
+  expect(await checked(sql, IN_PLACE)).toMatch(/^1. \[.*] in place \(3 tasks\): partial groups/)
 })
 
 const SETS = /by key \(3 tasks\): partial groups of grouping sets.*\n.*by key \(3 tasks\): groups/

@@ -61,10 +61,12 @@ describe('the largest task of a step (fullestTask)', () => {
   test('appears in explain() only with analyze', async () => {
     const table = mesh.sql(STAR, { tuning: TUNING })
     expect(await table.explain()).not.toContain('fullest')
-    expect((await table.explain({ analyze: true })).split('\n')).toEqual([
-      expect.stringMatching(/^1\. in place/),
+    const lines = (await table.explain({ analyze: true })).split('\n')
+    // Operators are indented further.
+    expect(lines.filter(line => !line.startsWith('    '))).toEqual([
+      expect.stringMatching(/^1\. \[.*] in place/),
       '   fullest task: 4,096 of 16,384 rows (25%); broadcast: 10 rows, 1 KiB from /shops',
-      '2. merge (1 task): groups',
+      '2. [aggregate] merge (1 task): groups',
       expect.stringMatching(/^ {3}fullest task: 40 rows, \d+ KiB$/),
     ])
   })
@@ -89,7 +91,7 @@ describe('the largest task of a step (fullestTask)', () => {
 
   test('is measured in bytes for text files', async () => {
     const text = await mesh.sql(`from '/notes.csv.gz'`).explain({ analyze: true })
-    expect(text).toMatch(/\n {3}fullest task: \d+ KiB$/)
+    expect(text).toMatch(/\n {3}fullest task: \d+ KiB\n/)
   })
 
   test('is not reported for a 0.2.0 plan, whose output must be identical on all peers', () => {

@@ -49,7 +49,7 @@ test.each([
   [
     'rows keep the order of the files',
     `select id from sales where units > 45`,
-    /^1. in place \(2 tasks\): sales$/,
+    /^1. \[.*] in place \(2 tasks\): sales$/,
   ],
   [
     'each task computes its own top rows for ORDER BY with LIMIT',
@@ -59,12 +59,12 @@ test.each([
   [
     'LIMIT reads only the first split of a table',
     `from sales limit 3`,
-    /first rows of sales → 3 rows.*\n2. merge/,
+    /first rows of sales → 3 rows.*\n2. \[.*] merge/,
   ],
   [
     'LIMIT reads all splits when the first has too few rows',
     `select id from sales where id > 298 limit 3`,
-    /2. in place \(2 tasks\)/,
+    /2. \[.*] in place \(2 tasks\)/,
   ],
   [
     'a global aggregate over no rows returns one row',
@@ -130,12 +130,12 @@ test.each([
   [
     'tables sorted by the join key are joined by range',
     `select sum(a.units * b.units) from sales a join sales b using (id)`,
-    /^1. by range/,
+    /^1. \[.*] by range/,
   ],
   [
     'a group may span two files',
     `select day, median(units) from sales group by day order by day`,
-    /^1. by range/,
+    /^1. \[.*] by range/,
   ],
   [
     'a CTE that is used twice runs once',
@@ -161,7 +161,7 @@ test.each([
   [
     'a join key may span two files',
     `select count(*), sum(b.id) from sales a join sales b using (day)`,
-    /^1. by range/,
+    /^1. \[.*] by range/,
   ],
   [
     'a correlated subquery may have an anti join',
@@ -242,7 +242,7 @@ test('semi-join reduction is skipped if reading the keys costs most of what it s
   const tuning = { ...IN_PLACE, ranges: false }
   expect(await explained(sql, tuning)).toMatch(/only keys of refunds/)
   const steps = await explained(sql, { ...tuning, wholeBytes: 2_000 })
-  expect(steps).toMatch(/^1. in place \(2 tasks\): partial groups of refunds, with all of sales/)
+  expect(steps).toMatch(/^1. \[.*] in place \(2 tasks\): partial groups of refunds, with all of sales/)
 })
 
 test('partial aggregates are merged correctly when some tasks have few groups and others many', async () => {

@@ -17,7 +17,9 @@ const ROWS = [
 
 function read(contents, sql = `from '/t'`) {
   const files = Object.fromEntries(contents.map((content, index) => [`/t/${index}`, content]))
-  return createLocal({ files }).sql(sql, { tuning, integers: 'number' }).collect()
+  return createLocal({ files, onWarning() {} })
+    .sql(sql, { tuning, integers: 'number' })
+    .collect()
 }
 
 async function parquetOf(sql, options = '') {
@@ -153,7 +155,7 @@ test('row groups with overlapping key ranges are not partitioned by range', asyn
   const table = createLocal({ files: { '/t': file } }).sql(`select k from '/t' group by k`, {
     tuning: { ...tuning, parts: 2 },
   })
-  expect(await table.explain()).toMatch(/^1. in place/)
+  expect(await table.explain()).toMatch(/^1. \[.*] in place/)
 })
 
 test('files with different types and columns are merged without losing values', async () => {

@@ -41,6 +41,13 @@ test('the backlog is counted at the source, with the unfinished batch, whether o
       source: '/in/*',
       badFiles: 0,
       lastBatch: { number: 1, doneMs: expect.any(Number) },
+      recentBatches: [0, 1].map(number => ({
+        number,
+        size: 1,
+        doneMs: expect.any(Number),
+        durationMs: expect.any(Number),
+      })),
+      sessions: [expect.any(String)],
       backlog: { count: 1, unit: 'file', isCurrent: true },
     },
   ])

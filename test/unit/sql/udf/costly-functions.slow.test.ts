@@ -44,7 +44,7 @@ const SPREAD = 'in place (3 tasks): udf calls'
 async function planOf(sql: string, isOrdered = true): Promise<string> {
   const table = mesh.sql(sql, { asText: true })
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered }), sql).toBeUndefined()
-  return await table.explain({ analyze: true })
+  return await table.explain()
 }
 
 test.for([
@@ -135,7 +135,9 @@ test('a single call is made only once', async () => {
 })
 
 test('a search that may stop at its LIMIT stays in one task', async () => {
-  expect(await planOf('from range(1000000000) r(i) where f(i) = 1 limit 2')).toMatch(/^1. whole.*small$/)
+  expect(await planOf('from range(1000000000) r(i) where f(i) = 1 limit 2')).toMatch(
+    /^1. \[.*] whole.*small$/,
+  )
 })
 
 test('cheap and volatile functions stay in one task, with one trial if their source leaves doubt', async () => {
