@@ -180,7 +180,7 @@ function starting(limit: number): ShoalError<'BUSY'> {
   return new ShoalError(
     'BUSY',
     { what, limit },
-    'this peer is starting and cannot answer that yet: try again',
+    'this peer is starting and cannot answer that yet: try again, or see in its log what it waits for',
   )
 }
 

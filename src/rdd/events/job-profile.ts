@@ -18,10 +18,10 @@ export function profileOf(events: readonly JobEvent[]): StepProfile | undefined 
 /** One line for each operator and udf, in columns. */
 export function profileLines({ operators, udfs, spilledBytes }: StepProfile): string[] {
   const line = (ms: number, count: number, unit: string, name: string): string =>
-    `${humanMs(ms).padStart(9)} ${count.toLocaleString('en-US').padStart(13)} ${unit.padEnd(5)}  ${name}`.trimEnd()
+    `${humanMs(ms).padStart(9)} ${count.toLocaleString('en-US').padStart(13)} ${(count === 1 ? unit : `${unit}s`).padEnd(5)}  ${name}`.trimEnd()
   return [
-    ...operators.map(({ ms, rows, name, detail }) => line(ms, rows, 'rows', `${name} ${detail}`)),
-    ...udfs.map(({ ms, calls, name }) => line(ms, calls, 'calls', `udf ${name}`)),
+    ...operators.map(({ ms, rows, name, detail }) => line(ms, rows, 'row', `${name} ${detail}`)),
+    ...udfs.map(({ ms, calls, name }) => line(ms, calls, 'call', `udf ${name}`)),
     ...(spilledBytes > 0 ? [`spilled ${humanBytes(spilledBytes)} to disk`] : []),
   ]
 }

@@ -94,6 +94,8 @@ export function fragmentSource(
       ]),
     )
     if (functions.values().some(udf => udf.isTimed)) {
+      // A trial skips most of the calls that a profile counts.
+      host.addProfile = profile => void (metrics.profile = { ...profile, udfs: [] })
       yield [
         await areCostly(functions, signal, (timed, stop) => runFragment(node.fragment, host, stop, timed)),
       ]

@@ -128,13 +128,18 @@ function operatorOf({ operator_type: type, extra_info: info, ...node }: PlanNode
   const counted = name === 'write' || name === 'buffer' ? (node.children[0] ?? node) : node
   const figures = { rows: counted.operator_cardinality, ms: Math.max(0, 1_000 * node.operator_timing) }
   if (info['Table'] !== undefined) return { name: 'read buffer', detail: '', ...figures }
-  const text = withoutConstants([info[detail] ?? []].flat().join(', '))
+  const whole = [info[detail] ?? []].flat().join(', ')
+  const text = cut(name === 'scan' ? whole : withoutConstants(whole), DETAIL_CHARS_MAX)
   return { name: name === 'scan' && info['Filters'] ? 'filtered scan' : name, detail: text, ...figures }
 }
 
-/** Constants differ between tasks, and may be the values of parameters, which job histories must not store. */
+/**
+ * Constants differ between tasks, and may be the values of parameters, which job histories must not store. DuckDB prints
+ * names unquoted, so an apostrophe may be part of one. Hence all text from the first to the last apostrophe is left out.
+ */
 function withoutConstants(text: string): string {
-  return cut(text, DETAIL_CHARS_MAX)
-    .replaceAll(/'(?:[^']|'')*'?|(?<![\w#])\d[\d.]*/g, '?')
+  return text
+    .replace(/'.*'/s, quoted => (quoted.slice(1, -1).includes("'") ? '? … ?' : '?'))
+    .replaceAll(/(?<![\w#])\d[\d.]*/g, '?')
     .replaceAll(GENERATED_NAMES, '')
 }

@@ -1,6 +1,7 @@
 import { fractionOf, sumOf } from './loads.ts'
 import type { Load, ProfiledStep, StepInput } from './step.ts'
 import { profileLines } from '../../../rdd/events/job-profile.ts'
+import { printable } from '../../../base/printable.ts'
 
 /** The maximum number of table names shown per input. */
 const TABLES_MAX = 3
@@ -15,7 +16,9 @@ export function planText(steps: readonly ProfiledStep[], withLoads: boolean): st
     const line = `${number}${name}${how} (${counted(parts, 'task')}): ${what}${output}`
     if (!withLoads) return [line]
     const indent = ' '.repeat(number.length)
-    const times = profile === undefined ? [] : profileLines(profile).map(each => indent + each)
+    const times = (profile ? profileLines(profile) : ['not profiled: it ran earlier']).map(
+      each => indent + printable(each),
+    )
     if (fullestTask === undefined) return [line, ...times]
     const whole = sumOf(inputs.filter(({ isBroadcast }) => !isBroadcast))
     const loads = [

@@ -26,7 +26,14 @@ import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts
 import { reportOf } from '../../planner/steps/loads.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { planText } from '../../planner/steps/step-text.ts'
-import { bucketByBucket, reading, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import {
+  bucketByBucket,
+  reading,
+  wholeStep,
+  type ProfiledStep,
+  type SqlStep,
+  type Step,
+} from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
@@ -257,7 +264,11 @@ export class SqlQuery implements ComputedSource {
       : await this.#bound(profiled, query => query.plan())
     this.#planned ??= planned
     const runner = new StepRunner(this.#spec.environment, this.#spec.settings, { ...action, options })
-    return planText([...planned.before, await runner.drain(planned.last)], true)
+    const steps: ProfiledStep[] = [...planned.before, await runner.drain(planned.last)]
+    const text = planText(steps, true)
+    // The steps of a cached input appear in later plans too, for which they do not run.
+    for (const step of steps) delete step.profile
+    return text
   }
 
   /** The lineage of the result rows. @param rowsMax Only the first `rowsMax` rows are guaranteed. */

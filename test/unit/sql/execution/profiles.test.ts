@@ -60,6 +60,25 @@ test('the values of parameters are not in a profile', async () => {
   expect(plan).not.toMatch(/secret|987654/)
 })
 
+test('an apostrophe in a name neither reveals a parameter nor hides a column', async () => {
+  await mesh.execute(`create table odd as select i as "it's", 's' || i as "sales 2024" from range(9) r(i)`)
+  const plan = await analyze(`from odd where "it's" = 3 or "sales 2024" = $1`, { values: ['secret'] })
+  expect(plan).toContain("scan it's, sales 2024")
+  expect(plan).not.toContain('secret')
+})
+
+test('a cached step is not shown as if it ran again', async () => {
+  const next = udf('INTEGER', (id: number) => id + 1)
+  const cached = mesh.read
+    .parquet('/sales')
+    .select(e => ({ next: next(e.id) }))
+    .cache()
+  await cached.explain({ analyze: true })
+  const again = await cached.explain({ analyze: true })
+  expect(again).toContain('it ran earlier')
+  expect(again).not.toContain('calls')
+})
+
 test('a query cannot redirect the profiler', async () => {
   await expect(mesh.sql(`from enable_profiling(format := 'no_output')`).collect()).rejects.toMatchObject({
     code: 'SQL_REFUSED',
