@@ -54,14 +54,16 @@ async function expectChecksums(fixture: string, count: number): Promise<void> {
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n)
 
-describe('a mesh of 0.5.0', () => {
-  const recorded: Recorded = JSON.parse(readFileSync(new URL('mesh-0.5/recorded.json', FIXTURES), 'utf8'))
+describe.each(['0.6', '0.5'])('a mesh of %s.0', release => {
+  const recorded: Recorded = JSON.parse(
+    readFileSync(new URL(`mesh-${release}/recorded.json`, FIXTURES), 'utf8'),
+  )
   let mesh: Mesh
   const query = (text: string) => mesh.sql(text, { integers: 'number' }).collect()
   const valuesOf = async (table: string) => (await query(`from ${table} order by 1`)).flatMap(Object.values)
 
   beforeAll(async () => {
-    await open('mesh-0.5')
+    await open(`mesh-${release}`)
     mesh = await connect({ from: stored.cwd })
   })
   afterAll(async () => {
@@ -74,7 +76,37 @@ describe('a mesh of 0.5.0', () => {
   })
 
   describe.each(['before', 'after'] as const)('state written %s the Raft snapshot', when => {
-    const { txns, jobId, runId } = recorded[when]
+    const { txns, jobId, runId, password } = recorded[when]
+
+    if (release !== '0.5') {
+      test('a reader logs in, and reads a widened column but no other table', async () => {
+        const { url } = await stored.json<{ url: string }>('open', '--print')
+        const headers = { authorization: `Basic ${btoa(`${when}:${password}`)}` }
+        const ask = async (sql: string) =>
+          await (
+            await fetch(new URL('/api/v1/sql', url), {
+              method: 'POST',
+              headers,
+              body: JSON.stringify({ sql }),
+            })
+          ).json()
+        expect(await ask(`from ${when}_widened order by n`)).toMatchObject({
+          columns: [{ type: 'BIGINT' }],
+          rows: [{ n: 1 }, { n: 5_000_000_000 }],
+        })
+        expect(JSON.stringify(await ask(`from ${when}_altered`))).toContain('there is no table')
+      })
+
+      test('files stay archived, set aside and skipped', async () => {
+        const checkpoint = `${when}-uploads`
+        expect(await Array.fromAsync(mesh.newFiles(`/${when}/uploads`, { checkpoint }))).toEqual([])
+        expect(await mesh.streamFiles(checkpoint)).toMatchObject([
+          { path: `/${when}/uploads/bad.jsonl`, status: 'bad' },
+          { path: `/${when}/uploads/unwanted.jsonl`, status: 'skipped' },
+        ])
+        expect(await mesh.jsonLines(`/${when}/archive/**/*.jsonl`).collect()).toEqual([{ id: 1 }])
+      })
+    }
 
     test('files, saved datasets and an altered table keep their content', async () => {
       const lines = upTo(3_000).map(n => `line é ${n}\n`)
