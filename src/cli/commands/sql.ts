@@ -39,7 +39,7 @@ export function sqlCommand(): Command {
     .option('--time-zone <zone>', 'time zone, such as Europe/Berlin (default: UTC)')
     .option('--explain', 'show the query plan without running it')
     .conflicts('out', 'format')
-    .option('--analyze', 'run the query and show its plan with actual sizes')
+    .option('--analyze', 'run the query and show its plan with actual sizes and times; --json has sizes only')
     .conflicts('out', 'format')
     .examples(
       'shoal sql "select origin, avg(delay) from \'/flights/*.parquet\' group by origin order by 2 desc limit 10"',
