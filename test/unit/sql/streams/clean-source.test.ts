@@ -1,3 +1,4 @@
+import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
 import { CHECKPOINTS } from '../../../../src/sql/streams/checkpoint-record.ts'
@@ -124,12 +125,15 @@ describe.each([ARCHIVE, DELETE])('$cleanSource', options => {
 test('the records of a checkpoint do not grow with the files that it has forgotten', async () => {
   const files = Object.fromEntries(Array.from({ length: 150 }, (_, n) => [`/in/${n}`, '1']))
   const { mesh, loop } = inbox(files, DELETE)
+  // Bytes would vary with the durations of the batches.
+  const linesOf = (path: string) => String(gunzipSync(mesh.files.read(path))).split('\n').length
   const sizes = []
   for await (const _ of loop({ maxFiles: 1 }))
-    sizes.push(mesh.files.list(CHECKPOINTS).reduce((sum, path) => sum + mesh.files.read(path).length, 0))
-  expect(Math.max(...sizes.slice(100))).toBeLessThan(1.03 * Math.max(...sizes.slice(0, 50)))
+    sizes.push(mesh.files.list(CHECKPOINTS).reduce((sum, path) => sum + linesOf(path), 0))
+  expect(Math.max(...sizes.slice(100))).toBeLessThanOrEqual(Math.max(...sizes.slice(0, 50)))
   const state = await loadCheckpoint(mesh.files, 'c', {})
   state.assertInvariants()
+  expect(state.head.recent).toHaveLength(20)
 })
 
 describe('an archive', () => {

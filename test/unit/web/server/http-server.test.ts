@@ -162,6 +162,8 @@ const READ_ROUTES = [
     path => `GET /api/v1/${path}`,
   ),
   ...['sql', 'tables', 'files/preview'].map(path => `POST /api/v1/${path}`),
+  'GET /api/v1/step-profile',
+  'GET /streams/*',
   'GET /webhdfs/v1',
   'GET /webhdfs/v1/*',
 ]
