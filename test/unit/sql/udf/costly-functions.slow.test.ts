@@ -3,6 +3,7 @@ import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judg
 import { createLocal, udf } from '../../../../src/sql/index.ts'
 import { runs } from '../../../support/seeds.ts'
 import { Dice } from '../../../support/sql/dice.ts'
+import { planText } from '../../../../src/sql/planner/steps/step-text.ts'
 
 declare global {
   var costlyCalls: number
@@ -44,7 +45,8 @@ const SPREAD = 'in place (3 tasks): udf calls'
 async function planOf(sql: string, isOrdered = true): Promise<string> {
   const table = mesh.sql(sql, { asText: true })
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered }), sql).toBeUndefined()
-  return await table.explain()
+  // `explain({ analyze: true })` would call the function again.
+  return planText(await table.steps({ analyze: true }), true)
 }
 
 test.for([
@@ -136,7 +138,7 @@ test('a single call is made only once', async () => {
 
 test('a search that may stop at its LIMIT stays in one task', async () => {
   expect(await planOf('from range(1000000000) r(i) where f(i) = 1 limit 2')).toMatch(
-    /^1. \[.*] whole.*small$/,
+    /^1. \[.*] whole.*small$/m,
   )
 })
 
