@@ -9,8 +9,9 @@ import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { uniquePath } from '../../support/unique-path.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
+import { hasDeltalake, PYTHON } from '../../support/sql/deltalake.ts'
 
-/** Real clients and killed peers. Python's need fsspec, pandas, pyarrow and hdfs; Hadoop's needs a JDK and the jars of PySpark. */
+/** Real clients and killed peers. Hadoop's client needs a JDK and the jars of PySpark. */
 
 const CLIENTS = join(import.meta.dirname, '../../support/hdfs-clients')
 
@@ -19,14 +20,13 @@ function python(code: string) {
   return ran.status === 0 ? ran.stdout.trim() : undefined
 }
 
-const hasPython = python('import fsspec, hdfs, pandas, pyarrow') !== undefined
 const jars =
   process.env['HADOOP_CLASSPATH'] ?? python('import pyspark; print(pyspark.__path__[0] + "/jars/*")')
 
 describe('WebHDFS on three peers', () => {
   let mesh: CliMesh
   /** The leader comes first. */
-  let doors: { name: string; hdfs: WebHdfsClient }[]
+  let endpoints: { name: string; hdfs: WebHdfsClient }[]
   let bytes: Buffer
 
   beforeEach(async () => {
@@ -35,7 +35,7 @@ describe('WebHDFS on three peers', () => {
     bytes ??= randomBytes(48 * 2 ** 20)
     await mesh.up('--peers', '3', '--workers', '1', '--tasks', 'threads', '--http', '127.0.0.1:0')
     const { token } = await mesh.json<{ token: string }>('token')
-    doors = await waitFor('three doors', async () => {
+    endpoints = await waitFor('three endpoints', async () => {
       const { peers, leader } = await mesh.json<MeshReport & MeshReport['status']>('status')
       const open = peers
         .toSorted((a, b) => Number(b.peerId === leader) - Number(a.peerId === leader))
@@ -61,15 +61,15 @@ describe('WebHDFS on three peers', () => {
     const path = uniquePath('curl')
     await writeFile(join(mesh.cwd, 'in'), bytes)
     await writeFile(join(mesh.cwd, 'out'), bytes.subarray(0, 1_000_001))
-    await run('curl', '-fL', '-T', 'in', doors[1]!.hdfs.address(path, 'CREATE'))
-    await run('curl', '-fL', '-C', '-', '-o', 'out', doors[2]!.hdfs.address(path, 'OPEN'))
+    await run('curl', '-fL', '-T', 'in', endpoints[1]!.hdfs.address(path, 'CREATE'))
+    await run('curl', '-fL', '-C', '-', '-o', 'out', endpoints[2]!.hdfs.address(path, 'OPEN'))
     expect(bytes.equals(await readFile(join(mesh.cwd, 'out')))).toBe(true)
   })
 
-  test.runIf(hasPython)('fsspec, pandas and hdfs read and write', async () => {
-    const { url, token } = doors[0]!.hdfs
+  test.runIf(hasDeltalake)('fsspec, pandas and hdfs read and write', async () => {
+    const { url, token } = endpoints[0]!.hdfs
     const { stderr } = await run(
-      'python3',
+      PYTHON,
       join(CLIENTS, 'python_clients.py'),
       new URL(url).port,
       token,
@@ -84,7 +84,7 @@ describe('WebHDFS on three peers', () => {
       await mesh.json('token', '--hadoop', 'token')
       expect((await stat(join(mesh.cwd, 'token'))).mode & 0o777).toBe(0o600)
       await writeFile(join(mesh.cwd, 'text'), 'a line\n')
-      const addresses = doors.map(({ hdfs }) => new URL(hdfs.url).host)
+      const addresses = endpoints.map(({ hdfs }) => new URL(hdfs.url).host)
       const settings = [
         'fs.defaultFS=webhdfs://shoal',
         'dfs.nameservices=shoal',
@@ -114,7 +114,7 @@ describe('WebHDFS on three peers', () => {
         `-deleteSnapshot ${dir} s`,
         `-rm -r ${dir}`,
       ]
-      mesh.kill(doors[0]!.name)
+      mesh.kill(endpoints[0]!.name)
       const words = [...commands, `-cat ${file}`].map(command => command.replaceAll(' ', '\t'))
       const { stdout } = await run(
         'java',
@@ -133,7 +133,7 @@ describe('WebHDFS on three peers', () => {
   )
 
   test('reads and writes can continue on another peer when the leader is killed during them', async () => {
-    const [dying, second, third] = doors.map(({ hdfs }) => hdfs)
+    const [dying, second, third] = endpoints.map(({ hdfs }) => hdfs)
     const [old, broken, beside] = [uniquePath('old'), uniquePath('broken'), uniquePath('beside')]
     await dying!.ask('PUT', old, 'CREATE&data=true', { body: bytes })
     const reading = await dying!.ask('GET', old, 'OPEN')
@@ -145,7 +145,7 @@ describe('WebHDFS on three peers', () => {
       uploads.map(({ body }) => new Promise(sent => body.write(bytes.subarray(0, half), sent))),
     )
 
-    mesh.kill(doors[0]!.name)
+    mesh.kill(endpoints[0]!.name)
     for (const { body } of uploads) body.end(bytes.subarray(half))
     reader.releaseLock()
     await expect(Array.fromAsync(reading.body!)).rejects.toThrow('terminated')
@@ -159,7 +159,7 @@ describe('WebHDFS on three peers', () => {
   })
 
   test('a stopping peer finishes a running upload, and rejects new requests with StandbyException', async () => {
-    const [{ name, hdfs }, other] = [doors[0]!, doors[1]!.hdfs]
+    const [{ name, hdfs }, other] = [endpoints[0]!, endpoints[1]!.hdfs]
     const path = uniquePath('stop')
     const { body, status } = hdfs.upload(path)
     const half = bytes.length / 2
@@ -174,10 +174,10 @@ describe('WebHDFS on three peers', () => {
   })
 
   test('a peer without a leader returns StandbyException, and still serves stale reads and metrics', async () => {
-    const { hdfs } = doors[0]!
+    const { hdfs } = endpoints[0]!
     const path = uniquePath('alone')
     await hdfs.ask('PUT', path, 'CREATE', { body: 'kept' })
-    for (const { name } of doors.slice(1)) mesh.kill(name)
+    for (const { name } of endpoints.slice(1)) mesh.kill(name)
     await waitFor('the leader to step down', async () => (await fetch(`${hdfs.url}readyz`)).status === 503)
     for (const failure of await Promise.all([
       hdfs.failure('GET', path, 'OPEN'),

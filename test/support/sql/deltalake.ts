@@ -5,8 +5,8 @@ import { promisify } from 'node:util'
 import type { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import { ciToolPath, requiresTools } from '../ci-tools.ts'
 
-/** A Python with deltalake, pyarrow, pandas and requests. */
-const PYTHON = process.env['DELTALAKE_PYTHON'] ?? ciToolPath('deltalake', 'python')
+/** A Python with deltalake, pyarrow, pandas, requests, fsspec and hdfs. */
+export const PYTHON = process.env['DELTALAKE_PYTHON'] ?? ciToolPath('deltalake', 'python')
 
 export const hasDeltalake = requiresTools || existsSync(PYTHON)
 if (!hasDeltalake)
