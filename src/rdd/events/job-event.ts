@@ -174,6 +174,8 @@ const plannedStage = documented({
     .exactOptional(),
   /** For display: the fields that its sources and incoming shuffles supply, and what they skip, as in `explain()`. */
   pruning: z.array(z.string()).exactOptional(),
+  /** Set if it runs a step of a query. */
+  runsSql: z.boolean().exactOptional(),
 })
 /** A stage of a job, as the leader planned it. */
 export type PlannedStage = z.infer<typeof plannedStage>

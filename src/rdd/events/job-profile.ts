@@ -8,7 +8,8 @@ import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
  */
 export function profileOf(events: readonly JobEvent[]): StepProfile | undefined {
   const ends = events.filter(event => event.type === 'stage-ended')
-  const own = Math.max(...ends.flatMap(({ stage, profile }) => (profile ? stage : [])))
+  const stages = events.findLast(event => event.type === 'job-started')?.stages
+  const own = stages?.findLast(({ runsSql }) => runsSql)?.id
   // A stage that runs again reports its earlier tasks of that term too.
   const byTerm = new Map<number, StepProfile>()
   for (const { stage, term, profile } of ends) if (stage === own && profile) byTerm.set(term, profile)

@@ -29,6 +29,7 @@ export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'cached
       kept: Object.keys(spec.cachedAt[stage.id] ?? {}).length,
       ...(reads.length > 0 && { reads }),
       ...(pruning.length > 0 && { pruning: shortened(pruning) }),
+      ...(nodes.some(({ op }) => op === 'fragment') && { runsSql: true }),
     }
   })
 }

@@ -251,18 +251,14 @@ export class SqlQuery implements ComputedSource {
 
   async explain(action: ActionContext): Promise<string> {
     if (!action.runsJobs) return planText(await this.steps(action), false)
-    const { labels } = action.options
-    // The optimizer would prune the columns of rows that are only counted.
-    const options = {
-      ...action.options,
-      isProfiled: true,
-      ...(labels && { labels: { ...labels, optimize: false } }),
-    }
     const profiled = { ...action, options: { ...action.options, isProfiled: true } }
     const planned = this.isStored
       ? await this.#plan(action)
       : await this.#bound(profiled, query => query.plan())
     this.#planned ??= planned
+    const { labels } = action.options
+    // The optimizer would prune the columns of rows that are only counted.
+    const options = { ...profiled.options, ...(labels && { labels: { ...labels, optimize: false } }) }
     const runner = new StepRunner(this.#spec.environment, this.#spec.settings, { ...action, options })
     const steps: ProfiledStep[] = [...planned.before, await runner.drain(planned.last)]
     const text = planText(steps, true)

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { jobsText } from '../../../../src/cli/mesh/mesh-jobs.ts'
 import { describeQuery, queryDetails, type QueryDetails } from '../../../../src/cli/mesh/query-report.ts'
-import { groupJobs } from '../../../../src/node/control.ts'
+import { groupJobs, profileOf } from '../../../../src/node/control.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { insideOf } from '../../../../src/rdd/dataset/rdd.ts'
 import { frozen, partialRows } from '../../../../src/rdd/dataset/run.ts'
@@ -187,4 +187,18 @@ test('every query of a MERGE is listed as done, including those that only prepar
   expect(new Set(groupJobs(own, Infinity).map(({ status, name }) => `${status} ${name}`))).toEqual(
     new Set([`done ${merge}`]),
   )
+})
+
+test('a step that has finished no task does not show the profile of a recomputed input', async () => {
+  const listed = newGroup()
+  await mesh.sql(`select shop, min(amount) from '/sales/*.csv' group by shop`, STEPS).collect()
+  const [query] = await listed('done')
+  const [input, last] = await Promise.all(
+    [0, -1].map(at => Array.fromAsync(mesh.jobEvents(query!.jobs.at(at)!.jobId, { follow: true }))),
+  )
+  expect(profileOf(input!)?.operators[0]).toMatchObject({ name: 'scan', rows: 4 })
+  expect(profileOf(last!)).toBeDefined()
+  const started = last!.filter(({ type }) => type === 'job-started')
+  const recomputed = input!.filter(event => event.type === 'stage-ended' && event.profile)
+  expect(profileOf([...started, ...recomputed])).toBeUndefined()
 })
