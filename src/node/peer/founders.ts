@@ -29,7 +29,7 @@ interface FoundingParts {
 export function foundersOf({ founders = [], join = [] }: PeerOptions): string[] {
   const invalid = founders.find(address => !isAddress(address))
   if (invalid !== undefined)
-    throw invalidOption('founders', `${JSON.stringify(invalid)} is no host and port, such as shoal-0:4001`)
+    throw invalidOption('founders', `${JSON.stringify(invalid)} is not a host and port, such as shoal-0:4001`)
   if (founders.length > FOUNDERS_MAX)
     throw invalidOption('founders', `list at most ${FOUNDERS_MAX}; three suffice, and other peers join them`)
   if (founders.length > 0 && join.length > 0)

@@ -78,7 +78,7 @@ test('a founder with another list is named, and no mesh is founded', () => {
 })
 
 test.for([
-  [{ founders: ['localhost'] }, 'no host and port'],
+  [{ founders: ['localhost'] }, 'not a host and port'],
   [{ founders: ['127.0.0.1:0'], join: ['127.0.0.1:0'] }, 'leave out the option join'],
   [{ founders: ['127.0.0.1:0'] }, 'all peers need one key'],
 ] as const)('%j is refused', async ([options, message]) => {

@@ -4,7 +4,11 @@ import type { Batch, StreamOptions } from '../batch.ts'
 
 /** The options of `newFiles`. */
 export interface NewFilesOptions extends StreamOptions {
-  /** For a processed file that has grown or was replaced. `reload` yields all of it again. @default 'fail' */
+  /**
+   * For a processed file that has grown or was replaced. `reload` yields all of it again, and leaves its earlier rows in
+   * your tables.
+   * @default 'fail'
+   */
   onChange?: 'fail' | 'reload' | 'ignore'
   /** A repeated batch leaves out its files that are gone or have changed, with a warning. @default false */
   skipChanged?: boolean
