@@ -7,17 +7,17 @@ import { tempFolder } from '../../support/temp-folder.ts'
 const ALL = [0, 1, 2]
 const newKey = () => `${randomBytes(32).toString('hex')}\n`
 const KEY = newKey()
-const PATIENCE = { timeout: 120_000, interval: 1_000 }
+const POLLING = { timeout: 120_000, interval: 1_000 }
 
 async function expectLog(containers: Containers, index: number, text: string) {
-  await expect.poll(() => containers.logs[index], PATIENCE).toContain(text)
+  await expect.poll(() => containers.logs[index], POLLING).toContain(text)
 }
 
 /** Waits until all three are ready, and are the voters of one mesh. @returns its id */
 async function formedMesh(containers: Containers): Promise<string> {
   for (const index of ALL) {
     await expectLog(containers, index, 'web UI')
-    await expect.poll(() => containers.probe(index), PATIENCE).toBeUndefined()
+    await expect.poll(() => containers.probe(index), POLLING).toBeUndefined()
   }
   let status
   const liveVoters = async () => {
@@ -26,7 +26,7 @@ async function formedMesh(containers: Containers): Promise<string> {
       ({ peerId, liveness }) => liveness === 'alive' && status.voters.includes(peerId),
     )
   }
-  await expect.poll(liveVoters, PATIENCE).toHaveLength(3)
+  await expect.poll(liveVoters, POLLING).toHaveLength(3)
   return status.meshId
 }
 
@@ -60,7 +60,7 @@ describe.runIf(PrivateLan.isPossible())('the containers of examples/service', { 
     await expectLog(containers, 0, 'waiting for the founders')
     for (const index of [2, 1]) containers.start(index, KEY)
     await expectLog(containers, 0, 'web UI')
-    await expect.poll(() => containers.exec(0, 'shoal', 'forget', 'shoal-0'), PATIENCE).toContain('shoal-0')
+    await expect.poll(() => containers.exec(0, 'shoal', 'forget', 'shoal-0'), POLLING).toContain('shoal-0')
     expect(await formedMesh(containers)).toBe(meshId)
     expect(await containers.exec(0, 'shoal', 'fs', 'cat', '/stored')).toBe('hosts: files\n')
   })
