@@ -243,7 +243,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       parquet:
         'batch-file decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer physical-chunks',
-      version: 'supported',
+      version: 'faulty-optimizers supported',
     },
   ],
   'src/sql/frame': [

@@ -26,6 +26,7 @@ import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList, TRY_PREFIX } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
+import { FAULTY_OPTIMIZERS } from './version/faulty-optimizers.ts'
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
 const IDLE_MAX = 2
@@ -315,8 +316,7 @@ async function lockedInstance(
     autoload_known_extensions: 'false',
     temp_directory: join(directory, SPILL),
     disabled_optimizers: [
-      // It computes the input of a window twice, with other values of random() and volatile udfs.
-      'window_self_join',
+      ...FAULTY_OPTIMIZERS,
       // It computes a repeated call once, outside TRY, where its error fails the query.
       ...(hasTwins ? ['common_subexpressions'] : []),
     ].join(','),

@@ -71,6 +71,16 @@ test.for([{}, tuning])(
   },
 )
 
+test.for([{}, tuning])('the latest row of a key is found among NULLs, with %j', async tuning => {
+  const history = `(select id, k, if(id % 1000 < 100, null, ts) as ts from events)`
+  const latest = mesh.sql(`select id from ${history} qualify row_number() ${OVER} = 1`, {
+    tuning,
+    asText: true,
+  })
+  const expected = await judge.answer(`select arg_max(id, ts) as id from ${history} group by k`)
+  expect(difference(await answerOf(latest), expected, { isOrdered: false })).toBeUndefined()
+})
+
 test('the filter of a DataFrame and dropDuplicates shuffle only the first rows of each key', async () => {
   const events = mesh.sql<{ id: bigint; k: bigint; ts: bigint }>('from events', { tuning }).toDF()
   const ranked = events.withColumns(e => ({ r: rowNumber().over({ partitionBy: e.k, orderBy: e.ts }) }))
