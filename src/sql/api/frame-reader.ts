@@ -7,9 +7,10 @@ import { isInstant } from '../../rows/types/data-type.ts'
 import { parseDeclaredType } from '../../rows/types/declared-types.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier } from '../duckdb/sql-text.ts'
+import { folded, identifier } from '../duckdb/sql-text.ts'
 import { valueTypeOf } from '../duckdb/sql-types.ts'
 import { declaredColumn, type Expr } from '../frame/columns/expr.ts'
+import type { UnaryOperation } from '../frame/compiler/step.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type {
   AnyConversions,
@@ -185,8 +186,15 @@ export class FrameReader {
       isInstant(parseDeclaredType(column, type)),
     )
     let declared: FrameActions<object> = source
-    if (schema !== undefined) declared = source.select(declaredColumns(Object.entries(schema), options))
-    else if (instants.length > 0) declared = source.withColumns(declaredColumns(instants, options))
+    if (schema !== undefined)
+      declared = respelled(source, Object.keys(schema)).select(
+        declaredColumns(Object.entries(schema), options),
+      )
+    else if (instants.length > 0)
+      declared = respelled(
+        source,
+        instants.map(([column]) => column),
+      ).withColumns(declaredColumns(instants, options))
     return new DataFrame(context, { ...partsOf(declared).step, method, site: callSite() })
   }
 }
@@ -220,6 +228,24 @@ function sourceSql(from: string, options: RowOptions, schema: Schema = {}): stri
       : name
   })
   return `SELECT ${items.join(', ')} FROM ${from}`
+}
+
+/** Gives columns the case of their declared names. Readers ignore case, but the steps of a DataFrame do not. */
+function respelled(source: DataFrame<UntypedRow>, declared: readonly string[]): DataFrame<UntypedRow> {
+  const { context, step } = partsOf(source)
+  const spellings = new Map(declared.map(name => [folded(name), name]))
+  const expand = (columns: readonly { name: string }[]): UnaryOperation[] => {
+    const pairs = columns.map(({ name }) => [name, spellings.get(folded(name)) ?? name] as const)
+    const names = new Map(pairs.filter(([found, wanted]) => found !== wanted))
+    return names.size === 0 ? [] : [{ op: 'rename', names }]
+  }
+  return new DataFrame(context, {
+    op: 'derived',
+    expand,
+    inputs: [step],
+    method: step.method,
+    site: step.site,
+  })
 }
 
 /** The callback of a step that gives the other columns their declared types. */

@@ -145,6 +145,23 @@ describe('CSV', () => {
     expect(warnings.filter(text => !text.includes(' aside '))).toEqual([])
   })
 
+  test.each([1, 3])('headers in capitals load, in batches of %i', async maxFiles => {
+    const { mesh } = inbox({
+      '/in/1': 'ID,NAME,SEEN\n1,a,2026-01-02 03:04:05\n',
+      '/in/2': 'id,name,seen\n2,b,\n',
+      '/in/3': 'Id,Name,Seen\n3,c,\n',
+    })
+    const schema = { ...types, seen: 'TIMESTAMP' }
+    const validate = paths => mesh.read.csv(paths, { schema, unionByName: true })
+    for await (const { paths, txn } of mesh.newFiles('/in', { checkpoint: 'c', validate, maxFiles }))
+      await mesh.read.csv(paths, { types: schema }).saveAsTable('t', { mode: 'append', ...txn })
+    expect(await mesh.read.table('t', { schema }).orderBy('id').collect()).toEqual([
+      { id: 1, name: 'a', seen: new Date('2026-01-02T03:04:05Z') },
+      { id: 2, name: 'b', seen: null },
+      { id: 3, name: 'c', seen: null },
+    ])
+  })
+
   test('a file without a header never gives rows of NULL', async () => {
     const { mesh } = inbox({ '/in/1': GOOD, '/in/2': '2,b\n' })
     await expect(mesh.read.csv('/in', { schema: types }).saveAsTable('t', merging)).rejects.toThrow(
