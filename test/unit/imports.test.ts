@@ -143,7 +143,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions appending context dataset environment inferred-columns lazy muted-warnings option-names rdd row-types run save-check saved-columns saving table-sink',
+        'actions/element-actions appending context dataset environment inferred-columns lazy muted-warnings option-names rdd row-types run save-check saved-columns saving table-sink watched-write',
     },
     { optimizer: '*' },
     {

@@ -59,6 +59,7 @@ import type { FittingName, GivenOptions } from './save-check.ts'
 import { saveAsParquet, saveWithColumns } from './saved-columns.ts'
 import { save, type FileContent, type CompressedSaveOptions, type SaveOptions } from './saving.ts'
 import type { FrameTypes, SavedTable, TableSaveOptions } from './table-sink.ts'
+import { watchSaves } from './watched-write.ts'
 
 // RDD is a typed facade. Operators are implemented in ../lineage/operators/, and actions in ./actions/.
 
@@ -1878,5 +1879,6 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 }
 
+watchSaves(RDD.prototype, rdd => insideOf(rdd).environment)
 useCallerStacks(RDD.prototype)
 checkOptionsOf(RDD.prototype, RDD_OPTIONS, rdd => insideOf(rdd).environment.onWarning)

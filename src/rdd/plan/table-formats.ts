@@ -39,32 +39,42 @@ export async function warnOfTableFormats(
   warn: (message: string) => void,
   options: AbortOptions,
 ): Promise<void> {
-  const namesIn = async (directory: string, limit: number): Promise<string[]> =>
-    (await resolver.namesIn?.(directory || '/', limit, options)) ?? []
   const checks = possibleRoots(files).map(async root => {
-    const entries = await namesIn(root, LISTED_MAX)
-    const possible = FORMATS.filter(({ folder }) => entries.length === LISTED_MAX || entries.includes(folder))
-    await Promise.all(
-      possible.map(async ({ format, folder, file, namesMax }) => {
-        const metadata = `${root}/${folder}`
-        // Reading only the metadata is deliberate.
-        if (files.every(({ path }) => path.startsWith(`${metadata}/`))) return
-        const names = await namesIn(metadata, namesMax)
-        // S3 shows a folder only if there are objects in it, so listing them was denied.
-        const isDenied = names.length === 0 && root.startsWith('s3://') && entries.includes(folder)
-        const isLog = folder === '_delta_log'
-        if (!(isDenied && isLog) && !names.some(name => file.test(name))) return
-        const advice = isLog
+    for (const { format, folder, isDenied } of await tableFormatsOf(root, resolver, options)) {
+      const metadata = `${root}/${folder}`
+      // Reading only the metadata is deliberate.
+      if (files.every(({ path }) => path.startsWith(`${metadata}/`))) continue
+      const advice =
+        folder === '_delta_log'
           ? `${isDenied ? `Allow the listing of ${metadata}/` : `Name the table's directory alone`} to read its current rows`
           : 'Export the current rows to Parquet with the program that wrote the table'
-        warn(
-          `${root || '/'} is ${format} table (it has ${folder}/), but its files are read as plain Parquet: deleted rows and ` +
-            `old versions of updated rows are included. ${advice}`,
-        )
-      }),
-    )
+      warn(
+        `${root || '/'} is ${format} table (it has ${folder}/), but its files are read as plain Parquet: deleted rows and ` +
+          `old versions of updated rows are included. ${advice}`,
+      )
+    }
   })
   await Promise.all(checks)
+}
+
+/** The formats whose metadata is in this directory. The mesh's root is ''. */
+export async function tableFormatsOf(
+  root: string,
+  resolver: Lister,
+  options: AbortOptions,
+): Promise<{ format: string; folder: string; isDenied: boolean }[]> {
+  const namesIn = async (directory: string, limit: number): Promise<string[]> =>
+    (await resolver.namesIn?.(directory || '/', limit, options)) ?? []
+  const entries = await namesIn(root, LISTED_MAX)
+  const possible = FORMATS.filter(({ folder }) => entries.length === LISTED_MAX || entries.includes(folder))
+  const checks = possible.map(async ({ format, folder, file, namesMax }) => {
+    const names = await namesIn(`${root}/${folder}`, namesMax)
+    // S3 shows a folder only if there are objects in it, so listing them was denied.
+    const isDenied = names.length === 0 && root.startsWith('s3://') && entries.includes(folder)
+    const isTable = (isDenied && folder === '_delta_log') || names.some(name => file.test(name))
+    return isTable ? [{ format, folder, isDenied }] : []
+  })
+  return (await Promise.all(checks)).flat()
 }
 
 /** The directories above the files, without partition folders such as `year=2025`. The mesh's root is ''. */

@@ -1,8 +1,10 @@
+import { hasCode } from '../../base/errors.ts'
 import { atCaller } from '../../rdd/call-site.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
 import { missingTxnWarner, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
+  ParsedStatement,
   QueryHost,
   QueryOptions,
   QueryOrigin,
@@ -20,6 +22,7 @@ import { NamedResult } from './named-result.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { tableRows, writeToTable, type JobOptions } from './table-saving.ts'
 import { holdQuery, rowsOf, type Table } from './table.ts'
+import { WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
 
 /** The result of a statement that `execute` has run. */
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
@@ -59,12 +62,42 @@ function needsTxn({ command, version = 0 }: StatementReport): boolean {
   return ROW_WRITES.includes(command) || (command === 'CREATE TABLE' && version > 0)
 }
 
+/** Undefined if the statement writes no rows, like a CREATE TABLE without a query. */
+function targetOf(
+  { command, writes, unrepeatable }: ParsedStatement,
+  script: string,
+): WriteTarget | undefined {
+  if (command === 'CREATE TABLE' && unrepeatable !== undefined) return undefined
+  if (writes !== undefined) return { kind: 'table', name: writes }
+  return command === 'COPY' || command === 'CREATE TABLE' ? { kind: 'script', name: script } : undefined
+}
+
 /** Runs a script. @returns the result of its last statement */
 export async function execute<Row extends object>(
   environment: DatasetEnvironment,
   registry: TableRegistry,
   text: string,
   given: ExecuteOptions<Row>,
+): Promise<StatementResult<Row>> {
+  const script: WriteTarget = { kind: 'script', name: text }
+  using write = new WatchedWrite(environment, script, given)
+  try {
+    return await runStatements(environment, registry, text, given, write)
+  } catch (error) {
+    write.error = error
+    // A write with an unknown keyword is taken for a query.
+    const isMalformed = hasCode(error, 'SQL_INVALID') && error.message.includes('syntax error')
+    if (isMalformed) write.pending[0] ??= script
+    throw atCaller(error)
+  }
+}
+
+async function runStatements<Row extends object>(
+  environment: DatasetEnvironment,
+  registry: TableRegistry,
+  text: string,
+  given: ExecuteOptions<Row>,
+  write: WatchedWrite,
 ): Promise<StatementResult<Row>> {
   if (typeof text !== 'string')
     throw sqlInvalid(
@@ -84,28 +117,28 @@ export async function execute<Row extends object>(
   const scope = registry.scope(text, sqlOptions)
   const warnOfMissingTxn = missingTxnWarner(environment.files, given)
   let last: StatementResult<Row> | undefined
-  try {
-    await withTxn('execute', given, async txn => {
-      const { runScript, warnOfRunningLoops } = await import('./query-engine.ts')
-      const host = queryHost<Row>(environment, scope, action)
-      await runScript<HostedQuery<Row>>(text, scope.options, {
-        ...host,
-        txn,
-        mergeSchema,
-        onStart: commands => onStart?.(commands),
-        onResult: async (report, rows, isLast) => {
-          const { path, command } = report
-          if (path !== undefined && needsTxn(report)) warnOfMissingTxn(path)
-          if (path !== undefined && DISCARDING.includes(command)) await warnOfRunningLoops(host, path)
-          last = { ...report, ...(rows && { table: rows.table }) }
-          if (onResult !== undefined) await onResult(last)
-          else if (!isLast) await rows?.drain()
-        },
-      })
+  await withTxn('execute', given, async txn => {
+    const { runScript, warnOfRunningLoops } = await import('./query-engine.ts')
+    const host = queryHost<Row>(environment, scope, action)
+    await runScript<HostedQuery<Row>>(text, scope.options, {
+      ...host,
+      txn,
+      mergeSchema,
+      onStart: statements => {
+        write.pending = statements.map(statement => targetOf(statement, text))
+        return onStart?.(statements.map(({ command }) => command))
+      },
+      onResult: async (report, rows, isLast) => {
+        write.advance()
+        const { path, command } = report
+        if (path !== undefined && needsTxn(report)) warnOfMissingTxn(path)
+        if (path !== undefined && DISCARDING.includes(command)) await warnOfRunningLoops(host, path)
+        last = { ...report, ...(rows && { table: rows.table }) }
+        if (onResult !== undefined) await onResult(last)
+        else if (!isLast) await rows?.drain()
+      },
     })
-  } catch (error) {
-    throw atCaller(error)
-  }
+  })
   return last!
 }
 

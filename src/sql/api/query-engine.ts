@@ -17,7 +17,13 @@ export {
   type QueryOrigin,
 } from '../statements/run-script.ts'
 export { widenTable } from '../statements/alter/change-types.ts'
-export type { DatasetShape, ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
+export type {
+  DatasetShape,
+  ParsedStatement,
+  ScriptQuery,
+  StatementCommand,
+  StatementReport,
+} from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'
 export type { ActionContext } from '../planner/steps/step-runner.ts'
 export type { SqlStep } from '../planner/steps/step.ts'

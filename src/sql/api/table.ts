@@ -31,6 +31,7 @@ import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/da
 import { freeUnreachableResults } from './stored-results.ts'
 import type { FittingName, GivenOptions } from '../../rdd/dataset/save-check.ts'
 import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
+import { watchSaves } from '../../rdd/dataset/watched-write.ts'
 
 /** The options of `Table.explain` and `Table.steps`. */
 export interface ExplainOptions extends Pick<ActionOptions, 'signal' | 'optimize'> {
@@ -434,5 +435,6 @@ async function* withFirstHeld(chunks: AsyncGenerator<Uint8Array, void>): AsyncGe
   yield* held
 }
 
+watchSaves<Table<object>>(Table.prototype, table => insideOf(table).environment)
 useCallerStacks(Table.prototype)
 checkOptionsOf<Table<object>>(Table.prototype, TABLE_OPTIONS, table => insideOf(table).environment.onWarning)

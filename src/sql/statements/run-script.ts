@@ -16,7 +16,7 @@ import { parseStatement } from './parse-statement.ts'
 import { replaceWhere } from './row-changes/replace-where.ts'
 import { Script } from './script.ts'
 import type { Binding } from './select/pins.ts'
-import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
+import type { ParsedStatement, ScriptQuery, Session, StatementReport } from './session.ts'
 
 /** The context of a query within a script. */
 export interface QueryOrigin extends Binding {
@@ -33,7 +33,7 @@ export interface QueryHost<Query extends ScriptQuery = ScriptQuery> extends Omit
 }
 
 interface ScriptListener<Query> {
-  onStart(commands: StatementCommand[]): unknown
+  onStart(statements: readonly ParsedStatement[]): unknown
   /** The next statement waits for it. @param rows Bound, but not run. */
   onResult(report: StatementReport, rows: Query | undefined, isLast: boolean): Promise<void>
 }
@@ -99,7 +99,7 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const { writes } of statements) if (writes !== undefined) await this.session.txn?.announce?.(writes)
     if (this.session.txn !== undefined) this.#checkRepeatable(statements)
     if (this.#hasSeveral) await this.#checkQueries(statements)
-    await listener.onStart(statements.map(({ command }) => command))
+    await listener.onStart(statements)
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()

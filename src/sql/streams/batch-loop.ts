@@ -6,6 +6,7 @@ import type { Step } from './checkpoint-record.ts'
 import { HeldCheckpoint } from './held-checkpoint.ts'
 import { outageRetry } from './outages.ts'
 import type { StreamSource } from './source.ts'
+import { WriteOutcomes } from './write-outcomes.ts'
 
 export type BatchLimits = Required<Pick<StreamOptions, 'maxFiles' | 'maxBytes'>>
 
@@ -31,10 +32,13 @@ export async function* batchLoop<Content extends object>(
   await checkTables({ ...context, signal }, checkpoint)
   const { state } = checkpoint
   const retry = outageRetry({ checkpoint: name, follow, signal }, context.warn)
+  const known = {
+    progress: state,
+    tablesWithBatch: () => tablesWithBatch({ ...context, signal }, checkpoint),
+  }
   if (state.head.unfinished !== undefined)
     await source.recover?.(state.head.unfinished, {
-      progress: state,
-      tablesWithBatch: () => tablesWithBatch({ ...context, signal }, checkpoint),
+      ...known,
       record: (change, files) => checkpoint.write(() => state.next(change, files)),
     })
 
@@ -45,10 +49,12 @@ export async function* batchLoop<Content extends object>(
     if (!isReplay) await checkpoint.write(() => state.begin(step))
     using opened = await source.open(step, state, { signal, isReplay })
     using writes = new BatchWrites(context, checkpoint, { isReplay, retry, advice: source.adviceOn?.(step) })
+    using outcomes = new WriteOutcomes(context.files, writes.txn.txnAppId)
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
     const tables = writes.finish()
+    const concluded = (await source.conclude?.(step, { ...known, writes: outcomes })) ?? step
     await checkpoint.write(() =>
-      state.done(step, tables, Date.now(), Math.round(performance.now() - startMs)),
+      state.done(concluded, tables, Date.now(), Math.round(performance.now() - startMs)),
     )
   }
 

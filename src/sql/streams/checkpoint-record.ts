@@ -35,7 +35,7 @@ export const fileEntry = z.object({
   status: z.enum(['bad', 'skipped', 'partial', 'forgotten']).optional(),
   /** Its loop deletes it after its batch, and has not recorded the outcome yet. */
   awaitsDeletion: z.boolean().optional(),
-  /** Why it was set aside. */
+  /** Why it was set aside. A processed file has one if a write of its batch failed in a loop without `cleanSource`. */
   reason: z.string().optional(),
 })
 export type FileEntry = z.infer<typeof fileEntry>

@@ -1,5 +1,6 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { CheckpointHead, FileEntry, Step } from './checkpoint-record.ts'
+import type { WriteOutcomes } from './write-outcomes.ts'
 
 /** What a checkpoint has processed. It changes as steps are done. */
 export interface Progress {
@@ -17,6 +18,11 @@ export interface Recovery {
   tablesWithBatch(): Promise<string[]>
   /** Stores a record of the checkpoint. */
   record(change: Pick<CheckpointHead, 'unfinished'>, files: readonly FileEntry[]): Promise<void>
+}
+
+/** What a source needs to judge a batch whose body has ended. */
+export interface BatchEnd extends Omit<Recovery, 'record'> {
+  readonly writes: WriteOutcomes
 }
 
 /** Where the batches of a loop come from: the files of a pattern, or the changes of a table. */
@@ -39,6 +45,8 @@ export interface StreamSource<Content> {
     progress: Progress,
     options: AbortOptions & { isReplay: boolean },
   ): Promise<({ content: Content } & Disposable) | undefined>
+  /** Called when the body has ended. @returns the step to record as done */
+  conclude?(step: Step, end: BatchEnd): Promise<Step>
   /** What to add to the error of a write that may have failed because of a value in this batch. */
   adviceOn?(step: Step): string
   /** Resolves when the source may have changed since the last scan began. */

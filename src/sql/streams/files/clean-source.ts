@@ -2,6 +2,8 @@ import { inParallel } from '../../../base/parallel.ts'
 import { forgotten, type FileEntry, type Step } from '../checkpoint-record.ts'
 import type { Progress } from '../source.ts'
 import type { Archive } from './archive.ts'
+import { warnOfFailedWrite } from './failed-batch.ts'
+import { filesOfTables } from './files-of-tables.ts'
 import type { Inbox } from './inbox.ts'
 import { namesOf, storageOf } from './paths.ts'
 import { entriesStep } from './unprocessed.ts'
@@ -25,9 +27,20 @@ export async function* cleanSource(
     .flatMap(path => progress.files.get(path) ?? [])
     .filter(file => file.status === undefined)
   for (let start = 0; start < processed.length; start += FILES_PER_RECORD) {
+    const files = processed.slice(start, start + FILES_PER_RECORD)
+    const failed = files
+      .filter(file => file.reason !== undefined)
+      .map((file): FileEntry => ({ ...file, status: 'partial' }))
+    warnOfFailedWrite(inbox, failed)
+    const loaded = files.filter(file => file.reason === undefined)
+    const ofTables = await filesOfTables(inbox, loaded)
+    if (ofTables.size > 0)
+      warn(
+        `cleanSource of the checkpoint ${options.checkpoint} leaves files that are in the directory of a table: ${namesOf([...ofTables])}. Keep tables outside the pattern`,
+      )
     const outcomes: Record<'done' | 'changed' | 'taken', FileEntry[]> = { done: [], changed: [], taken: [] }
     await inParallel(
-      processed.slice(start, start + FILES_PER_RECORD),
+      loaded.filter(file => !ofTables.has(file)),
       CONCURRENCY,
       options.signal,
       async (file, signal) => {
@@ -43,8 +56,10 @@ export async function* cleanSource(
     const prefix = `the checkpoint ${options.checkpoint} will try again at its next start to remove files`
     if (changed.length > 0) warn(`${prefix} that have changed or are being written: ${namesOf(changed)}`)
     if (taken.length > 0) warn(`${prefix} whose names in the archive are taken: ${namesOf(taken)}`)
-    const kept = changed.filter(file => file.awaitsDeletion).map(file => ({ ...file, awaitsDeletion: false }))
-    const entries = [...done.map(forgotten), ...kept]
+    const kept = [...changed, ...ofTables]
+      .filter(file => file.awaitsDeletion)
+      .map(file => ({ ...file, awaitsDeletion: false }))
+    const entries = [...done.map(forgotten), ...kept, ...failed]
     if (entries.length > 0) yield entriesStep(entries, progress.head.remaining)
   }
 }

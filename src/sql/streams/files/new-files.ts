@@ -12,9 +12,10 @@ import {
   type FileEntry,
   type Step,
 } from '../checkpoint-record.ts'
-import type { Progress, Recovery, StreamSource } from '../source.ts'
+import type { BatchEnd, Progress, Recovery, StreamSource } from '../source.ts'
 import { Archive } from './archive.ts'
 import { cleanSource, forgetReplaced } from './clean-source.ts'
+import { FAILED_WRITE, setBatchAside } from './failed-batch.ts'
 import { Inbox, type FileEnvironment } from './inbox.ts'
 import { useCopies } from './input-copies.ts'
 import { checkOptions, type FileBatch, type NewFilesOptions } from './options.ts'
@@ -126,6 +127,15 @@ export class NewFiles implements StreamSource<Content> {
         copies[Symbol.dispose]()
       },
     }
+  }
+
+  async conclude(step: Step, end: BatchEnd): Promise<Step> {
+    if (this.#isCleaned) await end.writes.settle(this.#inbox.options)
+    if (end.writes.failure === undefined) return step
+    const { files = [] } = step
+    // They count as processed, but a later loop with `cleanSource` must not remove them.
+    if (!this.#isCleaned) return { ...step, files: files.map(file => ({ ...file, reason: FAILED_WRITE })) }
+    return { ...step, files: await setBatchAside(this.#inbox, this.#archive, files, end) }
   }
 
   adviceOn({ files = [] }: Step): string {

@@ -17,7 +17,11 @@ export interface NewFilesOptions extends StreamOptions {
    * aside each file for which it fails, with the error and a warning.
    */
   validate?: (paths: string[]) => Pick<RDD<unknown>, 'forEach'> | Record<'rdd', Pick<RDD<unknown>, 'forEach'>>
-  /** What happens to a file once its batch is done. Unless it is `off`, the checkpoint then forgets it. @default 'off' */
+  /**
+   * What happens to a file once its batch is done. Unless it is `off`, the checkpoint then forgets it. The files of
+   * tables stay, and those of a batch with a failed write are set aside.
+   * @default 'off'
+   */
   cleanSource?: 'off' | 'archive' | 'delete'
   /** For `cleanSource: 'archive'`: a directory outside the pattern, in the same kind of storage. */
   archiveDirectory?: string

@@ -18,7 +18,7 @@ export interface StreamFile {
   sizeBytes: number
   /** No table has a `bad` or `skipped` file. A `partial` one was set aside when a table had rows of it already. */
   status: 'unfinished' | 'bad' | 'skipped' | 'partial' | 'processed'
-  /** The error of a bad file, or why a file is partial. */
+  /** The error of a bad file, why a file is partial, or that a write of a processed file's batch failed. */
   reason?: string
 }
 

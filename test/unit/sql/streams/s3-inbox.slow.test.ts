@@ -33,6 +33,15 @@ describe.runIf(hasS3)('an inbox in S3', () => {
     })
   }
 
+  test('keeps the files of a table', async () => {
+    const bucket = await s3.bucket()
+    const table = ['in/t/_delta_log/0.json', 'in/t/k=1/a']
+    for (const key of [...table, 'in/k=1/b']) await putInParts(bucket, key, line('x'))
+    await using mesh = createLocal({ onWarning() {} })
+    await Array.fromAsync(mesh.newFiles(`${bucket}/in`, { checkpoint: 'c', cleanSource: 'delete' }))
+    expect(await s3.keys(bucket)).toEqual(table)
+  })
+
   test('is archived in another bucket, which a restored checkpoint replays', async () => {
     const bucket = await s3.bucket()
     const archive = await s3.bucket()
