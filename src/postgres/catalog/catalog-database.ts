@@ -80,7 +80,8 @@ export class CatalogDatabase {
         `a query cannot use both ${read.relname} and the tables or functions of PostgreSQL's catalog`,
       )
     } finally {
-      await this.#database.exec('ROLLBACK')
+      // In PGlite, ROLLBACK does not restore the session's user, and only the superuser may change the copies.
+      await this.#database.exec('ROLLBACK; SET SESSION AUTHORIZATION postgres')
     }
   }
 

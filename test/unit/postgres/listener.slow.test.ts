@@ -197,6 +197,28 @@ describe('a reader', () => {
     expect(server.logged.join()).toContain('there is no table secret_gone')
   })
 
+  test('sees each change of its tables in the catalog at once, and gains no rights by it', async () => {
+    override(POSTGRES, { tableListMs: 0 })
+    const { values, sqlstate } = await connectTo(server.url('finance', 'right'))
+    const columns = `select relname || '.' || attname from pg_class join pg_attribute on attrelid = oid
+      where relname like '%_added' and attnum > 0 order by 1`
+    const oid = await values(`select 'revenue'::regclass::oid`)
+    for (const [change, expected] of [
+      ['create table report_added (a int); create table secret_added (a int)', ['report_added.a']],
+      ['alter table report_added add column b int', ['report_added.a', 'report_added.b']],
+      ['drop table report_added; create view report_added as select 1 as c', ['report_added.c']],
+      ['drop view report_added; drop table secret_added', []],
+    ]) {
+      await server.peer.mesh.execute(change)
+      expect(await values(columns), change).toEqual(expected)
+      expect(await values('select session_user, current_user')).toEqual(['finance', 'finance'])
+      // The next change then follows a failed transaction.
+      expect(await sqlstate(`select set_config('role', 'postgres', true) from pg_class`)).toBe('42501')
+      expect(await sqlstate('select * from pg_authid')).toBe('42501')
+    }
+    expect(await values(`select 'revenue'::regclass::oid`)).toEqual(oid)
+  })
+
   test('can use no other route of HTTP', async () => {
     for (const path of ['webhdfs/v1/tables?op=LISTSTATUS', 'api/v1/jobs', 'metrics'])
       expect(await overHttp('', path)).toMatch(/^403/)
