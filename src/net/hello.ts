@@ -14,8 +14,8 @@ export const BULK_PROTOCOL = '/shoal/bulk/1'
 /** A peer stores data and can be a member. A client only uses the mesh. */
 export type Role = 'peer' | 'client'
 
-/** Tells releases apart, so each one raises it. 1: releases up to 0.4.0. 2: 0.5.0. 3: 0.6.0. */
-export const HELLO_VERSION = 3
+/** Tells releases apart, so each one raises it. 1: releases up to 0.4.0. 2: 0.5.0. 3: 0.6.0. 4: 0.7.0. */
+export const HELLO_VERSION = 4
 export const NAME_CHARS_MAX = 64
 const ADDRESSES_MAX = 16
 const ADDRESS_CHARS_MAX = 200
@@ -64,15 +64,16 @@ export function decodeHello(payload: Uint8Array): Hello {
 }
 
 /**
- * Rolling upgrades go from one release to the next, so peers before 0.5.0 are refused. Clients of any release are accepted.
- * @throws TOO_OLD, with the mesh versions of 0.4.0 and 0.5.0: older releases send the same hello version as 0.4.0.
+ * Rolling upgrades go from one release to the next, so peers before 0.6.0 are refused. Clients of any release are accepted.
+ * @throws TOO_OLD, with mesh versions as its details.
  */
 export function checkRelease({ role, name, version }: Hello): void {
   if (role === 'client' || version >= HELLO_VERSION - 1) return
+  const [release, meshVersion] = version === 1 ? ['0.4.0 or older', 3] : ['0.5.0', 4]
   throw new ShoalError(
     'TOO_OLD',
-    { what: `peer ${name}`, version: 3, needed: 4 },
-    `peer ${name} runs Shoal 0.4.0 or older, which cannot work with 0.6.0 or newer: upgrade one release at a time, or stop all peers first`,
+    { what: `peer ${name}`, version: meshVersion, needed: 5 },
+    `peer ${name} runs Shoal ${release}, which cannot work with 0.7.0 or newer: upgrade one release at a time, or stop all peers first`,
   )
 }
 

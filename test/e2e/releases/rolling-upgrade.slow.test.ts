@@ -19,12 +19,12 @@ import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { hasManySeeds, inRotation, runs } from '../../support/seeds.ts'
 
-/** Runs real releases from the git history: upgrades peers of 0.5.0 under load, and checks that older peers are refused. */
+/** Runs real releases from the git history: upgrades peers of 0.6.0 under load, and checks that older peers are refused. */
 
 const PEERS = ['p1', 'p2', 'p3']
 /** Two workers, because the detached job occupies one for the whole upgrade. */
 const UP = ['up', '--workers', '2', '--no-http']
-/** Allows for seven peer starts and three rounds of jobs by five clients while other test files run. */
+/** Allows for seven peer starts and three rounds of jobs by six clients while other test files run. */
 const TEST_MS = 1_500_000
 
 const oldProgram = (name: string): string =>
@@ -32,8 +32,14 @@ const oldProgram = (name: string): string =>
 const ROWS_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.4/rows.mjs', import.meta.url))
 const HELD_SQL_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.5/held-sql.mjs', import.meta.url))
 
-const COMMITS = { '0.2.0': '435fdb2', '0.3.0': '4685dcb9', '0.4.0': '41714c5f', '0.5.0': '627a0f17' }
-const PREVIOUS = '0.5.0'
+const COMMITS = {
+  '0.2.0': '435fdb2',
+  '0.3.0': '4685dcb9',
+  '0.4.0': '41714c5f',
+  '0.5.0': '627a0f17',
+  '0.6.0': '2ae96c56',
+}
+const PREVIOUS = '0.6.0'
 /** The lines under `/first`: two from each client, including the new one. */
 const FIRST_LINES = 2 * (Object.keys(COMMITS).length + 1)
 
@@ -59,14 +65,14 @@ async function restart(mesh: CliMesh, name: string, program: string): Promise<vo
   await run(program, mesh, ...UP)
 }
 
-/** Upgrades a peer while a client of the previous release is in the midst of a SQL shuffle and a MERGE. */
-async function upgradeDuringSql(mesh: CliMesh, name: string): Promise<void> {
+/** Upgrades a peer while a released client is in the midst of a SQL shuffle and a MERGE. */
+async function upgradeDuringSql(mesh: CliMesh, name: string, program: string): Promise<void> {
   const folder = join(mesh.cwd, `held-${name}`)
   await mkdir(folder)
   const otherPeer = name === 'p1' ? 'p2' : 'p1'
   const command = startShoal(['run', '--peer', otherPeer, HELD_SQL_PROGRAM, `/held-${name}`, folder], {
     cwd: mesh.cwd,
-    program: released[PREVIOUS],
+    program,
     timeoutMs: TEST_MS / 3,
   })
   try {
@@ -251,8 +257,22 @@ async function expectStreamed(client: Mesh, runId: string, round: string): Promi
   expect(rows).toEqual((await client.fs.ls('/inbox')).map(({ name }) => ({ name })))
 }
 
+/** A released client submits an endless program, and the new client replaces it. */
+async function expectReplaced(mesh: CliMesh, client: Mesh, program: string): Promise<void> {
+  const submit = async (submitter: string, body: string, ...options: string[]) => {
+    await writeFile(join(mesh.cwd, 'other.mjs'), `export default async mesh => { ${body} }`)
+    return (await run(submitter, mesh, 'submit', 'other.mjs', ...options)).trim()
+  }
+  const endless = `await mesh.fs.mkdir('/began'); await new Promise(() => setInterval(() => {}, 1000))`
+  const runId = await submit(program, endless)
+  await waitFor('the program to begin', () => client.fs.stat('/began'), 180_000)
+  await submit(PROGRAM, `await mesh.fs.mkdir('/replacement')`, '--replace')
+  await waitFor('its replacement', () => client.fs.stat('/replacement'), 180_000)
+  expect(await runOf(client, runId)).toMatchObject({ status: 'cancelled' })
+}
+
 test(
-  'a rolling upgrade from 0.5.0 keeps serving clients of every release since 0.2.0',
+  'a rolling upgrade from 0.6.0 keeps serving clients of every release since 0.2.0',
   async () => {
     await using mesh = new CliMesh('rolling-upgrade')
     const { cwd } = mesh
@@ -282,7 +302,6 @@ test(
     await writeFile(join(cwd, 'stream.mjs'), STREAM)
     const streamId = (await run(old, mesh, 'submit', 'stream.mjs')).trim()
     await expectStreamed(client, streamId, 'first')
-    const replace = ['submit', 'stream.mjs', '--replace']
     await using load = startLoad(client)
     const calling = client.sql('select twice(4) as n', {
       functions: { twice: udf('INTEGER', (n: number) => 2 * n) },
@@ -293,8 +312,8 @@ test(
     const last = await leaderOf(mesh)
     const [first = '', second = ''] = PEERS.filter(name => name !== last)
     await feedStream(client, first)
-    await upgradeDuringSql(mesh, first)
-    expect((await shoal(replace, { cwd })).stderr).toContain('--replace needs Shoal 0.6.0 on all peers')
+    await upgradeDuringSql(mesh, first, old)
+    await expectReplaced(mesh, client, released['0.5.0'])
     await expectStreamed(client, streamId, 'old-leader')
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
@@ -319,7 +338,7 @@ test(
     await expectStreamed(client, streamId, 'new-leader')
 
     await feedStream(client, last)
-    await upgradeDuringSql(mesh, last)
+    await upgradeDuringSql(mesh, last, released['0.5.0'])
     expect(
       await client
         .range(0, 10)
@@ -327,16 +346,20 @@ test(
         .sum(),
     ).toBe(90)
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
-    await expectJobs(mesh, 'upgraded', last, ['0.2.0', '0.3.0', '0.4.0'])
+    await expectJobs(mesh, 'upgraded', last, ['0.2.0', '0.3.0', '0.4.0', '0.5.0'])
     await expectTypedRows(mesh, 'upgraded', 1)
+    expect(await run(released['0.5.0'], mesh, 'run', ROWS_PROGRAM, '/upgraded/rows-0.5')).toBe('done\n')
     expect(await runPrunable(client)).toEqual([true, true])
     expect(await calling.collect()).toEqual([{ n: 8 }])
     await expectPlainSaves(client, 'upgraded')
     await Promise.all(
-      ['0.3.0', '0.4.0', PREVIOUS].map(version => expectPrunedSaveResumed(mesh, client, released[version])),
+      ['0.3.0', '0.4.0', '0.5.0', PREVIOUS].map(version =>
+        expectPrunedSaveResumed(mesh, client, released[version]),
+      ),
     )
     await expectStreamed(client, streamId, 'upgraded')
-    await expectStreamed(client, (await run(PROGRAM, mesh, ...replace)).trim(), 'replaced')
+    const replacement = await run(PROGRAM, mesh, 'submit', 'stream.mjs', '--replace')
+    await expectStreamed(client, replacement.trim(), 'replaced')
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)
@@ -378,7 +401,7 @@ async function expectStartRefused({ cwd }: CliMesh, advice: string): Promise<voi
 }
 
 describe('peers of earlier releases', () => {
-  const versions = ['0.2.0', '0.4.0']
+  const versions = ['0.2.0', '0.5.0']
   const advice = 'upgrade one release at a time, or stop all peers first'
 
   test('make new peers and clients fail with upgrade advice, before anything changes on disk', async () => {
@@ -455,11 +478,11 @@ describe('peers of earlier releases', () => {
   }
 })
 
-test('a peer of 0.5.0 cannot be upgraded while a peer of 0.4.0 runs, and starts again with 0.5.0', async () => {
+test('a peer of 0.6.0 cannot be upgraded while a peer of 0.5.0 runs, and starts again with 0.6.0', async () => {
   await using mesh = new CliMesh('rolling-upgrade')
-  await run(released['0.4.0'], mesh, ...UP, '--peers', '2')
+  await run(released['0.5.0'], mesh, ...UP, '--peers', '2')
   await restart(mesh, 'p2', released[PREVIOUS])
   await run(released[PREVIOUS], mesh, 'stop', 'p2')
-  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.4.0')
+  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.5.0')
   await run(released[PREVIOUS], mesh, ...UP)
 })
