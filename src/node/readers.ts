@@ -1,5 +1,4 @@
 /** The part of this folder that `shoal reader` and the servers of a peer use. */
-import { hasCode, ShoalError } from '../base/index.ts'
 import { openAccess } from './client/client-access.ts'
 import { findMesh } from './client/find-mesh.ts'
 import type { ControlConnectOptions } from './control.ts'
@@ -21,7 +20,7 @@ export type { ReaderDirectory } from './peer/reader-service.ts'
 
 export interface ReaderAdmin extends AsyncDisposable {
   list(): Promise<ListedReader[]>
-  /** @throws ALREADY_EXISTS, TOO_OLD, NO_QUORUM */
+  /** @throws ALREADY_EXISTS, NO_QUORUM */
   change(command: ReadersCommand): Promise<void>
 }
 
@@ -33,22 +32,12 @@ export async function connectReaderAdmin(options: ControlConnectOptions): Promis
       const readers: ListedReader[] = []
       for (;;) {
         const after = readers.at(-1)?.name ?? ''
-        const { head } = await access.callAttached(listReaders, { after }, { signal }).catch(explainOldPeer)
+        const { head } = await access.callAttached(listReaders, { after }, { signal })
         if (head.readers.length === 0) return readers
         readers.push(...head.readers)
       }
     },
-    change: async command =>
-      void (await access.callAttached(changeReaders, command, { signal }).catch(explainOldPeer)),
+    change: async command => void (await access.callAttached(changeReaders, command, { signal })),
     [Symbol.asyncDispose]: close,
   }
-}
-
-function explainOldPeer(error: unknown): never {
-  if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
-  throw new ShoalError(
-    'TOO_OLD',
-    { what: 'the mesh', version: 4, needed: 5 },
-    'readers need Shoal 0.6.0 on all peers',
-  )
 }

@@ -85,7 +85,7 @@ export const namespaceSetQuota = message({
   reply: z.object({ index }),
 })
 
-/** Proposes `hold-files`, which is idempotent without a session. Since 0.6.0. */
+/** Proposes `hold-files`, which is idempotent without a session. */
 export const namespaceHold = message({
   name: 'dht.namespace.hold',
   from: 'everyone',

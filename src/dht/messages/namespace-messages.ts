@@ -86,7 +86,7 @@ export const namespaceRename = message({
   reply: namespaceMv.reply,
 })
 
-/** Proposes `move-unchanged`. Since 0.6.0. */
+/** Proposes `move-unchanged`. */
 export const namespaceMoveUnchanged = message({
   name: 'dht.namespace.move-unchanged',
   from: 'everyone',

@@ -47,7 +47,7 @@ export class FileHolds {
         await this.#confirm(hold, fileIds, options)
       return true
     } catch (error) {
-      // A file is gone already, some peers are too old, or the log takes no entry now.
+      // A file is gone already, or the log takes no entry now.
       if (error instanceof ShoalError || options.signal?.aborted === true) return false
       throw error
     }

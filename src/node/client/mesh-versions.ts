@@ -1,13 +1,12 @@
 import { hash } from 'node:crypto'
 import { posix } from 'node:path'
 import { invalidPath } from '../../base/errors.ts'
-import { asFileId, hasCode, ignoring, inParallel, ShoalError, type AbortOptions } from '../../base/index.ts'
+import { asFileId, ignoring, inParallel, type AbortOptions } from '../../base/index.ts'
 import { FileClient, normalisePath, type FileEntry, type Located } from '../../dht/client.ts'
 import type { FileVersion, FileVersions, MoveOutcome } from '../../rdd/client.ts'
 import { sha256Of } from '../files/checksum.ts'
 import { isInternalPath } from '../files/internal-paths.ts'
 import { unlessMissing } from '../files/tree.ts'
-import { MESH_VERSION, MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
 import { FIND_CONCURRENCY, visibleFiles } from './file-search.ts'
 
 /** Detects new and changed files in the mesh. A file's id serves as its stamp, which changes when it is replaced. */
@@ -58,25 +57,15 @@ async function identify(
   return found
 }
 
-/** Checks the version and moves the file with one log entry. @param to Undefined for the trash. @throws TOO_OLD */
+/** Checks the version and moves the file with one log entry. @param to Undefined for the trash. */
 async function move(
   client: FileClient,
   { path, stamp, sizeBytes }: FileVersion,
   to: string | undefined,
   options: AbortOptions,
 ): Promise<MoveOutcome> {
-  try {
-    const request = { path, fileId: asFileId(stamp), sizeBytes, ...(to !== undefined && { to }) }
-    return await FileClient.moveUnchanged(client, request, options)
-  } catch (cause) {
-    if (!hasCode(cause, 'TOO_OLD') && !hasCode(cause, 'UNKNOWN_MESSAGE')) throw cause
-    throw new ShoalError(
-      'TOO_OLD',
-      { what: 'the mesh', version: MESH_VERSION_MIN, needed: MESH_VERSION },
-      `${path} cannot be archived or deleted until all peers run Shoal 0.6.0: \`shoal report\` says which do not`,
-      { cause },
-    )
-  }
+  const request = { path, fileId: asFileId(stamp), sizeBytes, ...(to !== undefined && { to }) }
+  return await FileClient.moveUnchanged(client, request, options)
 }
 
 /** The entries of a directory that lead to a changed path. One that is removed meanwhile must not hide the others. */

@@ -4,25 +4,15 @@ import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
-/** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.5.0, so they need 4. */
-const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 4, 3: 4 }
-const UDF_TRIALS_SINCE = 5
-const DROPS_MALFORMED_SINCE = 5
-export const PARTIAL_INPUTS_SINCE = 5
+/** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.6.0, so they need 5. */
+const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 5, 3: 5 }
 
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
  * older clients must be able to decode a stored plan to resume its job.
  */
-export function meshVersionFor({ version, nodes }: Plan): number {
-  const udfs = nodes.flatMap(node => (node.op === 'fragment' && node.fragment.settings.functions) || [])
-  if (udfs.some(udf => udf.isTimed)) return UDF_TRIALS_SINCE
-  const inputs = nodes.flatMap(node => (node.op === 'fragment' ? node.fragment.inputs : []))
-  if (inputs.some(({ source }) => source.kind === 'exchange' && source.maps)) return PARTIAL_INPUTS_SINCE
-  const ranges = inputs.flatMap(({ source }) => (source.kind === 'files' ? source.ranges.flat() : []))
-  if (ranges.some(range => range.rows)) return PARTIAL_INPUTS_SINCE
-  const readings = inputs.flatMap(({ source }) => (source.kind === 'files' ? source.scan.readings : []))
-  return readings.some(reading => reading.dropsMalformed) ? DROPS_MALFORMED_SINCE : PLANS_SINCE[version]
+export function meshVersionFor({ version }: Plan): number {
+  return PLANS_SINCE[version]
 }
 
 /**
@@ -51,17 +41,6 @@ export class VersionGate {
       const isUndecided = status.outdated.length === 0 && status.silent.length > 0
       if (!isUndecided || performance.now() >= untilMs) throw tooOld(status, needed)
       await sleep(VERSION_GATE.pauseMs, { signal })
-    }
-  }
-
-  /** For a feature that a plan can do without. False too if the leader cannot be asked. */
-  async allows(needed: number, options: AbortOptions): Promise<boolean> {
-    try {
-      await this.admit(needed, options)
-      return true
-    } catch {
-      options.signal?.throwIfAborted()
-      return false
     }
   }
 

@@ -8,15 +8,10 @@ import { invariant, ShoalError } from '../../base/index.ts'
 export const MESH_VERSION = 5
 
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
-export const MESH_VERSION_MIN = 4
+export const MESH_VERSION_MIN = 5
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = {
-  'dht.hold-files': 5,
-  'dht.move-unchanged': 5,
-  readers: 5,
-  'runs.replace': 5,
-}
+const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
 
 export interface VersionCommand {
   type: 'raise-version'

@@ -132,7 +132,7 @@ const meshStatus = documented({
   }),
   /** The answering peer's block store: space, bad replicas found and repaired, and the block scanner. */
   store: store.optional(),
-  /** The checkpoints whose submitted run has failed, until a loop takes them again. Peers before 0.6.0 omit it. */
+  /** The checkpoints whose submitted run has failed, until a loop takes them again. */
   failedStreams: z.array(stream).optional(),
 })
 

@@ -91,7 +91,6 @@ export class JobGroups implements JobRunner {
     const { isHelper = false, signal } = options
     const optimized = await optimizer?.optimizeJob(plan, {
       isHelper,
-      prunesNested: () => this.readsPartialInputs({ signal }),
       hold: (fileIds, owners) => this.#files.hold(fileIds, owners, { signal }),
     })
     for (const [id, { fingerprint }] of (optimized?.nodes ?? []).entries())
@@ -132,10 +131,6 @@ export class JobGroups implements JobRunner {
       updates.flush()
       this.#variables.settle()
     }
-  }
-
-  async readsPartialInputs(options: AbortOptions): Promise<boolean> {
-    return (await this.#runner.readsPartialInputs?.(options)) ?? true
   }
 
   endQuery(query: QueryTrace, reason: string, hasFailed: boolean): void {

@@ -16,8 +16,6 @@ const debug = debuglog('shoal-optimizer')
 export interface JobTerms {
   /** The job only inspects its elements, and the action's own job will read the same shuffles. */
   isHelper: boolean
-  /** Whether all peers prune nested fields. Older ones would write other bytes under the same fingerprint. */
-  prunesNested: () => Promise<boolean>
   /** For a job whose shuffles later jobs may repeat: it holds their source files. */
   hold?: Holder
 }
@@ -38,12 +36,11 @@ export class Optimizer {
     return pruned
   }
 
-  /** The same, but shuffles stay whole unless the mesh can run and repeat the pruned ones. */
-  async optimizeJob(plan: Plan, { isHelper, prunesNested, hold }: JobTerms): Promise<Plan> {
+  /** The same, but shuffles stay whole unless the mesh can repeat the pruned ones. */
+  async optimizeJob(plan: Plan, { isHelper, hold }: JobTerms): Promise<Plan> {
     const pruned = this.optimize(plan, isHelper)
     if (pruned.nodes.every((node, id) => node.fingerprint === plan.nodes[id]!.fingerprint)) return pruned
-    const isSupported = !pruned.nodes.some(({ pruning }) => pruning?.nested) || (await prunesNested())
-    if (isSupported && (hold === undefined || (await holdSources(plan, pruned, hold)))) return pruned
+    if (hold === undefined || (await holdSources(plan, pruned, hold))) return pruned
     return optimized(plan, this.#shuffles.draft(), { isHelper, mayPruneShuffles: false }).pruned
   }
 

@@ -93,11 +93,6 @@ export interface JobRunner {
    * cancels the remaining tasks. Rejects with the job's error, or with the signal's reason.
    */
   run(plan: Plan, options: RunOptions): AsyncIterable<PartialResult>
-  /**
-   * Whether a plan may read a range of map outputs, a part of a row group or some fields of a struct. Peers up to 0.5.0 cannot.
-   * @default true
-   */
-  readsPartialInputs?(options: AbortOptions): Promise<boolean>
   /** Reports that a query was cancelled, or has failed, before its last job; best effort, does not wait. */
   endQuery?(query: QueryTrace, reason: string, hasFailed: boolean): void
   /** Forgets cached partitions with these fingerprints, wherever they are; best effort, does not wait. */

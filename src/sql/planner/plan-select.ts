@@ -53,7 +53,7 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
     const placement = await placer.place({ together, keepsOrder, afterGroups })
     // An aggregate that needs all rows of its group would only bring a split key together again.
     if (placement.isTogether && keepsOrder) return await singlePhase(placement)
-    const split = await splitFrequentKeys(placement, analysis.rows.linear, planning)
+    const split = splitFrequentKeys(placement, analysis.rows.linear, planning)
     if (!placement.isTogether) return await twoPhases(split ?? placement)
     const merged = split && (await ifDistributable(() => twoPhases(split)))
     return merged ?? (await singlePhase(placement))
@@ -69,7 +69,7 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
   const probed = keepsOrder ? await fromFirstSplit(analysis, modifiers, planning) : undefined
   if (probed !== undefined) return probed
   const placement = await placer.place({ together: [], keepsOrder })
-  const split = await splitFrequentKeys(placement, analysis.rows.linear, planning)
+  const split = splitFrequentKeys(placement, analysis.rows.linear, planning)
   return await singlePhase(split ?? placement, isScan)
 }
 

@@ -55,7 +55,7 @@ test('SCRAM follows the example of RFC 7677', async () => {
   expect(await verify('pen')).toBeUndefined()
 })
 
-test('a reader survives a snapshot, can be added twice, and waits for the upgrade of all peers', async () => {
+test('a reader survives a snapshot, and can be added twice', async () => {
   const reader = { name: 'finance', tables: ['a*'], verifier: await verifierOf('password') }
   const state = new ReplicatedState()
   const add = each => state.apply({ part: 'readers', command: { type: 'add-reader', reader: each } }, {}).ok
@@ -68,7 +68,4 @@ test('a reader survives a snapshot, can be added twice, and waits for the upgrad
   restored.restore(state.snapshot())
   restored.readers.assertInvariants()
   expect(restored.readers.all()).toEqual([reader])
-  expect(() => state.version.requireAllowed('readers', 'add-reader')).toThrow(
-    'until all its peers are upgraded',
-  )
 })

@@ -34,7 +34,7 @@ import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newSessionId } from '../../run-identity.ts'
-import { PARTIAL_INPUTS_SINCE, meshVersionFor } from '../version-gate.ts'
+import { meshVersionFor } from '../version-gate.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
@@ -223,10 +223,6 @@ export class JobClient implements JobRunner {
 
   #idOf(query: QueryTrace): string {
     return (query.id ??= `${this.session}/q${++this.#queries}`)
-  }
-
-  async readsPartialInputs(options: AbortOptions): Promise<boolean> {
-    return await this.#submitter.gate.allows(PARTIAL_INPUTS_SINCE, options)
   }
 
   endQuery({ id }: QueryTrace, reason: string, hasFailed: boolean): void {

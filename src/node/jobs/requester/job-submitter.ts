@@ -15,7 +15,7 @@ export class JobSubmitter {
   readonly #access: MeshAccess
   readonly #session: string
   readonly #closer: JobCloser
-  readonly gate: VersionGate
+  readonly #gate: VersionGate
   /** Package warnings already printed, so that each appears once. */
   readonly #warned = new Set<string>()
 
@@ -23,7 +23,7 @@ export class JobSubmitter {
     this.#access = access
     this.#session = session
     this.#closer = closer
-    this.gate = new VersionGate(access)
+    this.#gate = new VersionGate(access)
   }
 
   async submit(job: OpenJob): Promise<void> {
@@ -69,8 +69,8 @@ export class JobSubmitter {
     const { signal } = job.ended
     const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
     if (job.plan.byteLength <= JOBS.inlinePlanBytes)
-      return await this.gate.send(job.meshVersion, { signal }, send)
-    await this.gate.admit(job.meshVersion, { signal })
+      return await this.#gate.send(job.meshVersion, { signal }, send)
+    await this.#gate.admit(job.meshVersion, { signal })
     if (job.wasSent) {
       try {
         return await this.#access.callLeader(submitJob, head, { signal })

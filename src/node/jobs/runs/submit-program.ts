@@ -1,5 +1,5 @@
 import { basename, isAbsolute } from 'node:path'
-import { hasCode, ShoalError, withFailover, type AbortOptions } from '../../../base/index.ts'
+import { hasCode, withFailover, type AbortOptions } from '../../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkProgram,
@@ -17,12 +17,8 @@ import { changeRuns, type Program, type RunChange } from '../../messages/run-mes
 import { BundleBuilder } from '../../packages/bundle-builder.ts'
 import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
-import { VersionGate } from '../version-gate.ts'
 import { RUN_LIMITS, RUNS } from '../../run-config.ts'
 import { storeProgram, type StoredProgram } from './stored-program.ts'
-
-/** The mesh version that has the log entry `replace`. */
-const REPLACE_SINCE = 5
 
 export interface Submission extends ProgramFiles {
   args: readonly string[]
@@ -47,7 +43,7 @@ export interface Submission extends ProgramFiles {
 /**
  * Stores a program and its bundle in the mesh, and then commits its run or schedule to the log.
  * @returns the id of the run; undefined for a schedule
- * @throws BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE, TOO_OLD
+ * @throws BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE
  */
 export async function submitProgram(
   access: MeshAccess,
@@ -64,7 +60,6 @@ export async function submitProgram(
     retries = 0,
     memoryBytes = RUNS.memoryBytes,
   } = submission
-  if (replace === true && cron === undefined) await requireReplace(access, { signal })
   const { envVars: variables, ...named } = checkedRuntimeEnv(submission.runtimeEnv)
   const builder = new BundleBuilder(files, {
     ...named,
@@ -85,19 +80,6 @@ export async function submitProgram(
   const bundled = { name, replace, cron, timeZone, retries, memoryBytes, variables, bundle, stored }
   const change = await commitProgram(access, files, bundled, { signal })
   return 'jobId' in change ? change.jobId : undefined
-}
-
-/** A peer of the previous release would only answer that it cannot parse the request. @throws TOO_OLD */
-async function requireReplace(access: MeshAccess, options: AbortOptions): Promise<void> {
-  try {
-    await new VersionGate(access).admit(REPLACE_SINCE, options)
-  } catch (error) {
-    if (!hasCode(error, 'TOO_OLD')) throw error
-    const text =
-      '--replace needs Shoal 0.6.0 on all peers, and `shoal report` shows their versions. ' +
-      'Until then, end the old run with `shoal cancel`, and submit without --replace'
-    throw new ShoalError('TOO_OLD', error.details, text)
-  }
 }
 
 /** A submission whose bundle is in the mesh. */

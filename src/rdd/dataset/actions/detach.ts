@@ -134,8 +134,7 @@ async function submit<R>(
   const granted = await environment.files.withAccess(plan, true, { signal })
   const unoptimized = withSpeculation(granted, labels)
   const optimizer = await runner.optimizer(labels)
-  const prunesNested = (): Promise<boolean> => runner.readsPartialInputs({ signal })
-  const optimized = await optimizer?.optimizeJob(unoptimized, { isHelper: false, prunesNested })
+  const optimized = await optimizer?.optimizeJob(unoptimized, { isHelper: false })
   const job = await detacher.detach<R>(optimized ?? unoptimized, terms, {
     signal,
     name: name ?? sink.name,

@@ -64,7 +64,7 @@ export const valueCheck = z.object({
   mayRound: z.boolean().exactOptional(),
   /** The sample's timestamps have no zone, so one with `Z` fits only a query in UTC. Releases up to 0.4.0 accept it. */
   isWallClock: z.boolean().exactOptional(),
-  /** The user has declared `type`, so 007 fits an integer, and 1.5 only warns. Releases up to 0.5.0 refuse both. */
+  /** The user has declared `type`, so 007 fits an integer, and 1.5 only warns. */
   isDeclared: z.boolean().exactOptional(),
 })
 
@@ -157,7 +157,7 @@ export const scan = z.object({
 /** `where` is a SQL condition that selects this task's rows of the range. Other tasks read the rest. */
 export const scannedRange = fileRange.extend({
   where: text.exactOptional(),
-  /** Parquet: only the rows [start, end) of the range's one row group. It needs version 5 of the mesh. */
+  /** Parquet: only the rows [start, end) of the range's one row group. */
   rows: z.object({ start: count, end: count }).exactOptional(),
 })
 
@@ -173,7 +173,7 @@ export const source = z.discriminatedUnion('kind', [
     kind: z.literal('exchange'),
     parent: count,
     buckets: z.array(z.array(count)),
-    /** A `ByPart`: the map outputs [start, end) whose buckets a task reads. It needs version 5 of the mesh. @default all */
+    /** A `ByPart`: the map outputs [start, end) whose buckets a task reads. @default all */
     maps: z.array(z.object({ start: count, end: count })).exactOptional(),
   }),
 ])
@@ -221,7 +221,7 @@ export const output = z.discriminatedUnion('kind', [
     partitionBy: texts.exactOptional(),
     /** Every file gets a `FolderStart` with statistics, and no file is empty. */
     statistics: z.boolean().exactOptional(),
-    /** The warnings that the SQL may raise, by their index. Peers up to 0.5.0 ignore them. */
+    /** The warnings that the SQL may raise, by their index. */
     warnings: texts.exactOptional(),
   }),
   /** The columns of a query whose schema depends on its data. */
@@ -236,7 +236,7 @@ export const fragmentFunction = z.object({
   callsOnNull: z.boolean(),
   /** Its source reads a clock or draws random numbers. */
   isVolatile: z.boolean(),
-  /** The task is a trial: in place of rows, it returns whether these functions are costly. Needs version 5 of the mesh. */
+  /** The task is a trial: in place of rows, it returns whether these functions are costly. */
   isTimed: z.literal(true).exactOptional(),
   site: text.exactOptional(),
   fn: closureRef,
@@ -254,7 +254,7 @@ export const fragment = z.object({
   weightBytes: count.exactOptional(),
   /** Hash expressions by which a task that runs out of memory may slice its inputs, and run the query once per slice. */
   splitBy: z.array(z.object({ input: text, hash: text })).exactOptional(),
-  /** An input that may also be sliced between any two rows. Peers up to 0.5.0 ignore it. */
+  /** An input that may also be sliced between any two rows. */
   linearInput: text.exactOptional(),
   /** A locality hint: where each task transfers the fewest bytes. */
   peers: texts.exactOptional(),
@@ -270,7 +270,7 @@ export const fragment = z.object({
     taskBytes: count.exactOptional(),
     /** Keeps the query from reusing the exchanges of an equal one. */
     nonce: text,
-    /** Those of the query's functions that this fragment calls. They need version 4 of the mesh. */
+    /** Those of the query's functions that this fragment calls. */
     functions: z.array(fragmentFunction).exactOptional(),
   }),
 })

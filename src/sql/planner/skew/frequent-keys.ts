@@ -32,11 +32,11 @@ interface Task {
  * within the task. Undefined if neither applies.
  * @param linear The tables that may be divided. Equal keys are then no longer processed together.
  */
-export async function splitFrequentKeys(
+export function splitFrequentKeys(
   placement: Placement,
   linear: readonly TableOccurrence[],
   planning: PlannerContext,
-): Promise<Placement | undefined> {
+): Placement | undefined {
   const { how, parts, inputs } = placement
   if (how !== 'by key' || parts === 1) return undefined
   const sides: Side[] = []
@@ -47,8 +47,7 @@ export async function splitFrequentKeys(
   }
   const shares = Array.from({ length: parts }, (_, task) => sides.map(side => shareOf(side, task)))
   const splits = splitsOf(shares, planning.tuning.wholeBytes)
-  const isSplit = splits.some(Boolean) && (await planning.runner.readsPartialInputs())
-  const split = isSplit ? withSplits(placement, sides, splits) : undefined
+  const split = splits.some(Boolean) ? withSplits(placement, sides, splits) : undefined
   const oversized = oversizedInput(shares, fitBytes(planning))
   return oversized === undefined ? split : slicedByRows(split ?? placement, sides[oversized]!.input.name)
 }

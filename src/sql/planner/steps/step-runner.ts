@@ -110,12 +110,6 @@ export class StepRunner {
     }
   }
 
-  /** Whether the inputs of a step may have `maps`. False during an upgrade from 0.5.0. */
-  async readsPartialInputs(): Promise<boolean> {
-    const { signal } = this.#action.options
-    return (await this.#environment.runner.readsPartialInputs?.({ signal })) ?? true
-  }
-
   /** Makes later steps batch their rows for this memory, so that a larger peer recomputes an exchange byte for byte. */
   assumeTaskBytes(taskBytes: number): void {
     if (Number.isFinite(taskBytes)) this.#settings = { ...this.#settings, taskBytes: Math.floor(taskBytes) }

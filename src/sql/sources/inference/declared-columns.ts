@@ -176,7 +176,7 @@ export class DeclaredColumns {
     // A check explains the failure. JSON's true and false convert to numbers, but their text does not.
     const unread = classes.get(OTHER)?.examples
     if (unread !== undefined) return unread.some(text => text !== 'true' && text !== 'false')
-    // Peers of 0.5.0 check as for an inferred type, so they would refuse values that are not plain.
+    // A check would warn of values such as 7.000, whose meaning the sample has already settled.
     return !sample.isComplete && family !== 'fraction' && isAllPlain(classes)
   }
 }

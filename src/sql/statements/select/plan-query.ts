@@ -46,7 +46,7 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
   const inputs = plainInputs(query, catalog)
   if (!isCostly && partsFor(bytesOfAll(inputs), weightOfAll(inputs), planning) === 1)
     return await singleTask(query, inputs, 'one task is enough', planning)
-  await divideRowGroups(inputs, planning)
+  divideRowGroups(inputs, planning)
   const plan = (inner: Query): Promise<Step> => planQuery(inner, planning, depth)
   const rewritten = async (stage: OptimizerRule['stage'], tree: Query): Promise<Step | undefined> =>
     depth < REWRITES_MAX
@@ -120,10 +120,10 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
 }
 
 /** Gives a table of few, large row groups enough splits for all of its tasks. */
-async function divideRowGroups(inputs: readonly Input[], planning: PlannerContext): Promise<void> {
+function divideRowGroups(inputs: readonly Input[], planning: PlannerContext): void {
   for (const input of inputs) {
     const splits = dividedSplits(input, partsOfTables([input], planning))
-    if (splits !== undefined && 'splits' in input && (await planning.runner.readsPartialInputs()))
+    if (splits !== undefined && 'splits' in input)
       planning.catalog.relations.set(input.name, { ...input.relation, splits })
   }
 }

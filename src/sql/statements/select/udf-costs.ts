@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
-import { hasCode } from '../../../base/errors.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { UBIGINT } from '../../../rows/types/data-type.ts'
@@ -60,13 +59,8 @@ export class UdfCosts {
     const functions = udfs.map(udf => (this.#timed.has(udf.name) ? { ...udf, isTimed: true as const } : udf))
     const trial = new StepRunner(environment, { ...settings, functions }, this.#action)
     const step = wholeStep('a trial of its udfs', sql, [{ name: 'hash', type: UBIGINT }], inputs)
-    try {
-      this.#isCostly = (await trial.rowsOf<boolean>(step))?.[0] === true
-      runner.reports.push(...trial.reports)
-    } catch (error) {
-      // During an upgrade from 0.5.0, the query runs in one task.
-      if (!hasCode(error, 'TOO_OLD')) throw error
-    }
+    this.#isCostly = (await trial.rowsOf<boolean>(step))?.[0] === true
+    runner.reports.push(...trial.reports)
     if (!this.#isCostly) cheap.set(key, true)
     return this.#isCostly
   }

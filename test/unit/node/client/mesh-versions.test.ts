@@ -1,9 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { text as textOf } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { ShoalError } from '../../../../src/base/index.ts'
 import { FileClient } from '../../../../src/dht/client.ts'
-import { MeshVersion } from '../../../../src/node/log/mesh-version.machine.ts'
 import { meshVersions } from '../../../../src/node/client/mesh-versions.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
@@ -90,11 +88,4 @@ test.each<[string, string, (path: string) => unknown]>([
   })
   expect(await meshVersions(fs).moveUnchanged(file, `${file.path}-moved`, {})).toBe(outcome)
   expect(await listed(file.path)).toEqual([file.path])
-})
-
-test('a mesh with peers of 0.5.0 refuses to clean', async () => {
-  const file = await stored(inMesh(), 'a', 'one')
-  expect(() => new MeshVersion().requireAllowed('dht', 'move-unchanged')).toThrow('needs version 5')
-  vi.spyOn(FileClient, 'moveUnchanged').mockRejectedValue(new ShoalError('UNKNOWN_MESSAGE', { type: '' }))
-  await expect(meshVersions(fs).removeUnchanged(file, {})).rejects.toThrow('until all peers run Shoal 0.6.0')
 })

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { collectGarbage } from '../../../../src/base/process/garbage.ts'
 import { FileService } from '../../../../src/dht/index.ts'
-import { createLocal } from '../../../../src/index.ts'
+import { createLocal, ShoalError } from '../../../../src/index.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { CacheTracker } from '../../../../src/node/jobs/leader/cache-tracker.ts'
 import { JobClient } from '../../../../src/node/jobs/requester/job-client.ts'
@@ -88,10 +88,12 @@ test.for([
   expect(result).toEqual({ wasPruned: true, rows })
 })
 
-test('whole rows are shuffled while peers of 0.5.0 remain', async () => {
-  using _ = vi.spyOn(MeshVersion.prototype, 'number', 'get').mockReturnValue(4)
-  await mesh.fs.put('/old-peers', LINES)
-  const result = await countThen(mesh.jsonLines('/old-peers'), () => mesh.fs.rm('/old-peers', FOR_GOOD))
+test('whole rows are shuffled if the log refuses the hold', async () => {
+  using _ = vi.spyOn(MeshVersion.prototype, 'requireAllowed').mockImplementation((_part, type) => {
+    if (type === 'hold-files') throw new ShoalError('TOO_OLD', { what: 'the mesh', version: 4, needed: 5 })
+  })
+  await mesh.fs.put('/refused', LINES)
+  const result = await countThen(mesh.jsonLines('/refused'), () => mesh.fs.rm('/refused', FOR_GOOD))
   expect(result).toEqual({ wasPruned: false, rows: LATEST })
 })
 

@@ -72,17 +72,3 @@ test('a map keeps its entries', async () => {
   for (const rows of [mesh.table('maps'), mesh.parquet('/tables/maps')])
     expect(await rows.map(({ m }) => m.key.a + m.other.b).collect()).toEqual([5])
 })
-
-test('a shuffle stays whole while some peers cannot prune nested fields', async () => {
-  await using old = createLocal()
-  const plans = []
-  const run = old.runner.run.bind(old.runner)
-  old.runner.run = (plan, options) => (plans.push(plan), run(plan, options))
-  old.runner.readsPartialInputs = async () => false
-  const logins = old
-    .parallelize(EVENTS, 1)
-    .groupBy(() => 0)
-    .map(([, [first]]) => first.actor.login)
-  expect(await logins.collect()).toEqual(['ann'])
-  expect(plans[0].nodes.filter(({ pruning }) => pruning)).toEqual([])
-})

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
-import { meshVersionFor } from '../../../../src/node/jobs/version-gate.ts'
 import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { StepRunner } from '../../../../src/sql/planner/steps/step-runner.ts'
 import type { SqlStep } from '../../../../src/sql/planner/steps/step.ts'
 import type { SqlTuning } from '../../../../src/sql/planner/steps/tuning.ts'
 import { runs } from '../../../support/seeds.ts'
@@ -117,14 +117,6 @@ test('a split join is saved whole', async () => {
   expect(difference(saved, await judge.answer(sql), { isOrdered: false })).toBeUndefined()
 })
 
-test.for([true, false])('a join needs mesh version 5 only if the mesh has it (%s)', async isUpgraded => {
-  await using mesh = createLocal({ files })
-  Object.assign(mesh.runner, { readsPartialInputs: async () => isUpgraded })
-  const run = vi.spyOn(mesh.runner, 'run')
-  expect(await splitSteps(`select sum(team) from ${JOINED}`, {}, mesh)).toHaveLength(Number(isUpgraded))
-  expect(run.mock.calls.some(([plan]) => meshVersionFor(plan) === 5)).toBe(isUpgraded)
-})
-
 test("a join finishes although the rows of one key exceed a task's memory", async () => {
   await using mesh = createLocal({ memoryLimitBytes: 96 * 2 ** 20, onWarning() {} })
   // DuckDB builds its hash table of the notes, because they are fewer. They have 160 MB.
@@ -132,8 +124,12 @@ test("a join finishes although the rows of one key exceed a task's memory", asyn
   const names = 'select i as k, i::varchar as name from range(100000) t(i)'
   await mesh.sql(notes).saveAsParquet('/notes')
   await mesh.sql(names).saveAsParquet('/names')
-  // Without a split, one task gets all of them.
-  Object.assign(mesh.runner, { readsPartialInputs: async () => false })
+  // The rows of a single map output cannot be split, so one task gets all of them.
+  const exchange = Reflect.get(StepRunner.prototype, 'exchange')
+  using _ = vi.spyOn(StepRunner.prototype, 'exchange').mockImplementation(async function (...args) {
+    const written = await exchange.apply(this, args)
+    return { ...written, mapRows: [written.bucketRows] }
+  })
   const sql = (a: string, b: string): string =>
     `select k, sum(hash(body, name)) from ${a} join ${b} using (k) group by k`
   const table = mesh.sql(sql(`'/notes'`, `'/names'`), {

@@ -1,6 +1,5 @@
 import { runInThisContext } from 'node:vm'
-import { expect, test, vi } from 'vitest'
-import { meshVersionFor } from '../../../../src/node/jobs/version-gate.ts'
+import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** A user of `mesh.read` can paste the options that a message advises. */
@@ -184,14 +183,4 @@ test('malformed JSON after the sample gets the advice of mode', async () => {
   const content = `${LONG_JSON}{"v":\n{"v":2}\n`
   expect((await read(content, SMALL_SAMPLE)).said).toContain(`{ mode: 'dropMalformed' }`)
   expect((await read(content, { ...SMALL_SAMPLE, ...DROP })).values).toEqual(afterOnes(1n, 2n))
-})
-
-test('only a read that drops records needs peers newer than 0.5.0', async () => {
-  const neededVersion = async (df, mesh) => {
-    const run = vi.spyOn(mesh.runner, 'run')
-    await df.collect()
-    return Math.max(...run.mock.calls.map(([plan]) => meshVersionFor(plan)))
-  }
-  expect((await read('k,v\na,1\n', {}, neededVersion)).values).toBeLessThan(5)
-  expect((await read('k,v\na,1\n', DROP, neededVersion)).values).toBe(5)
 })
