@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { copyDeclarations } from '../../scripts/copy-declarations.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -53,8 +54,7 @@ beforeAll(() => {
   for (const file of ['package.json', SHARED_STEPS]) cpSync(join(ROOT, file), join(folder.path, file))
   symlinkSync(join(ROOT, 'node_modules'), join(folder.path, 'node_modules'))
   writeFileSync(join(folder.path, 'misspelt.ts'), LINES.join('\n') + DECLARATIONS)
-  const project = join(ROOT, 'tsconfig.package.json')
-  expect(run(NATIVE, '-p', project, '--emitDeclarationOnly', '--outDir', 'src')).toBe('')
+  copyDeclarations(join(folder.path, 'src'))
 })
 
 test.each([

@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process'
 import { mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Application, Converter, IndexEvent, ReflectionKind } from 'typedoc'
+import { copyDeclarations } from '../../scripts/copy-declarations.ts'
 import { brokenLinks } from './broken-links.ts'
 import { limitToPublicApi } from './public-api.ts'
 import { writeSitePages } from './site-pages.ts'
@@ -23,9 +23,7 @@ using work = mkdtempDisposableSync(join(tmpdir(), 'shoal-site-'))
 /** The API is documented from the package's declarations, so the site shows what an editor shows. */
 function emitDeclarations(): { entryPoint: string; tsconfig: string } {
   const outDir = join(work.path, 'types')
-  const tsc = join(ROOT, 'node_modules/typescript/bin/tsc')
-  const args = [tsc, '-p', 'tsconfig.package.json', '--emitDeclarationOnly', '--outDir', outDir]
-  execFileSync(process.execPath, args, { cwd: ROOT, stdio: 'inherit' })
+  copyDeclarations(outDir)
   symlinkSync(join(ROOT, 'node_modules'), join(work.path, 'node_modules'))
   writeFileSync(join(work.path, 'package.json'), '{ "name": "shoal", "type": "module" }')
   const entryPoint = join(outDir, 'index.d.ts')
