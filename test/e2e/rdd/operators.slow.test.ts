@@ -2,13 +2,16 @@ import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../src/sql/index.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
+import { inRotation } from '../../support/seeds.ts'
 
 /** Operators that need special handling in plans and workers. Unit tests cover their semantics. */
 
-describe.each([
+const MESHES = [
   { peers: 3, workers: 1 },
   { peers: 1, workers: 4 },
-])('on $peers peers with $workers workers each', ({ peers, workers }) => {
+]
+
+describe.each(inRotation(MESHES, 0))('on $peers peers with $workers workers each', ({ peers, workers }) => {
   const cluster = workers === 1 ? useSharedCluster() : useCluster(peers, { workers })
 
   test('samples are the same on a mesh as in one process, whichever peer draws them', async () => {
