@@ -1,5 +1,8 @@
+import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { costOf, isSlow, readCostTable } from './scripts/test/cost-table.ts'
 
 /**
  * Every test process, peer and worker loads the program, which takes half the processor time with a compile cache. They all
@@ -49,9 +52,20 @@ function project({ testTimeout = 240_000, ...options }: Project) {
   }
 }
 
+/** A long file that started last would leave the other test processes idle. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const table = readCostTable()
+    const cost = ({ moduleId }: TestSpecification): number =>
+      isSlow(moduleId) ? costOf(table, relative(this.ctx.config.root, moduleId)) : 0
+    return (await super.sort(files)).toSorted((a, b) => cost(b) - cost(a))
+  }
+}
+
 // A file's name alone decides when it runs.
 export default defineConfig({
   test: {
+    sequence: { sequencer: LongestFirst },
     projects: [
       project({ name: 'quick', include: ['test/**/*.test.ts'], exclude: [SLOW, CHAOS], maxWorkers: 3 }),
       project({ name: 'slow', include: [SLOW], maxWorkers: 3 }),

@@ -17,7 +17,9 @@ import { hasMinio, startMinio, type AwsKeys, type MinioServer } from './minio-se
 
 export const hasS3 = requiresTools || hasMinio
 if (!hasS3)
-  console.warn('skipped: the tests of S3, which need MinIO. Install it as .ci/run does, or set MINIO_SERVER')
+  console.warn(
+    'skipped: the tests of S3, which need MinIO. Run scripts/test/install-tools.sh, or set MINIO_SERVER',
+  )
 
 /** For servers that check no signatures. */
 export const PROGRAM_KEYS = {

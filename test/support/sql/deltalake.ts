@@ -11,7 +11,7 @@ export const PYTHON = process.env['DELTALAKE_PYTHON'] ?? ciToolPath('deltalake',
 export const hasDeltalake = requiresTools || existsSync(PYTHON)
 if (!hasDeltalake)
   console.warn(
-    'skipped: the tests that need deltalake from PyPI. Install it as .ci/run does, or set DELTALAKE_PYTHON',
+    'skipped: the tests that need deltalake from PyPI. Run scripts/test/install-tools.sh, or set DELTALAKE_PYTHON',
   )
 
 /**
