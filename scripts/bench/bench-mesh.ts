@@ -13,6 +13,8 @@ import { timeMs } from './figures.ts'
 export interface Build {
   program: string
   attach: typeof attach
+  /** The environment of its peers. @default that of this process */
+  env?: NodeJS.ProcessEnv
 }
 
 export const CHECKOUT: Build = {
@@ -67,7 +69,7 @@ export class BenchMesh implements AsyncDisposable {
     onWarning?: (text: string) => void
   }): Promise<BenchMesh> {
     const directory = mkdtempSync(join(tmpdir(), 'shoal-bench-'))
-    running.add(directory)
+    running.set(directory, options.build ?? CHECKOUT)
     try {
       const { peers: count, workers, memory, tasks, build = CHECKOUT } = options
       const up = ['up', '--peers', String(count), '--workers', String(workers), '--dir', directory, '--json']
@@ -122,26 +124,27 @@ export class BenchMesh implements AsyncDisposable {
   }
 }
 
-/** Directories of meshes that run. */
-const running = new Set<string>()
+/** The builds of the meshes that run, by directory. */
+const running = new Map<string, Build>()
 
 /** For a benchmark that is interrupted: its peers are processes of their own and would stay. */
 export async function stopAll(): Promise<void> {
-  await Promise.all([...running].map(stop))
+  await Promise.all(running.keys().map(stop))
 }
 
 async function stop(directory: string): Promise<void> {
+  const build = running.get(directory)
   running.delete(directory)
-  await shoal(['down', '--dir', directory, '--json'])
+  await shoal(['down', '--dir', directory, '--json'], build)
   await rm(directory, { recursive: true, force: true })
 }
 
-async function shoal(args: string[], { program }: Build = CHECKOUT): Promise<void> {
+async function shoal(args: string[], { program, env: base = process.env }: Build = CHECKOUT): Promise<void> {
   const profiles = process.env['SHOAL_BENCH_PROFILE']
   const env =
     profiles === undefined || args[0] !== 'up'
-      ? process.env
-      : { ...process.env, NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${profiles}` }
+      ? base
+      : { ...base, NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${profiles}` }
   await run([program, ...args], env)
 }
 
@@ -167,7 +170,7 @@ export function withWorkers(pid: number, measure: (pid: number) => number): numb
   return [pid, ...childrenOf(pid)].reduce((sum, each) => sum + measure(each), 0)
 }
 
-function childrenOf(pid: number): number[] {
+export function childrenOf(pid: number): number[] {
   return readdirSync('/proc').flatMap(name => {
     if (!/^\d+$/.test(name)) return []
     try {

@@ -32,13 +32,14 @@ import { EVERYDAY_PROGRAMS } from './records/everyday-programs.ts'
 import { RECORD_JOB_NAMES } from './records/jobs.ts'
 import { records, type RecordsOptions } from './records/records.ts'
 import { SHAPE_NAMES } from './records/shapes.ts'
+import { regressions, type RegressionsOptions } from './releases/regressions.ts'
+import { starts, type StartsOptions } from './releases/starts.ts'
 import { restore } from './failures/restore.ts'
 import { deltaLog } from './sql/delta-log.ts'
 import { framePlans } from './sql/frame-plans.ts'
 import { frameTypes } from './sql/frame-types.ts'
 import { frames } from './sql/frames.ts'
 import { functions } from './sql/functions.ts'
-import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { rowChange, tableMaintenance } from './sql/table-changes.ts'
 import { STREAM_PARTS, streams, type StreamsOptions } from './streams/streams.ts'
@@ -50,30 +51,26 @@ import {
   tablesSurvival,
   type TablesOptions,
 } from './sql/tables.ts'
-import type { ThroughputOptions } from './throughput/against-release.ts'
 import { appends } from './throughput/appends.ts'
 import { saveCommits, saveRoundTrips } from './throughput/save-commits.ts'
-import { saves } from './throughput/saves.ts'
-import { smallFiles, smallFilesGrowth } from './throughput/small-files.ts'
-import { smallTables } from './throughput/small-tables.ts'
-import { smallJobs } from './throughput/small-jobs.ts'
-import { wideShuffle } from './throughput/wide-shuffle.ts'
+import { smallFilesGrowth } from './throughput/small-files.ts'
 import { thumbnails } from './thumbnails.ts'
+import { tpcdsAgainstRelease } from './tpcds/against-release.ts'
 import { tpcds, type TpcdsOptions } from './tpcds/tpcds.ts'
 import { workers } from './workers.ts'
 import { mainThread } from './scale/main-thread.ts'
 import { scale, type ScaleOptions } from './scale/scale.ts'
-import { threePeers } from './scale/three-peers.ts'
 
 type BenchOptions = HeavyOptions &
   MemoryOptions &
   PeersOptions &
   RecordsOptions &
+  RegressionsOptions &
   ScaleOptions &
   SqlMemoryOptions &
+  StartsOptions &
   StreamsOptions &
   TablesOptions &
-  ThroughputOptions &
   TpcdsOptions
 
 const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promise<void>> = {
@@ -104,20 +101,16 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   packages,
   placement,
   records,
+  regressions,
   restore,
   'round-trips': roundTrips,
   'row-change': rowChange,
   'save-commits': saveCommits,
   'save-round-trips': saveRoundTrips,
-  saves,
   scale,
-  'three-peers': threePeers,
-  scans,
-  'small-files': smallFiles,
   'small-files-growth': smallFilesGrowth,
-  'small-tables': smallTables,
-  'small-jobs': smallJobs,
   'sql-memory': sqlMemory,
+  starts,
   streams,
   survival,
   'table-maintenance': tableMaintenance,
@@ -127,7 +120,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'tables-survival': tablesSurvival,
   thumbnails,
   tpcds,
-  'wide-shuffle': wideShuffle,
+  'tpcds-release': tpcdsAgainstRelease,
   workers,
 }
 
@@ -186,7 +179,28 @@ const program = new Command('npm run bench --')
   .addOption(names('--shapes', 'of the data of records', SHAPE_NAMES))
   .option('--rows <list>', 'sizes of records and functions', listOf(wholeNumber('--rows', 1_000, 1e8)), [1e6])
   .option('--peer-memory <size>', 'of each peer of the everyday-* jobs in records, and in tables')
-  .option('--baseline-commit <commit>', 'what tables-release compares with (default: the previous release)')
+  .option(
+    '--baseline-commit <commit>',
+    'what regressions, starts, tables-release and tpcds-release compare with (default: the previous release)',
+  )
+  .option(
+    '--match <regex>',
+    'selects jobs of regressions by name, such as nested/ or sql-sort',
+    text => new RegExp(text),
+  )
+  .option(
+    '--confirmations <count>',
+    'how often a slowdown must recur in regressions',
+    wholeNumber('--confirmations', 1, 10),
+    3,
+  )
+  .option('--no-elapsed', 'judges regressions by processor time alone, for a busy machine')
+  .option('--tarball <file>', 'that starts measures (default: this checkout, packed)', file => resolve(file))
+  .option(
+    '--baseline-tarball <file>',
+    'that starts compares with (default: the baseline commit, packed)',
+    file => resolve(file),
+  )
   .option('--no-restart', 'keeps the engines of records running from job to job')
   .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
@@ -214,10 +228,7 @@ const program = new Command('npm run bench --')
     join(tmpdir(), 'shoal-heavy-inputs'),
   )
   .option('--no-faults', 'kills no peers in scale')
-  .option(
-    '--no-baseline',
-    'leaves the earlier release out of functions, scale, main-thread, saves, small-files and wide-shuffle',
-  )
+  .option('--no-baseline', 'leaves the previous release out of functions, scale and main-thread')
   .addOption(
     names('--engines', 'that peers and records compare with; peers always runs node', [
       'node',

@@ -8,6 +8,7 @@ import { weight } from '../../scripts/bench/records/jobs.ts'
 import { firstRow, RecordFiles, savedAnswer } from '../../scripts/bench/records/record-files.ts'
 import { DUCKDB, statementsOf } from '../../scripts/bench/records/record-sql.ts'
 import { SHAPE_NAMES } from '../../scripts/bench/records/shapes.ts'
+import { MEASURES, slowdowns, type Comparison } from '../../scripts/bench/releases/verdict.ts'
 import { capture, encodeClosure, tokeniserOf } from '../../src/closure/index.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 
@@ -73,4 +74,33 @@ test('a repeated benchmark reports the run with the median score, or else with t
   expect(medianRun(scored).score).toBe(2)
   const timed = ['1.20 s', '950 ms', '1.05 s'].map(value => ({ name: 'start', value }))
   expect(medianRun(timed).value).toBe('1.05 s')
+})
+
+/** Each list has the processor seconds of a first run, and then those of the warm runs. */
+function comparisonOf(ours: number[], theirs: number[]): Comparison {
+  const costOf = (processorSeconds: number) => ({ processorSeconds, wallSeconds: 1 })
+  return { ours: ours.map(costOf), theirs: theirs.map(costOf) }
+}
+
+const SLOW_WARM = comparisonOf([2, 1.25], [2, 1])
+const SLOW_FIRST = comparisonOf([3, 1], [2, 1])
+
+test.each<[string, Comparison[], string[]]>([
+  ['warm runs that are slower again', [SLOW_WARM, SLOW_WARM], ['warm']],
+  ['first runs that are slower again', [SLOW_FIRST, SLOW_FIRST], ['first']],
+  ['a slowdown that does not recur', [SLOW_WARM, comparisonOf([2, 1], [2, 1])], []],
+  ['a different slowdown each time', [SLOW_WARM, SLOW_FIRST], []],
+  ['a ratio of just 1.2', [comparisonOf([12, 12], [10, 10])], []],
+  ['one disturbed warm run', [comparisonOf([2, 5, 1], [2, 1, 1])], []],
+  ['the noise of a tiny job', [comparisonOf([0.3, 0.06], [0.1, 0])], []],
+  ['a tiny job that has become large', [comparisonOf([7, 7], [0.1, 0])], ['first', 'warm']],
+])('the verdict of regressions on %s', (_, comparisons, runs) => {
+  expect(slowdowns(comparisons, MEASURES)).toEqual(runs.map(run => ({ run, time: 'processorSeconds' })))
+})
+
+test('a job that only waits longer is a regression, unless processor time alone is judged', () => {
+  const quick = { processorSeconds: 1, wallSeconds: 1 }
+  const waiting = [{ ours: [quick, { ...quick, wallSeconds: 2 }], theirs: [quick, quick] }]
+  expect(slowdowns(waiting, MEASURES)).toEqual([{ run: 'warm', time: 'wallSeconds' }])
+  expect(slowdowns(waiting, [{ run: 'warm', time: 'processorSeconds' }])).toEqual([])
 })

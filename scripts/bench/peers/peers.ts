@@ -1,7 +1,8 @@
 import { median, type Figures } from '../figures.ts'
 import type { Contender, Cost, Engine } from './engine.ts'
 import { plainNode, PYTHON_ENGINES, pythonEngines } from './other-engine.ts'
-import { RELEASE_NAME, releasedShoal } from './released-engine.ts'
+import { RELEASE_NAME } from '../releases/previous-release.ts'
+import { releasedShoal } from './released-engine.ts'
 import { NODE, report, SHOAL, table, type Result } from './report.ts'
 import { PEERS, startShoal } from './shoal-engine.ts'
 import { Trial } from './trial.ts'
@@ -28,7 +29,7 @@ export const NOISE = 1.15
 /** The highest allowed ratio of a first run to that of the release. */
 const FIRST_RUN_MAX = 1.2
 
-/** Runs each job in plain Node, in Shoal, in its last release, and in the other engines that are installed. */
+/** Runs each job in plain Node, in Shoal, in its previous release, and in the other engines that are installed. */
 export async function peers(figures: Figures, options: PeersOptions): Promise<void> {
   await using release = options.engines.includes('release') ? await releasedShoal() : undefined
   const all: Contender[] = [

@@ -133,7 +133,6 @@ async function startShoal(name: string, build: Build, variant?: Variant): Promis
         ...order,
         inputs,
         output: OUTPUT,
-        hasNestedTypes: build === CHECKOUT,
         isByHand: variant === 'by-hand',
       }
       // Each turn is a program of its own, or it would find the map outputs of the turn before.

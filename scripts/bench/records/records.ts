@@ -4,7 +4,7 @@ import type { Contender, Engine } from '../peers/engine.ts'
 import { compare, firstAndWarm, NOISE } from '../peers/peers.ts'
 import { RUNS, SHOAL, type Result } from '../peers/report.ts'
 import { Trial } from '../peers/trial.ts'
-import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
+import { onRelease, RELEASE_NAME } from '../releases/previous-release.ts'
 import { plainNode, shoal, shoalVariant, sparkRdds, sqlEngines, VARIANTS } from './engines.ts'
 import { everyday, type EverydayOptions } from './everyday.ts'
 import {
@@ -32,7 +32,6 @@ export interface RecordsOptions extends EverydayOptions {
   restart: boolean
 }
 
-const RELEASE_NAME = `Shoal ${PREVIOUS_RELEASE.version}`
 /** The highest allowed ratio of a wide program as written to its form by hand. */
 const BY_HAND_MAX = 1.2
 
@@ -47,7 +46,7 @@ interface JobGroup {
 export async function records(figures: Figures, options: RecordsOptions): Promise<void> {
   await everyday(figures, options)
   if (!options.engines.includes('release')) return await allShapes(figures, options)
-  await onRelease(release => allShapes(figures, options, release), PREVIOUS_RELEASE)
+  await onRelease(release => allShapes(figures, options, release))
 }
 
 async function allShapes(figures: Figures, options: RecordsOptions, release?: Build): Promise<void> {

@@ -8,8 +8,6 @@ import { WIDE_PROGRAMS } from './wide-programs.ts'
 export const TABLE = 'saved'
 
 interface ShoalOrder extends PlacedOrder {
-  /** Whether this build has the option `nested`. Without it, lists and structs are stored as JSON text. */
-  hasNestedTypes: boolean
   isByHand: boolean
 }
 
@@ -104,6 +102,6 @@ function queried(mesh: Mesh, { inputs }: ShoalOrder): RDD<Event> {
   return mesh.sql<Event>(`select * from '${inputs[0]}'`, { integers: 'number' })
 }
 
-function schemaOptions({ shape, hasNestedTypes }: ShoalOrder): { nested?: true } {
-  return hasNestedTypes && isNested(shape) ? { nested: true } : {}
+function schemaOptions({ shape }: ShoalOrder): { nested?: true } {
+  return isNested(shape) ? { nested: true } : {}
 }

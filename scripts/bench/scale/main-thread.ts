@@ -4,7 +4,7 @@ import type { Figures } from '../figures.ts'
 import { treeSeconds } from '../peers/engine.ts'
 import { BenchText } from '../support/bench-text.ts'
 import { mainThreadSeconds } from '../support/processor-time.ts'
-import { onRelease, PREVIOUS_RELEASE, type ThroughputOptions } from '../throughput/against-release.ts'
+import { onRelease, PREVIOUS_RELEASE } from '../releases/previous-release.ts'
 import { NOISE } from '../peers/peers.ts'
 
 const TEXT_BYTES = 256 * 2 ** 20
@@ -30,9 +30,12 @@ const WORKS = {
 } satisfies Record<string, Work>
 
 /** What the main threads of three warm peers spend on moving bytes, and how many cores one peer can thus keep busy. */
-export async function mainThread(figures: Figures, { part, baseline }: ThroughputOptions): Promise<void> {
+export async function mainThread(
+  figures: Figures,
+  { part, baseline }: { part: number; baseline: boolean },
+): Promise<void> {
   using text = await BenchText.write(TEXT_BYTES * part)
-  if (baseline) await onRelease(build => compare(figures, text, [CHECKOUT, build]), PREVIOUS_RELEASE)
+  if (baseline) await onRelease(build => compare(figures, text, [CHECKOUT, build]))
   else await compare(figures, text, [CHECKOUT])
 }
 

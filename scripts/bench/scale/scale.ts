@@ -1,7 +1,7 @@
 import type { TaskIsolation } from '../../../src/node/control.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
-import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
+import { onRelease, PREVIOUS_RELEASE } from '../releases/previous-release.ts'
 import { COST_NAMES, measureCosts, type Cost } from './costs.ts'
 import { surviveFaults } from './faults.ts'
 import { NOISE } from '../peers/peers.ts'
@@ -38,7 +38,7 @@ export async function scale(
       await onRelease(async build => {
         await using bench = await BenchMesh.start({ ...settings, build })
         for await (const [cost, value] of measureCosts(bench)) costs.release.set(cost, value)
-      }, PREVIOUS_RELEASE).catch((error: unknown) => {
+      }).catch((error: unknown) => {
         figures.add({
           name: `${peers} peers of ${PREVIOUS_RELEASE.version}`,
           value: `failed: ${String(error)}`,

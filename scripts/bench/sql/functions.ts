@@ -4,7 +4,8 @@ import { udf, type Mesh } from '../../../src/index.ts'
 import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
 import { interleaved, ms, type Figures } from '../figures.ts'
-import { onRelease, PREVIOUS_RELEASE, processorSeconds } from '../throughput/against-release.ts'
+import { onRelease, PREVIOUS_RELEASE } from '../releases/previous-release.ts'
+import { processorSeconds } from '../support/processor-time.ts'
 import { Judge } from '../tpch/judge.ts'
 
 interface FunctionsOptions {
@@ -105,7 +106,7 @@ export async function functions(
           run: () => throughRdd(old.mesh),
         },
       })
-    }, PREVIOUS_RELEASE)
+    })
   }
 }
 

@@ -5,7 +5,7 @@ import { sleep } from '../../../src/base/index.ts'
 import { humanBytes } from '../../../src/base/units.ts'
 import { BenchMesh, CHECKOUT, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
 import { interleaved, median, ms, timeMs, type Figures } from '../figures.ts'
-import { onRelease, PREVIOUS_RELEASE } from '../throughput/against-release.ts'
+import { onRelease, PREVIOUS_RELEASE, type BaselineOptions } from '../releases/previous-release.ts'
 import { tpchFolder } from '../tpch/data.ts'
 import { TABLES } from '../tpch/generate.ts'
 import { answerOf, difference, Judge, type Answer } from '../tpch/judge.ts'
@@ -24,7 +24,7 @@ const FIRST_RUN = { scaleMin: 3, atMost: 1.35 } as const
 const SMALL_QUERY = 'select n_regionkey, count(*) from nation group by 1 order by 1'
 const RELEASE_RATIO_MAX = 1.1
 
-export interface TablesOptions {
+export interface TablesOptions extends BaselineOptions {
   scales: number[]
   /** Their numbers. @default all */
   questions?: number[]
@@ -33,7 +33,6 @@ export interface TablesOptions {
   /** A folder that keeps the tables for the next time. */
   tpch?: string
   peerMemory?: string | undefined
-  baselineCommit?: string
 }
 
 interface Cost {
@@ -192,15 +191,12 @@ export async function tablesSurvival(figures: Figures, options: TablesOptions): 
 /** TPC-H and a small query, in turn on this checkout and on the previous release. Both must use one version of DuckDB. */
 export async function tablesAgainstRelease(figures: Figures, options: TablesOptions): Promise<void> {
   for (const scale of options.scales)
-    await onRelease(
-      async build => {
-        await using stack = new AsyncDisposableStack()
-        const ours = await prepare(stack, CORES, scale, options)
-        const theirs = await prepare(stack, CORES, scale, options, build)
-        await compareBuilds(figures, `TPC-H ${scale}`, { ours, theirs }, options)
-      },
-      { commit: options.baselineCommit ?? PREVIOUS_RELEASE.commit },
-    )
+    await onRelease(async build => {
+      await using stack = new AsyncDisposableStack()
+      const ours = await prepare(stack, CORES, scale, options)
+      const theirs = await prepare(stack, CORES, scale, options, build)
+      await compareBuilds(figures, `TPC-H ${scale}`, { ours, theirs }, options)
+    }, options.baselineCommit)
 }
 
 async function compareBuilds(

@@ -1,6 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { cpuSeconds, withWorkers, type BenchMesh } from '../bench-mesh.ts'
 import { median, type Figures } from '../figures.ts'
+import { treeSeconds } from '../peers/engine.ts'
+
+/** Processor time of some work: this process, the commands that it runs, the peers and their workers. */
+export async function processorSeconds(bench: BenchMesh, work: () => Promise<unknown>): Promise<number> {
+  const pids = [process.pid, ...bench.peers.map(({ pid }) => pid)]
+  const spent = (): number => pids.reduce((sum, pid) => sum + treeSeconds(pid), 0)
+  const before = spent()
+  await work()
+  return spent() - before
+}
 
 /** Processor time of a process's main thread, which cannot use a second core. */
 export function mainThreadSeconds(pid: number): number {

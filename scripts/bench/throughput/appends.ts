@@ -5,7 +5,6 @@ import { buffer } from 'node:stream/consumers'
 import { MESH_DIRECTORY } from '../../../src/node/index.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import { median, timeMs, type Figures } from '../figures.ts'
-import type { ThroughputOptions } from './against-release.ts'
 
 const LINE_BYTES = 100
 const FIRST_LINES = 200_000
@@ -21,7 +20,7 @@ const line = (number: number): string => `${String(number).padStart(LINE_BYTES -
 const lines = (count: number): string => Array.from({ length: count }, (_, number) => line(number)).join('')
 
 /** What small appends write, and how fast their file is read. Three peers, three replicas. */
-export async function appends(figures: Figures, { part }: ThroughputOptions): Promise<void> {
+export async function appends(figures: Figures, { part }: { part: number }): Promise<void> {
   await using bench = await BenchMesh.start({ peers: 3, workers: 1 })
   await written(figures, bench, Math.ceil(COUNTED_APPENDS * Math.min(1, part * 10)))
   await read(figures, bench, Math.ceil(READ_APPENDS * part))

@@ -1,25 +1,18 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
+import { BenchMesh } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
-import { againstRelease, processorSeconds, type Costs, type ThroughputOptions } from './against-release.ts'
+import { processorSeconds } from '../support/processor-time.ts'
 
 const FILES = 3_000
 const ROWS = 100
-const TARGETS = { put: 0.25, get: 0.35, job: 0.35, SQL: 0.35 }
 
-/** A folder of CSV files of 3 KB: stored with three replicas, fetched, and read by a job and by a query. */
-export async function smallFiles(figures: Figures, options: ThroughputOptions): Promise<void> {
-  const count = Math.ceil(FILES * options.part)
-  await againstRelease(figures, options, TARGETS, build => costsOf(build, count))
-}
-
-/** The cost for each file with ten times as many. */
-export async function smallFilesGrowth(figures: Figures, { part }: ThroughputOptions): Promise<void> {
+/** The cost for each CSV file of 3 KB, as their number grows tenfold: to store it, fetch it, and read it in a job and a query. */
+export async function smallFilesGrowth(figures: Figures, { part }: { part: number }): Promise<void> {
   const count = Math.ceil(FILES * part)
-  const few = await costsOf(CHECKOUT, count)
-  const many = await costsOf(CHECKOUT, 10 * count)
+  const few = await costsOf(count)
+  const many = await costsOf(10 * count)
   for (const [name, seconds] of Object.entries(many)) {
     const each = (1_000 * seconds) / (10 * count)
     const base = (1_000 * (few[name] ?? Number.NaN)) / count
@@ -33,8 +26,8 @@ export async function smallFilesGrowth(figures: Figures, { part }: ThroughputOpt
   }
 }
 
-async function costsOf(build: Build, count: number): Promise<Costs> {
-  await using bench = await BenchMesh.start({ peers: 3, workers: 1, build })
+async function costsOf(count: number): Promise<Record<string, number>> {
+  await using bench = await BenchMesh.start({ peers: 3, workers: 1 })
   const { mesh } = bench
   const [source, fetched] = [join(bench.directory, 'source'), join(bench.directory, 'fetched')]
   mkdirSync(source)
