@@ -20,7 +20,7 @@ export class Follower implements AsyncDisposable {
     const loop = async (): Promise<void> => {
       for await (const batch of mesh.newFiles(pattern, { checkpoint, follow: true, signal })) {
         await body?.(batch)
-        this.#events.emit('batch')
+        this.#events.emit('batch', performance.now())
       }
     }
     this.#loop = loop().catch((error: unknown) => {
@@ -28,9 +28,15 @@ export class Follower implements AsyncDisposable {
     })
   }
 
-  /** Lets a file arrive, and resolves when the loop's body has processed it. */
-  async process(put: () => Promise<unknown>): Promise<void> {
-    await Promise.all([once(this.#events, 'batch', { signal: AbortSignal.timeout(BATCH_TIMEOUT_MS) }), put()])
+  /**
+   * Lets a file arrive, and resolves when the loop's body has processed it.
+   * @returns the time until then, without a compaction of the checkpoint that may run before the caller resumes
+   */
+  async process(put: () => Promise<unknown>): Promise<number> {
+    const startMs = performance.now()
+    const processed = once(this.#events, 'batch', { signal: AbortSignal.timeout(BATCH_TIMEOUT_MS) })
+    const [[endMs]] = await Promise.all([processed, put()])
+    return Number(endMs) - startMs
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -12,6 +12,8 @@ const FILES_PER_DIRECTORY = 1_000
 const CONTENT = '{"id":1}\n'
 /** Until the work that the previous step has left over is done. */
 const SETTLE_MS = 5_000
+/** Peers scan all their blocks periodically, which slows the puts of that moment and could decide the median of a few. */
+const PUTS_PER_ROUND = 10
 
 interface ManyFilesOptions {
   only: readonly string[]
@@ -84,12 +86,8 @@ async function oneNewFile(
   inbox: Inbox,
   { files, rounds }: ManyFilesOptions,
 ): Promise<void> {
-  const compare = async (how: string, turn: () => Promise<number>): Promise<void> => {
-    const [listings, turns]: [number[], number[]] = [[], []]
-    for (let round = 0; round <= rounds; round++) {
-      listings.push(await timeMs(() => inbox.list()))
-      turns.push(await turn())
-    }
+  const listings: number[] = []
+  const report = (how: string, turns: number[]): void => {
     const runs = {
       'first run': (times: number[]) => times[0]!,
       warm: (times: number[]) => median(times.slice(1)),
@@ -103,18 +101,25 @@ async function oneNewFile(
         target: { atMost: 2 },
       })
   }
-  // This includes loading the checkpoint, and recording that the batch is done.
-  await compare('a whole new loop', async () => {
+  const loops: number[] = []
+  for (let round = 0; round <= rounds; round++) {
+    listings.push(await timeMs(() => inbox.list()))
     await inbox.putOne()
-    return await timeMs(async () => assert.equal(await inbox.processNew(), 1))
-  })
+    // This includes loading the checkpoint, and recording that the batch is done.
+    loops.push(await timeMs(async () => assert.equal(await inbox.processNew(), 1)))
+  }
+  report('a whole new loop', loops)
+
+  // No listing runs between the puts, because a following loop makes none.
   await using follower = await inbox.follow()
-  await compare('put to batch with follow', async () => {
-    const tookMs = await timeMs(() => follower.process(() => inbox.putOne()))
-    // The loop records the batch and may scan again, which must not slow the listing.
+  const puts: number[] = []
+  for (let put = 0; put <= rounds * PUTS_PER_ROUND; put++) {
+    const tookMs = await follower.process(() => inbox.putOne())
+    puts.push(tookMs)
+    // The loop records the batch, which must not slow the next put.
     await sleep(tookMs + 300)
-    return tookMs
-  })
+  }
+  report('put to batch with follow', puts)
 }
 
 /** The baseline is measured for half the time before the loop and half after it, which cancels a drift. */
