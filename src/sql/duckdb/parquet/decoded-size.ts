@@ -4,6 +4,13 @@
 const VALUE_BYTES = [1, 4, 8, 12, 4, 8, 4, 4]
 /** Repetitions of shorter values are not counted. Operators can spill those, and DuckDB often keeps their dictionary. */
 const REPEATED_BYTES_MIN = 64
+/** DuckDB truncates the bounds of longer values to about 256 bytes, or omits them. */
+const LONG_BOUND_BYTES = 250
+/**
+ * The bits of a value's levels and run headers, beyond its dictionary index. At worst, the index and both levels are
+ * runs of one, each with a header and padded to whole bytes.
+ */
+const OVERHEAD_BITS = { usual: 2, worst: 48 } as const
 
 export interface ChunkSizes {
   type: number
@@ -15,6 +22,9 @@ export interface ChunkSizes {
   /** The compressed size of the dictionary page. DuckDB also records its number of entries. */
   dictionaryBytes: number
   distinct: number | undefined
+  /** The length of the longer of its minimum and maximum. */
+  boundBytes: number | undefined
+  isNested: boolean
 }
 
 export function decodedBytesOf(sizes: ChunkSizes): number {
@@ -33,9 +43,12 @@ function dictionaryEntryBytes({
   uncompressedBytes,
   dictionaryBytes,
   distinct = 0,
+  boundBytes = Infinity,
+  isNested,
 }: ChunkSizes): number {
   if (distinct === 0 || dictionaryBytes === 0) return 0
-  // Two more bits for each value cover its levels, and the headers of runs.
-  const indexBytes = (values * (32 - Math.clz32(distinct) + 2)) / 8
+  // Overhead that is mistaken for a few entries makes each seem kilobytes long, so only signs of long values justify that risk.
+  const overheadBits = boundBytes >= LONG_BOUND_BYTES && !isNested ? OVERHEAD_BITS.usual : OVERHEAD_BITS.worst
+  const indexBytes = (values * (32 - Math.clz32(distinct) + overheadBits)) / 8
   return Math.max(dictionaryBytes, uncompressedBytes - indexBytes) / distinct
 }

@@ -338,14 +338,14 @@ function columnChunk(
   keepsBloomFilter: () => boolean,
 ): ColumnChunk {
   const numbers: number[] = []
-  let name = ''
+  let path: Buffer[] = []
   let statistics: Statistics = {}
   let statisticsAt: number | undefined
   let unencodedBytes: number | undefined
   reader.struct(field => {
     if (field === METADATA.bloom && !keepsBloomFilter()) reader.clearInteger()
     else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
-    else if (field === METADATA.path) name = String(reader.list(() => reader.binary())[0])
+    else if (field === METADATA.path) path = reader.list(() => reader.binary())
     else if (field === METADATA.sizeStatistics)
       unencodedBytes = reader.field(UNENCODED_BYTES, () => reader.integer())
     else if (field === METADATA.statistics) {
@@ -353,6 +353,7 @@ function columnChunk(
       statistics = statisticsOf(reader)
     }
   })
+  const name = String(path[0] ?? '')
   const column = columns.get(name) ?? columns.size
   columns.set(name, column)
   // Some writers store offset 0 when there is no dictionary.
@@ -375,6 +376,8 @@ function columnChunk(
       unencodedBytes,
       dictionaryBytes: (numbers[METADATA.data] ?? 0) - start,
       distinct,
+      boundBytes: min && max && Math.max(min.length, max.length),
+      isNested: path.length > 1,
     }),
     codec: numbers[METADATA.codec] ?? 0,
     isAllNull,
