@@ -272,7 +272,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
     {
       aggregates: 'aggregation grouping merge-formulas moments sketches',
-      keys: 'hash-keys key-ranges key-types shuffle-by-keys',
+      keys: 'hash-keys key-ranges key-types row-bytes shuffle-by-keys',
     },
     { steps: '*' },
   ],

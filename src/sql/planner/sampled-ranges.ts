@@ -1,7 +1,6 @@
 import {
   containsKind,
   DOUBLE,
-  isScalar,
   UBIGINT,
   VARCHAR,
   type DataType,
@@ -10,11 +9,12 @@ import {
 import { LONG_ROW_BYTES, VECTOR_COPIES } from '../duckdb/long-rows.ts'
 import { blobLiteral, identifier, literal, nameList, renamed } from '../duckdb/sql-text.ts'
 import { PART_NUMBER } from '../../rdd/plan/fragment.ts'
-import { bytesOfSplits, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
+import { bytesOfSplits, weightOfAll } from './steps/relation.ts'
 import { evenSplits, evenRuns } from './steps/scan-assignment.ts'
 import { checkExchangeable } from './steps/step-runner.ts'
 import type { Input, Step } from './steps/step.ts'
 import { bucketsMax, exceedsTask, fitBytes, partsFor, type PlannerContext } from './planner-context.ts'
+import { lengthText, rowBytesText } from './keys/row-bytes.ts'
 
 /**
  * Range partitioning with sampled bounds. The key is a byte-comparable BLOB, so one comparison covers all types,
@@ -127,7 +127,7 @@ export function sortKey(terms: readonly SortTerm[]): string {
 /** As much of a sort term as a range's bound can have. A key of whole long values would be several copies of them. */
 export function boundedTerm({ name, type }: TypedColumn): string {
   return type.kind === 'text' || type.kind === 'blob'
-    ? `if(${lengthText({ name, type })} > ${KEY_BYTES_MAX}, ${identifier(name)}[:${KEY_BYTES_MAX}], ${identifier(name)})`
+    ? `if(${lengthText(identifier(name), type)} > ${KEY_BYTES_MAX}, ${identifier(name)}[:${KEY_BYTES_MAX}], ${identifier(name)})`
     : identifier(name)
 }
 
@@ -226,10 +226,10 @@ function runSample(
   { group = '0', shown = 'NULL' }: SampleOptions,
   { runner }: PlannerContext,
 ): Promise<SampledRow[] | undefined> {
-  const rows = `SELECT *, row_number() OVER () AS __drawn FROM ${renamed(source.sql, source.columns)}`
-  const decoded = source.columns.map(bytesText).join(' + ')
+  const decoded = rowBytesText(source.columns)
+  const rows = `SELECT *, ${decoded} AS __decoded, row_number() OVER () AS __drawn FROM ${renamed(source.sql, source.columns)}`
   // Adds what `longRowOverhead` does.
-  const bytes = `${decoded} + ${VECTOR_COPIES - 1} * greatest(0, ${decoded} - ${LONG_ROW_BYTES})`
+  const bytes = `__decoded + ${VECTOR_COPIES - 1} * greatest(0, __decoded - ${LONG_ROW_BYTES})`
   return runner.rowsOf<SampledRow>({
     ...source,
     what: `a sample of ${source.what}`,
@@ -249,23 +249,6 @@ function runSample(
 function rangesFor({ source, weight }: Sample, planning: PlannerContext): number {
   const fitting = planning.tuning.parts ?? Math.ceil(weight / fitBytes(planning))
   return Math.min(RANGES_MAX, Math.max(fitting, source.parts, partsFor(weight, weight, planning)))
-}
-
-function hasFixedSize(type: DataType): boolean {
-  return isScalar(type) && !containsKind(type, 'text', 'json', 'blob')
-}
-
-/** SQL that estimates a value's size in memory. */
-function bytesText({ name, type }: TypedColumn): string {
-  if (hasFixedSize(type)) return String(2 * VALUE_BYTES)
-  // Printing an embedding would take longer than sorting it.
-  if (type.kind === 'list' && hasFixedSize(type.item))
-    return `${2 * VALUE_BYTES} + coalesce(${VALUE_BYTES} * len(${identifier(name)}), 0)`
-  return `${2 * VALUE_BYTES} + coalesce(${lengthText({ name, type })}, 0)`
-}
-
-function lengthText({ name, type }: TypedColumn): string {
-  return type.kind === 'blob' ? `octet_length(${identifier(name)})` : `strlen(${identifier(name)}::VARCHAR)`
 }
 
 /**
