@@ -242,7 +242,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/duckdb': [
     {
       parquet:
-        'batch-file decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer physical-chunks',
+        'batch-file decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer physical-chunks pruned-footer schema-tree',
       version: 'faulty-optimizers supported',
     },
   ],
@@ -269,7 +269,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
   ],
   'src/sql/planner': [
-    { skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
+    { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
     {
       aggregates: 'aggregation grouping merge-formulas moments sketches',
       keys: 'hash-keys key-ranges key-types row-bytes shuffle-by-keys',
@@ -280,7 +280,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { delta: 'delta-source schema-adapter', json: 'json-keys json-table line-batches' },
     {
       csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers',
-      parquet: 'joined-parquet oversized-groups parquet-table row-groups staged-batches',
+      parquet: 'joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
       workbook: 'workbook-files',
     },
     {

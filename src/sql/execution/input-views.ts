@@ -223,12 +223,12 @@ export class InputViews {
     this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
   }
 
-  /** The names of the columns that any input reads from these files. */
-  #wantedOf({ files }: Scan): Set<string> {
+  /** The columns that any input reads from these files. */
+  #wantedOf({ files }: Scan): TypedColumn[] {
     const same = this.#inputs.filter(
       ({ source }) => source.kind === 'files' && source.scan.files[0]?.path === files[0]?.path,
     )
-    return new Set(same.flatMap(({ columns }) => columns.map(({ name }) => name)))
+    return same.flatMap(({ columns }) => columns)
   }
 }
 

@@ -1,8 +1,8 @@
-import { storedNames } from '../../rdd/io/formats/parquet/stored-names.ts'
 import type { Scan, ScannedRange } from '../../rdd/plan/fragment.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
-import type { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
 import { textJoiner } from '../sources/csv/joined-text.ts'
 import {
   isSmall,
@@ -17,6 +17,7 @@ import { sizeOfGroups, sizeOfText } from '../sources/files/staged-size.ts'
 import { inLineBatches } from '../sources/json/line-batches.ts'
 import { mayMoveRows, parquetJoiner } from '../sources/parquet/joined-parquet.ts'
 import { hasOversizedGroup } from '../sources/parquet/oversized-groups.ts'
+import { projectionOf, type Projection } from '../sources/parquet/projection.ts'
 
 /** Stages the ranges of stored files that a task reads, each once for all references to its table and all attempts. */
 export class RangeStager {
@@ -37,13 +38,13 @@ export class RangeStager {
 
   /**
    * @param group One range, or several small files with the same reading.
-   * @param wanted The names of the columns to read.
+   * @param wanted The columns to read. Of Parquet, only the fields that their types have are staged.
    * @param inBatches Rewrites Parquet and long JSON lines as small files, even if their sizes show no need.
    */
   async stage(
     group: readonly ScannedRange[],
     scan: Scan,
-    wanted: ReadonlySet<string>,
+    wanted: readonly TypedColumn[],
     inBatches: boolean,
   ): Promise<Staged[]> {
     const task = { host: this.#host, signal: this.#signal, format: scan.format }
@@ -62,7 +63,10 @@ export class RangeStager {
     if (staged === undefined || (isForced && staged[0]?.rows === undefined)) {
       if (!isForced && isSmall(scan, first.file, first.range))
         staged = await this.#joined(files, scan, wanted)
-      else if (isForced || (mayRewrite && (await isOversized(first, scan, wanted))))
+      else if (
+        isForced ||
+        (mayRewrite && (await hasOversizedGroup(first, await projected(first, scan, wanted))))
+      )
         staged = await this.#inBatches(first, rows, scan, wanted)
       else staged = [await this.#alone(first, scan, wanted)]
     }
@@ -71,25 +75,24 @@ export class RangeStager {
     return files.length > 1 ? staged : staged.map(each => ({ ...each, file: first.file }))
   }
 
-  #joined(files: readonly Unstaged[], scan: Scan, wanted: ReadonlySet<string>): Promise<Staged[]> {
+  #joined(files: readonly Unstaged[], scan: Scan, wanted: readonly TypedColumn[]): Promise<Staged[]> {
     const reading = scan.readings[files[0]!.file.reading]!
     const stager: Stager = {
       newPath: () => this.#database.newPath(),
       alone: file => this.#alone(file, scan, wanted),
     }
     return scan.format === 'parquet'
-      ? stageJoined(files, parquetJoiner(reading), stager)
+      ? stageJoined(files, parquetJoiner(scan, reading, wanted), stager)
       : stageJoined(files, textJoiner(scan, reading), stager)
   }
 
-  async #alone(file: Unstaged, scan: Scan, wanted: ReadonlySet<string>): Promise<Staged> {
+  async #alone(file: Unstaged, scan: Scan, wanted: readonly TypedColumn[]): Promise<Staged> {
     const staging = { ...file, path: this.#database.newPath() }
     if (scan.format !== 'parquet') {
       await stageText(staging, scan)
       return { ...staging, size: sizeOfText(staging.path, scan.format) }
     }
-    const footer = await footerOf(file)
-    const columns = columnIndexes(file, footer, scan, wanted)
+    const { footer, columns } = await projected(file, scan, wanted)
     await stageParquet(staging, footer, columns)
     return { ...staging, footer, size: sizeOfGroups(footer, footer.groupsIn(file.range), columns) }
   }
@@ -104,38 +107,21 @@ export class RangeStager {
     file: Unstaged,
     rows: ScannedRange['rows'],
     scan: Scan,
-    wanted: ReadonlySet<string>,
+    wanted: readonly TypedColumn[],
   ): Promise<Staged[]> {
     // Most queries do not need Parquet's decoders and encoders in JavaScript.
     const { stageInBatches } = await import('../sources/parquet/staged-batches.ts')
-    const footer = await footerOf(file)
-    const columns = columnIndexes(file, footer, scan, wanted)
+    const { footer, columns } = await projected(file, scan, wanted)
     return await stageInBatches(file, { footer, columns, rows }, () => this.#database.newPath())
   }
 }
 
-async function isOversized(file: Unstaged, scan: Scan, wanted: ReadonlySet<string>): Promise<boolean> {
-  const footer = await footerOf(file)
-  return await hasOversizedGroup(file, footer, columnIndexes(file, footer, scan, wanted))
-}
-
-/** The positions in the file of the wanted columns. */
-function columnIndexes(
-  { file }: Unstaged,
-  footer: ParquetFooter,
-  scan: Scan,
-  wanted: ReadonlySet<string>,
-): Set<number> {
-  const names = scan.table === undefined ? scan.readings[file.reading]!.names : footer.names()
-  const storedName = scan.mapping && storedNames(file.path, footer.elements(), scan.mapping)
-  const read = new Set(
-    Array.from(wanted, name => (storedName ? storedName([name], names) : name)?.toLowerCase()),
-  )
-  return new Set(names.flatMap((name, at) => (read.has(name.toLowerCase()) ? [at] : [])))
+async function projected(file: Unstaged, scan: Scan, wanted: readonly TypedColumn[]): Promise<Projection> {
+  return projectionOf(file.file, await footerOf(file), scan, wanted)
 }
 
 /** Equal for ranges whose staged files are interchangeable. */
-function keyOf(group: readonly ScannedRange[], scan: Scan, wanted: ReadonlySet<string>): string {
+function keyOf(group: readonly ScannedRange[], scan: Scan, wanted: readonly TypedColumn[]): string {
   const first = scan.files[group[0]!.file]!
   const reading = scan.readings[first.reading]!
   return JSON.stringify([
@@ -157,7 +143,7 @@ function keyOf(group: readonly ScannedRange[], scan: Scan, wanted: ReadonlySet<s
           mayMoveRows(reading),
           readsJsonLines(reading.options),
         ],
-    [...wanted],
+    [...new Set(wanted.map(({ name, type }) => `${name} ${sqlName(type)}`))],
     scan.mapping,
   ])
 }

@@ -45,6 +45,7 @@ export class Binder {
   readonly udfs: readonly FragmentFunction[]
   readonly #printed = new Map<string, string>()
   readonly #described = new Map<string, TypedColumn[]>()
+  readonly #views = new Set<string>()
 
   constructor(database: Database, udfs: readonly FragmentFunction[] = []) {
     this.database = database
@@ -151,11 +152,20 @@ export class Binder {
 
   async declare(name: string, columns: readonly TypedColumn[]): Promise<void> {
     const fields = columns.map(each => `${identifier(each.name)} ${sqlName(each.type)}`)
+    const isTable = columns.every(({ type }) => fitsTable(type))
+    if (!isTable) this.#views.add(name)
     await this.database.run(
-      columns.every(({ type }) => fitsTable(type))
+      isTable
         ? `CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`
         : `CREATE TEMP VIEW ${identifier(name)} AS ${noRows(columns, placeholderOf)}`,
     )
+  }
+
+  /** Gives a declared table other columns. */
+  async redeclare(name: string, columns: readonly TypedColumn[]): Promise<void> {
+    await this.database.run(`DROP ${this.#views.delete(name) ? 'VIEW' : 'TABLE'} ${identifier(name)}`)
+    this.#described.clear()
+    await this.declare(name, columns)
   }
 
   #unchecked(node: Query): Promise<string> {

@@ -127,7 +127,7 @@ export type From =
   | Join
   | DerivedTable
   | Pivot
-  | (FromBase & { type: 'TABLE_FUNCTION'; function: Expression })
+  | (FromBase & { type: 'TABLE_FUNCTION'; function: Expression; column_name_alias?: string[] })
   | (FromBase & { type: 'SHOW_REF'; show_type: string; query: Query | null })
   | (FromBase & { type: 'EMPTY' | 'EXPRESSION_LIST' })
 

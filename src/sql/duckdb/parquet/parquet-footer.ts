@@ -19,6 +19,7 @@ import {
 import { withoutUndefinedBounds } from '../../../rdd/io/formats/parquet/undefined-bounds.ts'
 import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 import { decodedBytesOf } from './decoded-size.ts'
+import { schemaColumns, type SchemaElement } from './schema-tree.ts'
 
 /** Bytes [start, end). */
 export interface Extent {
@@ -68,17 +69,6 @@ export interface RowGroup extends Extent {
   encoded: Uint8Array
 }
 
-interface SchemaElement {
-  name: string
-  children: number
-  physicalType?: number
-  convertedType?: number
-  hasLogicalType?: boolean
-  /** A timestamp in nanoseconds with `isAdjustedToUTC`. */
-  isZonedNanoseconds?: boolean
-  field_id?: number
-}
-
 export const PARQUET_MAGIC = Buffer.from('PAR1')
 /** The footer's length and the magic. */
 const TAIL_BYTES = 8
@@ -104,8 +94,8 @@ export class ParquetFooter {
   groups: RowGroup[] = []
   /** The encoded footer, without undefined bounds, and without the trailing length and magic. */
   readonly bytes: Buffer
-  /** The stored footer has undefined bounds or unusable Bloom filters, so DuckDB must get `tailFor` instead of it. */
-  readonly isCorrected: boolean
+  /** The stored footer has undefined bounds, unusable Bloom filters or more leaves, so DuckDB must get `tailFor`. */
+  isCorrected: boolean
   /** The columns that its key-value metadata marks as instants. */
   marked: string[] = []
   #rowsAt: Extent = { start: 0, end: 0 }
@@ -183,6 +173,15 @@ export class ParquetFooter {
     })
   }
 
+  /** Parses an edited copy of `bytes`. Row groups keep their extents, by which ranges refer to them. */
+  rewritten(bytes: Buffer): ParquetFooter {
+    const footer = new ParquetFooter(bytes)
+    for (const [at, { start, end }] of this.groups.entries())
+      Object.assign(footer.groups[at]!, { start, end })
+    footer.isCorrected = true
+    return footer
+  }
+
   /** The row groups that begin in a range of the file. */
   groupsIn(range: Extent): RowGroup[] {
     return this.groups.filter(({ start }) => start >= range.start && start < range.end)
@@ -243,14 +242,7 @@ export class ParquetFooter {
   }
 
   #columns(): SchemaElement[] {
-    const columns: SchemaElement[] = []
-    let below = 0
-    for (const element of this.elements().slice(1)) {
-      if (below === 0) columns.push(element)
-      else below--
-      below += element.children
-    }
-    return columns
+    return schemaColumns(this.elements()).map(({ element }) => element)
   }
 
   /** The footer, length and magic for a file with only these row groups, at their original offsets. */

@@ -60,11 +60,15 @@ export interface StoredTable {
   valueBytes?: ReadonlyMap<string, number>
   /** The rows for each byte of Parquet, or of decompressed text. Absent for text with short records. */
   rowDensity?: number
+  /** For Parquet with structs: the columns that can be read with fewer fields, and the sizes that they then have. */
+  pruning?: { columns: ReadonlySet<string>; leafSizes: { of(columns: readonly TypedColumn[]): ColumnSizes } }
   /** The footers of multi-block Parquet files, by file index. Absent if too large to embed in a plan. */
   footers?: ReadonlyMap<number, Uint8Array>
   /** For a Delta table: the log's statistics of a stored column, by file index. */
   statistics?: (file: number, column: string) => FieldStatistics | undefined
 }
+
+export type ColumnSizes = Pick<StoredTable, 'columnFractions' | 'weights' | 'valueBytes' | 'rowDensity'>
 
 /** The shuffle output of a step, stored on the peers that ran it. */
 export interface Exchange extends ExchangeSizes {

@@ -150,7 +150,7 @@ async function relationOf(
     const read = await footersOf(placed, resolver, options)
     return placed.map(file => read.get(file))
   })
-  const groups = new RowGroups()
+  const groups = new RowGroups(mapping)
   const splits: InputSplit[] = []
   for (const [index, file] of found.entries()) {
     const footer = opened[index]
@@ -170,7 +170,7 @@ async function relationOf(
     columns,
     splits,
     warnings: [],
-    ...groups.sizes(),
+    ...groups.sizes(columns),
     statistics: (file, name) => fieldStatistics(fieldNamed(stored, name)!, live[file]!.add, {}),
     scan: {
       format: 'parquet',

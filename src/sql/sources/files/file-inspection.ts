@@ -41,6 +41,7 @@ export interface InspectionResult extends Pick<
   | 'weights'
   | 'valueBytes'
   | 'rowDensity'
+  | 'pruning'
   | 'footers'
   | 'warnings'
   | 'columnWarnings'

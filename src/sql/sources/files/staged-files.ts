@@ -80,7 +80,7 @@ export async function stageParquet(
     host.countRead(bytesOf(chunks))
     return
   }
-  const name = hash('sha256', JSON.stringify([footerKey(file), range.start, range.end]))
+  const name = hash('sha256', JSON.stringify([footerKey(file), footer.schema, range.start, range.end]))
   const { copiesDirectory, blocks } = host.native
   const shared = copiesDirectory && join(copiesDirectory, name)
   const isRemote = blocksWithin(file, range).some(

@@ -1,9 +1,11 @@
 import { bodyOf } from '../../../base/body.ts'
-import type { Reading } from '../../../rdd/plan/fragment.ts'
+import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
+import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { CHUNK_METADATA, GROUP } from '../../../rdd/io/formats/parquet/footer-fields.ts'
 import { ParquetFooter, type RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
 import { integerBytes, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
+import { projectionOf } from './projection.ts'
 
 /** Concatenates Parquet files unchanged, and appends a footer that lists all their row groups. */
 
@@ -21,16 +23,23 @@ export function mayMoveRows({ options }: Reading): boolean {
   return options.every(option => /^"(?:binary_as_string|can_have_nan)" = /.test(option))
 }
 
-export function parquetJoiner(reading: Reading): Joiner<ParquetPart> {
+/** @param wanted The columns to read. One reader gets small and large files, so all must have the same leaves. */
+export function parquetJoiner(
+  scan: Scan,
+  reading: Reading,
+  wanted: readonly TypedColumn[],
+): Joiner<ParquetPart> {
+  const hasStructs = wanted.some(({ type }) => containsKind(type, 'struct'))
   const mayJoin = mayMoveRows(reading)
   return {
     async partOf({ file, range }, stored) {
       const content = Buffer.from(stored.buffer, stored.byteOffset, stored.length)
-      const footer = await ParquetFooter.read({
+      const whole = await ParquetFooter.read({
         path: file.path,
         sizeBytes: content.length,
         bytes: (start, end) => bodyOf(content.subarray(start, end)),
       })
+      const footer = hasStructs ? projectionOf(file, whole, scan, wanted).footer : whole
       if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
       // Besides the schema, created_by and the key-value metadata affect how DuckDB reads values and statistics.
       const common = mayJoin ? footer.tailFor([]) : undefined

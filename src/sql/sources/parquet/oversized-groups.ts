@@ -1,8 +1,8 @@
 import { batchingBytes } from '../../duckdb/fragment-host.ts'
 import { VECTOR_ROWS } from '../../duckdb/long-rows.ts'
 import { pageAt } from '../../duckdb/parquet/first-pages.ts'
-import type { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import type { Unstaged } from '../files/joined-files.ts'
+import type { Projection } from './projection.ts'
 
 /**
  * The fraction of a task's memory for one vector, or for one page of each column. DuckDB holds up to five copies of
@@ -17,8 +17,7 @@ const SMALL_PAGE_WEIGHT = 1 / 4
 /** Whether a row group of the range has vectors or pages that would fill the task's memory. */
 export async function hasOversizedGroup(
   { host, file, range }: Unstaged,
-  footer: ParquetFooter,
-  columns: ReadonlySet<number>,
+  { footer, columns }: Projection,
 ): Promise<boolean> {
   const limitBytes = UNDIVIDED_FRACTION_MAX * batchingBytes(host)
   for (const group of footer.groupsIn(range)) {

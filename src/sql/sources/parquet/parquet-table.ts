@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { PARQUET_MAGIC, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import { folded, reader } from '../../duckdb/sql-text.ts'
 import { printCheck } from '../../duckdb/typed-plan.ts'
@@ -94,8 +95,13 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
   const common = await commonColumns(schemas, 'parquet', inspection.options, database)
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
   const instants = new Set(schemas.flatMap(kind => kind.instants))
+  // Where the files differ, a cast needs a field in common with each, and checks may read any field.
+  const isUniform = ({ name, type }: TypedColumn): boolean =>
+    schemas.every(({ columns }) =>
+      columns.every(own => folded(own.name) !== folded(name) || isSameType(own.type, type)),
+    )
   return {
-    ...groups.sizes(),
+    ...groups.sizes(common.columns, isUniform),
     columns: common.columns.map(each => (instants.has(folded(each.name)) ? asDates(each) : each)),
     warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
     columnWarnings: nanoseconds.warnings,

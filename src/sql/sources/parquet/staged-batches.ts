@@ -7,18 +7,16 @@ import { checkFreeSpace } from '../../duckdb/disk-space.ts'
 import { batchingBytes, shareBytes } from '../../duckdb/fragment-host.ts'
 import { batchFileBytesFor, VALUE_COPIES } from '../../duckdb/long-rows.ts'
 import { BatchFile, type Batch } from '../../duckdb/parquet/batch-file.ts'
-import type { Extent, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import type { Extent } from '../../duckdb/parquet/parquet-footer.ts'
 import { physicalChunks } from '../../duckdb/parquet/physical-chunks.ts'
 import type { Staged, Unstaged } from '../files/joined-files.ts'
 import { sizeOfGroups } from '../files/staged-size.ts'
+import type { Projection } from './projection.ts'
 
 /** The allocator holds more than the pages, and an idle DuckDB takes the worker's usual margin. */
 const PAGE_OVERHEAD = 4 / 3
 
-interface Selection {
-  footer: ParquetFooter
-  /** By their index in the file. */
-  columns: ReadonlySet<number>
+interface Selection extends Projection {
   /** Only these rows of the range's one row group. */
   rows: Extent | undefined
 }

@@ -14,6 +14,7 @@ import { defineFunctions } from '../../udf/define-functions.ts'
 import { isScanQuery, type ScanQuery } from './plain-scan.ts'
 import { planQuery, planSmall } from './plan-query.ts'
 import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
+import { pruneFields } from '../../planner/fields/prune-fields.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
 import { atUtc, withZones } from '../../duckdb/instants.ts'
@@ -276,6 +277,7 @@ class QueryRun {
         catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
       for (const table of tablesIn(tree))
         this.#warnOfColumns(catalog.relations.get(table.table_name), name => needed.includes(table, name))
+      await pruneFields(tree, schemas, catalog, binder)
       const costs = new UdfCosts(this.#spec, this.#action)
       const small = costs.mayBeCostly(tree) ? undefined : await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small

@@ -160,3 +160,19 @@ test('column mapping by id ignores the names in files, and rejects a file withou
   log.commit(await log.add('2', rows))
   await expectFault('/t/2: it has no field ids')
 })
+
+test('one nested field is read through column mapping and a deletion vector, also from a file that lacks it', async () => {
+  const { log, mesh } = start()
+  const struct: DeltaType = { type: 'struct', fields: [mapped('a', 'b', 1), mapped('b', 'a', 2)] }
+  log.commit(
+    PROTOCOL,
+    mappedTable('name', mapped('s', 'c', 3, struct)),
+    await log.add('0', 'select unnest([{a: 1, b: 2}, {a: 3, b: 4}]) as c', inline(0)),
+    await log.add('1', 'select unnest([{a: 5, dropped: 6}, null]) as c'),
+  )
+  expect(await mesh.sql(`select s.a, s is null as absent from '/t'`).collect()).toEqual([
+    { a: 4, absent: false },
+    { a: null, absent: false },
+    { a: null, absent: true },
+  ])
+})
