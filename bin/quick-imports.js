@@ -1,5 +1,5 @@
 /**
- * Halves the time that the program takes to load. A peer has over 3,000 imports, and Node searches folders and reads manifests
+ * Halves the time that a checkout takes to load. A peer has over 3,000 imports, and Node searches folders and reads manifests
  * for each of them. Here a relative path is taken as it is written, without following links, and each package looks for a
  * dependency only once.
  *
@@ -8,7 +8,7 @@
  */
 import { registerHooks } from 'node:module'
 import { pathToFileURL } from 'node:url'
-import { moduleFile } from './program.cjs'
+import { isCheckout, moduleFile } from './program.cjs'
 
 const PROGRAM = new URL('.', pathToFileURL(moduleFile('index'))).href
 const RELATIVE = /^\.\.?\/.*\.[jt]s$/
@@ -19,7 +19,7 @@ const PACKAGE_ROOT = /^.*\/node_modules\/(@[^/]+\/)?[^/]+\//
 const reached = new Set()
 const packages = new Map()
 
-registerHooks({
+const hooks = {
   resolve(specifier, context, next) {
     const { parentURL = '', conditions } = context
     const isOwn = parentURL.startsWith(PROGRAM)
@@ -36,4 +36,7 @@ registerHooks({
     reached.add(found.url)
     return found
   },
-})
+}
+
+// The package is a bundle, with few imports left.
+if (isCheckout) registerHooks(hooks)

@@ -22,7 +22,7 @@ export function libraryModule(file: string): string | undefined {
   return path === 'cli/job/job-library' ? 'index' : path
 }
 
-/** @throws PACKAGE_MISSING for a module that only another release has */
+/** @throws PACKAGE_MISSING for a module that only another release has, or that has no file of its own in the bundle */
 export function libraryUrl(path: string): string {
   const file = join(SOURCES, path + extname(import.meta.url))
   if (existsSync(file)) return pathToFileURL(file).href

@@ -4,7 +4,7 @@ import { moduleBeside } from '../base/process/module-url.ts'
 
 /** Set-up shared by a peer's child processes: workers, query planners and submitted programs. */
 
-/** A Node flag that halves a child's module loading time. */
+/** A Node flag that halves a child's module loading time in a checkout. */
 export const QUICK_IMPORTS_FLAG = `--import=${new URL('../../bin/quick-imports.js', import.meta.url).href}`
 
 /** The watch thread's pipe. The peer holds it open, and the thread writes to it when the memory limit is exceeded. */

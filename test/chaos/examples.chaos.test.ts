@@ -9,6 +9,7 @@ import { writePhotos } from '../../scripts/bench/support/photos.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { PACKAGE } from '../support/package/tested-package.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const run = promisify(execFile)
@@ -22,7 +23,7 @@ async function installed(name) {
   delete manifest.dependencies.shoal
   await writeFile(join(folder.path, 'package.json'), JSON.stringify(manifest))
   await run('npm', ['install', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd: folder.path })
-  await symlink(ROOT, join(folder.path, 'node_modules', 'shoal'))
+  await symlink(PACKAGE, join(folder.path, 'node_modules', 'shoal'))
   return folder
 }
 

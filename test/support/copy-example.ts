@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { cp, readFile, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { PACKAGE } from './package/tested-package.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -16,7 +17,7 @@ export async function copyExample(name: string, target: string): Promise<void> {
     for (const dependency of await dependenciesOf(source))
       if (!existsSync(join(source, 'node_modules', dependency))) packages.add(dependency)
   }
-  await symlink(ROOT, join(target, 'node_modules', 'shoal'))
+  await symlink(PACKAGE, join(target, 'node_modules', 'shoal'))
 }
 
 async function dependenciesOf(folder: string): Promise<string[]> {

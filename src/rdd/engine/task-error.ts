@@ -4,6 +4,7 @@ import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.t
 import { encodeThrown } from '../../base/thrown-value.ts'
 import { withoutHelperNames } from '../../closure/index.ts'
 import { GENERATED_FILE } from '../../rows/codec/generated-function.ts'
+import { badValue } from '../../rows/values/bad-value.ts'
 import { DROP_ADVICE } from '../io/formats/bad-record-options.ts'
 import { JsonLineError } from '../io/formats/json-line.ts'
 import { failedElement, abbreviate } from '../task/failed-element.ts'
@@ -13,25 +14,12 @@ import { parentIds } from '../plan/plan-graph.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
-/** Stack frames of the engine and of Node, which are hidden from the user. */
-const OWN_FRAMES = [
-  GENERATED_FILE,
-  // An installed package has them below `dist`, and a user's own folders may have the same names.
-  ...[
-    './',
-    '../task/',
-    '../io/formats/',
-    '../local/',
-    '../../rows/',
-    '../../sql/',
-    '../../node/executor/',
-  ].map(folder => new URL(folder, import.meta.url).href),
-  '(node:',
-  'at node:',
-  '(<anonymous>)',
-]
-/** Errors thrown in this folder are caused by the user's values, not by the engine. */
-const VALUE_CHECKS = new URL('../../rows/values/', import.meta.url).href
+/** `src` of a checkout, `dist` of the package. */
+const OWN_SOURCES = new URL('../../', import.meta.url).href
+/** Stack frames of Shoal and of Node, which are hidden from the user. */
+const OWN_FRAMES = [GENERATED_FILE, OWN_SOURCES, '(node:', 'at node:', '(<anonymous>)']
+/** An error with this first frame is caused by the user's values, not by the engine. */
+const BAD_VALUE_FRAME = `at ${badValue.name} (`
 /** The maximum length of a reported chain of causes. */
 const CAUSES_MAX = 4
 /** The encoded error must stay below the length at which executors truncate the strings of a report. */
@@ -118,7 +106,7 @@ function userStack(thrown: unknown): string {
 function withoutOwnFrames(stack: string): string {
   const lines = stack.split('\n')
   const userLines = lines.filter(line => !isOwn(line))
-  const isOfUser = userLines.some(isFrame) || lines.find(isFrame)?.includes(VALUE_CHECKS) !== false
+  const isOfUser = userLines.some(isFrame) || lines.find(isFrame)?.includes(BAD_VALUE_FRAME) !== false
   return isOfUser ? userLines.join('\n') : stack
 }
 

@@ -1,5 +1,6 @@
 import { noNumber } from './number-of.ts'
 import { compareValues } from './ordering.ts'
+import { badValue } from './bad-value.ts'
 
 /** A bucket boundary. Numbers and bigints may be mixed; other types may not. */
 export type Bound = number | bigint | string | Date
@@ -63,7 +64,7 @@ export function isNumber(value: unknown): value is number | bigint {
 function checkKind(bound: Bound, value: unknown): void {
   if (typeof bound === typeof value || (isNumber(bound) && isNumber(value))) return
   if (isNumber(bound)) throw noNumber(value, 'histogram')
-  throw new TypeError(
+  throw badValue(
     `histogram(): an element is of type ${typeof value} where others are of type ${typeof bound}`,
   )
 }

@@ -31,7 +31,7 @@ describe('a peer that starts without a compile cache', () => {
 
   test('writes entries that commands accept', async () => {
     const { stderr } = await shoal(['status'], { cwd, env: { ...env, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' } })
-    expect(stderr).toMatch(/zod.* was accepted/)
+    expect(stderr).toMatch(/mesh-status.* was accepted/)
     expect(stderr.match(/.* was rejected/g)).toBeNull()
   })
 

@@ -8,15 +8,17 @@ import { brokenClaims } from '../../../scripts/lecture/claims.ts'
 import { KernelClient } from '../../../scripts/lecture/kernel-client.ts'
 import { linkModules, localEnvironment, runInKernel } from '../../../scripts/lecture/run-notebook.ts'
 import { KERNEL_SPEC } from '../../../src/cli/notebook/kernel-spec.ts'
-import { begin, heldJob, textOf } from '../../support/cli/notebook-cells.ts'
+import { begin, heldJob, kernelCommand, textOf } from '../../support/cli/notebook-cells.ts'
 import { CliMesh, isShoal } from '../../support/cli/cli-mesh.ts'
+import { PROGRAM } from '../../support/cli/cli-process.ts'
 import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
 import { SNIPPET_CASES } from '../../support/cli/snippet-cases.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { runs } from '../../support/seeds.ts'
 
 const place = new CliMesh('notebook')
-const start = options => KernelClient.start({ cwd: place.cwd, env: localEnvironment(), ...options })
+const start = options =>
+  KernelClient.start({ cwd: place.cwd, env: localEnvironment(), argv: kernelCommand(PROGRAM), ...options })
 let kernel
 let withoutMesh
 

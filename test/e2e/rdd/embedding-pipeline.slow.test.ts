@@ -1,15 +1,14 @@
 import { execFile } from 'node:child_process'
 import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { commandEnvironment } from '../../support/cli/cli-process.ts'
 import { LocalCluster } from '../../support/cluster/local-cluster.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
 import { hasS3, PROGRAM_KEYS, setAwsVariables, useS3 } from '../../support/rdd/use-s3.ts'
+import { PACKAGE } from '../../support/package/tested-package.ts'
 
-const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url))
 const LANGUAGES = ['de', 'en', 'fr']
 const PAGES = Array.from({ length: 300 }, (_, id) => ({
   id,
@@ -79,7 +78,7 @@ describe.runIf(hasS3)('a program with a package, a model and input in S3', () =>
       {},
       { 'index.js': `exports.countWords = text => text.trim().split(' ').length` },
     )
-    symlinkSync(CHECKOUT, join(project.directory, 'node_modules/shoal'))
+    symlinkSync(PACKAGE, join(project.directory, 'node_modules/shoal'))
     project.write('job.ts', PROGRAM)
     project.write('model.ts', MODEL)
 

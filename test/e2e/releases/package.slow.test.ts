@@ -1,10 +1,13 @@
 import { execFile } from 'node:child_process'
-import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { parse } from 'acorn'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { KernelClient } from '../../../scripts/lecture/kernel-client.ts'
+import { shoal } from '../../support/cli/cli-process.ts'
+import { kernelCommand, textOf } from '../../support/cli/notebook-cells.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 
@@ -45,6 +48,33 @@ export default async (mesh: Mesh) => {
 }
 `
 
+const FAILING_JOB = `export default async mesh => {
+  await mesh.range(1).map(function spin() {
+    let sum = 0
+    for (let i = 0; i < 3e8; i++) sum ^= i
+    return sum
+  }).collect()
+  const failed = await mesh.range(1).map(() => {
+    throw new Error('planted')
+  }).collect().catch(error => error)
+  const refused = await mesh.parallelize(['text']).sum().catch(error => error)
+  console.log(JSON.stringify([failed.stack, refused.stack]))
+}
+`
+
+/** Its helper holds an object that cannot be copied, so workers run that module, and give it their own library. */
+const SOURCE_CLIENT = {
+  'helper.ts': `
+    import { ShoalError } from ${JSON.stringify(join(ROOT, 'src/index.ts'))}
+    const names = new (class { #name = ShoalError.name; of(x) { return this.#name + x } })()
+    export const label = x => names.of(x)`,
+  'client.ts': `
+    import { connect } from ${JSON.stringify(join(ROOT, 'src/index.ts'))}
+    import { label } from './helper.ts'
+    await using mesh = await connect()
+    console.log(...(await mesh.range(2).map(x => label(x)).collect()))`,
+}
+
 const PROBE_SOURCES = `
 import { Mesh } from 'shoal'
 console.log(Mesh === (await import(${JSON.stringify(join(ROOT, 'src/index.ts'))})).Mesh)
@@ -66,7 +96,7 @@ beforeAll(async () => {
   const types = ['@types/node', '@types/pg', 'pg'].map(
     name => `${name}@${TESTED[`node_modules/${name}`].version}`,
   )
-  await run('npm', ['install', '--no-audit', '--no-fund', `./${tarball}`, ...types], {
+  await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', `./${tarball}`, ...types], {
     cwd: folder.path,
     env,
   })
@@ -82,7 +112,7 @@ describe('the installed package', () => {
   const inside = async (command: string, ...args: string[]): Promise<string> =>
     (await run(command, args, { cwd: folder.path, env: { ...process.env, PATH } })).stdout
 
-  test("has the tested versions of all direct dependencies, and of libp2p's family", async () => {
+  test("has the tested versions of all direct dependencies, and of DuckDB's family", async () => {
     const { packages } = await readJson(folder.path, 'package-lock.json')
     const { dependencies, optionalDependencies } = TESTED['']
     const direct = Object.keys({ ...dependencies, ...optionalDependencies })
@@ -91,11 +121,25 @@ describe('the installed package', () => {
         packages[`node_modules/shoal/node_modules/${name}`] ?? packages[`node_modules/${name}`]
       expect(version, name).toBe(TESTED[`node_modules/${name}`].version)
     }
-    const family = Object.keys(packages).filter(path => /libp2p|multiformats|hyparquet|@duckdb/.test(path))
-    expect(family.length).toBeGreaterThan(25)
+    const family = Object.keys(packages).filter(path => path.includes('@duckdb'))
+    expect(family.length).toBeGreaterThan(2)
     for (const path of family)
       expect(packages[path].version, path).toBe(TESTED[path.replace('node_modules/shoal/', '')]?.version)
     expect(Object.values(packages).filter(({ link }) => link === true)).toEqual([])
+  })
+
+  test("bundles the tested versions of libp2p's and Parquet's families, with their licences", async () => {
+    const notices = await readFile(
+      join(folder.path, 'node_modules/shoal/dist/THIRD_PARTY_LICENSES.txt'),
+      'utf8',
+    )
+    const tested = Object.entries(TESTED).map(
+      ([path, { name, version }]) => `${name ?? path.split('node_modules/').at(-1)} ${version}`,
+    )
+    const family = notices.match(/(?<==\n).*(libp2p|multiformats|hyparquet).*/g)
+    expect(family.length).toBeGreaterThan(20)
+    expect(tested).toEqual(expect.arrayContaining(family))
+    expect(notices).toContain((await readFile(join(MODULES, 'zod/LICENSE'), 'utf8')).trim())
   })
 
   test('includes types that need no skipLibCheck, DOM or optional package', async () => {
@@ -114,14 +158,22 @@ describe('the installed package', () => {
     expect(await inside('tsc', '--project', 'nightly')).toBe('')
   })
 
-  test('runs a mesh, a program and a job, and serves the web UI', async () => {
-    await inside('npx', 'shoal', 'up', '--peers', '1')
-    try {
+  describe('with a mesh', () => {
+    const program = () => join(folder.path, 'node_modules/shoal/bin/shoal.js')
+    const command = (args, input) => shoal(args, { cwd: folder.path, program: program(), input })
+
+    beforeAll(() => inside('npx', 'shoal', 'up', '--peers', '1'))
+    afterAll(() => inside('npx', 'shoal', 'down'))
+
+    test('runs a program and a job', async () => {
       expect(JSON.parse(await inside('node', 'program.ts'))).toEqual([
         [0, 60],
         [1, 75],
       ])
       expect(await inside('npx', 'shoal', 'run', 'job.ts')).toBe('10\n')
+    })
+
+    test('serves the web UI', async () => {
       const { url, token } = JSON.parse(await inside('npx', 'shoal', 'open', '--json'))
       expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/events/job-viewer.js')
       const query = { method: 'POST', headers: { accept: 'text/csv' }, body: '{"sql": "select 42 as n"}' }
@@ -129,9 +181,35 @@ describe('the installed package', () => {
       if (!hasBrowser) return
       await sees(await open(`${url}how?token=${token}`), 'The leader makes a plan')
       await (await open(`${url}sql?token=${token}`)).getByRole('textbox', { name: 'SQL' }).waitFor()
-    } finally {
-      await inside('npx', 'shoal', 'down')
-    }
+    })
+
+    test("names the user's lines in errors and profiles", async () => {
+      await writeFile(join(folder.path, 'failing.ts'), FAILING_JOB)
+      const { stdout, stderr } = await command(['run', '--profile', 'profiles', 'failing.ts'])
+      const places = JSON.parse(stdout).map(stack => stack.match(/(?<=^ +at .*\/)[^/]+?:\d+/gm))
+      expect(places).toEqual([['failing.ts:8', 'failing.ts:7'], ['failing.ts:10']])
+      expect(stderr).toMatch(/spin +failing\.ts:2\n/)
+    })
+
+    test('runs the REPL', async () => {
+      const input =
+        "import { Mesh } from 'shoal'\nawait mesh.range(5).map(x => x * 2).sum()\nmesh instanceof Mesh\n"
+      expect(await command(['repl'], input)).toMatchObject({ stdout: '20\ntrue\n' })
+    })
+
+    test('runs a notebook, which completes from its types', async () => {
+      await symlink(join(MODULES, 'typescript'), join(folder.path, 'node_modules/typescript'))
+      await using kernel = await KernelClient.start({ cwd: folder.path, argv: kernelCommand(program()) })
+      expect(textOf(await kernel.run('await mesh.range(5).sum()'))).toBe('10')
+      const code = 'mesh.range(3).map(total => ({ total })).map(row => row.'
+      const complete = () => kernel.ended(kernel.send('complete_request', { code, cursor_pos: code.length }))
+      await expect.poll(async () => (await complete()).reply.matches, { timeout: 90_000 }).toEqual(['total'])
+    })
+
+    test('runs the modules of a client that uses the sources', async () => {
+      for (const [name, text] of Object.entries(SOURCE_CLIENT)) await writeFile(join(folder.path, name), text)
+      expect(await inside('node', 'client.ts')).toBe('ShoalError0 ShoalError1\n')
+    })
   })
 
   test('can also be loaded with require()', async () => {

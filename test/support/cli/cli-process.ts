@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
+import { PACKAGE } from '../package/tested-package.ts'
 
-export const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
+export const PROGRAM = join(PACKAGE, 'bin/shoal.js')
 /** The Node flag for the faster module resolution that the `shoal` command uses. */
 export const QUICK_IMPORTS = `--import=${new URL('../../../bin/quick-imports.js', import.meta.url).href}`
 /** A command that takes longer is considered hung. */

@@ -1,5 +1,12 @@
 import type { Exchange, KernelClient } from '../../../scripts/lecture/kernel-client.ts'
 import { outputsOf, plainText } from '../../../scripts/lecture/notebook-file.ts'
+import { KERNEL_SPEC } from '../../../src/cli/notebook/kernel-spec.ts'
+import { PROGRAM } from '../../../src/cli/own-program.ts'
+
+/** The command line of a kernel that runs another `shoal` script than the checkout's. */
+export function kernelCommand(program: string): string[] {
+  return KERNEL_SPEC.argv.map(word => (word === PROGRAM ? program : word))
+}
 
 /** The output of a cell so far, as plain text. */
 export function textOf({ messages }: Exchange): string {

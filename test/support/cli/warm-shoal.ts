@@ -1,6 +1,7 @@
-import { fork, type ChildProcess } from 'node:child_process'
+import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { commandEnvironment, QUICK_IMPORTS, type CommandResult } from './cli-process.ts'
+import { testProgram } from '../package/tested-package.ts'
+import { commandEnvironment, type CommandResult } from './cli-process.ts'
 
 export interface CommandRequest {
   seq: number
@@ -42,7 +43,10 @@ export class WarmShoal implements Disposable {
   }
 
   #start(): ChildProcess {
-    const child = fork(MAIN, { env: commandEnvironment(), execArgv: [QUICK_IMPORTS] })
+    const child = spawn(process.execPath, testProgram(MAIN), {
+      env: commandEnvironment(),
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+    })
     child.on('message', ({ seq, code, ...said }: CommandResponse) => {
       const [stdoutBytes, stderr] = [said.stdout, said.stderr].map(text => Buffer.from(text, 'base64'))
       this.#asked.get(seq)?.resolve({

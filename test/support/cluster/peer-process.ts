@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { raceAbort, withDeadline } from '../../../src/base/index.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
-import { QUICK_IMPORTS } from '../cli/cli-process.ts'
+import { testProgram } from '../package/tested-package.ts'
 import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
 
 const MAIN = fileURLToPath(new URL('./peer-main.ts', import.meta.url))
@@ -92,7 +92,7 @@ export class PeerProcess {
     const log = openSync(this.logFile, 'a')
     const { within, ...place } = this.#listen()
     const { cwd, ...settings } = { ...this.#settings, ...place, clockOffsetMs: this.#clockOffsetMs }
-    const node = [process.execPath, '--no-warnings', QUICK_IMPORTS, MAIN, JSON.stringify(settings)]
+    const node = [process.execPath, '--no-warnings', ...testProgram(MAIN), JSON.stringify(settings)]
     const [program = '', ...args] = within === undefined ? node : ['ip', 'netns', 'exec', within, ...node]
     const child = spawn(program, args, {
       cwd,

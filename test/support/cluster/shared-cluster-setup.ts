@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import type { TestProject } from 'vitest/node'
+import { preparePackage } from '../package/package-setup.ts'
 import type { LocalCluster } from './local-cluster.ts'
 
 declare module 'vitest' {
@@ -107,6 +108,7 @@ async function reset(cluster: LocalCluster): Promise<void> {
 
 /** The global set-up of the end-to-end project, which runs in vitest's main process. `useSharedCluster` is its client. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
+  await preparePackage()
   const folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-leases-'))
   // An interrupted run skips the teardown.
   process.once('exit', () => folder.remove())

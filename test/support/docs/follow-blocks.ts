@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { expect } from 'vitest'
 import { programOf, type ReadmeBlock } from '../readme-blocks.ts'
 import { tempFolder } from '../temp-folder.ts'
+import { PACKAGE } from '../package/tested-package.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const TIMEOUT_MS = 200_000
@@ -28,10 +29,11 @@ export function isFile({ code }: ReadmeBlock): boolean {
   return FILE_NAME.test(code)
 }
 
-/** Makes `folder` a project as `npm init -y` writes it, with this checkout installed as `shoal`. */
+/** Makes `folder` a project as `npm init -y` writes it, with the tested package installed as `shoal`. */
 export async function createProject(folder: string): Promise<void> {
-  await mkdir(join(folder, 'node_modules'), { recursive: true })
-  await symlink(ROOT, join(folder, 'node_modules/shoal'))
+  await mkdir(join(folder, 'node_modules/.bin'), { recursive: true })
+  await symlink(PACKAGE, join(folder, 'node_modules/shoal'))
+  await symlink('../shoal/bin/shoal.js', join(folder, 'node_modules/.bin/shoal'))
   await writeFile(join(folder, 'package.json'), '{ "name": "reader", "type": "commonjs" }')
 }
 
@@ -54,9 +56,12 @@ export async function followBlocks(
     script.push(`echo 'block at line ${block.line}' >&2`, `{\n${command}\n} > '${outputOf(block)}'`)
   }
   await writeFile(join(scratch.path, 'page.sh'), script.join('\n'))
-  const PATH = [dirname(process.execPath), join(ROOT, 'node_modules/.bin'), process.env['PATH']].join(
-    delimiter,
-  )
+  const PATH = [
+    join(folder, 'node_modules/.bin'),
+    dirname(process.execPath),
+    join(ROOT, 'node_modules/.bin'),
+    process.env['PATH'],
+  ].join(delimiter)
   const shell = promisify(execFile)('bash', [join(scratch.path, 'page.sh')], {
     cwd: folder,
     env: { ...process.env, ...env, PATH },

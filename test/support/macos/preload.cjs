@@ -6,8 +6,8 @@ const fs = require('node:fs')
 const { syncBuiltinESMExports } = require('node:module')
 
 const LINUX_ONLY = /^\/(?:proc(?:\/|$)|dev\/full$)/
-/** Shoal's `packages/platform` says which native code can run here, and that is still Linux's. */
-const SEES_LINUX = /\bnode:|packages\/platform\.|node_modules\/(?!shoal\/(?!node_modules\/))/
+/** Shoal's `thisPlatform` says which native code can run here, and that is still Linux's. */
+const SEES_LINUX = /\bnode:|\bthisPlatform\b|node_modules\/(?!shoal\/|\.cache\/)/
 const PATH_FUNCTIONS = [
   'access',
   'exists',
