@@ -1,14 +1,11 @@
 /** Writes `dist`: the bundle, and the type declarations of each module. */
-import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { bundle } from './bundle.ts'
+import { copyDeclarations } from './copy-declarations.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
-const DIST = join(ROOT, 'dist')
-const TSC = fileURLToPath(new URL('bin/tsc', import.meta.resolve('typescript/package.json')))
+const DIST = join(import.meta.dirname, '../../dist')
 
 rmSync(DIST, { recursive: true, force: true })
 await bundle(DIST)
-execFileSync(process.execPath, [TSC, '-p', 'tsconfig.package.json'], { cwd: ROOT, stdio: 'inherit' })
+await copyDeclarations(DIST)

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { copyDeclarations } from '../../scripts/copy-declarations.ts'
+import { copyDeclarations } from '../../scripts/package/copy-declarations.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -50,11 +50,11 @@ function run(...args: string[]): string {
   return stdout + stderr
 }
 
-beforeAll(() => {
+beforeAll(async () => {
   for (const file of ['package.json', SHARED_STEPS]) cpSync(join(ROOT, file), join(folder.path, file))
   symlinkSync(join(ROOT, 'node_modules'), join(folder.path, 'node_modules'))
   writeFileSync(join(folder.path, 'misspelt.ts'), LINES.join('\n') + DECLARATIONS)
-  copyDeclarations(join(folder.path, 'src'))
+  await copyDeclarations(join(folder.path, 'src'))
 })
 
 test.each([

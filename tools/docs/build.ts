@@ -2,7 +2,7 @@ import { mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Application, Converter, IndexEvent, ReflectionKind } from 'typedoc'
-import { copyDeclarations } from '../../scripts/copy-declarations.ts'
+import { copyDeclarations } from '../../scripts/package/copy-declarations.ts'
 import { brokenLinks } from './broken-links.ts'
 import { limitToPublicApi } from './public-api.ts'
 import { writeSitePages } from './site-pages.ts'
@@ -21,9 +21,9 @@ const REPEATING = new Set<string | undefined>(['Table', 'LocalDatasets', 'ShoalC
 using work = mkdtempDisposableSync(join(tmpdir(), 'shoal-site-'))
 
 /** The API is documented from the package's declarations, so the site shows what an editor shows. */
-function emitDeclarations(): { entryPoint: string; tsconfig: string } {
+async function emitDeclarations(): Promise<{ entryPoint: string; tsconfig: string }> {
   const outDir = join(work.path, 'types')
-  copyDeclarations(outDir)
+  await copyDeclarations(outDir)
   symlinkSync(join(ROOT, 'node_modules'), join(work.path, 'node_modules'))
   writeFileSync(join(work.path, 'package.json'), '{ "name": "shoal", "type": "module" }')
   const entryPoint = join(outDir, 'index.d.ts')
@@ -33,7 +33,7 @@ function emitDeclarations(): { entryPoint: string; tsconfig: string } {
   return { entryPoint, tsconfig }
 }
 
-const { entryPoint, tsconfig } = emitDeclarations()
+const { entryPoint, tsconfig } = await emitDeclarations()
 const { index, documents } = await writeSitePages(work.path)
 const app = await Application.bootstrapWithPlugins({
   options: join(import.meta.dirname, 'typedoc.jsonc'),

@@ -3,7 +3,7 @@ import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { copyDeclarations } from '../../../scripts/copy-declarations.ts'
+import { copyDeclarations } from '../../../scripts/package/copy-declarations.ts'
 import { declareTables } from '../../../src/cli/sql/run-types.ts'
 import { createLocal } from '../../../src/index.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
@@ -89,7 +89,7 @@ beforeAll(async () => {
   folder = await tempFolder('declared-tables')
   cpSync(join(ROOT, 'package.json'), join(folder.path, 'package.json'))
   symlinkSync(join(ROOT, 'node_modules'), join(folder.path, 'node_modules'))
-  copyDeclarations(join(folder.path, 'dist'))
+  await copyDeclarations(join(folder.path, 'dist'))
   await using mesh = createLocal()
   await mesh.execute(`
     create table events (id bigint not null, kind text, day date, tags text[], place struct(zip int));
