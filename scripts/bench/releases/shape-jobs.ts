@@ -1,6 +1,6 @@
 import type { Mesh, RDD } from '../../../src/index.ts'
 import type { InputName } from './inputs.ts'
-import { checksum, NO_REUSE, query, type Job } from './job.ts'
+import { checksum, NO_REUSE, query, times, type Job } from './job.ts'
 
 /** Where a shape has the key and the number that the jobs use, in SQL and in JavaScript. */
 interface Fields<Row> {
@@ -23,30 +23,33 @@ const OVERWRITE = { mode: 'overwrite' } as const
 
 /** Every ordinary job on every ordinary shape of data. */
 export const SHAPE_JOBS: readonly Job[] = [
-  ...jobsOn('flat', 'flat.parquet', FLAT),
-  ...jobsOn('wide', 'wide.parquet', FLAT),
+  ...jobsOn('flat', 'flat.parquet', FLAT, 4),
+  ...jobsOn('wide', 'wide.parquet', FLAT, 4),
   ...jobsOn('nested', 'nested.parquet', NESTED),
-  ...jobsOn('texts', 'texts.parquet', FLAT),
-  ...jobsOn('one-group', 'one-group.parquet', FLAT),
+  ...jobsOn('texts', 'texts.parquet', FLAT, 8),
+  ...jobsOn('one-group', 'one-group.parquet', FLAT, 2),
   ...jobsOn('csv', 'flat.csv', FLAT),
   ...jobsOn('json', 'nested.jsonl', NESTED),
 ]
 
+/** @param repeats How often a run repeats a query of a few columns, which on some shapes is too short to measure. */
 function jobsOn<Row extends { id: number }>(
   shape: string,
   input: InputName,
   { key, amount, pairOf }: Fields<Row>,
+  repeats = 1,
 ): Job[] {
   const file = `'/${input}'`
   const table = `loaded_${shape.replace('-', '_')}`
   const sums = (from: string): string =>
     `select ${key} as k, sum(${amount}) as total from ${from} group by 1 order by 1`
+  const repeated = (mesh: Mesh, sql: string): Promise<unknown> => times(repeats, () => query(mesh, sql))
   const jobs: Job[] = [
-    { name: 'sql-sum', run: ({ mesh }) => query(mesh, sums(file)) },
+    { name: 'sql-sum', run: ({ mesh }) => repeated(mesh, sums(file)) },
     {
       name: 'sql-join',
       run: ({ mesh }) =>
-        query(
+        repeated(
           mesh,
           `select i % 7 as tier, count(distinct ${key}) as keys, sum(${amount}) as total
           from ${file} join range(0, 1000000, 2) t(i) on id = i group by 1 order by 1`,
@@ -69,7 +72,7 @@ function jobsOn<Row extends { id: number }>(
     {
       name: 'sql-table-sum',
       prepare: ({ mesh }) => mesh.execute(`create table if not exists ${table} as from ${file}`),
-      run: ({ mesh }) => query(mesh, sums(table)),
+      run: ({ mesh }) => repeated(mesh, sums(table)),
     },
     {
       name: 'rdd-sum',
