@@ -6,6 +6,8 @@ export interface WriteTarget {
   /** The name of a `script` is its text, which stands for a target that is not known. */
   kind: 'table' | 'directory' | 'script'
   name: string
+  /** The command of a statement that cannot add rows. Only the same command counts as its retry. */
+  command?: string
 }
 
 type WriteOptions = Pick<TableSaveOptions, 'txnAppId' | 'mode'>

@@ -55,6 +55,7 @@ interface HostedQuery<Row extends object> extends ScriptQuery {
 }
 
 const ROW_WRITES: readonly StatementCommand[] = ['INSERT', 'UPDATE', 'DELETE', 'MERGE', 'TRUNCATE']
+const ADDING_NO_ROWS: readonly StatementCommand[] = ['UPDATE', 'DELETE', 'TRUNCATE']
 const DISCARDING: readonly StatementCommand[] = ['DROP TABLE', 'RESTORE', 'TRUNCATE']
 
 /** Whether a repeated batch would write again. CREATE counts only if it has replaced a table. */
@@ -68,7 +69,8 @@ function targetOf(
   script: string,
 ): WriteTarget | undefined {
   if (command === 'CREATE TABLE' && unrepeatable !== undefined) return undefined
-  if (writes !== undefined) return { kind: 'table', name: writes }
+  if (writes !== undefined)
+    return { kind: 'table', name: writes, ...(ADDING_NO_ROWS.includes(command) && { command }) }
   return command === 'COPY' || command === 'CREATE TABLE' ? { kind: 'script', name: script } : undefined
 }
 

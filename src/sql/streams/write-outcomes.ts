@@ -72,9 +72,9 @@ export class WriteOutcomes implements Disposable {
   }
 }
 
-function keyOf({ kind, name }: WriteTarget): string {
+function keyOf({ kind, name, command = '' }: WriteTarget): string {
   try {
-    return kind === 'table' ? targetPath(name) : name
+    return kind === 'table' ? `${command} ${targetPath(name)}` : name
   } catch {
     // The write has failed because of this name.
     return name

@@ -86,6 +86,11 @@ describe('a write whose error the body catches', () => {
       'a save is retried',
       (mesh, batch) => failingSave(mesh, batch).catch(() => mesh.sql('select 1').saveAsParquet('/out')),
     ],
+    [
+      'a DELETE is retried',
+      (mesh, { txn }) =>
+        mesh.execute('delete from t where typo', txn).catch(() => mesh.execute('delete from t', txn)),
+    ],
     ['it has no rows', mesh => mesh.execute('create table t (id int)')],
     ['only a later query fails', (mesh, { txn }) => mesh.execute('insert into t values (1); from typo', txn)],
     [
@@ -112,6 +117,15 @@ describe('a write whose error the body catches', () => {
     await run(append)
     expect([left(), await ids()]).toEqual([['/in/a'], [2]])
   })
+
+  test.each(['delete from t where id < 0', 'update t set id = 1', 'truncate t'])(
+    'is not made good by %s',
+    async statement => {
+      const { run, left } = await inbox(DELETE)
+      await run((mesh, batch) => append(mesh, batch).catch(() => mesh.execute(statement, batch.txn)))
+      expect(left()).toEqual(ALL)
+    },
+  )
 
   test('leaves partial files if an interrupted run has written a table', async () => {
     const { mesh, loop, run, statuses } = await inbox(DELETE)
