@@ -69,7 +69,7 @@ function entriesOf(names: readonly string[]): Record<string, string> {
   return Object.fromEntries(names.map(name => [name, join(SOURCES, `${name}.ts`)]))
 }
 
-/** Only the command line imports users' files, and `LoadWatch` recognizes it by its folder. */
+/** Closure capture tells the command line from the library by its folder. */
 function chunkPath({ moduleIds }: PreRenderedChunk): string {
   const isCli = moduleIds.some(file => file.startsWith(join(SOURCES, 'cli/')))
   return `${isCli ? 'cli/' : ''}chunks/[name]-[hash].js`

@@ -22,6 +22,11 @@ export function libraryModule(file: string): string | undefined {
   return path === 'cli/job/job-library' ? 'index' : path
 }
 
+/** Whether a file belongs to Shoal's command line, which uses the library as a user's program does. */
+export function isCommandLine(file: string): boolean {
+  return libraryModule(file)?.startsWith('cli/') === true
+}
+
 /** @throws PACKAGE_MISSING for a module that only another release has, or that has no file of its own in the bundle */
 export function libraryUrl(path: string): string {
   const file = join(SOURCES, path + extname(import.meta.url))

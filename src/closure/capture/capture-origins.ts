@@ -4,6 +4,7 @@ import type { CaptureCursor } from './capture-cursor.ts'
 import { inspector, isNodeScript, scriptFile } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { instanceName } from '../native-objects.ts'
+import { isCommandLine } from '../own-library.ts'
 import { packageExport, type PackageReference } from '../packages/package-exports.ts'
 import { packagesOf, realPath, type PackageFolder } from '../packages/package-files.ts'
 import { importedName, indexScopesOf, indexCallerScopes } from '../program/scope-index.ts'
@@ -118,6 +119,8 @@ export class CaptureOrigins {
     }
     if (!url.includes('/node_modules/')) return undefined
     const file = scriptFile(url)
+    // Commands such as `shoal chaos` pass functions of their own to jobs.
+    if (isCommandLine(file)) return undefined
     const folders = packagesOf(file)
     const owner = folders.at(-1)
     if (owner === undefined) return undefined
