@@ -106,9 +106,13 @@ async function expectFilesAndStatus(
 
 /** Downloads the round's folder through every peer. Its files are small, so the client requests them in one batch. */
 async function expectFolderDownload(mesh: CliMesh, round: string): Promise<void> {
+  // The rotation decides which clients have written a file.
+  await using client = await connect({ from: mesh.cwd })
+  const files = await client.fs.ls(`/${round}`)
+  expect(files.length).toBeGreaterThan(1)
   for (const peer of PEERS) {
     await run(PROGRAM, mesh, 'fs', 'get', `/${round}`, `${round}-${peer}`, '--peer', peer)
-    for (const name of ['file-0', 'file-3'])
+    for (const { name } of files)
       expect(await readFile(join(mesh.cwd, `${round}-${peer}`, name), 'utf8')).toBe(`${round}\n${round}\n`)
   }
 }
