@@ -12,7 +12,7 @@ export interface WriteTarget {
 
 type WriteOptions = Pick<TableSaveOptions, 'txnAppId' | 'mode'>
 
-/** Each is told of every write that begins in this process. A stream thus learns of errors that its body catches. */
+/** Each is called for every write that begins in this process. A stream thus learns of errors that its body catches. */
 export const writeWatchers = new Set<(write: WatchedWrite) => void>()
 
 /** One call of a save or of `execute`. Create it before the first `await`, and dispose of it when the call ends. */
