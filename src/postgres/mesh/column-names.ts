@@ -40,21 +40,31 @@ export function withPostgresNames(
 
 function selectList(query: Query): Expression[] {
   if (query.type === 'SELECT_NODE') return query.select_list
-  return 'left' in query ? selectList(query.left) : []
+  return selectList(query.left)
 }
 
-function nameOf(item: Expression | null | undefined): string | undefined {
-  if (item == null || item.is_operator === true) return undefined
-  if (item.subquery_type === 'EXISTS') return 'exists'
-  if (item.subquery !== undefined) {
-    const [inner] = item.subquery_type === 'SCALAR' ? selectList(item.subquery.node) : []
-    return inner?.alias || nameOf(inner)
+function nameOf(item: Expression | undefined): string | undefined {
+  if (item === undefined || (item.class === 'FUNCTION' && item.is_operator)) return undefined
+  switch (item.class) {
+    case 'SUBQUERY': {
+      if (item.subquery_type === 'EXISTS') return 'exists'
+      const [inner] = item.subquery_type === 'SCALAR' ? selectList(item.subquery.node) : []
+      return inner?.alias || nameOf(inner)
+    }
+    case 'FUNCTION':
+    case 'WINDOW':
+      if (item.function_name === 'count_star') return 'count'
+      return (item.schema === 'main' && BY_SYNTAX[item.function_name]) || item.function_name
+    case 'COLUMN_REF':
+      return item.column_names.at(-1)
+    case 'CAST':
+    case 'COLLATE':
+      return nameOf(item.child)
+    case 'CASE':
+      return nameOf(item.else_expr)
+    default:
+      return item.type === 'ARRAY_EXTRACT' ? nameOf(item.children[0]) : BY_NODE_TYPE[item.type]
   }
-  const call = item.function_name
-  if (call === 'count_star') return 'count'
-  if (call !== undefined) return (item.schema === 'main' && BY_SYNTAX[call]) || call
-  const operand = item.type === 'ARRAY_EXTRACT' ? item.children?.[0] : (item.child ?? item.else_expr)
-  return item.column_names?.at(-1) ?? BY_NODE_TYPE[item.type] ?? nameOf(operand)
 }
 
 function weakName(item: Expression, { type }: TypedColumn): string {

@@ -1,11 +1,12 @@
 import { folded } from '../duckdb/sql-text.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
-import { column, leavesOf, select, signature, star } from '../parser/nodes.ts'
+import { callQualifiers, column, leavesOf, nameParts, select, signature, star } from '../parser/nodes.ts'
 import {
   copied,
   expressionsIn,
   ownExpressions,
   type Expression,
+  type ExpressionOf,
   type From,
   type Join,
   type Select,
@@ -39,7 +40,7 @@ export function isWithin(part: From, from: From): boolean {
 /** Whether an expression may name a column of the join's USING. */
 export function namesUsing(expression: Expression | null, { using_columns: using }: Join): boolean {
   const names = expressionsIn(expression).map(each =>
-    folded(each.column_names?.[0] ?? (each.catalog || each.schema) ?? ''),
+    folded(nameParts(each)[0] ?? callQualifiers(each)[0] ?? ''),
   )
   return using.some(name => names.includes(folded(name)))
 }
@@ -167,14 +168,14 @@ export async function expandStars(query: Select, planning: PlannerContext): Prom
     throw new NotDistributable('it has COLUMNS or #1')
 }
 
-function expansionOf(item: Expression, from: From, columns: FromColumns): Expression[] {
-  const { relation_name: alias = '', exclude_list: excluded = [], replace_list: replaced = [] } = item
+function expansionOf(item: ExpressionOf<'STAR'>, from: From, columns: FromColumns): Expression[] {
+  const { relation_name: alias, exclude_list: excluded, replace_list: replaced } = item
   const source = alias === '' ? from : leavesOf(from).find(leaf => folded(leaf.alias) === folded(alias))
-  if (source === undefined || item.columns === true || item.alias !== '' || item.rename_list?.length)
+  if (source === undefined || item.columns || item.alias !== '' || item.rename_list.length > 0)
     throw new NotDistributable('it has COLUMNS, RENAME or the fields of a struct')
   return columns.starOf(source).flatMap(({ name, leaf, isMerged }) => {
     const is = (other: string): boolean => folded(other) === folded(name)
-    const tables = (item.qualified_exclude_list ?? []).filter(each => is(each.column))
+    const tables = item.qualified_exclude_list.filter(each => is(each.column))
     if (isMerged && tables.length > 0) throw new NotDistributable('it excludes one side of a USING column')
     if (excluded.some(is) || tables.some(each => folded(each.table) === folded(leaf!.alias))) return []
     const replacement = replaced.find(({ key }) => is(key))

@@ -1,7 +1,7 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { Grouping, isConstant } from '../planner/aggregates/grouping.ts'
-import { bareName, constant, isOrderByAll, positionOf, signature } from '../parser/nodes.ts'
+import { bareName, constant, isOrderByAll, nameParts, positionOf, signature } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Modifier, type Select } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
 import { withoutStars } from './from-columns.ts'
@@ -29,7 +29,7 @@ export async function resolveSelect(given: Select, context: RuleContext): Promis
   if (query.select_list.length !== columns.length) throw new NotDistributable('an item has several columns')
   if (analysis.hasOuterAggregate) throw new NotDistributable('a subquery may aggregate the rows around it')
   const grouping = await Grouping.of(query, analysis.rows, context)
-  const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
+  const inKeys = new Set(ownExpressions(grouping.keys).flatMap(nameParts).map(folded))
   const isGrouped = functions.isGrouped(query)
 
   // Outside aggregates, an ungrouped name must be an alias: `sum(a) AS a … HAVING a > 1`.

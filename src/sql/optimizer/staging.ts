@@ -2,7 +2,17 @@ import { folded } from '../duckdb/sql-text.ts'
 import { sidesOf } from '../planner/query-analysis.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
 import { isMethodCall } from '../planner/scope.ts'
-import { bareName, column, conjuncts, constant, isPlainStar, leavesOf, select } from '../parser/nodes.ts'
+import {
+  bareName,
+  callQualifiers,
+  column,
+  conjuncts,
+  constant,
+  isPlainStar,
+  leavesOf,
+  nameParts,
+  select,
+} from '../parser/nodes.ts'
 import {
   copied,
   expressionsIn,
@@ -66,7 +76,7 @@ export function selectsIn(query: Query): Select[] {
 /** Turns `EXISTS (SELECT * …)` into `SELECT 1`, so that staging its FROM does not project every column. */
 export function dropStarOfExists(holder: Select, query: Query, { functions }: PlannerContext): void {
   const isExists = expressionsIn(query).some(
-    each => each.subquery_type === 'EXISTS' && each.subquery?.node === holder,
+    each => each.class === 'SUBQUERY' && each.subquery_type === 'EXISTS' && each.subquery.node === holder,
   )
   if (isExists && holder.select_list.every(isPlainStar) && functions.isLinear(holder))
     holder.select_list = [constant(1)]
@@ -166,7 +176,7 @@ class ExposedColumns {
     ])
     const taken = new Set([...using, ...aliases, ...own.flatMap(parametersOf)])
     const later = leavesOf(query.from_table).filter(leaf => !leavesOf(this.#part).includes(leaf))
-    for (const each of own) {
+    for (const each of own.filter(part => part.class === 'COLUMN_REF')) {
       const name = bareName(each)
       if (name === undefined || taken.has(folded(name))) continue
       const isShared = later.some(leaf => this.#columns.find(leaf, name) !== undefined)
@@ -200,8 +210,7 @@ class ExposedColumns {
         )
       }
       if (!isExpression(node)) return node !== this.#part && !isQuery(node)
-      const receiver = isMethodCall(node) ? [node.catalog ?? '', node.schema!].filter(Boolean) : undefined
-      const [first, second, ...fields] = receiver ?? node.column_names ?? []
+      const [first, second, ...fields] = isMethodCall(node) ? callQualifiers(node) : nameParts(node)
       if (first === undefined) return true
       const leaf = hidden.has(folded(first)) ? undefined : this.#leaves.get(folded(first))
       const name = leaf && this.#columns.namesOf(leaf).find(each => folded(each) === folded(second ?? ''))
@@ -213,7 +222,7 @@ class ExposedColumns {
       }
       if (unclear.has(folded(first))) throw new NotDistributable(`${first} may mean two things`)
       const exposed = this.#qualified(leaf, name)
-      if (receiver !== undefined) Object.assign(node, { catalog: this.alias, schema: exposed })
+      if (node.class !== 'COLUMN_REF') Object.assign(node, { catalog: this.alias, schema: exposed })
       else {
         if (exposed !== name && fields.length === 0 && items.includes(node)) node.alias ||= name
         node.column_names = [this.alias, exposed, ...fields]
@@ -254,6 +263,7 @@ class ExposedColumns {
 }
 
 function parametersOf(expression: Expression): string[] {
+  if (expression.class !== 'LAMBDA') return []
   return ownExpressions(expression.lhs).flatMap(each =>
     bareName(each) === undefined ? [] : [folded(bareName(each)!)],
   )

@@ -1,6 +1,6 @@
 import { fence } from '../planner/inner-queries.ts'
 import type { Binder } from '../parser/binder.ts'
-import { argumentsOf, bareName, column, derivedTable, operation } from '../parser/nodes.ts'
+import { argumentsOf, bareName, columnPath, derivedTable, operation } from '../parser/nodes.ts'
 import {
   copied,
   isExpression,
@@ -42,7 +42,7 @@ export function unionAll(left: Query, right: Query): Query {
 }
 
 export function qualified(table: string, name: string): Expression {
-  return { ...column(name), column_names: [table, name] }
+  return columnPath([table, name])
 }
 
 export function named(expression: Expression, alias: string): Expression {

@@ -6,7 +6,7 @@ import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal, noRows } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
-import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
+import { calledName, derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
 import {
   copied,
@@ -54,12 +54,12 @@ export class Binder {
 
   /** Whether only a task can evaluate the tree. */
   callsUdf(tree: unknown): boolean {
-    const isUdf = (call: Expression): boolean => this.udfs.some(({ name }) => name === call.function_name)
+    const isUdf = (call: Expression): boolean => this.udfs.some(({ name }) => name === calledName(call))
     return this.udfs.length > 0 && expressionsIn(tree).some(isUdf)
   }
 
   isVolatileUdf(call: Expression): boolean {
-    return this.udfs.some(({ name, isVolatile }) => isVolatile && name === call.function_name)
+    return this.udfs.some(({ name, isVolatile }) => isVolatile && name === calledName(call))
   }
 
   /** The first call of a volatile udf in a tree. */
@@ -199,9 +199,9 @@ function printable(query: Query): Query {
       node.ref_type = 'REGULAR'
       node.condition = trueLiteral()
     }
-    if (isExpression(node) && node.value?.type.id === 'DOUBLE')
+    if (isExpression(node) && node.class === 'CONSTANT' && node.value.type.id === 'DOUBLE')
       replaceNode(node, { ...typed(JSON.stringify(node.value.value), 'DOUBLE'), alias: node.alias })
-    if (isExpression(node) && node.value?.type.id === 'BOOLEAN')
+    if (isExpression(node) && node.class === 'CONSTANT' && node.value.type.id === 'BOOLEAN')
       replaceNode(node, typed(node.value.value === true ? 't' : 'f', 'BOOLEAN'))
     if (!isQuery(node) || node.type !== 'SELECT_NODE') return
     unwrapValues(node)

@@ -5,7 +5,7 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { asDates, atUtc, isDay, isUtcMidnight } from '../duckdb/instants.ts'
 import { folded, identifier, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
-import { parameterOf, signature, typed, withArguments } from './nodes.ts'
+import { calledName, nameParts, parameterOf, signature, typed, withArguments } from './nodes.ts'
 import {
   expressionsIn,
   isExpression,
@@ -105,7 +105,7 @@ export class DayConversion {
         each.class === 'STAR' ||
         castsTo(each, TIMESTAMPTZ) ||
         this.#valuesOf(each).some(types.isDate) ||
-        (each.column_names ?? []).some(name => names.has(folded(name))),
+        nameParts(each).some(name => names.has(folded(name))),
     )
   }
 
@@ -135,7 +135,7 @@ export class DayConversion {
     const local = (instant: string): string =>
       `timezone(CASE WHEN ${isUtcMidnight(instant)} THEN 'UTC' ELSE ${literal(this.#spec.settings.timeZone)} END, ${instant})`
     // The difference of two DATEs would be a number instead of an interval.
-    const day = isExpression(site) && site.function_name === '-' ? atUtc(x) : `${atUtc(x)}::DATE`
+    const day = isExpression(site) && calledName(site) === '-' ? atUtc(x) : `${atUtc(x)}::DATE`
     const value = this.#valueOf(operand.part)
     if (Array.isArray(value)) {
       // Data skipping needs the list as a constant.
@@ -149,7 +149,7 @@ export class DayConversion {
       fieldOf(await typeIn(this.#query, operand.part, this.#binder, this.#asDays(dates)), operand)?.type
         .kind === 'date'
     // Trying the columns that the operand names first saves a probe for each of the others.
-    const written = expressionsIn(operand.part).flatMap(each => each.column_names ?? [])
+    const written = expressionsIn(operand.part).flatMap(nameParts)
     const named = this.#dates.filter(({ name }) => written.map(folded).includes(folded(name)))
     const origins = (await comesFrom(named)) ? named : this.#dates
     if (origins !== named && !(await comesFrom(origins))) return undefined
@@ -178,7 +178,7 @@ export class DayConversion {
   async #typeOf(part: QueryPart, scope: Query): Promise<DataType | undefined> {
     if (this.#valueOf(part) !== undefined)
       return this.#valuesOf(part).some(types.isDate) ? TIMESTAMPTZ : undefined
-    if (isExpression(part) && part.value) return undefined
+    if (isExpression(part) && part.class === 'CONSTANT') return undefined
     if (isExpression(part) && castsTo(part, DATE)) return DATE
     return await getOrInsert(
       getOrInsert(this.#known, scope, () => new Map()),
@@ -206,12 +206,12 @@ function listedNames(query: Query): string[] {
 
 /** DuckDB's optimizer compares a DATE with a constant instant by its time of day in UTC, which misses local midnight. */
 function localConstant(x: string, part: QueryPart, site: QueryPart): string | undefined {
-  const isConstant = isExpression(part) && expressionsIn(part).every(each => !each.column_names)
+  const isConstant = isExpression(part) && expressionsIn(part).every(each => each.class !== 'COLUMN_REF')
   return isConstant && site.type.startsWith('COMPARE_') ? `${x}::TIMESTAMP` : undefined
 }
 
 function castsTo(expression: Expression, type: DataType): boolean {
-  return expression.cast_type?.id === sqlName(type)
+  return expression.class === 'CAST' && expression.cast_type.id === sqlName(type)
 }
 
 function isDateOrDateList(type: DataType): boolean {

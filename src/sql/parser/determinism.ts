@@ -7,10 +7,12 @@ import {
   mentionsKind,
   queriesIn,
   walk,
-  type Expression,
   type From,
+  type FunctionCall,
   type Query,
+  type WindowCall,
 } from './tree.ts'
+import { calledName } from './nodes.ts'
 
 /** Aggregates that do not depend on the order of their rows. */
 const ORDER_FREE = new Set([
@@ -51,10 +53,10 @@ export async function isDeterministic(query: Query, binder: Binder): Promise<boo
     const functions = await Functions.of(binder)
     if (calls.some(each => functions.isVolatile(each) || functions.isAggregate(each))) return false
   }
-  return !expressions.some(each => SUMS.has(each.function_name ?? '')) || (await sumsAreExact(query, binder))
+  return !expressions.some(each => SUMS.has(calledName(each))) || (await sumsAreExact(query, binder))
 }
 
-function isOrderFree({ function_name: name = '' }: Expression): boolean {
+function isOrderFree({ function_name: name }: FunctionCall | WindowCall): boolean {
   return ORDER_FREE.has(name) || SUMS.has(name)
 }
 
@@ -74,8 +76,8 @@ function dependsOnOrder(from: From): boolean {
   return from.type === 'SHOW_REF' && from.show_type !== 'DESCRIBE'
 }
 
-function seesTies(window: Expression): boolean {
-  const { function_name: name = '', start = '', end = '' } = window
+function seesTies(window: WindowCall): boolean {
+  const { function_name: name, start, end } = window
   return !RANKS.has(name) && (!isOrderFree(window) || start.endsWith('ROWS') || end.endsWith('ROWS'))
 }
 

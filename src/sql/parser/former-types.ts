@@ -11,7 +11,7 @@ import {
 } from '../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from './binder.ts'
-import { argumentsOf, withArguments } from './nodes.ts'
+import { argumentsOf, calledName, constantValue, functionCall } from './nodes.ts'
 import { isExpression, isFrom, replaceNode, type Expression, type Query } from './tree.ts'
 import { inBindOrder, typeIn, withReplaced } from './type-probe.ts'
 
@@ -46,9 +46,9 @@ export async function keepFormerConversions(
   const warnings = new Set<string>()
   for (const [call] of formerValues.size === 0 ? [] : inBindOrder(query, query)) {
     if (!isExpression(call)) continue
-    const [json] = UNQUOTING.has(call.function_name) ? argumentsOf(call) : []
+    const [json] = UNQUOTING.has(calledName(call)) ? argumentsOf(call) : []
     if (json !== undefined && (await hasChanged(json, JSON_TEXT, VARCHAR)))
-      replaceNode(json, withArguments(await binder.expression('to_json()'), [{ ...json }]))
+      replaceNode(json, functionCall('to_json', [{ ...json }]))
     const time = timeAtUtc(call)
     if (time !== undefined && (await hasChanged(time, TIMESTAMP, TIMESTAMPTZ))) {
       warnings.add(instantWarning(await binder.printExpression(time)))
@@ -67,8 +67,8 @@ function formerType(type: DataType): DataType {
 
 /** The `time` of `time AT TIME ZONE 'UTC'`. Undefined for other expressions. */
 function timeAtUtc(call: Expression): Expression | undefined {
-  const [zone, time] = call.function_name === 'timezone' ? argumentsOf(call) : []
-  return /^(?:etc\/)?(?:utc|gmt)$/i.test(String(zone?.value?.value)) ? time : undefined
+  const [zone, time] = calledName(call) === 'timezone' ? argumentsOf(call) : []
+  return /^(?:etc\/)?(?:utc|gmt)$/i.test(String(constantValue(zone))) ? time : undefined
 }
 
 function instantWarning(sql: string): string {

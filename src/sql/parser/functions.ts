@@ -1,5 +1,13 @@
 import type { Binder } from './binder.ts'
-import { ownExpressions, type Expression, type Query, type Select } from './tree.ts'
+import {
+  ownExpressions,
+  type Expression,
+  type FunctionCall,
+  type Query,
+  type Select,
+  type WindowCall,
+} from './tree.ts'
+import { argumentsOf, calledName, isCall } from './nodes.ts'
 
 type Listed = [name: string, type: string, stability: string | null, definition: string | null]
 
@@ -48,17 +56,20 @@ export class Functions {
     return this.#listed.some(([listed]) => listed === name)
   }
 
-  isAggregate({ class: kind, function_name: name = '' }: Expression): boolean {
-    return kind === 'FUNCTION' && this.#aggregates.has(name)
+  isAggregate(expression: Expression): boolean {
+    return expression.class === 'FUNCTION' && this.#aggregates.has(expression.function_name)
   }
 
   /** Whether two tasks may get different results. `age(x)` depends on the current date. */
-  isVolatile({ function_name: name = '', children }: Expression): boolean {
-    return this.#volatile.has(name) || (name === 'age' && children?.length !== 2)
+  isVolatile(expression: Expression): boolean {
+    const name = calledName(expression)
+    return this.#volatile.has(name) || (name === 'age' && argumentsOf(expression).length !== 2)
   }
 
-  aggregatesIn(tree: unknown): Expression[] {
-    return ownExpressions(tree).filter(each => this.isAggregate(each))
+  aggregatesIn(tree: unknown): FunctionCall[] {
+    return ownExpressions(tree)
+      .filter(each => each.class === 'FUNCTION')
+      .filter(each => this.isAggregate(each))
   }
 
   isGrouped(query: Select): boolean {
@@ -77,11 +88,17 @@ export class Functions {
 }
 
 /** Whether the call returns an independent random value for each row. */
-export function isRandomCall({ function_name: name = '', children, schema }: Expression): boolean {
-  return RANDOM_FUNCTIONS.has(name) && children?.length === 0 && schema === ''
+export function isRandomCall(call: Expression): boolean {
+  return (
+    isCall(call) &&
+    RANDOM_FUNCTIONS.has(call.function_name) &&
+    call.children.length === 0 &&
+    call.schema === ''
+  )
 }
 
-export function isUnnest({ function_name: name }: Expression): boolean {
+export function isUnnest(expression: Expression): boolean {
+  const name = calledName(expression)
   return name === 'unnest' || name === 'unlist'
 }
 
@@ -90,7 +107,7 @@ export function resultsOf(query: Select): unknown[] {
   return [query.select_list, query.having, query.qualify, query.modifiers]
 }
 
-export function windowsOf(query: Select): Expression[] {
+export function windowsOf(query: Select): WindowCall[] {
   return ownExpressions(resultsOf(query)).filter(each => each.class === 'WINDOW')
 }
 

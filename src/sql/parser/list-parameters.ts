@@ -1,7 +1,7 @@
 import type { DataType } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from './binder.ts'
-import { argumentsOf, parameterOf } from './nodes.ts'
+import { argumentsOf, calledName, parameterOf } from './nodes.ts'
 import { isExpression, ownExpressions, replaceNode, type Expression, type Query } from './tree.ts'
 import { inBindOrder, typeIn } from './type-probe.ts'
 
@@ -48,10 +48,12 @@ function itemOf(list: DataType | undefined): DataType | undefined {
 }
 
 /** The list and the value of `x IN list` or `x = ANY(list)`. */
-function operandsOf({ function_name: name, children = [], subquery, child }: Expression): Expression[] {
-  if (name === 'contains') return children
-  const item = subquery?.node.type === 'SELECT_NODE' ? subquery.node.select_list[0] : undefined
-  return child && item?.function_name === 'unnest' ? [argumentsOf(item)[0]!, child] : []
+function operandsOf(test: Expression): Expression[] {
+  if (calledName(test) === 'contains') return argumentsOf(test)
+  if (test.class !== 'SUBQUERY') return []
+  const { subquery, child } = test
+  const item = subquery.node.type === 'SELECT_NODE' ? subquery.node.select_list[0] : undefined
+  return child && calledName(item) === 'unnest' ? [argumentsOf(item)[0]!, child] : []
 }
 
 function takesSubquery(scope: Query, test: Expression): boolean {

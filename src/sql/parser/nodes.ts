@@ -1,9 +1,25 @@
-import type { BaseTable, Expression, From, Modifier, Order, Query, Select } from './tree.ts'
+import type {
+  BaseTable,
+  Expression,
+  ExpressionOf,
+  From,
+  FunctionCall,
+  Modifier,
+  Order,
+  Query,
+  Select,
+  WindowCall,
+} from './tree.ts'
 
 /** Constructors and accessors for syntax tree nodes, in the form that DuckDB's parser produces. */
 
 export function column(name: string): Expression {
-  return { class: 'COLUMN_REF', type: 'COLUMN_REF', alias: '', column_names: [name] }
+  return columnPath([name])
+}
+
+/** A dotted reference, such as `t.item.price`. */
+export function columnPath(names: string[]): Expression {
+  return { class: 'COLUMN_REF', type: 'COLUMN_REF', alias: '', column_names: names }
 }
 
 export function constant(value: number | string): Expression {
@@ -32,8 +48,13 @@ export function nullLiteral(): Expression {
   return { class: 'CONSTANT', type: 'VALUE_CONSTANT', alias: '', value }
 }
 
-export function isNullLiteral({ value }: Expression): boolean {
-  return value?.is_null === true
+export function isNullLiteral(expression: Expression): boolean {
+  return expression.class === 'CONSTANT' && expression.value.is_null
+}
+
+/** Undefined for NULL, and for anything but a literal. */
+export function constantValue(expression: Expression | undefined): unknown {
+  return expression?.class === 'CONSTANT' ? expression.value.value : undefined
 }
 
 export function caseWhen(condition: Expression, result: Expression, otherwise: Expression): Expression {
@@ -45,25 +66,87 @@ export function equality(left: Expression, right: Expression): Expression {
   return { class: 'COMPARISON', type: 'COMPARE_EQUAL', alias: '', left, right }
 }
 
-export function operation(type: string, children: Expression[]): Expression {
-  return { class: type.startsWith('CONJUNCTION') ? 'CONJUNCTION' : 'OPERATOR', type, alias: '', children }
+export function operation(
+  type: ExpressionOf<'CONJUNCTION' | 'OPERATOR'>['type'],
+  children: Expression[],
+): Expression {
+  return type === 'CONJUNCTION_AND' || type === 'CONJUNCTION_OR'
+    ? { class: 'CONJUNCTION', type, alias: '', children }
+    : { class: 'OPERATOR', type, alias: '', children }
+}
+
+export function functionCall(name: string, children: Expression[]): FunctionCall {
+  return {
+    class: 'FUNCTION',
+    type: 'FUNCTION',
+    alias: '',
+    function_name: name,
+    schema: '',
+    catalog: '',
+    children,
+    filter: null,
+    order_bys: { type: 'ORDER_MODIFIER', orders: [] },
+    distinct: false,
+    is_operator: false,
+    export_state: false,
+  }
+}
+
+export function isCall(expression: Expression | undefined): expression is FunctionCall | WindowCall {
+  return expression?.class === 'FUNCTION' || expression?.class === 'WINDOW'
+}
+
+/** The function that an expression calls, with or without OVER, or else the empty string. */
+export function calledName(expression: Expression | undefined): string {
+  return isCall(expression) ? expression.function_name : ''
+}
+
+/** The function of a call, or else the node's type, such as OPERATOR_COALESCE. */
+export function operationName(expression: Expression): string {
+  return isCall(expression) ? expression.function_name : expression.type
+}
+
+/** `['t', 'x']` for `t.x.lower()`. Empty for anything but a qualified call. */
+export function callQualifiers(expression: Expression): string[] {
+  return isCall(expression) ? [expression.catalog, expression.schema].filter(Boolean) : []
+}
+
+/** `['t', 'x']` for `t.x`. Empty for anything but a column reference. */
+export function nameParts(expression: Expression | null | undefined): string[] {
+  return expression?.class === 'COLUMN_REF' ? expression.column_names : []
+}
+
+/** The alias of an item, or the column that it selects, or else the empty string. */
+export function itemName(item: Expression): string {
+  return item.alias || (nameParts(item).at(-1) ?? '')
 }
 
 /** The arguments of a call, or the operands of an operator, AND or OR. */
 export function argumentsOf(expression: Expression | undefined): Expression[] {
-  return expression?.children ?? []
+  return expression !== undefined && 'children' in expression ? expression.children : []
 }
 
 export function isCastToText(expression: Expression): boolean {
-  return expression.cast_type?.id === 'VARCHAR'
+  return expression.class === 'CAST' && expression.cast_type.id === 'VARCHAR'
 }
 
-export function withArguments(expression: Expression, children: Expression[]): Expression {
+export function withArguments<Parent extends Expression>(expression: Parent, children: Expression[]): Parent {
   return { ...expression, children }
 }
 
-export function star(): Expression {
-  return { class: 'STAR', type: 'STAR', alias: '', relation_name: '', columns: false, exclude_list: [] }
+export function star(): ExpressionOf<'STAR'> {
+  return {
+    class: 'STAR',
+    type: 'STAR',
+    alias: '',
+    relation_name: '',
+    columns: false,
+    expr: null,
+    exclude_list: [],
+    qualified_exclude_list: [],
+    replace_list: [],
+    rename_list: [],
+  }
 }
 
 export function table(name: string): BaseTable {
@@ -126,24 +209,27 @@ export function fieldsOf(expression: Expression): Expression[] {
 }
 
 /** The name of an unqualified column reference. */
-export function bareName({ column_names: names }: Expression): string | undefined {
-  return names?.length === 1 ? names[0] : undefined
+export function bareName(expression: Expression): string | undefined {
+  const names = nameParts(expression)
+  return names.length === 1 ? names[0] : undefined
 }
 
 /** The name of the parameter that an expression is, or else the empty string. */
-export function parameterOf({ function_name: name, children }: Expression): string {
-  return name === 'getvariable' ? String(children?.[0]?.value?.value) : ''
+export function parameterOf(expression: Expression): string {
+  return calledName(expression) === 'getvariable' ? String(constantValue(argumentsOf(expression)[0])) : ''
 }
 
 /** The index of the item that `ORDER BY 2` or `GROUP BY 2` means. */
-export function positionOf({ value }: Expression): number | undefined {
-  return value?.type.id === 'INTEGER' && typeof value.value === 'number' ? value.value - 1 : undefined
+export function positionOf(expression: Expression): number | undefined {
+  if (expression.class !== 'CONSTANT') return undefined
+  const { value } = expression
+  return value.type.id === 'INTEGER' && typeof value.value === 'number' ? value.value - 1 : undefined
 }
 
 /** `*`, without a table, EXCLUDE, REPLACE or the like. */
 export function isPlainStar(item: Expression): boolean {
   const hasList = Object.values(item).some(value => Array.isArray(value) && value.length > 0)
-  return item.class === 'STAR' && item.relation_name === '' && item.columns === false && !hasList
+  return item.class === 'STAR' && item.relation_name === '' && !item.columns && !hasList
 }
 
 /** DuckDB keeps the modifiers of `*` in hash tables, so it prints them in any order. */
@@ -170,7 +256,7 @@ export function signature(tree: unknown): string {
 
 export function isOrderByAll([first, second]: readonly Order[]): boolean {
   return (
-    first !== undefined &&
+    first?.expression.class === 'STAR' &&
     second === undefined &&
     !first.expression.expr &&
     isPlainStar({ ...first.expression, columns: false })

@@ -1,4 +1,4 @@
-import { argumentsOf, fieldsOf, leavesOf, typed } from './nodes.ts'
+import { argumentsOf, calledName, fieldsOf, leavesOf, operationName, typed } from './nodes.ts'
 import { isExpression, mentionsKind, type Expression } from './tree.ts'
 import type { QueryPart } from './type-probe.ts'
 
@@ -20,8 +20,9 @@ export async function operandGroups(
   namesOf: (part: QueryPart) => Promise<string[]>,
 ): Promise<Operand[][]> {
   if (isExpression(part)) {
+    if (part.class !== 'SUBQUERY' || !part.child)
+      return groupsIn(part).map(group => group.flatMap(operandsIn))
     const { child, subquery } = part
-    if (!child || !subquery) return groupsIn(part).map(group => group.flatMap(operandsIn))
     return fieldsOf(child).map((field, column) => [...operandsIn(field), { part: subquery.node, column }])
   }
   if (part.type === 'SET_OPERATION_NODE') {
@@ -35,26 +36,29 @@ export async function operandGroups(
 }
 
 function groupsIn(expression: Expression): Expression[][] {
-  const { left, right, input, lower, upper, child, case_checks: checks, else_expr: otherwise } = expression
   const rows =
-    left && right
-      ? [left, right]
+    expression.class === 'COMPARISON'
+      ? [expression.left, expression.right]
       : /^COMPARE_(?:NOT_)?IN$/.test(expression.type)
         ? argumentsOf(expression)
         : []
   if (rows[0]) return fieldsOf(rows[0]).map((_, at) => rows.flatMap(row => fieldsOf(row)[at] ?? []))
-  if (input && lower && upper) return [lower, upper].map(bound => [input, bound])
-  if (checks && otherwise) return [[...checks.map(check => check.then_expr), otherwise]]
-  const isDateCast = expression.function_name === 'date' || mentionsKind(expression.cast_type, 'date')
-  if (isDateCast) return [[...(child ? [child] : argumentsOf(expression)), typed('epoch', 'DATE')]]
-  return COMBINING.test(expression.function_name ?? expression.type) ? [argumentsOf(expression)] : []
+  if (expression.class === 'BETWEEN')
+    return [expression.lower, expression.upper].map(bound => [expression.input, bound])
+  if (expression.class === 'CASE')
+    return [[...expression.case_checks.map(check => check.then_expr), expression.else_expr]]
+  if (expression.class === 'CAST' && mentionsKind(expression.cast_type, 'date'))
+    return [[expression.child, typed('epoch', 'DATE')]]
+  if (calledName(expression) === 'date') return [[...argumentsOf(expression), typed('epoch', 'DATE')]]
+  return COMBINING.test(operationName(expression)) ? [argumentsOf(expression)] : []
 }
 
 /** Looks through lists, truncation and the addition of intervals, so that these apply to the converted value. */
 function operandsIn(part: Expression): Operand[] {
-  const { function_name: name = '', children = [] } = part
+  const name = calledName(part)
+  const children = argumentsOf(part)
   const isInterval = (each: Expression): boolean =>
-    each.cast_type?.id === 'INTERVAL' || /^to_\w+s$/.test(each.function_name ?? '')
+    (each.class === 'CAST' && each.cast_type.id === 'INTERVAL') || /^to_\w+s$/.test(calledName(each))
   const isTransparent =
     /^(?:list_value|date_?trunc)$/.test(name) ||
     (/^(?:[+-]|date_add)$/.test(name) && children.some(isInterval))

@@ -10,7 +10,7 @@ import {
 } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Binder } from './binder.ts'
-import { argumentsOf, parameterOf } from './nodes.ts'
+import { argumentsOf, calledName, parameterOf } from './nodes.ts'
 import { copied, expressionsIn, queriesIn, type Expression, type Query } from './tree.ts'
 import { typeIn } from './type-probe.ts'
 
@@ -60,13 +60,13 @@ export async function inferParameterTypes(query: Query, binder: Binder): Promise
   for (const each of all) {
     assign(conditionsOf(each), BOOLEAN)
     const list = listOfAny(each)
-    const item = isOpen(list) ? await typeOf(each.child) : undefined
+    const item = each.class === 'SUBQUERY' && isOpen(list) ? await typeOf(each.child) : undefined
     assign([list], item && { kind: 'list', item })
     const operands = equalOperands(each)
     const other = operands.some(isOpen)
       ? await typeOf(operands.find(part => !parameterOf(part).startsWith('?')))
       : undefined
-    assign(operands, other && besides(other, each.function_name))
+    assign(operands, other && besides(other, calledName(each)))
   }
   for (const each of all) if (isOpen(each)) assign([each], await firstThatBinds(query, each, binder))
   return types
@@ -78,13 +78,14 @@ function numberOf(parameter: Expression): number {
 
 function conditionsOf(parent: Expression): Expression[] {
   if (parent.class === 'CONJUNCTION' || parent.type === 'OPERATOR_NOT') return argumentsOf(parent)
-  return parent.case_checks?.map(check => check.when_expr) ?? []
+  return parent.class === 'CASE' ? parent.case_checks.map(check => check.when_expr) : []
 }
 
 /** DuckDB parses `x = ANY(list)` as a subquery that unnests the list. */
-function listOfAny({ subquery }: Expression): Expression | undefined {
-  const item = subquery?.node.type === 'SELECT_NODE' ? subquery.node.select_list[0] : undefined
-  return item?.function_name === 'unnest' ? argumentsOf(item)[0] : undefined
+function listOfAny(test: Expression): Expression | undefined {
+  const inner = test.class === 'SUBQUERY' ? test.subquery.node : undefined
+  const item = inner?.type === 'SELECT_NODE' ? inner.select_list[0] : undefined
+  return calledName(item) === 'unnest' ? argumentsOf(item)[0] : undefined
 }
 
 /** The operands that usually have one type. */
@@ -92,21 +93,16 @@ function equalOperands(parent: Expression): Expression[] {
   const isListed = ['COMPARE_IN', 'COMPARE_NOT_IN', 'OPERATOR_COALESCE', 'ARRAY_CONSTRUCTOR'].includes(
     parent.type,
   )
-  if (isListed || WITH_EQUAL_ARGUMENTS.has(parent.function_name ?? '')) return argumentsOf(parent)
-  const results = parent.case_checks?.map(check => check.then_expr) ?? []
-  return [
-    parent.left,
-    parent.right,
-    parent.input,
-    parent.lower,
-    parent.upper,
-    ...results,
-    parent.else_expr,
-  ].filter(part => part != null)
+  if (isListed || WITH_EQUAL_ARGUMENTS.has(calledName(parent))) return argumentsOf(parent)
+  if (parent.class === 'COMPARISON') return [parent.left, parent.right]
+  if (parent.class === 'BETWEEN') return [parent.input, parent.lower, parent.upper]
+  return parent.class === 'CASE'
+    ? [...parent.case_checks.map(check => check.then_expr), parent.else_expr]
+    : []
 }
 
 /** The type of the operand beside one of this type. */
-function besides(type: DataType, operator: string | undefined): DataType {
+function besides(type: DataType, operator: string): DataType {
   if (operator === '+' && type.kind === 'date') return INTEGER
   if (operator === '+' && (isAnyTimestamp(type) || type.kind === 'time')) return INTERVAL
   return type.kind === 'interval' && (operator === '*' || operator === '/') ? DOUBLE : type

@@ -1,6 +1,6 @@
 import { folded, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
-import { bareName, derivedTable, select, star } from './nodes.ts'
+import { argumentsOf, bareName, calledName, derivedTable, itemName, select, star } from './nodes.ts'
 import { expressionsIn, ownExpressions, queriesIn, replaceNode, type Expression, type Query } from './tree.ts'
 
 const CLOCK_FUNCTIONS = new Set([
@@ -34,7 +34,7 @@ export async function pinColumnNames(query: Query, binder: Binder): Promise<void
   const willChange = (each: Expression): boolean =>
     (each.type === 'OPERATOR_TRY' && binder.callsUdf(each)) ||
     each.class === 'SUBQUERY' ||
-    each.function_name === 'getvariable' ||
+    calledName(each) === 'getvariable' ||
     clockText(each) !== undefined
   for (const item of queriesIn(query).flatMap(node =>
     node.type === 'SELECT_NODE' ? node.select_list : [],
@@ -44,8 +44,9 @@ export async function pinColumnNames(query: Query, binder: Binder): Promise<void
     item.alias =
       bareName(item) ?? (await binder.printExpression(item)).replaceAll(/getvariable\('(\w+)'\)/g, '$$$1')
   }
-  for (const { function_name: name, children = [] } of expressionsIn(query)) {
-    if (name === 'struct_pack') for (const field of children) field.alias ||= field.column_names?.at(-1) ?? ''
+  for (const call of expressionsIn(query)) {
+    if (calledName(call) === 'struct_pack')
+      for (const field of argumentsOf(call)) field.alias = itemName(field)
   }
 }
 
@@ -78,8 +79,8 @@ export async function pinCurrentTime(
 }
 
 function clockText(expression: Expression): string | undefined {
-  const { function_name: name = '', children } = expression
-  if (CLOCK_FUNCTIONS.has(name) && children?.length === 0) return `${name}()`
+  const name = calledName(expression)
+  if (CLOCK_FUNCTIONS.has(name) && argumentsOf(expression).length === 0) return `${name}()`
   const word = folded(bareName(expression) ?? '')
   return CLOCK_WORDS.has(word) ? word : undefined
 }

@@ -3,66 +3,114 @@ import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 
 /** The subset of DuckDB's syntax tree that the planner uses. Copies preserve the undeclared fields. */
 
-export interface Expression {
-  class: string
-  type: string
-  alias: string
-  /** COLUMN_REF */
-  column_names?: string[]
-  /** FUNCTION and WINDOW. Of `x.lower()`, the schema is `x`. */
-  function_name?: string
-  schema?: string
-  catalog?: string
-  children?: Expression[]
-  is_operator?: boolean
-  distinct?: boolean
-  export_state?: boolean
-  filter?: Expression | null
-  order_bys?: { orders: Order[] }
-  /** WINDOW. The ends of its frame are names such as UNBOUNDED_PRECEDING. */
-  partitions?: Expression[]
-  orders?: Order[]
-  arg_orders?: Order[]
-  filter_expr?: Expression | null
-  start?: string
-  end?: string
-  start_expr?: Expression | null
-  end_expr?: Expression | null
-  exclude_clause?: string
-  /** Set for lag and lead. */
-  offset_expr?: Expression | null
-  ignore_nulls?: boolean
-  /** COMPARISON */
-  left?: Expression
-  right?: Expression
-  /** BETWEEN */
-  input?: Expression
-  lower?: Expression
-  upper?: Expression
-  /** SUBQUERY */
-  subquery?: { node: Query }
-  subquery_type?: 'SCALAR' | 'EXISTS' | 'ANY'
-  comparison_type?: string
-  child?: Expression | null
-  /** CONSTANT */
-  value?: { type: { id: string; type_info: unknown }; is_null: boolean; value?: unknown }
-  /** CAST */
-  cast_type?: { id: string; type_info: unknown }
-  try_cast?: boolean
-  /** CASE */
-  case_checks?: { when_expr: Expression; then_expr: Expression }[]
-  else_expr?: Expression
-  /** STAR */
-  relation_name?: string
-  columns?: boolean
-  exclude_list?: string[]
-  qualified_exclude_list?: { table: string; column: string }[]
-  replace_list?: { key: string; value: Expression }[]
-  rename_list?: unknown[]
-  expr?: Expression | null
-  /** The parameters of a LAMBDA. */
-  lhs?: Expression
+interface TypeNode {
+  id: string
+  type_info: unknown
 }
+
+type ComparisonType =
+  | `COMPARE_${'EQUAL' | 'NOTEQUAL' | 'DISTINCT_FROM' | 'NOT_DISTINCT_FROM'}`
+  | `COMPARE_${'LESSTHAN' | 'GREATERTHAN'}${'' | 'OREQUALTO'}`
+
+type OperatorType =
+  | `OPERATOR_${'NOT' | 'IS_NULL' | 'IS_NOT_NULL' | 'COALESCE' | 'TRY' | 'UNPACK'}`
+  | `COMPARE_${'IN' | 'NOT_IN'}`
+  | `ARRAY_${'EXTRACT' | 'SLICE' | 'CONSTRUCTOR'}`
+  | 'STRUCT_EXTRACT'
+  | 'GROUPING_FUNCTION'
+
+interface CallFields {
+  function_name: string
+  /** Of `x.lower()`, the schema is `x`. */
+  schema: string
+  catalog: string
+  children: Expression[]
+  distinct: boolean
+}
+
+interface QualifiedColumn {
+  table: string
+  column: string
+}
+
+/** The fields of each class of expression that the parser produces. */
+interface ExpressionFields {
+  BETWEEN: { type: 'COMPARE_BETWEEN'; input: Expression; lower: Expression; upper: Expression }
+  CASE: {
+    type: 'CASE_EXPR'
+    case_checks: { when_expr: Expression; then_expr: Expression }[]
+    else_expr: Expression
+  }
+  CAST: { type: 'OPERATOR_CAST'; child: Expression; cast_type: TypeNode; try_cast: boolean }
+  COLLATE: { type: 'COLLATE'; child: Expression; collation: string }
+  COLUMN_REF: { type: 'COLUMN_REF'; column_names: string[] }
+  COMPARISON: { type: ComparisonType; left: Expression; right: Expression }
+  CONJUNCTION: { type: 'CONJUNCTION_AND' | 'CONJUNCTION_OR'; children: Expression[] }
+  CONSTANT: { type: 'VALUE_CONSTANT'; value: { type: TypeNode; is_null: boolean; value?: unknown } }
+  DEFAULT: { type: 'VALUE_DEFAULT' }
+  FUNCTION: CallFields & {
+    type: 'FUNCTION'
+    is_operator: boolean
+    export_state: boolean
+    filter: Expression | null
+    order_bys: { type: 'ORDER_MODIFIER'; orders: Order[] }
+  }
+  /** `lhs` holds the parameters. JSON's `->` also parses as a lambda. */
+  LAMBDA: { type: 'LAMBDA'; lhs: Expression; expr: Expression }
+  OPERATOR: { type: OperatorType; children: Expression[] }
+  PARAMETER: { type: 'VALUE_PARAMETER'; identifier: string }
+  /** `#1` has the index 1. */
+  POSITIONAL_REFERENCE: { type: 'POSITIONAL_REFERENCE'; index: number }
+  STAR: {
+    type: 'STAR'
+    relation_name: string
+    /** Whether this is `COLUMNS(…)`, whose pattern, list or lambda is `expr`. */
+    columns: boolean
+    expr: Expression | null
+    exclude_list: string[]
+    qualified_exclude_list: QualifiedColumn[]
+    replace_list: { key: string; value: Expression }[]
+    rename_list: { key: QualifiedColumn; value: string }[]
+  }
+  SUBQUERY: {
+    type: 'SUBQUERY'
+    subquery: { node: Query }
+    subquery_type: 'SCALAR' | 'EXISTS' | 'ANY'
+    /** The left side of IN or ANY. */
+    child: Expression | null
+    comparison_type: ComparisonType | 'INVALID'
+  }
+  WINDOW: CallFields & {
+    type: `WINDOW_${string}`
+    partitions: Expression[]
+    orders: Order[]
+    arg_orders: Order[]
+    filter_expr: Expression | null
+    /** The ends of the frame are names such as UNBOUNDED_PRECEDING. */
+    start: string
+    end: string
+    start_expr: Expression | null
+    end_expr: Expression | null
+    exclude_clause: string
+    /** The second and third arguments of lag and lead. */
+    offset_expr: Expression | null
+    default_expr: Expression | null
+    ignore_nulls: boolean
+  }
+}
+
+type ExpressionClass = keyof ExpressionFields
+
+/** The expressions of some classes, such as `ExpressionOf<'FUNCTION' | 'WINDOW'>`. */
+export type ExpressionOf<Class extends ExpressionClass> = {
+  [Each in Class]: { class: Each; alias: string } & ExpressionFields[Each]
+}[Class]
+
+/** A union that `class` discriminates. */
+export type Expression = ExpressionOf<ExpressionClass>
+
+export type FunctionCall = ExpressionOf<'FUNCTION'>
+export type WindowCall = ExpressionOf<'WINDOW'>
 
 export interface Order {
   type: string
@@ -117,7 +165,14 @@ export interface Pivot extends FromBase {
   type: 'PIVOT'
   source: From
   aggregates: Expression[]
-  pivots: { pivot_expressions: Expression[]; entries: { values: { value?: unknown }[] }[] }[]
+  /** The value columns of an UNPIVOT. */
+  unpivot_names: string[]
+  pivots: {
+    pivot_expressions: Expression[]
+    /** The name column of an UNPIVOT. */
+    unpivot_names: string[]
+    entries: { values: { value?: unknown }[]; star_expr: Expression | null; alias: string }[]
+  }[]
   groups: string[]
   column_name_alias: string[]
 }
@@ -127,9 +182,10 @@ export type From =
   | Join
   | DerivedTable
   | Pivot
-  | (FromBase & { type: 'TABLE_FUNCTION'; function: Expression; column_name_alias?: string[] })
+  | (FromBase & { type: 'TABLE_FUNCTION'; function: FunctionCall; column_name_alias?: string[] })
   | (FromBase & { type: 'SHOW_REF'; show_type: string; query: Query | null })
-  | (FromBase & { type: 'EMPTY' | 'EXPRESSION_LIST' })
+  | (FromBase & { type: 'EXPRESSION_LIST'; values: Expression[][] })
+  | (FromBase & { type: 'EMPTY' })
 
 interface QueryBase {
   modifiers: Modifier[]
@@ -158,10 +214,17 @@ export interface SetOperation extends QueryBase {
   right: Query
 }
 
-export type Query =
-  | Select
-  | SetOperation
-  | (QueryBase & { type: 'RECURSIVE_CTE_NODE'; cte_name: string; key_targets?: Expression[] })
+interface RecursiveCte extends QueryBase {
+  type: 'RECURSIVE_CTE_NODE'
+  cte_name: string
+  aliases: string[]
+  union_all: boolean
+  left: Query
+  right: Query
+  key_targets: Expression[]
+}
+
+export type Query = Select | SetOperation | RecursiveCte
 
 export function isExpression(node: object): node is Expression {
   return 'class' in node
@@ -218,6 +281,11 @@ export function ownExpressions(tree: unknown): Expression[] {
     return !isQuery(node)
   })
   return found
+}
+
+/** The subqueries among `ownExpressions`. */
+export function subqueriesIn(tree: unknown): ExpressionOf<'SUBQUERY'>[] {
+  return ownExpressions(tree).filter(each => each.class === 'SUBQUERY')
 }
 
 /** A deep copy, substituting each node for which `replace` returns a value. */

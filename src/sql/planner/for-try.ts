@@ -1,15 +1,22 @@
 import { TRY_PREFIX } from '../duckdb/sql-text.ts'
 import type { Binder } from '../parser/binder.ts'
-import { argumentsOf, constant, withArguments } from '../parser/nodes.ts'
-import { copied, expressionsIn, replaceNode, type Expression } from '../parser/tree.ts'
+import { argumentsOf, constant, isCall, withArguments } from '../parser/nodes.ts'
+import {
+  copied,
+  expressionsIn,
+  replaceNode,
+  type Expression,
+  type FunctionCall,
+  type WindowCall,
+} from '../parser/tree.ts'
 import { withoutMethodCalls } from './scope.ts'
 
 /** A copy that may stand inside TRY, because it calls the twins of its udfs (see `TRY_PREFIX`). */
 export function forTry(expression: Expression, { udfs }: Binder): Expression {
   const copy = copied(expression)
   // Inner calls come first, since an outer one copies its arguments.
-  for (const call of expressionsIn(copy).reverse()) {
-    const twin = TRY_PREFIX + (call.function_name ?? '')
+  for (const call of expressionsIn(copy).filter(isCall).reverse()) {
+    const twin = TRY_PREFIX + call.function_name
     if (udfs.some(({ name }) => name === twin)) replaceNode(call, twinCall(withoutMethodCalls(call), twin))
   }
   return copy
@@ -20,7 +27,7 @@ export function forTry(expression: Expression, { udfs }: Binder): Expression {
  * error leaves that cache unfilled, and later rows get arbitrary values. The C API cannot declare that a function may
  * fail, but DuckDB infers it from the arguments. So each passes through `list_extract`, which is declared that way.
  */
-function twinCall(call: Expression, twin: string): Expression {
+function twinCall(call: FunctionCall | WindowCall, twin: string): Expression {
   const callOf = (name: string, operands: Expression[]): Expression =>
     withArguments({ ...call, alias: '', function_name: name }, operands)
   const fallible = (argument: Expression): Expression =>

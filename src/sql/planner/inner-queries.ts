@@ -40,7 +40,7 @@ export class InnerQueries {
     if (query.type === 'SELECT_NODE') await pushRankBounds(query, this.#planning)
     const inner: { holder: { node: Query }; isTable: boolean; isExists: boolean }[] = []
     walk(Object.values(query), node => {
-      if (isExpression(node) && node.subquery !== undefined)
+      if (isExpression(node) && node.class === 'SUBQUERY')
         inner.push({ holder: node.subquery, isTable: false, isExists: node.subquery_type === 'EXISTS' })
       if (isFrom(node) && node.type === 'SUBQUERY')
         inner.push({ holder: node.subquery, isTable: true, isExists: false })

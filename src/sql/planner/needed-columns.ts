@@ -3,7 +3,7 @@ import { folded } from '../duckdb/sql-text.ts'
 import type { ValueCheck } from '../../rdd/plan/fragment.ts'
 import type { Relation } from './steps/relation.ts'
 import { allOf, type Input } from './steps/step.ts'
-import { isOrderByAll, isPlainStar } from '../parser/nodes.ts'
+import { callQualifiers, isOrderByAll, isPlainStar, nameParts } from '../parser/nodes.ts'
 import {
   copied,
   isExpression,
@@ -47,12 +47,12 @@ export class NeededColumns {
         for (const name of node.using_columns) this.#mention([folded(name)])
       if (!isExpression(node)) return true
       if (without.includes(node)) return false
-      const names = (node.column_names ?? [node.catalog ?? '', node.schema ?? '']).filter(Boolean).map(folded)
+      const names = [...nameParts(node), ...callQualifiers(node)].map(folded)
       this.#mention(names)
       this.#hasStar ||= node.class === 'STAR'
       if (names.length === 1) this.#bare.add(names[0]!)
-      if (node.subquery_type === 'EXISTS' && isStarOnly(node.subquery!.node))
-        this.#passing.add(node.subquery!.node)
+      if (node.class === 'SUBQUERY' && node.subquery_type === 'EXISTS' && isStarOnly(node.subquery.node))
+        this.#passing.add(node.subquery.node)
       return true
     })
     for (const node of queriesIn(query)) if (node.type === 'SELECT_NODE') this.#visitSelect(node)

@@ -1,7 +1,7 @@
 import { withUniqueNames } from '../duckdb/sql-text.ts'
 import { allOf, reading, type Step } from './steps/step.ts'
 import { resultsOf, windowsOf } from '../parser/functions.ts'
-import { tablesIn, type Expression, type Select } from '../parser/tree.ts'
+import { tablesIn, type Select, type WindowCall } from '../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { planAggregation } from './aggregates/aggregation.ts'
 import { planModifiers, resultModifiersOf, type ResultModifiers } from './result-modifiers.ts'
@@ -75,7 +75,7 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
 
 /** Partitions a table by the windows' common PARTITION BY keys, so that each window partition is in one task. */
 async function placeWindows(
-  windows: readonly Expression[],
+  windows: readonly WindowCall[],
   analysis: QueryAnalysis,
   placer: Placer,
   { binder }: PlannerContext,

@@ -2,7 +2,7 @@ import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { keyType } from './steps/step.ts'
 import { isUnnest, resultsOf, type Functions } from '../parser/functions.ts'
-import { column, conjuncts, fieldsOf, isPlainStar } from '../parser/nodes.ts'
+import { column, conjuncts, fieldsOf, isPlainStar, itemName } from '../parser/nodes.ts'
 import {
   isQuery,
   ownExpressions,
@@ -256,21 +256,22 @@ export class QueryAnalysis {
     const single = overOneTable(conjunct, scope)
     if (single !== undefined && this.#isPerRow(conjunct) && filterable.includes(single.occurrence))
       single.occurrence.conditions.push({ conjunct, own: single.own })
-    const { type, left, right } = conjunct
-    if (type === 'COMPARE_EQUAL' || type === 'COMPARE_NOT_DISTINCT_FROM') {
-      const a = fieldsOf(left!)
-      const b = fieldsOf(right!)
+    if (conjunct.type === 'COMPARE_EQUAL' || conjunct.type === 'COMPARE_NOT_DISTINCT_FROM') {
+      const { type, left, right } = conjunct
+      const a = fieldsOf(left)
+      const b = fieldsOf(right)
       // Row comparisons are null-safe.
       const links =
         a.length > 1 && a.length === b.length
           ? a.flatMap((field, at) => this.#equal(field, scope, b[at]!, scope, true))
-          : this.#equal(left!, scope, right!, scope, type !== 'COMPARE_EQUAL')
+          : this.#equal(left, scope, right, scope, type !== 'COMPARE_EQUAL')
       this.#link(links, filterable)
       return links
     }
     // `x IN (SELECT y …)` is an equality, too: as a conjunct its NULL counts as false.
-    const inner = conjunct.comparison_type === 'COMPARE_EQUAL' ? conjunct.subquery?.node : undefined
-    if (inner?.type !== 'SELECT_NODE' || !this.#functions.isLinear(inner)) return []
+    if (conjunct.class !== 'SUBQUERY' || conjunct.comparison_type !== 'COMPARE_EQUAL') return []
+    const inner = conjunct.subquery.node
+    if (inner.type !== 'SELECT_NODE' || !this.#functions.isLinear(inner)) return []
     const rows = this.scopeOf(inner)
     const items = this.#itemsOf(inner, rows) ?? []
     const operands = items.length === 1 ? [conjunct.child!] : fieldsOf(conjunct.child!)
@@ -318,7 +319,7 @@ export class QueryAnalysis {
     for (const item of list) {
       if (isPlainStar(item) && leaf?.isOpen === false && other === undefined) items.push(...leaf.columns)
       else if (ownExpressions(item).some(each => each.class === 'STAR' || isUnnest(each))) return undefined
-      else items.push([item.alias || (item.column_names?.at(-1) ?? ''), this.#termOf(item, own)])
+      else items.push([itemName(item), this.#termOf(item, own)])
     }
     return items
   }

@@ -1,7 +1,17 @@
 import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { isUnnest } from '../parser/functions.ts'
-import { argumentsOf, column, conjuncts, leavesOf, operation, select, star } from '../parser/nodes.ts'
+import {
+  argumentsOf,
+  columnPath,
+  conjuncts,
+  itemName,
+  leavesOf,
+  nameParts,
+  operation,
+  select,
+  star,
+} from '../parser/nodes.ts'
 import { ifDistributable } from '../parser/not-distributable.ts'
 import {
   copied,
@@ -26,8 +36,8 @@ export interface RankBound {
 const RANKINGS = new Set(['WINDOW_ROW_NUMBER', 'WINDOW_RANK', 'WINDOW_RANK_DENSE'])
 
 /** Whether the expression is a window that only counts the rows before each row. */
-export function isRanking({ type, arg_orders: orders = [] }: Expression): boolean {
-  return RANKINGS.has(type) && orders.length === 0
+export function isRanking(value: Expression): boolean {
+  return value.class === 'WINDOW' && RANKINGS.has(value.type) && value.arg_orders.length === 0
 }
 
 /** The upper bounds that the conjuncts of a condition put on columns and rankings. */
@@ -42,23 +52,22 @@ export async function boundsIn(condition: Expression | null, planning: PlannerCo
 }
 
 function comparisonsOf(conjunct: Expression): { value: Expression; limits: Expression[]; isStrict?: true }[] {
-  const { left, right } = conjunct
   switch (conjunct.type) {
     case 'COMPARE_LESSTHAN':
-      return [{ value: left!, limits: [right!], isStrict: true }]
+      return [{ value: conjunct.left, limits: [conjunct.right], isStrict: true }]
     case 'COMPARE_LESSTHANOREQUALTO':
-      return [{ value: left!, limits: [right!] }]
+      return [{ value: conjunct.left, limits: [conjunct.right] }]
     case 'COMPARE_GREATERTHAN':
-      return [{ value: right!, limits: [left!], isStrict: true }]
+      return [{ value: conjunct.right, limits: [conjunct.left], isStrict: true }]
     case 'COMPARE_GREATERTHANOREQUALTO':
-      return [{ value: right!, limits: [left!] }]
+      return [{ value: conjunct.right, limits: [conjunct.left] }]
     case 'COMPARE_EQUAL':
       return [
-        { value: left!, limits: [right!] },
-        { value: right!, limits: [left!] },
+        { value: conjunct.left, limits: [conjunct.right] },
+        { value: conjunct.right, limits: [conjunct.left] },
       ]
     case 'COMPARE_BETWEEN':
-      return [{ value: conjunct.input!, limits: [conjunct.upper!] }]
+      return [{ value: conjunct.input, limits: [conjunct.upper] }]
     case 'COMPARE_IN':
       return [{ value: argumentsOf(conjunct)[0]!, limits: argumentsOf(conjunct).slice(1) }]
     default:
@@ -134,7 +143,7 @@ async function pushDown(
   if (leaf?.type !== 'SUBQUERY' || !leaves.includes(leaf) || leaf.column_name_alias.length > 0) return
   const inner = leaf.subquery.node
   if (inner.type !== 'SELECT_NODE' || inner.modifiers.some(({ type }) => type !== 'ORDER_MODIFIER')) return
-  const item = await itemNamed(value.column_names!.at(-1)!, inner, planning)
+  const item = await itemNamed(nameParts(value).at(-1)!, inner, planning)
   if (item === undefined || expressionsIn(item).some(each => functions.isVolatile(each))) return
   if (isRanking(item)) {
     const bound = { ...(await binder.expression(`0 <= ${max}`)), left: { ...copied(item), alias: '' } }
@@ -153,7 +162,7 @@ async function leafOf(
   from: From,
   { binder }: PlannerContext,
 ): Promise<From | undefined> {
-  const [name, alias, ...rest] = (reference.column_names ?? []).map(folded).toReversed()
+  const [name, alias, ...rest] = nameParts(reference).map(folded).toReversed()
   if (name === undefined || rest.length > 0) return undefined
   const having: From[] = []
   for (const leaf of leavesOf(from)) {
@@ -175,12 +184,10 @@ async function itemNamed(
   const mayCollide = (other: string): boolean => folded(name).startsWith(other)
   const repeated = names.filter((each, at) => names.indexOf(each) < at)
   if (repeated.some(mayCollide) || ownExpressions(query.select_list).some(isUnnest)) return undefined
-  const item = query.select_list.find(
-    each => folded(each.alias || (each.column_names?.at(-1) ?? '')) === folded(name),
-  )
+  const item = query.select_list.find(each => folded(itemName(each)) === folded(name))
   if (item !== undefined) return item
   const [only, other] = ownExpressions(query.select_list).filter(each => each.class === 'STAR')
   if (only === undefined || other !== undefined) return undefined
-  if (only.columns || only.replace_list?.length || only.rename_list?.length) return undefined
-  return { ...column(name), column_names: only.relation_name ? [only.relation_name, name] : [name] }
+  if (only.columns || only.replace_list.length > 0 || only.rename_list.length > 0) return undefined
+  return columnPath(only.relation_name ? [only.relation_name, name] : [name])
 }

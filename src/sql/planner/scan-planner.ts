@@ -64,7 +64,7 @@ export class ScanPlanner {
         ({ own }) =>
           !this.#planning.binder.callsUdf(own) &&
           ownExpressions(own).every(
-            ({ column_names: names }) => names === undefined || constants.includes(names[0]!),
+            each => each.class !== 'COLUMN_REF' || constants.includes(each.column_names[0]!),
           ),
       )
       if (conditions.length === 0) continue

@@ -2,7 +2,15 @@ import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { Relation } from './steps/relation.ts'
 import type { View } from './steps/step.ts'
-import { argumentsOf, column, withArguments } from '../parser/nodes.ts'
+import {
+  argumentsOf,
+  callQualifiers,
+  column,
+  columnPath,
+  isCall,
+  nameParts,
+  withArguments,
+} from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
 
 /** One reference to a table in a query. */
@@ -61,7 +69,7 @@ export function originOf(
   expression: Expression | null | undefined,
   scope: Scope | undefined,
 ): ColumnOrigin | undefined {
-  const term = resolved(expression?.column_names ?? [], scope)
+  const term = resolved(nameParts(expression), scope)
   return isOrigin(term) ? term : undefined
 }
 
@@ -81,7 +89,7 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
     if (!isOrigin(term) || term.column.type.kind !== 'struct') return undefined
     return {
       occurrence: term.occurrence,
-      own: { ...column(''), column_names: [term.column.name, ...fields] },
+      own: columnPath([term.column.name, ...fields]),
     }
   }
   const mayBeHere =
@@ -101,11 +109,13 @@ export function isPreserved(occurrence: TableOccurrence, scope: Scope | undefine
 /** Undefined unless the expression is a function of one table's row. It must have no aggregate, and nothing volatile. */
 export function termOf(written: Expression, scope: Scope): Term | undefined {
   const expression = withoutMethodCalls(written)
-  if (expression.class === 'COLUMN_REF') return resolved(expression.column_names!, scope)
+  if (expression.class === 'COLUMN_REF') return resolved(expression.column_names, scope)
   const parts = ownExpressions(expression)
   if (parts.some(each => !PLAIN_CLASSES.has(each.class) || isMethodCall(each))) return undefined
   const references = parts.filter(each => each.class === 'COLUMN_REF')
-  const terms = new Map(references.map(each => [each, resolved(each.column_names!, scope)]))
+  const terms = new Map<Expression, Term | undefined>(
+    references.map(each => [each, resolved(each.column_names, scope)]),
+  )
   const [occurrence, ...others] = new Set([...terms.values()].map(term => term?.occurrence))
   // `coalesce(b.x, 0)` is 0 in rows that have no row of b.
   if (occurrence === undefined || others.length > 0 || !isPreserved(occurrence, scope)) return undefined
@@ -120,12 +130,12 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
 const NAMESPACES = new Set(['memory', 'system', 'temp', 'pg_catalog', 'information_schema'])
 
 /** `t.x.lower()` as `lower(t.x)`. */
-export function withoutMethodCalls(tree: Expression): Expression {
+export function withoutMethodCalls<Tree>(tree: Tree): Tree {
   return rewritten(tree, call => {
-    const names = [call.catalog ?? '', call.schema ?? ''].filter(Boolean)
+    const names = callQualifiers(call)
     if (call.class !== 'FUNCTION' || !isMethodCall(call) || names.some(name => NAMESPACES.has(folded(name))))
       return undefined
-    const all = [{ ...column(''), column_names: names }, ...argumentsOf(call).map(withoutMethodCalls)]
+    const all = [columnPath(names), ...argumentsOf(call).map(withoutMethodCalls)]
     return { ...withArguments(call, all), catalog: '', schema: '' }
   })
 }
@@ -144,8 +154,8 @@ const PLAIN_CLASSES = new Set([
 ])
 
 /** In `x.lower()`, the parser stores the column as the schema. */
-export function isMethodCall({ schema = '' }: Expression): boolean {
-  return schema !== '' && schema !== 'main'
+export function isMethodCall(expression: Expression): boolean {
+  return isCall(expression) && expression.schema !== '' && expression.schema !== 'main'
 }
 
 /** Restates an expression over the single table that its columns come from. Undefined if there is no such table. */

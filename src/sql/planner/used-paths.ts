@@ -1,5 +1,5 @@
 import { folded } from '../duckdb/sql-text.ts'
-import { argumentsOf } from '../parser/nodes.ts'
+import { argumentsOf, callQualifiers, isCall, operationName } from '../parser/nodes.ts'
 import { isExpression, walk, type Expression, type Query } from '../parser/tree.ts'
 
 /** Operators and functions that take a part of their first argument. `->` is parsed as a lambda. */
@@ -17,10 +17,11 @@ export function usedPaths(query: Query): string[][] {
   walk(query, node => {
     if (!isExpression(node)) return true
     const [operand] = argumentsOf(node)
-    if (SHAPELESS.test(nameOf(node)) && !node.distinct && !node.filter && operand && pathOf(operand))
+    const picksRows = isCall(node) && (node.distinct || (node.class === 'FUNCTION' && node.filter !== null))
+    if (SHAPELESS.test(operationName(node)) && !picksRows && operand && pathOf(operand))
       return node.class === 'WINDOW'
     // `p.to_json()` is parsed as a function in the schema `p`.
-    if (node.schema) paths.push([node.catalog ?? '', node.schema].filter(Boolean).map(folded))
+    if (isCall(node) && node.schema) paths.push(callQualifiers(node).map(folded))
     const path = pathOf(node)
     if (path !== undefined) paths.push(path.map(folded))
     return path === undefined
@@ -30,17 +31,13 @@ export function usedPaths(query: Query): string[][] {
 
 /** Undefined unless the expression is a column, or a part of one that constants select. */
 function pathOf(node: Expression): string[] | undefined {
-  if (node.column_names !== undefined) return node.column_names
-  const [whole = node.lhs, selector = node.expr] = argumentsOf(node)
-  if (!EXTRACTION.test(nameOf(node)) || whole === undefined || selector?.class !== 'CONSTANT')
+  if (node.class === 'COLUMN_REF') return node.column_names
+  const [whole, selector] = node.class === 'LAMBDA' ? [node.lhs, node.expr] : argumentsOf(node)
+  if (!EXTRACTION.test(operationName(node)) || whole === undefined || selector?.class !== 'CONSTANT')
     return undefined
   const above = pathOf(whole)
-  const key = selector.value?.value
+  const key = selector.value.value
   if (above === undefined || typeof key !== 'string') return above
   if (JSON_PATH.test(key)) return [...above, ...(key.match(/(?<=\.)\w+/g) ?? [])]
   return /^[$/]/.test(key) ? undefined : [...above, key]
-}
-
-function nameOf(node: Expression): string {
-  return node.function_name ?? node.type
 }

@@ -1,11 +1,12 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
-import { argumentsOf, select, withArguments } from '../../parser/nodes.ts'
+import { argumentsOf, itemName, select, withArguments } from '../../parser/nodes.ts'
 import {
   copied,
   ownExpressions,
   rewritten,
   type Expression,
+  type ExpressionOf,
   type From,
   type Select,
 } from '../../parser/tree.ts'
@@ -47,7 +48,7 @@ export async function withPlainItems(query: Select, planning: PlannerContext): P
   return { ...query, select_list: items }
 }
 
-function starIn(tree: unknown): Expression | undefined {
+function starIn(tree: unknown): ExpressionOf<'STAR'> | undefined {
   return ownExpressions(tree).find(each => each.class === 'STAR')
 }
 
@@ -72,15 +73,18 @@ async function expansionOf(
 ): Promise<Expression[]> {
   const star = starIn(expression)
   if (star === undefined) return [expression]
-  if (star !== expression && star.columns !== true)
-    throw new NotDistributable('it filters a star by a pattern')
+  if (star !== expression && !star.columns) throw new NotDistributable('it filters a star by a pattern')
   const values = await valuesOf(star, from, planning)
   return values.map(value =>
     rewritten(expression, each => (each.class === 'STAR' ? copied(value) : undefined)),
   )
 }
 
-async function valuesOf(star: Expression, from: From, planning: PlannerContext): Promise<Expression[]> {
+async function valuesOf(
+  star: ExpressionOf<'STAR'>,
+  from: From,
+  planning: PlannerContext,
+): Promise<Expression[]> {
   // The values name their tables by these aliases.
   await FromColumns.of(from, planning)
   const plain = select([{ ...star, alias: '', columns: false, expr: null }], from)
@@ -88,9 +92,7 @@ async function valuesOf(star: Expression, from: From, planning: PlannerContext):
   if (!star.expr) return all
   const chosen = await planning.binder.describe(select([named(star, '')], from))
   return chosen.map(({ name }) => {
-    const [only, other] = all.filter(
-      each => folded(each.alias || each.column_names!.at(-1)!) === folded(name),
-    )
+    const [only, other] = all.filter(each => folded(itemName(each)) === folded(name))
     if (only === undefined || other !== undefined) throw new NotDistributable(`${name} may mean two things`)
     return only
   })

@@ -6,7 +6,7 @@ import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planner-
 import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
 import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
-import { column, constant, groupedBy, select, star, table, typed } from '../../parser/nodes.ts'
+import { calledName, column, constant, groupedBy, select, star, table, typed } from '../../parser/nodes.ts'
 import {
   fromsIn,
   replaceNode,
@@ -110,6 +110,6 @@ async function cellOf(call: Expression, name: string, source: From, binder: Bind
     `SELECT COLUMNS(*)::VARCHAR FROM (${await binder.print(empty)})`,
   )
   if (row![0] === null) return await binder.expression(`any_value(${name})`)
-  if (Number(row![0]) !== 0) throw new NotDistributable(`its PIVOT calls ${call.function_name}()`)
+  if (Number(row![0]) !== 0) throw new NotDistributable(`its PIVOT calls ${calledName(call)}()`)
   return await binder.expression(`coalesce(any_value(${name}), 0)`)
 }

@@ -17,13 +17,14 @@ import { typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type TableOccurrence } from '../../planner/scope.ts'
 import { keyType } from '../../planner/steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { column, conjuncts, groupedBy, select } from '../../parser/nodes.ts'
+import { column, conjuncts, groupedBy, itemName, select } from '../../parser/nodes.ts'
 import {
   queriesIn,
   replaceNode,
   rewritten,
   tablesIn,
   type Expression,
+  type ExpressionOf,
   type Query,
   type Select,
 } from '../../parser/tree.ts'
@@ -92,6 +93,10 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
   const local: Expression[] = []
   const matches: Expression[] = []
   for (const conjunct of conjuncts(query.where_clause)) {
+    if (conjunct.class !== 'COMPARISON') {
+      local.push(conjunct)
+      continue
+    }
     const sides = await sidesOf(conjunct, query, analysis, context)
     if (sides === undefined) local.push(conjunct)
     else {
@@ -104,11 +109,11 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
   const values: Expression[] = []
   const readers = new Map<Expression, Expression>()
   for (const aggregate of functions.aggregatesIn(query.select_list)) {
-    const name = aggregate.function_name!
+    const name = aggregate.function_name
     if (!COUNTS.has(name) && !NULL_ON_EMPTY.has(name))
       throw new NotDistributable(`${name}() may have a value for no rows`)
     const value = column(catalog.freshName('a'))
-    values.push(named(aggregate, value.column_names![0]!))
+    values.push(named(aggregate, itemName(value)))
     const template = COUNTS.has(name) ? 'coalesce(any_value(value), 0)' : 'any_value(value)'
     readers.set(aggregate, await expressionOf(binder, template, { value }))
   }
@@ -134,18 +139,18 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
 
 /** Splits a correlated equality into its inner and outer sides. @throws NotDistributable */
 async function sidesOf(
-  { type, left, right }: Expression,
+  { type, left, right }: ExpressionOf<'COMPARISON'>,
   query: Select,
   analysis: QueryAnalysis,
   { binder }: SelectRuleContext,
 ): Promise<{ inner: Expression; outer: Expression } | undefined> {
   if (type !== 'COMPARE_EQUAL' && type !== 'COMPARE_NOT_DISTINCT_FROM') return undefined
-  const [a, b] = [left!, right!].map(side => termOf(side, analysis.scopeOf(query)))
+  const [a, b] = [left, right].map(side => termOf(side, analysis.scopeOf(query)))
   if (a === undefined || b === undefined) return undefined
   const [isLeft, isRight] = [a, b].map(term => tablesIn(query.from_table).includes(term.occurrence.table))
   if (isLeft === isRight) return undefined
   // '1' and '01' are two groups, and both equal 1.
   if (!isSameType(keyType(await typeOf(a, binder)), keyType(await typeOf(b, binder))))
     throw new NotDistributable('its keys have two types')
-  return isLeft ? { inner: left!, outer: right! } : { inner: right!, outer: left! }
+  return isLeft ? { inner: left, outer: right } : { inner: right, outer: left }
 }

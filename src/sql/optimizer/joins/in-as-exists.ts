@@ -16,7 +16,13 @@ import { isScalar, type DataType } from '../../../rows/types/data-type.ts'
 import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
 import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
-import { ownExpressions, queriesIn, replaceNode, type Expression } from '../../parser/tree.ts'
+import {
+  queriesIn,
+  replaceNode,
+  subqueriesIn,
+  type Expression,
+  type ExpressionOf,
+} from '../../parser/tree.ts'
 import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
@@ -33,7 +39,7 @@ export const inAsExists: OptimizerRule = {
   async apply(query, context) {
     const tests = queriesIn(query).flatMap(holder =>
       holder.type === 'SELECT_NODE'
-        ? ownExpressions([holder.where_clause, holder.select_list])
+        ? subqueriesIn([holder.where_clause, holder.select_list])
             .filter(each => each.subquery_type === 'ANY' && each.comparison_type === 'COMPARE_EQUAL')
             .filter(each => !conjuncts(holder.where_clause).includes(each))
             .map(test => ({ holder, test }))
@@ -54,11 +60,11 @@ export const inAsExists: OptimizerRule = {
 }
 
 async function asExists(
-  { child, subquery }: Expression,
+  { child, subquery }: ExpressionOf<'SUBQUERY'>,
   scope: Scope,
   { binder, catalog, functions }: SelectRuleContext,
 ): Promise<Expression | undefined> {
-  const columns = await binder.describe(subquery!.node)
+  const columns = await binder.describe(subquery.node)
   const operands = fieldsOf(child!)
   if (operands.length !== columns.length || functions.aggregatesIn(operands).length > 0) return undefined
   for (const [at, operand] of operands.entries()) {
@@ -75,6 +81,6 @@ async function asExists(
     `CASE WHEN EXISTS (SELECT 1 ${from} WHERE ${inner.map((name, at) => `${name} = ${outer[at]}`).join(' AND ')}) THEN true
       WHEN (SELECT max(CASE WHEN ${anyNull(inner)} THEN 2 ELSE 1 END) ${from}) + (${anyNull(outer)})::INTEGER > 1 THEN NULL
       ELSE false END`,
-    { result: subquery!.node, ...Object.fromEntries(operands.map((operand, at) => [outer[at]!, operand])) },
+    { result: subquery.node, ...Object.fromEntries(operands.map((operand, at) => [outer[at]!, operand])) },
   )
 }

@@ -12,7 +12,15 @@
  * the others. Nested SELECTs are split too. The pitfall is a spurious error from evaluating a scalar subquery early.
  */
 import { conjuncts, select } from '../../parser/nodes.ts'
-import { copied, isExpression, isQuery, walk, type Expression, type Select } from '../../parser/tree.ts'
+import {
+  copied,
+  isExpression,
+  isQuery,
+  walk,
+  type Expression,
+  type ExpressionOf,
+  type Select,
+} from '../../parser/tree.ts'
 import { ifDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
@@ -77,10 +85,10 @@ async function splitNested(
 
 /** A scalar subquery fails for a row with several matches, even if the outer query never needs that row. */
 function mayFail(
-  { subquery, subquery_type: kind }: Expression,
+  { subquery, subquery_type: kind }: ExpressionOf<'SUBQUERY'>,
   { catalog, functions }: SelectRuleContext,
 ): boolean {
-  const { node } = subquery!
+  const { node } = subquery
   if (kind !== 'SCALAR' || node.type !== 'SELECT_NODE') return kind === 'SCALAR'
   const { from_table: from, where_clause: where } = node
   const hasRun = from.type === 'BASE_TABLE' && catalog.results.has(from.table_name) && where === null
@@ -88,8 +96,8 @@ function mayFail(
 }
 
 /** Does not descend into subqueries. */
-function subqueriesIn(tree: unknown): Expression[] {
-  const found: Expression[] = []
+function subqueriesIn(tree: unknown): ExpressionOf<'SUBQUERY'>[] {
+  const found: ExpressionOf<'SUBQUERY'>[] = []
   walk(tree, node => {
     const isSubquery = isExpression(node) && node.class === 'SUBQUERY'
     if (isSubquery) found.push(node)

@@ -10,7 +10,7 @@
  */
 import type { Sample } from '../../planner/sampled-ranges.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { conjuncts, isOrderByAll, positionOf } from '../../parser/nodes.ts'
+import { calledName, conjuncts, isOrderByAll, positionOf } from '../../parser/nodes.ts'
 import { copied, ownExpressions, type Modifier, type Select } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction, expressionOf, unionAll } from '../trees.ts'
@@ -23,7 +23,7 @@ export const frequentGroups: OptimizerRule = {
   stage: 'select',
   async apply(given, context) {
     const { binder } = context
-    const isSplit = ownExpressions(given.where_clause).some(each => each.function_name === 'hash')
+    const isSplit = ownExpressions(given.where_clause).some(each => calledName(each) === 'hash')
     if (isSplit || windowsOf(given).length > 0 || !isDecomposableExceptQuantiles(given, context))
       return undefined
     const { query } = await resolveSelect(given, context)

@@ -15,7 +15,7 @@ import { isMethodCall } from '../../planner/scope.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { argumentsOf, select } from '../../parser/nodes.ts'
-import type { Expression, From } from '../../parser/tree.ts'
+import type { Expression, From, FunctionCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { expressionOf } from '../trees.ts'
 
@@ -51,22 +51,22 @@ const KINDS = new Map<string | undefined, Kind>([
 /** The highest precision of a 64-bit DECIMAL. */
 const NARROW_DIGITS = 18
 
-export function isQuantile(aggregate: Expression): boolean {
+export function isQuantile(aggregate: FunctionCall): boolean {
   return KINDS.has(aggregate.function_name)
 }
 
 /** @throws NotDistributable */
-export async function quantileOf(call: Expression, from: From, binder: Binder): Promise<Quantile> {
+export async function quantileOf(call: FunctionCall, from: From, binder: Binder): Promise<Quantile> {
   const { filter, function_name: name } = call
   const given = argumentsOf(call)
   const kind = KINDS.get(name)!
   // WITHIN GROUP (ORDER BY x) is parsed as `quantile_cont(fraction ORDER BY x)`.
-  const orders = call.order_bys?.orders ?? []
+  const orders = call.order_bys.orders
   const isWithinGroup = kind !== 'median' && given.length === 1 && orders.length === 1
   const [argument, fraction, more] = isWithinGroup ? [orders[0]!.expression, ...given] : given
   const isOdd =
-    call.distinct === true ||
-    call.export_state === true ||
+    call.distinct ||
+    call.export_state ||
     isMethodCall(call) ||
     (isWithinGroup ? orders[0]!.type.startsWith('DESC') : orders.length > 0)
   if (

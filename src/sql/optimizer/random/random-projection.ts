@@ -6,7 +6,17 @@ import { rescan, type PlannerContext } from '../../planner/planner-context.ts'
 import { isMethodCall } from '../../planner/scope.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall, isUnnest } from '../../parser/functions.ts'
-import { argumentsOf, column, conjuncts, constant, positionOf, select, table } from '../../parser/nodes.ts'
+import {
+  argumentsOf,
+  calledName,
+  column,
+  conjuncts,
+  constant,
+  operationName,
+  positionOf,
+  select,
+  table,
+} from '../../parser/nodes.ts'
 import {
   copied,
   ownExpressions,
@@ -81,7 +91,7 @@ function split(
   const calls: string[] = []
   const lifted = (tree: Expression): Expression =>
     rewritten(tree, each => {
-      if (isRandomCall(each)) return column(`__r${calls.push(each.function_name!) - 1}`)
+      if (isRandomCall(each)) return column(`__r${calls.push(calledName(each)) - 1}`)
       if (!isValue(each, tree, planning)) return undefined
       return column(`__v${values.push(named(each, `__v${values.length}`)) - 1}`)
     })
@@ -129,7 +139,7 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
     return true
   // Lambda parameters look like columns, and the receiver of a method call does not.
   if (!isMethodCall(part) && ![part, ...argumentsOf(part)].some(each => each.class === 'LAMBDA')) return false
-  if (ownExpressions(whole).some(each => GUARDS.test(each.function_name ?? each.type)))
+  if (ownExpressions(whole).some(each => GUARDS.test(operationName(each))))
     throw new NotDistributable('a condition guards a lambda or a method beside a random value')
   return true
 }

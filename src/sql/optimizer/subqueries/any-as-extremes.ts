@@ -24,8 +24,10 @@ export const anyAsExtremes: OptimizerRule = {
   stage: 'select',
   async apply(query, context) {
     const { binder, catalog } = context
-    for (const { subquery, subquery_type: kind, comparison_type: comparison } of expressionsIn(query)) {
-      if (subquery === undefined || kind !== 'ANY' || comparison === 'COMPARE_EQUAL') continue
+    for (const test of expressionsIn(query)) {
+      if (test.class !== 'SUBQUERY') continue
+      const { subquery, subquery_type: kind, comparison_type: comparison } = test
+      if (kind !== 'ANY' || comparison === 'COMPARE_EQUAL') continue
       // A subquery that is not correlated has run by now, and reads its result.
       const { node } = subquery
       if (node.type !== 'SELECT_NODE' || node.from_table.type !== 'BASE_TABLE') continue

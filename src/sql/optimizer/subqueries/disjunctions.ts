@@ -15,11 +15,10 @@ export function disjuncts(condition: Expression): Expression[] {
 
 /** An equality that may join two tables. */
 export function isJoinEquality(condition: Expression): boolean {
-  const { type, left, right } = condition
   return (
-    type === 'COMPARE_EQUAL' &&
-    !isConstant(left!) &&
-    !isConstant(right!) &&
+    condition.type === 'COMPARE_EQUAL' &&
+    !isConstant(condition.left) &&
+    !isConstant(condition.right) &&
     !ownExpressions(condition).some(each => each.class === 'SUBQUERY')
   )
 }

@@ -6,7 +6,7 @@
  *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail) OR EXISTS (FROM users u WHERE u.phone = l.phone)
  */
 import { conjuncts, constant, operation, select } from '../../parser/nodes.ts'
-import { replaceNode, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
+import { replaceNode, subqueriesIn, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, named } from '../trees.ts'
 import { BRANCHES_MAX, disjuncts, isJoinEquality } from './disjunctions.ts'
@@ -15,8 +15,8 @@ export const existsOverOr: OptimizerRule = {
   name: 'exists-over-or',
   stage: 'select',
   async apply(query, context) {
-    for (const test of ownExpressions([query.where_clause, query.select_list])) {
-      const inner = test.subquery_type === 'EXISTS' ? test.subquery?.node : undefined
+    for (const test of subqueriesIn([query.where_clause, query.select_list])) {
+      const inner = test.subquery_type === 'EXISTS' ? test.subquery.node : undefined
       if (inner?.type !== 'SELECT_NODE' || !context.functions.isLinear(inner)) continue
       const branches = await branchesOf(inner, context)
       if (branches === undefined) continue

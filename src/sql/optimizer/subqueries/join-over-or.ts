@@ -74,8 +74,9 @@ function filtersOf(from: From): Expression[] {
 
 /** The large tables that these conditions join by an equality. */
 function largePairs(conditions: readonly Expression[], context: SelectRuleContext): BaseTable[][] {
-  return conditions.filter(isJoinEquality).flatMap(({ left, right }) => {
-    const [a, b] = [left!, right!].map(side => overOneTable(side, context.analysis.rows)?.occurrence)
+  const comparisons = conditions.filter(each => each.class === 'COMPARISON')
+  return comparisons.filter(isJoinEquality).flatMap(({ left, right }) => {
+    const [a, b] = [left, right].map(side => overOneTable(side, context.analysis.rows)?.occurrence)
     return a && b && a !== b && context.isLarge(a) && context.isLarge(b) ? [[a.table, b.table]] : []
   })
 }

@@ -8,7 +8,7 @@
  * The distributive law also holds in three-valued logic. DuckDB does the same, but only within a task.
  */
 import { conjuncts, operation, signature } from '../../parser/nodes.ts'
-import { queriesIn, replaceNode, type Expression } from '../../parser/tree.ts'
+import { queriesIn, replaceNode, type Expression, type ExpressionOf } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction } from '../trees.ts'
 import { conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'
@@ -36,6 +36,7 @@ export const keyOutOfOr: OptimizerRule = {
 function factored(condition: Expression): Expression | undefined {
   const branches = disjuncts(condition).map(conjuncts)
   const keys = (branches[0] ?? [])
+    .filter(each => each.class === 'COMPARISON')
     .filter(isJoinEquality)
     .filter(key => branches.every(branch => branch.some(each => isSameEquality(each, key))))
   if (keys.length === 0) return undefined
@@ -46,7 +47,7 @@ function factored(condition: Expression): Expression | undefined {
   return conjunction(rests.length < branches.length ? keys : [...keys, operation('CONJUNCTION_OR', rests)])!
 }
 
-function isSameEquality(condition: Expression, key: Expression): boolean {
+function isSameEquality(condition: Expression, key: ExpressionOf<'COMPARISON'>): boolean {
   const turned = { ...key, left: key.right, right: key.left }
   return [key, turned].some(each => signature(each) === signature(condition))
 }

@@ -11,8 +11,8 @@
  */
 import { folded } from '../../duckdb/sql-text.ts'
 import { resultsOf } from '../../parser/functions.ts'
-import { column, conjuncts, leavesOf, select } from '../../parser/nodes.ts'
-import { expressionsIn, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
+import { column, conjuncts, leavesOf, nameParts, select } from '../../parser/nodes.ts'
+import { expressionsIn, subqueriesIn, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, fenced, named, qualified } from '../trees.ts'
@@ -52,10 +52,6 @@ export const subqueryOverGroups: OptimizerRule = {
   },
 }
 
-function subqueriesIn(tree: unknown): Expression[] {
-  return ownExpressions(tree).filter(each => each.class === 'SUBQUERY')
-}
-
 /** Ignores subqueries in aggregate arguments, which are evaluated per input row. */
 function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
   const overRows = subqueriesIn(context.functions.aggregatesIn(resultsOf(query)))
@@ -70,9 +66,9 @@ function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
 /** The table of FROM that the subqueries name. The groups take its alias. @throws NotDistributable */
 function qualifierOf(query: Select): string | undefined {
   const bodies = subqueriesIn(resultsOf(query)).map(({ subquery }) => subquery)
-  const mentioned = expressionsIn(bodies).flatMap(({ column_names: [first, second] = [] }) =>
-    second === undefined ? [] : [folded(first!)],
-  )
+  const mentioned = expressionsIn(bodies)
+    .map(nameParts)
+    .flatMap(([first, second]) => (second === undefined ? [] : [folded(first!)]))
   const [only, other] = leavesOf(query.from_table).filter(({ alias }) => mentioned.includes(folded(alias)))
   if (other !== undefined) throw new NotDistributable('its subqueries name several tables around them')
   return only?.alias
@@ -85,7 +81,7 @@ function namedKeys(
   alias: string,
 ): Map<string, Expression> {
   const columns = query.group_expressions.filter(key => key.class === 'COLUMN_REF')
-  const nameOf = (key: Expression): string => key.column_names!.at(-1)!
+  const nameOf = (key: Expression): string => nameParts(key).at(-1)!
   const passed = new Map<string, Expression>()
   for (const key of columns) {
     const [name, meaning] = [nameOf(key), meaningOf(key)]

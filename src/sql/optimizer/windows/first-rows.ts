@@ -10,9 +10,9 @@
 import { DOUBLE, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded, identifier, nameList, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { bareName, table } from '../../parser/nodes.ts'
+import { bareName, nameParts, table } from '../../parser/nodes.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
-import { copied, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
+import { copied, tablesIn, type Expression, type Select, type WindowCall } from '../../parser/tree.ts'
 import { unfenced } from '../../planner/inner-queries.ts'
 import { hasBareNull } from '../../planner/null-columns.ts'
 import {
@@ -45,7 +45,7 @@ interface FirstRows {
   /** The query over `rows`. */
   outer: Select
   /** A window of `outer`, and the largest value of it that QUALIFY accepts. */
-  ranking: Expression
+  ranking: WindowCall
   max: number
 }
 
@@ -56,9 +56,9 @@ export const firstRows: OptimizerRule = {
     const first = await firstRowsOf(query, context)
     if (first === undefined) return undefined
     const source = sliceable(await context.plan(first.rows))
-    const keys = first.ranking.partitions!.map(key => columnOf(key, source))
+    const keys = first.ranking.partitions.map(key => columnOf(key, source))
     const kept = await keptFraction(source, keys, first.max, context)
-    if (kept > KEPT_MAX.clustered && storedRangesOf(windowsOf(query)[0]!.partitions!, context))
+    if (kept > KEPT_MAX.clustered && storedRangesOf(windowsOf(query)[0]!.partitions, context))
       return undefined
     const weight = weightOfAll(source.inputs)
     // The only task of a step is never sliced, so its window must fit into memory.
@@ -80,7 +80,7 @@ async function firstRowsOf(given: Select, context: SelectRuleContext): Promise<F
   if (tablesIn(given.from_table).every(each => catalog.filtered.has(each.table_name))) return undefined
   const { query, meaningOf } = await resolveSelect(given, context)
   const outer = copied(query)
-  const specOf = ({ partitions = [], orders = [] }: Expression): string =>
+  const specOf = ({ partitions, orders }: WindowCall): string =>
     JSON.stringify([
       partitions.map(meaningOf),
       orders.map(each => meaningOf(each.expression) + directionOf(each)),
@@ -89,7 +89,7 @@ async function firstRowsOf(given: Select, context: SelectRuleContext): Promise<F
   if (keys.length === 0 || new Set(windowsOf(outer).map(specOf)).size > 1) return undefined
   const bounds = (await boundsIn(outer.qualify, context)).filter(({ value }) => isRanking(value))
   const [bound] = bounds.sort((a, b) => a.max - b.max)
-  if (bound === undefined) return undefined
+  if (bound?.value.class !== 'WINDOW') return undefined
   const computed = keys.filter(key => !bareName(key) && !originOf(key, context.analysis.rows))
   const { from_table: from } = await computeFirst({ query: outer, meaningOf }, computed, context)
   const rows = from.type === 'SUBQUERY' ? unfenced(from.subquery.node) : undefined
@@ -100,7 +100,7 @@ async function firstRowsOf(given: Select, context: SelectRuleContext): Promise<F
 
 /** @throws NotDistributable */
 function columnOf(key: Expression, { columns }: Step): TypedColumn {
-  const found = columns.find(({ name }) => folded(name) === folded(key.column_names!.at(-1)!))
+  const found = columns.find(({ name }) => folded(name) === folded(nameParts(key).at(-1)!))
   if (found === undefined) throw new NotDistributable('a key of its windows is not a column')
   return found
 }

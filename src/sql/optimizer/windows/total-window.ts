@@ -13,8 +13,14 @@ import { kindOf } from '../../planner/windows/window-frames.ts'
 import { commonKeysOf } from '../../planner/windows/window-keys.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { argumentsOf, groupedBy, select, signature, withArguments } from '../../parser/nodes.ts'
-import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
+import { functionCall, groupedBy, select, signature } from '../../parser/nodes.ts'
+import {
+  rewritten,
+  type Expression,
+  type FunctionCall,
+  type Select,
+  type WindowCall,
+} from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named, withCte } from '../trees.ts'
@@ -31,7 +37,7 @@ export const totalWindow: OptimizerRule = {
     const lead = await leadOf(windows, context)
     if (lead === undefined) return undefined
     const { query, meaningOf } = await resolveSelect(given, context)
-    const { partitions = [] } = lead
+    const { partitions } = lead
     const name = catalog.freshName('totals')
     const matches = partitions.map((_, at) => `__key${at} IS NOT DISTINCT FROM key${at}`)
     const where = matches.length === 0 ? '' : ` WHERE ${matches.join(' AND ')}`
@@ -41,8 +47,7 @@ export const totalWindow: OptimizerRule = {
     for (const window of windowsOf(query)) {
       if (!isTotal(window) || signature(window.partitions) !== signature(partitions)) continue
       const meaning = meaningOf(window)
-      const item =
-        aggregates.get(meaning) ?? named(await aggregateOf(window, binder), `__total${aggregates.size}`)
+      const item = aggregates.get(meaning) ?? named(aggregateOf(window), `__total${aggregates.size}`)
       aggregates.set(meaning, item)
       lookups.set(
         window,
@@ -67,29 +72,27 @@ export const totalWindow: OptimizerRule = {
 
 /** Picks the window whose PARTITION BY becomes the GROUP BY. */
 async function leadOf(
-  windows: readonly Expression[],
+  windows: readonly WindowCall[],
   context: SelectRuleContext,
-): Promise<Expression | undefined> {
+): Promise<WindowCall | undefined> {
   const totals = windows.filter(isTotal)
-  const overAll = totals.find(({ partitions }) => partitions?.length === 0)
+  const overAll = totals.find(({ partitions }) => partitions.length === 0)
   if (overAll !== undefined) return overAll
   // Other windows over large partitions are range-partitioned.
   const holistic = totals.find(each => kindOf(each) === undefined)
   const keys = holistic && commonKeysOf([holistic], context.analysis)
-  if (keys === undefined || keys.keys.length < holistic!.partitions!.length) return undefined
+  if (keys === undefined || keys.keys.length < holistic!.partitions.length) return undefined
   return (await skewOf(keys, context)) && holistic
 }
 
-async function aggregateOf(window: Expression, binder: Binder): Promise<Expression> {
-  const { function_name: name = '', distinct = false, arg_orders: orders = [] } = window
-  const plain = await binder.expression('count(*)')
+function aggregateOf(window: WindowCall): FunctionCall {
+  const { function_name: name, children, schema, distinct } = window
   return {
-    ...withArguments(plain, argumentsOf(window)),
-    ...(!(name === 'count' && argumentsOf(window).length === 0) && { function_name: name }),
-    schema: window.schema ?? '',
+    ...functionCall(name === 'count' && children.length === 0 ? 'count_star' : name, children),
+    schema,
     distinct,
-    filter: window.filter_expr ?? null,
-    order_bys: { ...plain.order_bys, orders },
+    filter: window.filter_expr,
+    order_bys: { type: 'ORDER_MODIFIER', orders: window.arg_orders },
   }
 }
 

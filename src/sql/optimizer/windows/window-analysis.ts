@@ -16,7 +16,7 @@ import { blobLiteral, identifier } from '../../duckdb/sql-text.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { constant } from '../../parser/nodes.ts'
-import { replaceNode, type Expression, type Select } from '../../parser/tree.ts'
+import { replaceNode, type Expression, type Select, type WindowCall } from '../../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import type { RuleContext, SelectRuleContext } from '../optimizer-rule.ts'
 import { stage } from '../staging.ts'
@@ -31,7 +31,7 @@ export function hasLargeInput(context: SelectRuleContext): boolean {
 }
 
 /** The windows of a non-aggregate SELECT with a large input. Empty for other SELECTs. */
-export function largeWindowsOf(query: Select, context: SelectRuleContext): Expression[] {
+export function largeWindowsOf(query: Select, context: SelectRuleContext): WindowCall[] {
   const windows = windowsOf(query)
   return windows.length > 0 && !context.functions.isGrouped(query) && hasLargeInput(context) ? windows : []
 }
@@ -43,8 +43,8 @@ export function readsOneTable(query: Select, analysis: QueryAnalysis): boolean {
 }
 
 /** Whether the window equals an aggregate grouped by its partition keys. */
-export function isTotal(window: Expression): boolean {
-  return isOverAll(window) && window.orders?.length === 0
+export function isTotal(window: WindowCall): boolean {
+  return isOverAll(window) && window.orders.length === 0
 }
 
 /** Whether the planner alone balances the windows as well, without broadcasting a large table. May run a sample. */
@@ -66,8 +66,8 @@ export async function isPartitionableAsIs(query: Select, context: SelectRuleCont
     context,
   )
   if (!othersAreSmall(onDisk?.partitioned ?? [common.driving.name])) return false
-  const needsCommonPartition = (window: Expression): boolean =>
-    kindOf(window) === undefined && !isTotal(window) && window.partitions?.length === common.keys.length
+  const needsCommonPartition = (window: WindowCall): boolean =>
+    kindOf(window) === undefined && !isTotal(window) && window.partitions.length === common.keys.length
   if (onDisk !== undefined || windows.some(needsCommonPartition)) return true
   return (await skewOf(common, context)) === undefined
 }
@@ -84,7 +84,7 @@ export function storedRangesOf(keys: readonly Expression[], context: SelectRuleC
 }
 
 /** PARTITION BY, then ORDER BY. */
-export function keysOf({ partitions = [], orders = [] }: Expression): Expression[] {
+export function keysOf({ partitions, orders }: WindowCall): Expression[] {
   return [...partitions, ...orders.map(each => each.expression)]
 }
 

@@ -8,7 +8,8 @@
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { isMethodCall, overOneTable } from '../../planner/scope.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { expressionsIn, type Expression } from '../../parser/tree.ts'
+import { expressionsIn, type Expression, type WindowCall } from '../../parser/tree.ts'
+import { nameParts } from '../../parser/nodes.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import {
   computeFirst,
@@ -39,15 +40,15 @@ export const windowKeys: OptimizerRule = {
   },
 }
 
-function complexKeysOf(windows: readonly Expression[], { rows }: QueryAnalysis): Expression[] {
-  const isComputed = (key: Expression): boolean => key.column_names?.at(-1)?.startsWith('__q') === true
+function complexKeysOf(windows: readonly WindowCall[], { rows }: QueryAnalysis): Expression[] {
+  const isComputed = (key: Expression): boolean => nameParts(key).at(-1)?.startsWith('__q') === true
   return windows
     .flatMap(keysOf)
     .filter(key => !isConstant(key) && !isComputed(key) && overOneTable(key, rows) === undefined)
 }
 
-function withoutConstants(window: Expression): Expression {
-  const { partitions = [], orders = [], start = '', end = '' } = window
+function withoutConstants(window: WindowCall): WindowCall {
+  const { partitions, orders, start, end } = window
   // Offsets of RANGE are added to the key, and `fill` interpolates by it.
   const needsOrder =
     [start, end].some(bound => /^EXPR.*RANGE$|GROUPS$/.test(bound)) || window.type === 'WINDOW_FILL'
@@ -61,6 +62,9 @@ function withoutConstants(window: Expression): Expression {
 /** Includes `(SELECT NULL)`, the usual idiom where a window requires an ORDER BY. */
 function isConstant(key: Expression): boolean {
   return !expressionsIn(key).some(
-    each => each.class === 'COLUMN_REF' || isMethodCall(each) || Boolean(each.relation_name),
+    each =>
+      each.class === 'COLUMN_REF' ||
+      isMethodCall(each) ||
+      (each.class === 'STAR' && each.relation_name !== ''),
   )
 }

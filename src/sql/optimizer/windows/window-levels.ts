@@ -8,7 +8,7 @@
  */
 import { sharedSpecOf } from '../../planner/windows/window-frames.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import type { Expression } from '../../parser/tree.ts'
+import type { Expression, WindowCall } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './window-analysis.ts'
 import { resolveSelect, type ResolvedSelect } from '../resolve-select.ts'
@@ -27,14 +27,14 @@ export const windowLevels: OptimizerRule = {
 
 /** A proper subset of the windows. Keyless ones come first, because they depend on file order. */
 function firstLevelOf({ query, meaningOf }: ResolvedSelect): Expression[] | undefined {
-  const keysOf = ({ partitions = [] }: Expression): Set<string> => new Set(partitions.map(meaningOf))
-  const isKeyless = (window: Expression): boolean => keysOf(window).size === 0 && window.orders?.length === 0
+  const keysOf = ({ partitions }: WindowCall): Set<string> => new Set(partitions.map(meaningOf))
+  const isKeyless = (window: WindowCall): boolean => keysOf(window).size === 0 && window.orders.length === 0
   const windows = windowsOf(query).sort((a, b) => keysOf(a).size - keysOf(b).size)
   const keys = keysOf(windows[0]!)
   const having = windows.filter(each => [...keys].every(key => keysOf(each).has(key)))
   const finer = keys.size === 0 ? [] : having
   const alike = having.filter(each => keysOf(each).size === keys.size)
-  const ranged: Expression[] = []
+  const ranged: WindowCall[] = []
   for (const each of alike) if (sharedSpecOf([...ranged, each]) !== undefined) ranged.push(each)
   const keyless = windows.filter(isKeyless)
   const levels = keyless.length > 0 ? [keyless] : [finer, alike, ranged]

@@ -1,5 +1,5 @@
 import { argumentsOf, caseWhen, constant, equality, nullLiteral, withArguments } from '../../parser/nodes.ts'
-import type { Expression } from '../../parser/tree.ts'
+import type { Expression, FunctionCall } from '../../parser/tree.ts'
 import { groupingOf } from './grouping-sets.ts'
 
 /**
@@ -14,7 +14,7 @@ import { groupingOf } from './grouping-sets.ts'
  */
 
 /** The argument of such an aggregate, which is NULL where its FILTER fails. */
-export function distinctValue(aggregate: Expression): Expression {
+export function distinctValue(aggregate: FunctionCall): Expression {
   const value = argumentsOf(aggregate)[0]!
   return aggregate.filter ? caseWhen(aggregate.filter, value, nullLiteral()) : value
 }
@@ -26,9 +26,10 @@ export function inSetOf(argument: string, partial: Expression): Expression {
 }
 
 /** Names the fields in `count(DISTINCT (a, b))`, because an unnamed struct cannot be shuffled. */
-export function withFieldNames(aggregate: Expression): Expression {
+export function withFieldNames(aggregate: FunctionCall): FunctionCall {
   const [value] = argumentsOf(aggregate)
-  if (aggregate.function_name !== 'count' || value?.function_name !== 'row') return aggregate
+  if (aggregate.function_name !== 'count' || value?.class !== 'FUNCTION' || value.function_name !== 'row')
+    return aggregate
   const fields = argumentsOf(value).map((field, at) => ({ ...field, alias: `v${at}` }))
   return withArguments(aggregate, [withArguments({ ...value, function_name: 'struct_pack' }, fields)])
 }

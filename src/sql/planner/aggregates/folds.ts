@@ -1,4 +1,4 @@
-import { argumentsOf, withArguments } from '../../parser/nodes.ts'
+import { argumentsOf, calledName, isCall, withArguments } from '../../parser/nodes.ts'
 import { rewritten, type Expression } from '../../parser/tree.ts'
 
 /** A fold merges partial states that no DuckDB aggregate can merge. Its result is a state, and can be folded again. */
@@ -23,16 +23,19 @@ function listOf(state: string): string {
 /** Only for a SELECT that merges partial results: there each `list` without DISTINCT comes from a formula. */
 export function isFold(call: Expression): boolean {
   const [first] = argumentsOf(call)
-  const isUnion = call.function_name === 'list_distinct' && first?.function_name === 'flatten'
-  return isUnion ? isList(argumentsOf(first)[0]) : call.function_name === 'list_reduce' && isList(first)
+  const isUnion = calledName(call) === 'list_distinct' && calledName(first) === 'flatten'
+  return isUnion ? isList(argumentsOf(first)[0]) : calledName(call) === 'list_reduce' && isList(first)
 }
 
 function isList(call: Expression | undefined): boolean {
-  return call?.function_name === 'list' && call.distinct === false
+  return isCall(call) && call.function_name === 'list' && !call.distinct
 }
 
 /** The same fold over other states. */
 export function foldOver(same: Expression, state: Expression): Expression {
-  const over = (call: Expression): Expression => withArguments(call, [state])
-  return rewritten(same, each => (isList(each) ? { ...over(each), filter: over(each.filter!) } : undefined))
+  return rewritten(same, each =>
+    each.class === 'FUNCTION' && isList(each)
+      ? { ...each, children: [state], filter: withArguments(each.filter!, [state]) }
+      : undefined,
+  )
 }

@@ -1,5 +1,5 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import { bareName, column, positionOf, select, signature, star } from '../../parser/nodes.ts'
+import { bareName, column, columnPath, positionOf, select, signature, star } from '../../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { PlannerContext } from '../planner-context.ts'
@@ -86,7 +86,7 @@ export class Grouping {
         if (each.class === 'LAMBDA') return each
         const origin = originOf(each, this.#scope)
         if (origin !== undefined) return column(`${origin.occurrence.name} ${origin.column.name}`)
-        return each.column_names && { ...each, column_names: each.column_names.map(folded) }
+        return each.class === 'COLUMN_REF' ? columnPath(each.column_names.map(folded)) : undefined
       }),
     )
   }

@@ -1,5 +1,5 @@
 import { argumentsOf } from '../../parser/nodes.ts'
-import type { Expression } from '../../parser/tree.ts'
+import type { FunctionCall } from '../../parser/tree.ts'
 import { MOMENTS_OF_ONE, MOMENTS_OF_TWO } from './moments.ts'
 import { DISTINCT_COUNT } from './sketches.ts'
 
@@ -42,10 +42,10 @@ const FORMULAS: readonly Record<string, string>[] = [
 ]
 
 /** Undefined if the aggregate cannot be decomposed. */
-export function formulaOf(aggregate: Expression): string | undefined {
-  const { function_name: name = '', order_bys: order, distinct = false } = aggregate
+export function formulaOf(aggregate: FunctionCall): string | undefined {
+  const { function_name: name, order_bys: order, distinct } = aggregate
   const arity = argumentsOf(aggregate).length
   // The parts of a formula would each have their own distinct values, not the distinct pairs.
-  if (order?.orders.length !== 0 || (distinct && arity > 1)) return undefined
+  if (order.orders.length > 0 || (distinct && arity > 1)) return undefined
   return FORMULAS[arity]?.[name]
 }

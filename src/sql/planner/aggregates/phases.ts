@@ -8,10 +8,17 @@ import {
   constant,
   derivedTable,
   groupedBy,
+  nameParts,
   select,
   withArguments,
 } from '../../parser/nodes.ts'
-import { ownExpressions, rewritten, type Expression, type Select } from '../../parser/tree.ts'
+import {
+  ownExpressions,
+  rewritten,
+  type Expression,
+  type FunctionCall,
+  type Select,
+} from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { distinctValue, inSetOf, withFieldNames } from './distinct-aggregates.ts'
 import { foldOver, isFold } from './folds.ts'
@@ -98,7 +105,7 @@ export async function phasesOf(
     const copy = copyNumber(keyNames, grouping.sets)
     if (copy !== undefined) setKeys.add(await binder.expression(copy))
   }
-  const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
+  const inKeys = new Set(ownExpressions(grouping.keys).flatMap(nameParts).map(folded))
   const aggregates = functions.aggregatesIn(resultsOf(query))
   const formulas = await formulasOf(aggregates, binder)
   const passesValues = mode === 'groups' || mode === 'sets'
@@ -110,10 +117,10 @@ export async function phasesOf(
       each === aggregate ? undefined : isConstant(each) ? each : column(passed.add(each)),
     )
 
-  const merged = (aggregate: Expression): Expression => {
-    const { function_name: name, filter = null, distinct = false } = aggregate
+  const merged = (aggregate: FunctionCall): Expression => {
+    const { function_name: name, filter, distinct } = aggregate
     const given = argumentsOf(aggregate)
-    if (isMethodCall(aggregate) || aggregate.export_state === true)
+    if (isMethodCall(aggregate) || aggregate.export_state)
       throw new NotDistributable(`of the way it calls ${name}()`)
     if (mode === 'rows') return over(values, aggregate)
     if (distinct && hasSetForEachValue)
@@ -122,10 +129,10 @@ export async function phasesOf(
     const formula = formulas.get(formulaOf(aggregate))
     if (formula === undefined || (distinct && passesValues))
       throw new NotDistributable(`${name}() needs all its rows`)
-    const overArguments = (inner: Expression): Expression => ({
+    const overArguments = (inner: FunctionCall): Expression => ({
       ...rewritten(inner, part => given[['x', 'y'].indexOf(bareName(part) ?? '')]),
       filter,
-      distinct: distinct || inner.distinct === true,
+      distinct: distinct || inner.distinct,
     })
     const passed = (part: Expression): Expression =>
       part.type === 'OPERATOR_IS_NOT_NULL'
@@ -136,12 +143,14 @@ export async function phasesOf(
     )
   }
 
-  const withAggregates = (tree: Expression, replace: (aggregate: Expression) => Expression): Expression =>
-    rewritten(tree, each => (functions.isAggregate(each) ? replace(each) : undefined))
+  const withAggregates = (tree: Expression, replace: (aggregate: FunctionCall) => Expression): Expression =>
+    rewritten(tree, each =>
+      each.class === 'FUNCTION' && functions.isAggregate(each) ? replace(each) : undefined,
+    )
 
   const overGroups = <Tree>(tree: Tree, mayBeAlias: boolean): Tree =>
     rewritten(tree, each => {
-      if (functions.isAggregate(each)) return merged(withFieldNames(each))
+      if (each.class === 'FUNCTION' && functions.isAggregate(each)) return merged(withFieldNames(each))
       if ((mode === 'sets' || mode === 'distinct groups') && isFold(each))
         return foldOver(each, column(partials.add(each)))
       if (mode === 'sets' && each.type === 'GROUPING_FUNCTION')
@@ -205,7 +214,7 @@ export async function phasesOf(
 
 /** Parses the formulas, keyed by their text. */
 async function formulasOf(
-  aggregates: readonly Expression[],
+  aggregates: readonly FunctionCall[],
   binder: Binder,
 ): Promise<Map<string | undefined, Expression>> {
   const formulas = new Map<string | undefined, Expression>()

@@ -1,5 +1,13 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import { argumentsOf } from '../../parser/nodes.ts'
+import {
+  argumentsOf,
+  callQualifiers,
+  constantValue,
+  isCall,
+  itemName,
+  nameParts,
+  operationName,
+} from '../../parser/nodes.ts'
 import { isExpression, isFrom, isQuery, walk, type Expression, type Query } from '../../parser/tree.ts'
 import { isMethodCall } from '../scope.ts'
 import type { WholeRows } from './whole-rows.ts'
@@ -55,16 +63,15 @@ export class FieldUses {
       if (isExpression(node)) {
         const use = pending.get(node) ?? WHOLE
         pending.delete(node)
-        this.#mention(node.column_names ?? [], use)
+        this.#mention(nameParts(node), use)
         // The operands of `a.b.f()` and `a.*` are not expressions.
         this.#mention(
-          [node.catalog, node.schema, node.relation_name].flatMap(name => name || []),
+          node.class === 'STAR' && node.relation_name ? [node.relation_name] : callQualifiers(node),
           WHOLE,
         )
         for (const [operand, own] of operandUses(node, use)) pending.set(operand, own)
       } else if (isQuery(node) && node.type === 'SELECT_NODE' && !wholeRows.has(node)) {
-        for (const item of node.select_list)
-          pending.set(item, namedAs(item.alias || item.column_names?.at(-1)))
+        for (const item of node.select_list) pending.set(item, namedAs(itemName(item)))
       } else if (isFrom(node) && node.type === 'TABLE_FUNCTION' && !wholeRows.has(node)) {
         pending.set(node.function, namedAs(node.column_name_alias?.[0]))
       } else if (isFrom(node) && node.type === 'JOIN') {
@@ -125,8 +132,9 @@ function namedAs(name: string | undefined): Use {
 /** The operands that an expression does not use whole. @param use That of the expression itself. */
 function operandUses(expression: Expression, use: Use): [Expression, Use][] {
   const [first, second, third] = argumentsOf(expression)
-  if (first === undefined || third !== undefined || isMethodCall(expression) || expression.distinct) return []
-  const name = folded(expression.function_name ?? expression.type)
+  if (first === undefined || third !== undefined || isMethodCall(expression)) return []
+  if (isCall(expression) && expression.distinct) return []
+  const name = folded(operationName(expression))
   const shapeOnly: Use = { path: [], target: [] }
   const within = (step: FieldPath[number], outer: Use): Use => ({ ...outer, path: [step, ...outer.path] })
   if (second === undefined) {
@@ -134,13 +142,13 @@ function operandUses(expression: Expression, use: Use): [Expression, Use][] {
     return SHAPE_TESTS.has(name) ? [[first, shapeOnly]] : []
   }
   if (EXTRACTIONS.has(name)) {
-    const key = second.value?.value
+    const key = constantValue(second)
     return [[first, within(typeof key === 'string' ? folded(key) : ELEMENTS, use)]]
   }
-  if (!TRANSFORMS.has(name) || second.lhs === undefined) return []
+  if (!TRANSFORMS.has(name) || second.class !== 'LAMBDA') return []
   const [parameter = second.lhs] = argumentsOf(second.lhs)
   return [
-    [first, within(ELEMENTS, namedAs(parameter.column_names?.[0]))],
+    [first, within(ELEMENTS, namedAs(nameParts(parameter)[0]))],
     [parameter, shapeOnly],
   ]
 }

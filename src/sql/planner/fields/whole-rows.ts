@@ -1,11 +1,12 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import { isOrderByAll } from '../../parser/nodes.ts'
+import { calledName, isCall, isOrderByAll, nameParts } from '../../parser/nodes.ts'
 import {
   expressionsIn,
   fromsIn,
   ownExpressions,
   queriesIn,
   type Expression,
+  type ExpressionOf,
   type From,
   type Query,
   type Select,
@@ -32,7 +33,9 @@ export class WholeRows {
     const readByName = new Set([
       ...froms.flatMap(from => (from.type === 'SUBQUERY' ? [from.subquery.node] : [])),
       ...this.#ctes.flatMap(({ value }) => (value.aliases.length === 0 ? [value.query.node] : [])),
-      ...expressions.flatMap(each => (each.subquery_type === 'EXISTS' ? [each.subquery!.node] : [])),
+      ...expressions.flatMap(each =>
+        each.class === 'SUBQUERY' && each.subquery_type === 'EXISTS' ? [each.subquery.node] : [],
+      ),
     ])
     for (const query of queries) {
       if (!readByName.has(query)) this.#addQuery(query)
@@ -40,7 +43,7 @@ export class WholeRows {
       if (comparesUnnamedItems(query)) this.#addQuery(query)
       if (hasUnnamedInputs(query)) this.#addFrom(query.from_table)
     }
-    const isDynamic = expressions.some(({ function_name: name = '' }) => DYNAMIC_SQL.has(folded(name)))
+    const isDynamic = expressions.some(each => DYNAMIC_SQL.has(folded(calledName(each))))
     const rowNames = new Set(expressions.flatMap(possibleRowNames))
     for (const from of froms)
       if (isDynamic || hidesNames(from) || rowNames.has(rowNameOf(from))) this.#addFrom(from)
@@ -83,8 +86,8 @@ function comparesUnnamedItems(query: Select): boolean {
 
 /** `#1`, and any star that does more than pass columns on under their names. */
 function hasUnnamedInputs(query: Select): boolean {
-  const keepsNames = (star: Expression): boolean =>
-    query.select_list.includes(star) && !star.columns && !star.alias && !star.rename_list?.length
+  const keepsNames = (star: ExpressionOf<'STAR'>): boolean =>
+    query.select_list.includes(star) && !star.columns && !star.alias && star.rename_list.length === 0
   // ORDER BY ALL is a star, too, but over the result.
   const modifiers = query.modifiers.filter(
     each => each.type !== 'ORDER_MODIFIER' || !isOrderByAll(each.orders),
@@ -102,7 +105,7 @@ function hidesNames(from: From): boolean {
 
 /** `t` may be a row in `SELECT t` and in `t.to_json()`. */
 function possibleRowNames(expression: Expression): string[] {
-  const name = expression.column_names?.at(-1) ?? expression.schema
+  const name = isCall(expression) ? expression.schema : nameParts(expression).at(-1)
   return name ? [folded(name), folded(name).replace(UNNAMED_SUBQUERY, '')] : []
 }
 

@@ -5,6 +5,7 @@ import { keyText, keyType } from '../steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { ownExpressions } from '../../parser/tree.ts'
 import { ifDistributable } from '../../parser/not-distributable.ts'
+import { nameParts } from '../../parser/nodes.ts'
 import type { JoinLink } from '../query-analysis.ts'
 import { comparedType, typeOf } from './key-types.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
@@ -188,7 +189,7 @@ async function keyOf(term: Term, own: DataType, compared: DataType, binder: Bind
   }
   const title = await binder.printExpression(term.own)
   const tried = await binder.printExpression(forTry(term.own, binder))
-  const [some] = ownExpressions(term.own).flatMap(each => each.column_names ?? [])
+  const [some] = ownExpressions(term.own).flatMap(nameParts)
   const text = nullOnError(`(${tried})${casts.join('')}`, identifier(some!))
   await binder.describe((await binder.parse(`SELECT hash(${text}) FROM ${occurrence.name}`))!)
   // A row whose key fails stays, so that the join still raises the error.

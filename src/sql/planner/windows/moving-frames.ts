@@ -75,7 +75,7 @@ export async function movingFrames(
   const results = copied({ select_list: body.select_list, qualify: body.qualify })
   for (const window of windowsOf({ ...body, ...results }))
     window.orders = [
-      ...window.orders!,
+      ...window.orders,
       { type: 'ORDER_DEFAULT', null_order: 'ORDER_DEFAULT', expression: tie },
     ]
   const bound = (which: string): string =>

@@ -4,7 +4,7 @@ import { checkExchangeable } from '../steps/step-runner.ts'
 import type { View } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { argumentsOf } from '../../parser/nodes.ts'
-import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
+import { rewritten, type Expression, type Select, type WindowCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { directionOf } from '../result-modifiers.ts'
 import type { PlannerContext } from '../planner-context.ts'
@@ -122,7 +122,7 @@ export async function runningTotals(
   return { totals, view: { name, columns }, result: { ...body, ...results } }
 }
 
-function countedBy(window: Expression): Counted {
+function countedBy(window: WindowCall): Counted {
   const ranges = contributingRanges(window)!
   if (window.type !== 'WINDOW_AGGREGATE' || !framesPeers(window)) return ranges
   return ranges === '<' ? 'before or peers' : 'after or peers'
@@ -141,7 +141,7 @@ async function overText({ partitions, orders }: RangeKeys, { binder }: PlannerCo
 }
 
 /** The window over all ranges. */
-async function formulaOf(window: Expression, parts: Parts): Promise<string> {
+async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
   const { own, ranges, x, order, over } = parts
   const counted = (local: string, total: string, which: Counted): string =>
     `(${local} + coalesce(${parts.others(total, 'sum(__total)', which)}, 0)::BIGINT)`
@@ -187,7 +187,7 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
         window.type === 'WINDOW_FIRST_VALUE' || window.type === 'WINDOW_LEAD' ? 'arg_min' : 'arg_max'
       const nearest = (value: string): string =>
         parts.others(`${best}(${value}, ${order})`, `${best}(__total, __part)`, ranges)
-      if (window.ignore_nulls === true) return `coalesce(${own}, ${nearest(x)})`
+      if (window.ignore_nulls) return `coalesce(${own}, ${nearest(x)})`
       // Wrapping in a list distinguishes a NULL value from a partition without totals.
       return `coalesce(${nearest(`[${x}]`)}, [${own}])[1]`
     }
@@ -195,7 +195,7 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
       return counted(own, parts.call('count'), ranges)
     case 'sum':
     case 'count_if':
-      return summed(own, parts.call(window.function_name!))
+      return summed(own, parts.call(window.function_name))
     case 'avg':
     case 'mean': {
       const count = counted(await parts.framed('count'), parts.call('count'), ranges)
@@ -203,10 +203,10 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
     }
     case 'min':
     case 'bool_and':
-      return `least(${own}, ${parts.others(parts.call(window.function_name!), 'min(__total)', ranges)})`
+      return `least(${own}, ${parts.others(parts.call(window.function_name), 'min(__total)', ranges)})`
     case 'max':
     case 'bool_or':
-      return `greatest(${own}, ${parts.others(parts.call(window.function_name!), 'max(__total)', ranges)})`
+      return `greatest(${own}, ${parts.others(parts.call(window.function_name), 'max(__total)', ranges)})`
     default:
       throw new NotDistributable(`${window.function_name}() needs its whole partition`)
   }

@@ -1,5 +1,5 @@
 import { argumentsOf, positionOf, signature } from '../../parser/nodes.ts'
-import { ownExpressions, type Expression, type Order } from '../../parser/tree.ts'
+import { ownExpressions, type Expression, type Order, type WindowCall } from '../../parser/tree.ts'
 
 /**
  * What a window needs of the rest of its partition when that is split into ranges, one for each task.
@@ -36,7 +36,7 @@ const RANKINGS = new Map([
 const FRAMED = new Set(['WINDOW_AGGREGATE', 'WINDOW_FIRST_VALUE', 'WINDOW_LAST_VALUE', 'WINDOW_NTH_VALUE'])
 
 /** Undefined unless one step over ranges computes all these windows. */
-export function sharedSpecOf(windows: readonly Expression[]): SharedWindowSpec | undefined {
+export function sharedSpecOf(windows: readonly WindowCall[]): SharedWindowSpec | undefined {
   const ordered = windows.filter(each => !isOverAll(each))
   const kind = windows[0] && kindOf(windows[0])
   const partitions = windows[0]?.partitions ?? []
@@ -52,7 +52,7 @@ export function sharedSpecOf(windows: readonly Expression[]): SharedWindowSpec |
     : undefined
 }
 
-export function kindOf(window: Expression): WindowKind | undefined {
+export function kindOf(window: WindowCall): WindowKind | undefined {
   // COLUMNS() makes several windows of one.
   if (ownExpressions(window).some(each => each.class === 'STAR')) return undefined
   if (contributingRanges(window) !== undefined) return 'running'
@@ -60,18 +60,18 @@ export function kindOf(window: Expression): WindowKind | undefined {
 }
 
 /** An aggregate of its whole partition. */
-export function isOverAll(window: Expression): boolean {
+export function isOverAll(window: WindowCall): boolean {
   return window.type === 'WINDOW_AGGREGATE' && window.exclude_clause === 'NO_OTHER' && framed(window) === '<>'
 }
 
 /** The other ranges whose totals a running window needs. Undefined for other windows. */
-export function contributingRanges(window: Expression): RangeComparison | undefined {
-  const { type, function_name: name = '', orders = [] } = window
-  if (window.arg_orders?.length || window.distinct === true) return undefined
+export function contributingRanges(window: WindowCall): RangeComparison | undefined {
+  const { type, function_name: name, orders } = window
+  if (window.arg_orders.length || window.distinct) return undefined
   if (type === 'WINDOW_NTILE') return (wholeNumberOf(argumentsOf(window)[0]) ?? 0) > 0 ? '<' : undefined
   if (RANKINGS.has(type)) return '<'
   if (type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') {
-    const isFill = window.ignore_nulls === true && orders.length > 0 && !window.offset_expr
+    const isFill = window.ignore_nulls && orders.length > 0 && !window.offset_expr
     return isFill ? (type === 'WINDOW_LAG' ? '<' : '>') : undefined
   }
   const ranges = window.exclude_clause === 'NO_OTHER' ? framed(window) : undefined
@@ -80,32 +80,32 @@ export function contributingRanges(window: Expression): RangeComparison | undefi
   if (orders.length === 0 || (type !== 'WINDOW_FIRST_VALUE' && type !== 'WINDOW_LAST_VALUE')) return undefined
   const [towards, away] = type === 'WINDOW_FIRST_VALUE' ? (['<', '>'] as const) : (['>', '<'] as const)
   // Forward and backward fill.
-  if (window.ignore_nulls === true) return ranges === away ? away : undefined
+  if (window.ignore_nulls) return ranges === away ? away : undefined
   const hasOwnRow = !window.start_expr && !window.end_expr
   return hasOwnRow && (ranges === towards || ranges === '<>') ? `${towards}=` : undefined
 }
 
 /** How many preceding or following rows a moving window needs. Undefined for other windows. */
-export function reachOf(window: Expression): number | undefined {
-  const { type, orders = [], offset_expr: offset } = window
+export function reachOf(window: WindowCall): number | undefined {
+  const { type, orders, offset_expr: offset } = window
   if (orders.length === 0) return undefined
   let reaches: (number | undefined)[] = [undefined]
-  if ((type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') && !window.ignore_nulls && !window.arg_orders?.length)
+  if ((type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') && !window.ignore_nulls && !window.arg_orders.length)
     reaches = [offset ? wholeNumberOf(offset) : 1]
-  if (FRAMED.has(type) && /^(?:NO_OTHER|CURRENT_ROW)$/.test(window.exclude_clause ?? ''))
+  if (FRAMED.has(type) && /^(?:NO_OTHER|CURRENT_ROW)$/.test(window.exclude_clause))
     reaches = [rowsTo(window.start, window.start_expr), rowsTo(window.end, window.end_expr)]
   const reach = Math.max(...reaches.map(each => Math.abs(each ?? Infinity)))
   return reach <= REACH_MAX ? reach : undefined
 }
 
 /** Whether the frame extends to the rows that tie with the current row, as RANGE … CURRENT ROW does. */
-export function framesPeers(window: Expression): boolean {
+export function framesPeers(window: WindowCall): boolean {
   return [window.start, window.end].includes('CURRENT_ROW_RANGE') && framed(window) !== '<>'
 }
 
 /** Whether tied rows may span ranges that hold no other rows. Not for a fill, which gives them all the same value. */
-export function maySplitPeers(window: Expression): boolean {
-  return !(FRAMED.has(window.type) && window.ignore_nulls === true && framesPeers(window))
+export function maySplitPeers(window: WindowCall): boolean {
+  return !(FRAMED.has(window.type) && window.ignore_nulls && framesPeers(window))
 }
 
 export function wholeNumberOf(expression: Expression | null | undefined): number | undefined {
@@ -113,30 +113,26 @@ export function wholeNumberOf(expression: Expression | null | undefined): number
   return position === undefined ? undefined : position + 1
 }
 
-function rowsTo(bound: string | undefined, amount: Expression | null | undefined): number | undefined {
+function rowsTo(bound: string, amount: Expression | null): number | undefined {
   if (bound === 'CURRENT_ROW_ROWS') return 0
-  return bound?.endsWith('_ROWS') ? wholeNumberOf(amount) : undefined
+  return bound.endsWith('_ROWS') ? wholeNumberOf(amount) : undefined
 }
 
 /** The other ranges that the frame covers, if it covers each either whole or not at all. */
-function framed(window: Expression): RangeComparison | undefined {
-  const { start, end, orders = [] } = window
-  const isAtRow = (
-    bound: string | undefined,
-    amount: Expression | null | undefined,
-    beside: string,
-  ): boolean =>
+function framed(window: WindowCall): RangeComparison | undefined {
+  const { start, end, orders } = window
+  const isAtRow = (bound: string, amount: Expression | null, beside: string): boolean =>
     bound === 'CURRENT_ROW_ROWS' ||
     bound === 'CURRENT_ROW_RANGE' ||
     (bound === beside && wholeNumberOf(amount) === 1)
   // Without ORDER BY all rows are peers.
-  const isAll = (bound: string | undefined): boolean =>
-    bound?.startsWith('UNBOUNDED') === true || (bound === 'CURRENT_ROW_RANGE' && orders.length === 0)
+  const isAll = (bound: string): boolean =>
+    bound.startsWith('UNBOUNDED') || (bound === 'CURRENT_ROW_RANGE' && orders.length === 0)
   if (isAll(start) && isAll(end)) return '<>'
   if (isAll(start) && isAtRow(end, window.end_expr, 'EXPR_PRECEDING_ROWS')) return '<'
   return isAll(end) && isAtRow(start, window.start_expr, 'EXPR_FOLLOWING_ROWS') ? '>' : undefined
 }
 
-function countsRows({ start = '', end = '' }: Expression): boolean {
+function countsRows({ start, end }: WindowCall): boolean {
   return [start, end].every(bound => bound.startsWith('UNBOUNDED') || bound.endsWith('_ROWS'))
 }

@@ -1,6 +1,6 @@
 import { weightOfAll } from '../steps/relation.ts'
 import { conjuncts, isPlainStar, select, signature } from '../../parser/nodes.ts'
-import type { Expression, Select } from '../../parser/tree.ts'
+import type { Expression, Select, WindowCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { directionOf } from '../result-modifiers.ts'
 import { sizeOf } from '../scan-planner.ts'
@@ -71,10 +71,10 @@ export function isComputed({ own }: { own: Expression }): boolean {
 
 /** The keys that all windows are partitioned by, of the largest table that has any. Undefined if there are none. */
 export function commonKeysOf(
-  windows: readonly Expression[],
+  windows: readonly WindowCall[],
   { rows }: QueryAnalysis,
 ): { driving: TableOccurrence; keys: { key: Expression; own: Expression }[] } | undefined {
-  const [first = [], ...others] = windows.map(({ partitions = [] }) =>
+  const [first = [], ...others] = windows.map(({ partitions }) =>
     partitions.flatMap(key => {
       const found = overOneTable(key, rows)
       return found !== undefined && rows.linear.includes(found.occurrence)

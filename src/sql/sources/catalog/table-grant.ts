@@ -1,7 +1,7 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { nameMatcher } from '../../../base/glob.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { isPlainStar, select, signature } from '../../parser/nodes.ts'
+import { calledName, isPlainStar, select, signature } from '../../parser/nodes.ts'
 import type { Statement } from '../../parser/statement.ts'
 import { isPathName, nameOf } from '../../parser/table-names.ts'
 import { expressionsIn } from '../../parser/tree.ts'
@@ -35,8 +35,8 @@ export function checkReaderQuery({ tree, readers, versions }: Statement, names: 
   if (readers.size > 0 || names.some(isPathName))
     throw denied('read files or changes, only its tables and views')
   if (versions.size > 0) throw denied('read earlier versions of a table')
-  const call = expressionsIn(tree).find(each => INTROSPECTION.test(folded(each.function_name ?? '')))
-  if (call !== undefined) throw denied(`call ${call.function_name}()`)
+  const call = expressionsIn(tree).find(each => INTROSPECTION.test(folded(calledName(each))))
+  if (call !== undefined) throw denied(`call ${calledName(call)}()`)
 }
 
 /**
@@ -48,7 +48,8 @@ export function onlyPicksColumns({ tree, readers }: Statement): boolean {
   const { select_list: items, from_table: from } = tree
   const isStored = from.type === 'BASE_TABLE' && from.sample === null && !isPathName(nameOf(from))
   const areColumns = items.every(
-    item => item.class === 'COLUMN_REF' || isPlainStar({ ...item, exclude_list: [] }),
+    item =>
+      item.class === 'COLUMN_REF' || (item.class === 'STAR' && isPlainStar({ ...item, exclude_list: [] })),
   )
   return isStored && areColumns && signature(tree) === signature(select(items, from))
 }

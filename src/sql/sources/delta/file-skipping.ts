@@ -8,7 +8,7 @@ import { statisticsOf, type ColumnStatistics, type Key } from '../../delta/read/
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literalList } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../../parser/binder.ts'
-import { argumentsOf, bareName, select } from '../../parser/nodes.ts'
+import { argumentsOf, bareName, calledName, select } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 
@@ -102,7 +102,7 @@ class PredicateBuilder {
   }
 
   async #byStatistics(condition: Expression): Promise<FilePredicate> {
-    const { type, left, right, input, lower, upper } = condition
+    const { type } = condition
     const [first, second] = argumentsOf(condition)
     if (type === 'CONJUNCTION_AND' || type === 'CONJUNCTION_OR') {
       const tests: FilePredicate[] = []
@@ -118,16 +118,15 @@ class PredicateBuilder {
       return ({ add }) => !statistics(add)[type === 'OPERATOR_IS_NULL' ? 'hasNoNulls' : 'hasOnlyNulls']
     }
     const [forward, backward] = OPERATORS.get(type) ?? []
-    if (forward && backward && left && right)
-      return this.#fieldOf(left) === undefined
-        ? await this.#compared(right, [left], [backward])
-        : await this.#compared(left, [right], [forward])
-    if (type === 'COMPARE_BETWEEN' && lower && upper)
-      return await this.#compared(input, [lower, upper], ['>=', '<='])
+    if (forward && backward && condition.class === 'COMPARISON')
+      return this.#fieldOf(condition.left) === undefined
+        ? await this.#compared(condition.right, [condition.left], [backward])
+        : await this.#compared(condition.left, [condition.right], [forward])
+    if (condition.class === 'BETWEEN')
+      return await this.#compared(condition.input, [condition.lower, condition.upper], ['>=', '<='])
     if (type === 'COMPARE_IN') return await this.#compared(first, argumentsOf(condition).slice(1), 'among')
     // `x IN $list` and `x IN [1, 2]`
-    if (condition.function_name === 'contains' && first)
-      return await this.#compared(second, [first], 'in list')
+    if (calledName(condition) === 'contains' && first) return await this.#compared(second, [first], 'in list')
     return ANY
   }
 
@@ -191,7 +190,9 @@ class PredicateBuilder {
 }
 
 function columnsIn(tree: unknown): Set<string> {
-  return new Set(ownExpressions(tree).flatMap(({ column_names: names }) => names?.join('.') ?? []))
+  return new Set(
+    ownExpressions(tree).flatMap(each => (each.class === 'COLUMN_REF' ? each.column_names.join('.') : [])),
+  )
 }
 
 /** SQL for a value as a `Key`. Undefined for types without statistics. */

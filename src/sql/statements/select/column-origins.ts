@@ -1,12 +1,21 @@
 import { getOrInsert } from '../../../base/maps.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { argumentsOf, isCastToText } from '../../parser/nodes.ts'
+import {
+  argumentsOf,
+  callQualifiers,
+  constantValue,
+  isCastToText,
+  itemName,
+  nameParts,
+  operationName,
+} from '../../parser/nodes.ts'
 import {
   isExpression,
   queriesIn,
   walk,
   type Expression,
+  type ExpressionOf,
   type From,
   type Join,
   type Query,
@@ -130,7 +139,7 @@ class QueryOrigins implements ColumnOrigins {
     const inputs = this.#from(from)
     return items.flatMap(item => {
       if (item.class === 'STAR') return this.#star(item, inputs)
-      const name = folded(item.alias || (item.column_names?.at(-1) ?? ''))
+      const name = folded(itemName(item))
       return { name, values: this.#item(item, inputs) }
     })
   }
@@ -143,8 +152,8 @@ class QueryOrigins implements ColumnOrigins {
     return values
   }
 
-  #star(star: Expression, inputs: readonly Traced[]): Traced[] {
-    const { relation_name: table, exclude_list: excluded = [], replace_list: replaced = [] } = star
+  #star(star: ExpressionOf<'STAR'>, inputs: readonly Traced[]): Traced[] {
+    const { relation_name: table, exclude_list: excluded, replace_list: replaced } = star
     const result = inputs
       .filter(input => (table ? input.table === folded(table) : !input.isRepeated))
       .filter(({ name }) => !excluded.some(each => folded(each) === name))
@@ -154,7 +163,7 @@ class QueryOrigins implements ColumnOrigins {
       })
     this.#passing.add(star)
     const isUnusual =
-      star.columns || star.expr || star.rename_list?.length || star.qualified_exclude_list?.length
+      star.columns || star.expr || star.rename_list.length || star.qualified_exclude_list.length
     return isUnusual || result.length === 0 ? this.#notFollowed(result) : result
   }
 
@@ -194,7 +203,7 @@ class QueryOrigins implements ColumnOrigins {
       if (NULL_TESTS.has(node.type) && this.#isWholeColumn(argumentsOf(node)[0])) return false
       if (node.class === 'STAR' || node.class === 'POSITIONAL_REFERENCE') this.#isFollowed = false
       // `x.lower()` is parsed as a function in the schema `x`.
-      const names = (node.column_names ?? [node.catalog ?? '', node.schema ?? '']).filter(Boolean).map(folded)
+      const names = [...nameParts(node), ...callQualifiers(node)].map(folded)
       // The name of a table alone stands for its whole row.
       for (const name of names.length === 1 ? [...names, rowName(names[0]!)] : names)
         for (const column of this.#named.get(name) ?? []) this.#fixed.add(column)
@@ -204,7 +213,10 @@ class QueryOrigins implements ColumnOrigins {
 
   /** Whether an expression names a column, rather than a field of one. */
   #isWholeColumn(expression: Expression | undefined): boolean {
-    return expression?.column_names?.slice(0, -1).every(name => !this.#named.has(folded(name))) ?? false
+    return (
+      expression?.class === 'COLUMN_REF' &&
+      expression.column_names.slice(0, -1).every(name => !this.#named.has(folded(name)))
+    )
   }
 
   #withNamesRecorded(columns: Traced[]): Traced[] {
@@ -266,10 +278,11 @@ function namedBy(expression: Expression, inputs: readonly Traced[]): readonly Fi
 
 /** `['t', 'item', 'price']` for `t.item.price` and for `t.item['price']`. */
 function namesOf(expression: Expression): string[] | undefined {
-  if (!['struct_extract', 'array_extract'].includes(operationOf(expression))) return expression.column_names
+  if (!['struct_extract', 'array_extract'].includes(operationOf(expression)))
+    return expression.class === 'COLUMN_REF' ? expression.column_names : undefined
   const [whole, selector] = argumentsOf(expression)
   const above = whole && namesOf(whole)
-  const field = selector?.value?.value
+  const field = constantValue(selector)
   return above && typeof field === 'string' ? [...above, field] : undefined
 }
 
@@ -279,13 +292,13 @@ function carriedBy(expression: Expression, inputs: readonly Traced[]): readonly 
 }
 
 function resultsOf(expression: Expression): Expression[] {
-  const { child, case_checks: cases = [], else_expr: otherwise } = expression
-  if (child && isCastToText(expression)) return [child]
-  if (otherwise) return [...cases.map(({ then_expr }) => then_expr), otherwise]
+  if (expression.class === 'CAST' && isCastToText(expression)) return [expression.child]
+  if (expression.class === 'CASE')
+    return [...expression.case_checks.map(({ then_expr }) => then_expr), expression.else_expr]
   if (FROM_FIRST.has(operationOf(expression))) return argumentsOf(expression).slice(0, 1)
   return FROM_ANY.has(operationOf(expression)) ? argumentsOf(expression) : []
 }
 
 function operationOf(expression: Expression): string {
-  return folded(expression.function_name ?? expression.type)
+  return folded(operationName(expression))
 }

@@ -24,6 +24,7 @@ import { weightOfAll } from '../../planner/steps/relation.ts'
 import { wholeStep, type Input, type Step } from '../../planner/steps/step.ts'
 import { copied, expressionsIn, fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import { calledName } from '../../parser/nodes.ts'
 import { reportFallback } from './fallbacks.ts'
 import type { UdfCosts } from './udf-costs.ts'
 
@@ -66,7 +67,7 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
         throw new NotDistributable('its inner queries would change their types')
       inlined = outer
       const unstored = binder.volatileUdfIn(outer)
-      if (unstored !== undefined) throw new NotDistributable(`it calls ${unstored.function_name}()`)
+      if (unstored !== undefined) throw new NotDistributable(`it calls ${calledName(unstored)}()`)
       if (hasVolatileUdf) return await plan(outer)
       const maySpread = outer.cte_map.map.length === 0 && (await needsMoreTasks(outer, planning))
       const spread = maySpread ? await rewritten('costly', outer) : undefined
@@ -132,7 +133,7 @@ function divideRowGroups(inputs: readonly Input[], planning: PlannerContext): vo
 function checkRepeatable(query: Query, { functions, binder }: PlannerContext): void {
   for (const each of expressionsIn(query)) {
     if (functions.isVolatile(each) && !binder.isVolatileUdf(each))
-      throw new NotDistributable(`it calls ${each.function_name}()`)
+      throw new NotDistributable(`it calls ${calledName(each)}()`)
     // An exchange would drop the collation.
     if (each.class === 'COLLATE') throw new NotDistributable('it has COLLATE')
   }

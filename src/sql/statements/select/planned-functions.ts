@@ -6,6 +6,7 @@ import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { TRY_PREFIX } from '../../duckdb/sql-text.ts'
 import { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
+import { calledName } from '../../parser/nodes.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 
 /** Refuses the names of DuckDB's functions, which the planner's SQL relies on, and of its keywords. @throws SQL_INVALID */
@@ -19,7 +20,7 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
   for (const name of names) {
     const call = await binder.expression(`${name}(x)`).catch(() => undefined)
     signal.throwIfAborted()
-    if (builtins.has(name) || call?.function_name !== name)
+    if (builtins.has(name) || calledName(call) !== name)
       throw sqlInvalid(`${name} is a function or keyword of DuckDB: give the udf another name`)
   }
 }

@@ -5,6 +5,7 @@ import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { UBIGINT } from '../../../rows/types/data-type.ts'
 import { TRY_PREFIX } from '../../duckdb/sql-text.ts'
 import { expressionsIn, fromsIn, type Query } from '../../parser/tree.ts'
+import { calledName } from '../../parser/nodes.ts'
 import { plainInputs } from '../../planner/needed-columns.ts'
 import { bytesOfAll, type PlannerContext } from '../../planner/planner-context.ts'
 import { tablesOf } from '../../planner/steps/loads.ts'
@@ -37,7 +38,7 @@ export class UdfCosts {
 
   mayBeCostly(query: Query): boolean {
     if (this.#timed.size === 0 || fromsIn(query).every(({ type }) => type === 'EMPTY')) return false
-    return expressionsIn(query).some(({ function_name: name = '' }) => this.#timed.has(name))
+    return expressionsIn(query).some(each => this.#timed.has(calledName(each)))
   }
 
   /** May run a trial of this part of the query. Once one part is costly, all count as costly. False in a dry run. */

@@ -6,6 +6,7 @@ import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, noRows } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { copied, isExpression, type Query } from '../../parser/tree.ts'
+import { calledName } from '../../parser/nodes.ts'
 
 /**
  * Marks the columns of a query in UTC that would be TIMESTAMPTZ in another zone. It binds the query once more, with that
@@ -45,7 +46,7 @@ async function withZonedCalls(
   if (udfs.length === 0) return query
   const cast = await binder.expression('NULL::TIMESTAMPTZ')
   return copied(query, node =>
-    isExpression(node) && udfs.some(({ name }) => name === node.function_name)
+    isExpression(node) && udfs.some(({ name }) => name === calledName(node))
       ? { ...cast, alias: node.alias, child: { ...node, alias: '' } }
       : undefined,
   )
