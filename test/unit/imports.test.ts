@@ -184,15 +184,17 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'deleted-rows file-types footer-fields pages/* parquet-bytes parquet-checks parquet-input parquet-reader parquet-types parquet-values stored-names table-rows thrift-reader typed-folder undefined-bounds writer/*',
+        'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/*',
     },
     { schema: '*' },
   ],
   'src/rdd/io/formats/parquet': [
+    { rewrite: 'batch-file decompressed-layout decompressed-pages first-pages physical-chunks' },
     {
       pages: 'chunk-bytes leaf leaf-batches page-reader',
       writer: 'column-writers index leaf-column row-errors row-group',
     },
+    { footer: '*' },
   ],
   'src/rdd/lineage': [{ operators: '*' }],
   'src/rdd/plan': [
@@ -241,8 +243,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/duckdb': [
     {
-      parquet:
-        'batch-file decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer physical-chunks pruned-footer schema-tree',
+      parquet: 'decompressed-copy file-statistics parquet-chunks parquet-copy',
       version: 'faulty-optimizers supported',
     },
   ],
@@ -454,6 +455,13 @@ test.each([
   expect(new Set(targets.map(path => childOf('src', path)))).toEqual(
     new Set([folder, ...expected.split(' ')]),
   )
+})
+
+test('only one adapter imports the internal modules of hyparquet and its writer', () => {
+  const importers = [...IMPORTS.keys()].filter(path =>
+    /'hyparquet[\w-]*\//.test(readFileSync(join(ROOT, path), 'utf8')),
+  )
+  expect(importers).toEqual(['src/rdd/io/formats/parquet/hyparquet-internals.ts'])
 })
 
 test('only sql/parser builds expression nodes or accesses their internal fields', () => {

@@ -1,7 +1,7 @@
 import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import type { StoredFile } from '../../rdd/plan/stored-file.ts'
 import type { MapRange, NativePorts } from '../../rdd/plan/task.ts'
-import type { ByteSource } from './parquet/parquet-footer.ts'
+import type { ByteSource } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { temporaryPrefix } from './temporary-folders.ts'
 import type { FieldSelection } from '../../rows/selection.ts'
 import type { StepProfile } from '../../rdd/plan/schema/step-profile.ts'

@@ -3,7 +3,7 @@ import { ofPart, type InputSource } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { MEASURED_BYTES_MIN } from '../duckdb/long-rows.ts'
-import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
+import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { sizeOfGroups } from '../sources/files/staged-size.ts'
 import type { InputFile } from './staged-input.ts'
 

@@ -10,7 +10,7 @@ import {
 import { containsKind, containsType, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { negativeZeroOptions, encodedColumn } from '../duckdb/exchange-types.ts'
 import type { Database } from '../duckdb/database.ts'
-import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
+import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
 
 /** Writes a fragment's output: exchange buckets and saved files. */

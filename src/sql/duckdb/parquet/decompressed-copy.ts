@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs'
-import { DecompressedLayout } from './decompressed-layout.ts'
+import { DecompressedLayout } from '../../../rdd/io/formats/parquet/rewrite/decompressed-layout.ts'
 import { bytesOf, columnCount, copyChunks, type CopyRequest } from './parquet-chunks.ts'
 import { copiedColumns, ParquetCopy } from './parquet-copy.ts'
-import type { ColumnChunk, Extent } from './parquet-footer.ts'
+import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 
 /** A task uses the decompressed copy if at least this fraction of the bytes it needs has been read before. */
 const REREAD_FRACTION_MIN = 1 / 2
@@ -64,7 +64,8 @@ async function decompress(
   { host, signal, source }: CopyRequest,
 ): Promise<boolean> {
   // The codecs take longer to load than a small query to run.
-  const { decompressedPages, MalformedChunk } = await import('./decompressed-pages.ts')
+  const { decompressedPages, MalformedChunk } =
+    await import('../../../rdd/io/formats/parquet/rewrite/decompressed-pages.ts')
   const stored = Buffer.allocUnsafeSlow(chunk.end - chunk.start)
   let length = 0
   for await (const bytes of source.bytes(chunk.start, chunk.end)) {

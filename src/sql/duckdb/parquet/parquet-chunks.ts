@@ -1,5 +1,11 @@
 import type { ParquetCopy } from './parquet-copy.ts'
-import type { ByteSource, ColumnChunk, Extent, ParquetFooter, RowGroup } from './parquet-footer.ts'
+import type {
+  ByteSource,
+  ColumnChunk,
+  Extent,
+  ParquetFooter,
+  RowGroup,
+} from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 
 /** Reads separated by a smaller gap are coalesced, because a checksum covers 64 KiB anyway. */
 const GAP_BYTES = 64 * 1024

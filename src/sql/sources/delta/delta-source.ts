@@ -15,7 +15,7 @@ import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../
 import { fieldStatistics, rowCountOf, statisticsOf } from '../../delta/read/statistics.ts'
 import { withTrashFallback } from '../../delta/read/vacuumed-files.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { storedNames } from '../../../rdd/io/formats/parquet/stored-names.ts'

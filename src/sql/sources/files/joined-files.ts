@@ -4,7 +4,7 @@ import { collect } from '../../../base/body.ts'
 import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import { checkFreeSpace } from '../../duckdb/disk-space.ts'
-import type { Extent, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import type { Extent, ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { Staging } from './staged-files.ts'
 import type { StagedSize } from './staged-size.ts'
 

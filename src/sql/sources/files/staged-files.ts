@@ -13,10 +13,14 @@ import { isOvercommitted, type FragmentHost } from '../../duckdb/fragment-host.t
 import { OddRows } from './odd-rows.ts'
 import { RecordLimits } from './record-limits.ts'
 import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
-import { firstPages } from '../../duckdb/parquet/first-pages.ts'
+import { firstPages } from '../../../rdd/io/formats/parquet/rewrite/first-pages.ts'
 import { bytesOf, columnCount, copyChunks } from '../../duckdb/parquet/parquet-chunks.ts'
 import { claimCopy, ParquetCopy } from '../../duckdb/parquet/parquet-copy.ts'
-import { ParquetFooter, type ColumnChunk, type Extent } from '../../duckdb/parquet/parquet-footer.ts'
+import {
+  ParquetFooter,
+  type ColumnChunk,
+  type Extent,
+} from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { dropMalformedLines, warnOfDropped } from './malformed-records.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { MEASURED_BYTES_MIN } from '../../duckdb/long-rows.ts'
-import type { ParquetFooter, RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
+import type { ParquetFooter, RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 
 const COUNTED_RECORDS_MAX = 64
 const BYTE = { newline: 0x0a, quote: 0x22, bracket: 0x5b } as const

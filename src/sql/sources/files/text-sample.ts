@@ -11,7 +11,7 @@ import {
   withoutFooter,
   withPlainLineEnds,
 } from './clean-text.ts'
-import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
+import type { ByteSource } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { prefetched, type InspectionContext, type InspectedFile } from './file-inspection.ts'

@@ -1,9 +1,9 @@
 import { bodyOf } from '../../../base/body.ts'
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
-import { CHUNK_METADATA, GROUP } from '../../../rdd/io/formats/parquet/footer-fields.ts'
-import { ParquetFooter, type RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
-import { integerBytes, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import { CHUNK_METADATA, GROUP } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
+import { ParquetFooter, type RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import { integerBytes, ThriftReader } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
 import { projectionOf } from './projection.ts'
 

@@ -1,6 +1,6 @@
 import { batchingBytes } from '../../duckdb/fragment-host.ts'
 import { VECTOR_ROWS } from '../../duckdb/long-rows.ts'
-import { pageAt } from '../../duckdb/parquet/first-pages.ts'
+import { pageAt } from '../../../rdd/io/formats/parquet/rewrite/first-pages.ts'
 import type { Unstaged } from '../files/joined-files.ts'
 import type { Projection } from './projection.ts'
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
-import { PARQUET_MAGIC, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import { PARQUET_MAGIC, ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { folded, reader } from '../../duckdb/sql-text.ts'
 import { printCheck } from '../../duckdb/typed-plan.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'

@@ -1,9 +1,9 @@
 import { storedNames } from '../../../rdd/io/formats/parquet/stored-names.ts'
 import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
-import type { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
-import { prunedFooter } from '../../duckdb/parquet/pruned-footer.ts'
-import { schemaColumns } from '../../duckdb/parquet/schema-tree.ts'
+import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import { prunedFooter } from '../../../rdd/io/formats/parquet/footer/pruned-footer.ts'
+import { schemaColumns } from '../../../rdd/io/formats/parquet/footer/schema-tree.ts'
 import { readLeaves } from './read-leaves.ts'
 
 /** What a task reads of a Parquet file. */

@@ -1,6 +1,6 @@
 import type { StoredName } from '../../../rdd/io/formats/parquet/stored-names.ts'
 import type { DataType } from '../../../rows/types/data-type.ts'
-import type { SchemaNode } from '../../duckdb/parquet/schema-tree.ts'
+import type { SchemaNode } from '../../../rdd/io/formats/parquet/footer/schema-tree.ts'
 
 /** The converted type of a list in parquet.thrift. */
 const LIST = 3

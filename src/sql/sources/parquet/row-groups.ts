@@ -1,6 +1,6 @@
 import type { ColumnMapping } from '../../../rdd/plan/fragment.ts'
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
-import type { ParquetFooter, RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
+import type { ParquetFooter, RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import {
   bytesOfSplits,

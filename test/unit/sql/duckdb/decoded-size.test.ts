@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Judge } from '../../../../scripts/bench/tpch/judge.ts'
-import { ParquetFooter } from '../../../../src/sql/duckdb/parquet/parquet-footer.ts'
+import { ParquetFooter } from '../../../../src/rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 const ROWS = 20_000

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { afterAll, expect, test } from 'vitest'
 import { Judge } from '../../../../scripts/bench/tpch/judge.ts'
-import { ParquetFooter } from '../../../../src/sql/duckdb/parquet/parquet-footer.ts'
+import { ParquetFooter } from '../../../../src/rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { footerOf, stageParquet } from '../../../../src/sql/sources/files/staged-files.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-decompressed-'))

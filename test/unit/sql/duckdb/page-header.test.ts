@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { pageHeader } from '../../../../src/sql/duckdb/parquet/page-header.ts'
-import { ThriftReader } from '../../../../src/rdd/io/formats/parquet/thrift-reader.ts'
+import { pageHeader } from '../../../../src/rdd/io/formats/parquet/rewrite/page-header.ts'
+import { ThriftReader } from '../../../../src/rdd/io/formats/parquet/footer/thrift-reader.ts'
 
 /** In Thrift's compact protocol: 40 bytes that are compressed to 30. */
 const SIZES = '1550 153c'

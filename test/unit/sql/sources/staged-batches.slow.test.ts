@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { parquetWriteFile } from 'hyparquet-writer'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Judge } from '../../../../scripts/bench/tpch/judge.ts'
-import { ParquetFooter } from '../../../../src/sql/duckdb/parquet/parquet-footer.ts'
+import { ParquetFooter } from '../../../../src/rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { stageInBatches } from '../../../../src/sql/sources/parquet/staged-batches.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 

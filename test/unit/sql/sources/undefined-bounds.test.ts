@@ -7,7 +7,7 @@ import { deserializeTCompactProtocol } from 'hyparquet/src/thrift.js'
 import { describe, expect, test } from 'vitest'
 import { bodyOf } from '../../../../src/base/body.ts'
 import { checkedMetadata } from '../../../../src/rdd/io/formats/parquet/parquet-checks.ts'
-import { withoutUndefinedBounds } from '../../../../src/rdd/io/formats/parquet/undefined-bounds.ts'
+import { withoutUndefinedBounds } from '../../../../src/rdd/io/formats/parquet/footer/undefined-bounds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { footerOf, stageParquet } from '../../../../src/sql/sources/files/staged-files.ts'
 

@@ -1,18 +1,18 @@
 import type { Compressors, DecodedArray, ParquetParsers, RowGroup, SchemaTree } from 'hyparquet'
-import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
-import {
-  getMaxDefinitionLevel,
-  getMaxRepetitionLevel,
-  getTreePath,
-  isListLike,
-  isMapLike,
-} from 'hyparquet/src/schema.js'
-import { decodeVariantColumn } from 'hyparquet/src/variant.js'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
 import { leafBatches, type PagedFile } from './pages/leaf-batches.ts'
 import { plainArray, type Leaf } from './pages/leaf.ts'
 import type { Chunk } from './pages/page-reader.ts'
 import { converterOf, ParquetValueError, storedElement, type ParquetValueOptions } from './parquet-values.ts'
+import {
+  decodeVariantColumn,
+  DEFAULT_PARSERS,
+  getMaxDefinitionLevel,
+  getMaxRepetitionLevel,
+  getTreePath,
+  isListLike,
+  isMapLike,
+} from './hyparquet-internals.ts'
 
 /** The parent of a field in one batch of rows, and the levels at which it is present. */
 interface Scope {

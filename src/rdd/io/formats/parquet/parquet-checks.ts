@@ -1,8 +1,7 @@
 import { parquetMetadata, type AsyncBuffer, type FileMetaData, type MetadataOptions } from 'hyparquet'
-import { markGeoColumns } from 'hyparquet/src/geoparquet.js'
-import { readVarInt } from 'hyparquet/src/thrift.js'
 import { snappyUncompressor } from 'hysnappy'
-import { withoutUndefinedBounds } from './undefined-bounds.ts'
+import { withoutUndefinedBounds } from './footer/undefined-bounds.ts'
+import { markGeoColumns, readVarInt } from './hyparquet-internals.ts'
 
 const MAGIC = Buffer.from('PAR1')
 /** A file ends with its footer's length and the magic. */

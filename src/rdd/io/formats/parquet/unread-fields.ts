@@ -1,7 +1,7 @@
 import type { SchemaTree } from 'hyparquet'
-import { isListLike, isMapLike } from 'hyparquet/src/schema.js'
 import { selectionAt, type FieldSelection, type Selection } from '../../../../rows/selection.ts'
 import type { StoredName } from './stored-names.ts'
+import { isListLike, isMapLike } from './hyparquet-internals.ts'
 
 /**
  * The fields of structs that a job does not read, so that their chunks need not be fetched. Maps and variants stay whole.

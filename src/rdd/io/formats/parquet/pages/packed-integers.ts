@@ -1,4 +1,4 @@
-import { readVarInt, readZigZagBigInt } from 'hyparquet/src/thrift.js'
+import { readVarInt, readZigZagBigInt } from '../hyparquet-internals.ts'
 
 /** Decoders of Parquet's two encodings of integers. Unlike the library's, they can stop anywhere in a page. */
 

@@ -1,7 +1,5 @@
 import { crc32 } from 'node:zlib'
 import type { ColumnMetaData, Encoding, PageHeader } from 'hyparquet'
-import { parquetHeader } from 'hyparquet/src/column.js'
-import { decompressPage } from 'hyparquet/src/datapage.js'
 import type { ChunkBytes } from './chunk-bytes.ts'
 import { DataPage, sectionsOf, type Levels, type PageSections } from './data-page.ts'
 import { Dictionary } from './dictionary.ts'
@@ -9,6 +7,7 @@ import { viewOf } from './packed-integers.ts'
 import { freeBuffer } from './page-memory.ts'
 import { valueReader, type LeafType, type ValueReader } from './page-values.ts'
 import { SnappyStream } from './snappy-stream.ts'
+import { decompressPage, parquetHeader } from '../hyparquet-internals.ts'
 
 /** A header does not state its length, and its statistics may have two whole values. */
 const HEADER_BYTES_MAX = 32 << 20

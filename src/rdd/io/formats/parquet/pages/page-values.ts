@@ -1,8 +1,7 @@
 import type { DecodedArray, Encoding } from 'hyparquet'
-import { convert } from 'hyparquet/src/convert.js'
-import { readPlain } from 'hyparquet/src/plain.js'
 import { textDecoderOf } from '../../stored-values.ts'
 import { DeltaDecoder, RunDecoder, viewOf } from './packed-integers.ts'
+import { convert, readPlain } from '../hyparquet-internals.ts'
 
 /** The type of a primitive column, and how its values are converted. */
 export type LeafType = Parameters<typeof convert>[1]

@@ -1,5 +1,5 @@
-import { readVarInt } from 'hyparquet/src/thrift.js'
 import { viewOf } from './packed-integers.ts'
+import { readVarInt } from '../hyparquet-internals.ts'
 
 /** The two low bits of an element's first byte. A copy has an offset of one, two or four bytes. */
 const KIND = { literal: 0, nearCopy: 1, copy: 2 } as const

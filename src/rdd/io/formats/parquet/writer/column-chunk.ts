@@ -1,9 +1,8 @@
 import type { ColumnMetaData, PageHeader } from 'hyparquet'
 import { ByteWriter } from 'hyparquet-writer'
-import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
-import { writeRleBitPackedHybrid } from 'hyparquet-writer/src/encoding.js'
 import type { LeafColumn } from './leaf-column.ts'
 import { dictionaryOf, statisticsOf, valueOffsets } from './leaf-summary.ts'
+import { writePageHeader, writeRleBitPackedHybrid } from '../hyparquet-internals.ts'
 
 /** Readers hold a page of each column in memory. One ends at the first row boundary after this size. */
 const PAGE_BYTES = 1 << 20

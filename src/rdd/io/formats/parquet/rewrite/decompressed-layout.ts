@@ -1,6 +1,6 @@
-import { CHUNK_METADATA, GROUP, METADATA } from '../../../rdd/io/formats/parquet/footer-fields.ts'
-import { integerBytes, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
-import type { ColumnChunk, Extent, RowGroup } from './parquet-footer.ts'
+import { CHUNK_METADATA, GROUP, METADATA } from '../footer/footer-fields.ts'
+import { integerBytes, ThriftReader } from '../footer/thrift-reader.ts'
+import type { ColumnChunk, Extent, RowGroup } from '../footer/parquet-footer.ts'
 
 /** The codecs that are decompressed, by their numbers in parquet.thrift. */
 export const CODEC = { snappy: 1, gzip: 2, zstd: 6 } as const

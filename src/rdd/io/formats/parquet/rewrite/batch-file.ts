@@ -1,14 +1,16 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import type { DecodedArray } from 'hyparquet'
-import { ParquetTypes } from 'hyparquet/src/constants.js'
 import { ByteWriter } from 'hyparquet-writer'
-import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
-import { writeRleBitPackedHybrid } from 'hyparquet-writer/src/encoding.js'
-import { writePlain } from 'hyparquet-writer/src/plain.js'
-import { serializeTCompactProtocol } from 'hyparquet-writer/src/thrift.js'
-import type { Leaf } from '../../../rdd/io/formats/parquet/pages/leaf.ts'
-import type { Chunk } from '../../../rdd/io/formats/parquet/pages/page-reader.ts'
-import { PARQUET_MAGIC, type Extent, type ParquetFooter, type RowGroup } from './parquet-footer.ts'
+import type { Leaf } from '../pages/leaf.ts'
+import type { Chunk } from '../pages/page-reader.ts'
+import { PARQUET_MAGIC, type Extent, type ParquetFooter, type RowGroup } from '../footer/parquet-footer.ts'
+import {
+  ParquetTypes,
+  serializeTCompactProtocol,
+  writePageHeader,
+  writePlain,
+  writeRleBitPackedHybrid,
+} from '../hyparquet-internals.ts'
 
 /** The numbers of an encoding and a codec in parquet.thrift. */
 const PLAIN = 0

@@ -1,8 +1,8 @@
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { compressors } from 'hyparquet-compressors'
 import { CODEC } from './decompressed-layout.ts'
-import type { ColumnChunk } from './parquet-footer.ts'
-import { ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import type { ColumnChunk } from '../footer/parquet-footer.ts'
+import { ThriftReader } from '../footer/thrift-reader.ts'
 import { pageHeader } from './page-header.ts'
 
 /** Rewrites column chunks without their compression. Encodings, pages and statistics stay, so DuckDB reads the same vectors. */

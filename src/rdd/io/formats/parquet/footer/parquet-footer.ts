@@ -1,6 +1,6 @@
 import { createReadStream, statSync } from 'node:fs'
-import { collect } from '../../../base/body.ts'
-import { badContent } from '../../../base/content/bad-content.ts'
+import { collect } from '../../../../../base/body.ts'
+import { badContent } from '../../../../../base/content/bad-content.ts'
 import {
   CHUNK_METADATA,
   ELEMENT,
@@ -9,15 +9,10 @@ import {
   METADATA,
   STATISTICS,
   UNENCODED_BYTES,
-} from '../../../rdd/io/formats/parquet/footer-fields.ts'
-import {
-  integerBytes,
-  structListHead,
-  ThriftReader,
-  TYPE,
-} from '../../../rdd/io/formats/parquet/thrift-reader.ts'
-import { withoutUndefinedBounds } from '../../../rdd/io/formats/parquet/undefined-bounds.ts'
-import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+} from './footer-fields.ts'
+import { integerBytes, structListHead, ThriftReader, TYPE } from './thrift-reader.ts'
+import { withoutUndefinedBounds } from './undefined-bounds.ts'
+import { INSTANT_KEY } from '../parquet-types.ts'
 import { decodedBytesOf } from './decoded-size.ts'
 import { schemaColumns, type SchemaElement } from './schema-tree.ts'
 

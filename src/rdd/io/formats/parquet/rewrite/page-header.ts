@@ -1,5 +1,5 @@
-import type { Extent } from './parquet-footer.ts'
-import { integerBytes, TYPE, type ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import type { Extent } from '../footer/parquet-footer.ts'
+import { integerBytes, TYPE, type ThriftReader } from '../footer/thrift-reader.ts'
 
 /** Thrift field ids of PageHeader and DataPageHeaderV2. V1 shares only `values`: its field 5 is statistics. */
 const PAGE = { uncompressedBytes: 2, bytes: 3, v1: 5, v2: 8 } as const

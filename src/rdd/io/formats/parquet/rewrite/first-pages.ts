@@ -1,8 +1,8 @@
-import { collect } from '../../../base/body.ts'
-import type { ByteSource, ColumnChunk, RowGroup } from './parquet-footer.ts'
-import { ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import { collect } from '../../../../../base/body.ts'
+import type { ByteSource, ColumnChunk, RowGroup } from '../footer/parquet-footer.ts'
+import { ThriftReader } from '../footer/thrift-reader.ts'
 import { pageHeader } from './page-header.ts'
-import { orUndefined } from '../../../base/fallbacks.ts'
+import { orUndefined } from '../../../../../base/fallbacks.ts'
 
 /** Smaller chunks are fetched faster than their pages are counted. */
 const CHUNK_BYTES_MIN = 256 * 1024

@@ -1,5 +1,5 @@
-import { ELEMENT, FILE, GROUP } from '../../../rdd/io/formats/parquet/footer-fields.ts'
-import { integerBytes, structListHead, ThriftReader } from '../../../rdd/io/formats/parquet/thrift-reader.ts'
+import { ELEMENT, FILE, GROUP } from './footer-fields.ts'
+import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
 import type { ParquetFooter } from './parquet-footer.ts'
 import { schemaNodes, type SchemaNode } from './schema-tree.ts'
 

@@ -1,10 +1,9 @@
 import { parquetMetadata, parquetSchema, type SchemaElement, type SchemaTree } from 'hyparquet'
-import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
-import { getMaxDefinitionLevel, getMaxRepetitionLevel } from 'hyparquet/src/schema.js'
-import { checkedSnappy } from '../../../rdd/io/formats/parquet/parquet-checks.ts'
-import { compressorsOf } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
-import type { Chunk } from '../../../rdd/io/formats/parquet/pages/page-reader.ts'
-import type { ParquetFooter, RowGroup } from './parquet-footer.ts'
+import { checkedSnappy } from '../parquet-checks.ts'
+import { compressorsOf } from '../parquet-reader.ts'
+import type { Chunk } from '../pages/page-reader.ts'
+import type { ParquetFooter, RowGroup } from '../footer/parquet-footer.ts'
+import { DEFAULT_PARSERS, getMaxDefinitionLevel, getMaxRepetitionLevel } from '../hyparquet-internals.ts'
 
 const INT96_BYTES = 12
 
