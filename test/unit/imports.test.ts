@@ -184,7 +184,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/*',
+        'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/*',
     },
     { schema: '*' },
   ],

@@ -12,7 +12,7 @@ import { csvOptionsFault, isInferring, type CsvOptions } from '../io/formats/csv
 import { requesterInput } from '../io/formats/file-input.ts'
 import { filenameFault } from '../io/formats/folder-columns.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
-import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
+import type { ParquetOptions } from '../io/formats/parquet/parquet-options.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { Tolerance } from '../shared/drop-report.ts'

@@ -6,7 +6,7 @@ import {
   CSV_TEXT,
   RDD_OPTIONS,
 } from '../../rdd/dataset/option-names.ts'
-import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-reader.ts'
+import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-options.ts'
 import type { OptionNames } from '../../rdd/known-options.ts'
 import type { QueryOptions } from './query-engine.ts'
 import { CSV_ARGUMENTS, FILE_ARGUMENTS, JSON_ARGUMENTS } from '../duckdb/reader-syntax.ts'

@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { DatasetContext, environmentOf, type DatasetOptions } from '../../rdd/dataset/context.ts'
 import { RDD } from '../../rdd/dataset/rdd.ts'
-import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-reader.ts'
+import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-options.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'

@@ -5,7 +5,7 @@ import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
 import { typesOfFiles } from '../../../rdd/dataset/row-types.ts'
 import { sketch } from '../../../rdd/dataset/run.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
-import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
+import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-options.ts'
 import {
   partitionValue,
   type TableColumn,

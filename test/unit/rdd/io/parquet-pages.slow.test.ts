@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/parquet-checks.ts'
+import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/codecs.ts'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'

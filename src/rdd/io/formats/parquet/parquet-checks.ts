@@ -1,7 +1,6 @@
 import { parquetMetadata, type AsyncBuffer, type FileMetaData, type MetadataOptions } from 'hyparquet'
-import { snappyUncompressor } from 'hysnappy'
 import { withoutUndefinedBounds } from './footer/undefined-bounds.ts'
-import { markGeoColumns, readVarInt } from './hyparquet-internals.ts'
+import { markGeoColumns } from './hyparquet-internals.ts'
 
 const MAGIC = Buffer.from('PAR1')
 /** A file ends with its footer's length and the magic. */
@@ -45,15 +44,4 @@ async function readFooter(file: AsyncBuffer, firstReadBytes: number): Promise<Bu
   if (start < 0) throw new Error(`its footer claims to have ${length} bytes`)
   if (start >= lastAt) return last.subarray(start - lastAt, -TAIL_BYTES)
   return Buffer.concat([Buffer.from(await file.slice(start, lastAt)), last], length)
-}
-
-/** Snappy in WebAssembly. It trusts the length in the data, and would return stale bytes for a shorter one. */
-export function checkedSnappy(): (bytes: Uint8Array, length: number) => Uint8Array {
-  let uncompress: ReturnType<typeof snappyUncompressor> | undefined
-  return (bytes, length) => {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    if (readVarInt({ view, offset: 0 }) !== length)
-      throw new Error('a page has another length than it claims')
-    return (uncompress ??= snappyUncompressor())(bytes, length)
-  }
 }

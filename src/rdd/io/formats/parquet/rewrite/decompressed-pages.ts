@@ -1,5 +1,5 @@
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
-import { compressors } from 'hyparquet-compressors'
+import { checkedSnappy } from '../codecs.ts'
 import { CODEC } from './decompressed-layout.ts'
 import type { ColumnChunk } from '../footer/parquet-footer.ts'
 import { ThriftReader } from '../footer/thrift-reader.ts'
@@ -10,7 +10,7 @@ import { pageHeader } from './page-header.ts'
 type Decompress = (bytes: Uint8Array, length: number) => Uint8Array
 
 const CODECS: Record<number, Decompress> = {
-  [CODEC.snappy]: unsnappy,
+  [CODEC.snappy]: checkedSnappy(),
   [CODEC.gzip]: (bytes, length) => gunzipSync(bytes, { maxOutputLength: length }),
   [CODEC.zstd]: (bytes, length) => zstdDecompressSync(bytes, { maxOutputLength: length }),
 }
@@ -44,11 +44,4 @@ export function* decompressedPages(
   } catch (cause) {
     throw new MalformedChunk('a column chunk cannot be decompressed', { cause })
   }
-}
-
-/** The library validates against the length prefix but returns `length` bytes, so the two must be compared here. */
-function unsnappy(bytes: Uint8Array, length: number): Uint8Array {
-  if (new ThriftReader(Buffer.from(bytes.subarray(0, 5))).unsigned() !== length)
-    throw new RangeError('a page has another length')
-  return compressors.SNAPPY!(bytes, length)
 }

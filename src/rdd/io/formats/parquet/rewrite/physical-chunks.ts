@@ -1,6 +1,5 @@
 import { parquetMetadata, parquetSchema, type SchemaElement, type SchemaTree } from 'hyparquet'
-import { checkedSnappy } from '../parquet-checks.ts'
-import { compressorsOf } from '../parquet-reader.ts'
+import { compressorsOf } from '../codecs.ts'
 import type { Chunk } from '../pages/page-reader.ts'
 import type { ParquetFooter, RowGroup } from '../footer/parquet-footer.ts'
 import { DEFAULT_PARSERS, getMaxDefinitionLevel, getMaxRepetitionLevel } from '../hyparquet-internals.ts'
@@ -10,7 +9,7 @@ const INT96_BYTES = 12
 /** Describes a row group's chunks to the page reader without their logical types, so that it converts no value. */
 export async function physicalChunks(footer: ParquetFooter, group: RowGroup): Promise<Chunk[]> {
   const metadata = parquetMetadata(new Uint8Array(footer.tailFor([group])).buffer, { geoparquet: false })
-  const compressors = { ...(await compressorsOf(metadata.row_groups)), SNAPPY: checkedSnappy() }
+  const compressors = await compressorsOf(metadata.row_groups)
   const paths = leafPaths(parquetSchema(metadata))
   return metadata.row_groups[0]!.columns.map(({ meta_data: meta }, at) => {
     const schemaPath = paths[at]

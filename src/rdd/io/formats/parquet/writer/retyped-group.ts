@@ -1,6 +1,7 @@
 import { parquetReadObjects } from 'hyparquet'
 import { asWritten, type Warner } from '../../json-values.ts'
-import { COMPRESSORS, PARSERS } from '../parquet-reader.ts'
+import { COMPRESSORS } from '../codecs.ts'
+import { PARSERS } from '../parsers.ts'
 import { ParquetLayout } from './parquet-file.ts'
 import { RowGroupWriter, type EncodedGroup, type GroupOptions } from './row-group.ts'
 

@@ -1,0 +1,16 @@
+import type { CorruptFileOptions } from '../bad-record-options.ts'
+import type { ParquetValueOptions } from './parquet-values.ts'
+
+/** Options of `parquet`. */
+export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
+  /** The columns to return. No others are read (projection pushdown). @default all */
+  columns?: readonly string[]
+  /**
+   * Adds the partition columns in folder names to each row, as strings or null: `year` for
+   * `/sales/year=2025/a.parquet`. Without this option or `columns`, a warning names the columns that are omitted.
+   * @default false
+   */
+  folderColumns?: boolean
+  /** The version to read, if the path is a Delta table. @default the latest */
+  version?: number
+}
