@@ -23,10 +23,16 @@ export interface FileValue {
   path: readonly string[]
 }
 
+/** A value of files in a column of a table or query. */
+export interface PassedValue extends FileValue {
+  /** Its path in that column, if the query has put it into a list or struct. */
+  nestedAt?: readonly string[]
+}
+
 /** Where the columns of a table or query come from. */
 export interface ColumnOrigins {
   /** For each column, the values of files that it passes on. Columns at the end that have none may be missing. */
-  values: readonly (readonly FileValue[])[]
+  values: readonly (readonly PassedValue[])[]
   /** Whether a value has to keep its inferred type: a step computes with it, or its rows are computed already. */
   isFixed(value: FileValue, action: Pick<Probe, 'runsJobs' | 'options'>): Promise<boolean>
 }

@@ -1,3 +1,5 @@
+import type { DataType } from '../../rows/types/data-type.ts'
+import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import type {
   BaseTable,
   Expression,
@@ -124,6 +126,15 @@ export function itemName(item: Expression): string {
 /** The arguments of a call, or the operands of an operator, AND or OR. */
 export function argumentsOf(expression: Expression | undefined): Expression[] {
   return expression !== undefined && 'children' in expression ? expression.children : []
+}
+
+/** The type of a literal, or the target of a cast. Undefined for other expressions, and for types with parameters. */
+export function statedType(expression: Expression): DataType | undefined {
+  if (isNullLiteral(expression)) return { kind: 'null' }
+  if (expression.class !== 'CONSTANT' && expression.class !== 'CAST') return undefined
+  const { id, type_info: parameters } =
+    expression.class === 'CAST' ? expression.cast_type : expression.value.type
+  return parameters ? undefined : parseSqlType(id)
 }
 
 export function isCastToText(expression: Expression): boolean {

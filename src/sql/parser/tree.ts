@@ -182,7 +182,12 @@ export type From =
   | Join
   | DerivedTable
   | Pivot
-  | (FromBase & { type: 'TABLE_FUNCTION'; function: FunctionCall; column_name_alias?: string[] })
+  | (FromBase & {
+      type: 'TABLE_FUNCTION'
+      function: FunctionCall
+      with_ordinality?: string
+      column_name_alias?: string[]
+    })
   | (FromBase & { type: 'SHOW_REF'; show_type: string; query: Query | null })
   | (FromBase & { type: 'EXPRESSION_LIST'; values: Expression[][] })
   | (FromBase & { type: 'EMPTY' })

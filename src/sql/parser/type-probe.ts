@@ -22,18 +22,12 @@ const BOUND_FIRST = [
 /**
  * The type of an expression in its place in a query, or the row type of a table or inner query. DESCRIBE cannot bind a part
  * that refers to outer tables, CTEs or aliases. So the part is passed to `pi()`, whose error names the argument's type.
- * @param substitute Replaces nodes for this binding only.
  * @returns undefined if the query fails to bind before it reaches the part
  */
-export async function typeIn(
-  query: Query,
-  part: QueryPart,
-  binder: Binder,
-  substitute?: (node: object) => object | undefined,
-): Promise<DataType | undefined> {
+export async function typeIn(query: Query, part: QueryPart, binder: Binder): Promise<DataType | undefined> {
   for (const probe of await probesOf(part, binder)) {
     const probed = copied(query, node => (node === part ? probe : undefined))
-    const failure = await binder.failureOf(substitute ? copied(probed, substitute) : probed)
+    const failure = await binder.failureOf(probed)
     const type = REPORTED_TYPE.exec(failure ?? '')?.[1]
     if (type !== undefined) return parseSqlType(type)
   }

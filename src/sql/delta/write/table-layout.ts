@@ -13,7 +13,7 @@ import {
   type Field,
 } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { atUtc, holdsDates } from '../../duckdb/instants.ts'
+import { atUtc, holdsDates, withNestedZones } from '../../duckdb/instants.ts'
 import { DECLARED_TYPE, mergedField, schemaFor } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
@@ -123,7 +123,9 @@ export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[
   const given = new Map(columns.map(({ name, type }) => [name.toLowerCase(), type]))
   const merged = schema.fields.map(field => {
     const type = given.get(field.name.toLowerCase())
-    return type === undefined || typeof field.type === 'string' ? field : mergedField(field, type)
+    return type === undefined || typeof field.type === 'string'
+      ? field
+      : mergedField(field, withNestedZones(type))
   })
   const added = columns.filter(({ name }) => fieldNamed(schema.fields, name) === undefined)
   return { ...schema, fields: [...merged, ...withUntypedMarks(newSchema(added, [], []), added).fields] }

@@ -4,6 +4,7 @@ import { deltaName } from '../../../rows/types/delta-types.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
+import { withNestedZones } from '../../duckdb/instants.ts'
 
 /** Derives and extends the schema of a Delta table from the columns that are written to it. */
 
@@ -12,7 +13,7 @@ export const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
 
 /** The schema of a table for these columns. @throws SQL_INVALID for types and names that Delta Lake lacks */
 export function schemaFor(columns: readonly TypedColumn[]): Field[] {
-  return structFields(columns)
+  return structFields(columns.map(({ name, type }) => ({ name, type: withNestedZones(type) })))
 }
 
 function structFields(members: readonly TypedColumn[], column?: string): Field[] {

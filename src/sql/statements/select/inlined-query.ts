@@ -8,7 +8,7 @@ import { withoutUrlSecrets } from '../../sources/catalog/named-tables.ts'
 import { View } from '../../sources/catalog/views.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { isScanQuery } from './plain-scan.ts'
-import type { QuerySpec } from './query-run.ts'
+import type { QuerySpec } from './query-spec.ts'
 
 /**
  * Avoids computing a query in full for another that reads it. A whole table stands for itself, and a filter or

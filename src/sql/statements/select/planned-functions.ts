@@ -1,5 +1,5 @@
 import type { FragmentFunction } from '../../../rdd/plan/fragment.ts'
-import { isInstant, TIMESTAMPTZ } from '../../../rows/types/data-type.ts'
+import { containsType, isInstant } from '../../../rows/types/data-type.ts'
 import { declaredName, parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { Database } from '../../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -8,6 +8,7 @@ import { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import { calledName } from '../../parser/nodes.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
+import { zonedType } from '../../duckdb/instants.ts'
 
 /** Refuses the names of DuckDB's functions, which the planner's SQL relies on, and of its keywords. @throws SQL_INVALID */
 export async function checkNames(udfs: readonly FragmentFunction[], signal: AbortSignal): Promise<void> {
@@ -27,9 +28,8 @@ export async function checkNames(udfs: readonly FragmentFunction[], signal: Abor
 
 /** A function that returns a `Date` returns an instant, whose type outside UTC is TIMESTAMPTZ. */
 export function zoned(udf: FragmentFunction): FragmentFunction {
-  return isInstant(parseDeclaredType(udf.name, udf.returns))
-    ? { ...udf, returns: declaredName(TIMESTAMPTZ) }
-    : udf
+  const type = parseDeclaredType(udf.name, udf.returns)
+  return containsType(type, isInstant) ? { ...udf, returns: declaredName(zonedType(type)) } : udf
 }
 
 /** Adds a twin of each pure function, for use inside TRY. The planner guards computed keys with TRY. */

@@ -1,14 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { containsType, isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { Database } from '../../duckdb/database.ts'
 import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, withUniqueNames } from '../../duckdb/sql-text.ts'
-import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
-import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
-import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
-import { keepFormerConversions } from '../../parser/former-types.ts'
+import { withoutUrlSecrets } from '../../sources/catalog/named-tables.ts'
 import { reportFallback } from './fallbacks.ts'
-import type { Pins } from './pins.ts'
 import { checkNames, standInsFor } from './planned-functions.ts'
 import { defineFunctions } from '../../udf/define-functions.ts'
 import { isScanQuery, type ScanQuery } from './plain-scan.ts'
@@ -17,74 +13,50 @@ import { mayUseColumn, NeededColumns } from '../../planner/needed-columns.ts'
 import { pruneFields } from '../../planner/fields/prune-fields.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
-import { atUtc, withZones } from '../../duckdb/instants.ts'
+import { withZones, zonedValue } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
-import type { TableSource } from '../../sources/table-source.ts'
-import { dateColumnsOf, warnOfUnconvertedDays } from './date-columns.ts'
-import { feedWithoutKeysIn, warnOfUpdateTypes, withFeed } from './update-warning.ts'
-import { UdfCosts, type CostSpec } from './udf-costs.ts'
-import { withEmptyColumns } from './with-empty-columns.ts'
-import { withInstants } from './with-instants.ts'
-import { withObjectFields } from './with-object-fields.ts'
+import type { TableColumn, TableSource } from '../../sources/table-source.ts'
+import { dateColumnsOf, warnOfUnconvertedDays } from '../../meanings/date-columns.ts'
+import { feedWithoutKeysIn, warnOfUpdateTypes } from '../../meanings/update-warning.ts'
+import { UdfCosts } from './udf-costs.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
-import { countOf, type Workers } from '../../planner/steps/locality.ts'
+import { countOf } from '../../planner/steps/locality.ts'
 import { emptyTable, withFooters, type Exchange, type Relation } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext, type StepHooks } from '../../planner/steps/step-runner.ts'
 import { allOf, bucketByBucket, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
-import type { SqlTuning } from '../../planner/steps/tuning.ts'
 import { bindError } from '../../parser/bind-error.ts'
 import { Binder } from '../../parser/binder.ts'
 import { isDeterministic } from '../../parser/determinism.ts'
-import { DayConversion, type DateColumn } from '../../parser/day-conversion.ts'
-import { protectOrderedRowNumbers } from '../../parser/ordered-row-numbers.ts'
-import { rewriteListParameters } from '../../parser/list-parameters.ts'
-import { warnOfRunZone } from '../../parser/run-zone.ts'
 import { Functions } from '../../parser/functions.ts'
 import { limit } from '../../parser/nodes.ts'
 import { withPivotValues } from '../../parser/pivot-values.ts'
-import { pinCurrentTime, pinColumnNames, wrapSummarize } from '../../parser/pinned-values.ts'
+import { pinColumnNames, wrapSummarize } from '../../parser/pinned-values.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
-import { expressionsIn, replaceNode, tablesIn, type Query } from '../../parser/tree.ts'
+import { tablesIn, type Query } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
-import { forTry } from '../../planner/for-try.ts'
 import { NO_ORIGINS, type ColumnOrigins } from '../../duckdb/file-values.ts'
-import type { TextSources } from '../../sources/text-sources.ts'
-import { columnOrigins } from './column-origins.ts'
-import { storeResult, type Store } from './computed-source.ts'
+import { storeResult } from './computed-source.ts'
 import { operationsOf } from '../../planner/steps/operations.ts'
-
-/** A query as it was given, and the context that can run it. */
-export interface QuerySpec {
-  text: string
-  parameters: ReadonlyMap<string, unknown>
-  settings: QuerySettings
-  timedUdfs: CostSpec['timedUdfs']
-  /** Its time zone is not UTC. */
-  isZoned: boolean
-  tuning: SqlTuning
-  tables: NamedTables
-  /** Set if it reads some values of files as text. */
-  textSources: TextSources | undefined
-  /** Its sources get the columns of all their files, whatever the action. */
-  mergesSchema?: boolean
-  /** Only its DataFrames do. */
-  mergesFrames?: boolean
-  /** Without them, each binding reads the clock. */
-  clocks: Pins['clocks'] | undefined
-  days: Pins['days'] | undefined
-  /** The time zone of the submitted program, unless it is UTC or the query names its own. */
-  runZone: string | undefined
-  environment: FreezeEnvironment & { onWarning: (text: string) => void }
-  workers: (action: ActionContext) => Promise<Workers>
-  store: Store
-}
+import type { QueryLineage } from '../../lineage/query-lineage.ts'
+import type { DateColumn } from '../../meanings/day-conversion.ts'
+import { fileOrigins } from '../../meanings/file-origins.ts'
+import { withInstantsAsWritten, withMeanings } from '../../meanings/result-columns.ts'
+import { AFTER_BINDING, BEFORE_BINDING, type DeclaredQuery } from './binding-passes.ts'
+import type { QuerySpec } from './query-spec.ts'
+import { lineageOf } from '../../meanings/typed-lineage.ts'
 
 /** A query that serves another one, with its tables if they are resolved already. */
 type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
+
+interface TreeWithTables extends DeclaredQuery {
+  /** By their names in the tree. */
+  sources: ReadonlyMap<string, TableSource>
+  catalog: QueryCatalog
+}
 
 /** A query whose columns are known. */
 export interface BoundQuery {
@@ -193,14 +165,8 @@ class QueryRun {
     const { tree } = this.#statement
     const sources = known ?? (await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action))
     const feed = await feedWithoutKeysIn(sources.values(), this.#action)
-    if (feed === undefined) return await this.#bindSources(sources)
-    warnOfUpdateTypes(feed, tree, this.#spec.parameters, this.#spec.environment.onWarning)
-    const query = await this.#bindSources(sources)
-    return { ...query, columns: withFeed(query.columns, feed) }
-  }
-
-  async #bindSources(sources: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
-    const { tree } = this.#statement
+    if (feed !== undefined)
+      warnOfUpdateTypes(feed, tree, this.#spec.parameters, this.#spec.environment.onWarning)
     if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
     return await withFallback(
       () => this.#bindTree(tree, sources),
@@ -222,87 +188,88 @@ class QueryRun {
 
   async #bindTree(tree: Query, named: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
     const binder = this.#binder
-    const { tables, tuning } = this.#spec
-    const catalog = new QueryCatalog(binder)
-    const declared = new Map<string, TableSource>()
-    const schemas = new Map<string, TypedColumn[]>()
-    const known = new Set<string>()
-    const dates: DateColumn[] = []
     wrapSummarize(tree)
+    // Inlining and all later passes would change the names that DuckDB makes up.
     await pinColumnNames(tree, binder)
+    const query = await this.#declare(tree, named)
+    for (const pass of BEFORE_BINDING) await pass(query)
+    const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    for (const pass of AFTER_BINDING) await pass(query)
+    const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
+    const lineage = query.lineage()
+    const columns = withMeanings(described, lineage.result(described), query.tables, this.#spec)
+    const origins = await fileOrigins(columns, lineage, query.sources, this.#action)
+    return this.#bound(columns, origins, tree, rowsMax => this.#planTree(query, rowsMax))
+  }
+
+  /** Inlines the views, and gives each reference to a table a name of its own, which the binder knows. */
+  async #declare(tree: Query, named: ReadonlyMap<string, TableSource>): Promise<TreeWithTables> {
+    const binder = this.#binder
+    const spec = this.#spec
+    const action = this.#action
     const lookup = this.#lookup
-    const isOfReader = tables.grantFor(lookup) !== undefined
-    const sources = await inlineViews(tree, named, { binder, lookup, action: this.#action, isOfReader })
+    const isOfReader = spec.tables.grantFor(lookup) !== undefined
+    const inlined = await inlineViews(tree, named, { binder, lookup, action, isOfReader })
+    const catalog = new QueryCatalog(binder)
+    const sources = new Map<string, TableSource>()
+    const schemas = new Map<string, TypedColumn[]>()
+    const tables = new Map<string, TableColumn[]>()
+    const dates: DateColumn[] = []
     for (const table of outerTables(tree)) {
       const written = nameOf(table)
-      const found = sources.get(written)!
-      const source = (await this.#spec.textSources?.of(found, this.#action)) ?? found
+      const found = inlined.get(written)!
+      const source = (await spec.textSources?.of(found, action)) ?? found
       const columns = await this.#columnsOf(source)
-      for (const { name } of columns) known.add(folded(name))
-      table.alias ||= tables.aliasOf(written, this.#statement)
-      Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
-      declared.set(table.table_name, source)
-      schemas.set(table.table_name, columns)
-      const answers = this.#spec.days?.get(written)
-      const textsIn = this.#textsIn.bind(this, source)
-      dates.push(...(await dateColumnsOf(table.table_name, source, { answers, textsIn }, this.#action)))
+      const name = await catalog.declare(columns)
+      table.alias ||= spec.tables.aliasOf(written, this.#statement)
+      Object.assign(table, { table_name: name, schema_name: '', catalog_name: '' })
+      sources.set(name, source)
+      schemas.set(name, columns)
+      tables.set(name, await source.columns(action))
+      const search = { answers: spec.days?.get(written), textsIn: this.#textsIn.bind(this, source) }
+      dates.push(...(await dateColumnsOf(name, source, search, action)))
     }
-    const { clocks = new Map<string, [string, string]>(), parameters, isZoned } = this.#spec
-    await pinCurrentTime(tree, known, binder, clocks)
-    for (const each of binder.udfs.length === 0 ? [] : expressionsIn(tree))
-      if (each.type === 'OPERATOR_TRY') replaceNode(each, forTry(each, binder))
-    protectOrderedRowNumbers(tree)
-    await rewriteListParameters(tree, parameters, binder)
-    const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
-    for (const warning of await keepFormerConversions(tree, schemas, binder))
-      this.#spec.environment.onWarning(warning)
-    const days = isZoned ? new DayConversion(tree, dates, this.#spec, binder) : undefined
-    await days?.convert()
-    await warnOfRunZone({ tree, schemas, dates, clocks: [...clocks.keys()] }, this.#spec, binder)
-    const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
-    const zoned = await (days?.marked(described) ?? withInstants(tree, described, schemas, binder))
-    const columns = await withObjectFields(
-      withEmptyColumns(zoned, tree, schemas),
-      tree,
-      declared,
-      this.#action,
-    )
-    const origins = await columnOrigins(columns, tree, declared, this.#action)
-    return this.#bound(columns, origins, tree, async rowsMax => {
-      if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
-        tree.modifiers.push(limit(rowsMax))
-      const needed = new NeededColumns(tree)
-      const skipped = await withoutSkippedFiles(tree, declared, binder, this.#action)
-      for (const [name, source] of declared)
-        catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
-      for (const table of tablesIn(tree))
-        this.#warnOfColumns(catalog.relations.get(table.table_name), name => needed.includes(table, name))
-      await pruneFields(tree, schemas, catalog, binder)
-      const costs = new UdfCosts(this.#spec, this.#action)
-      const small = costs.mayBeCostly(tree) ? undefined : await planSmall(tree, { binder, catalog, tuning })
-      if (small !== undefined) return small
-      const [functions, mesh] = await Promise.all([Functions.of(binder), this.#spec.workers(this.#action)])
-      this.#functions = functions
-      const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
-      const { taskBytes } = mesh
-      const workers = Object.assign(new Map(mesh), { overNetwork }, taskBytes !== undefined && { taskBytes })
-      const { relations } = catalog
-      if (overNetwork) for (const [name, relation] of relations) relations.set(name, withFooters(relation))
-      const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget)
-      const runner = this.#runner
-      if (taskBytes !== undefined) runner.assumeTaskBytes(taskBytes)
-      const store = this.#store.bind(this)
-      return await planQuery(tree, {
-        binder,
-        catalog,
-        tuning,
-        functions,
-        workers,
-        budgetBytes,
-        runner,
-        store,
-        costs,
-      })
+    const clocks = spec.clocks ?? new Map<string, [string, string]>()
+    const lineage = (): QueryLineage => lineageOf(tree, tables, spec)
+    return { tree, spec, binder, schemas, tables, dates, clocks, lineage, sources, catalog }
+  }
+
+  async #planTree(query: TreeWithTables, rowsMax: number | undefined): Promise<Step> {
+    const { tree, binder, schemas, sources, catalog } = query
+    const { tuning } = this.#spec
+    if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
+      tree.modifiers.push(limit(rowsMax))
+    const needed = new NeededColumns(tree)
+    const skipped = await withoutSkippedFiles(tree, sources, binder, this.#action)
+    for (const [name, source] of sources)
+      catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
+    for (const table of tablesIn(tree))
+      this.#warnOfColumns(catalog.relations.get(table.table_name), name => needed.includes(table, name))
+    await pruneFields(tree, schemas, catalog, binder)
+    const costs = new UdfCosts(this.#spec, this.#action)
+    const small = costs.mayBeCostly(tree) ? undefined : await planSmall(tree, { binder, catalog, tuning })
+    if (small !== undefined) return small
+    const [functions, mesh] = await Promise.all([Functions.of(binder), this.#spec.workers(this.#action)])
+    this.#functions = functions
+    const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
+    const { taskBytes } = mesh
+    const workers = Object.assign(new Map(mesh), { overNetwork }, taskBytes !== undefined && { taskBytes })
+    const { relations } = catalog
+    if (overNetwork) for (const [name, relation] of relations) relations.set(name, withFooters(relation))
+    const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget)
+    const runner = this.#runner
+    if (taskBytes !== undefined) runner.assumeTaskBytes(taskBytes)
+    const store = this.#store.bind(this)
+    return await planQuery(tree, {
+      binder,
+      catalog,
+      tuning,
+      functions,
+      workers,
+      budgetBytes,
+      runner,
+      store,
+      costs,
     })
   }
 
@@ -371,12 +338,10 @@ class QueryRun {
           })
     reportFallback(reason, this.#statement.text)
     await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
-    return this.#bound(
-      await withInstants(sql, withUniqueNames(columns), schemas, this.#binder),
-      NO_ORIGINS,
-      undefined,
-      step,
-    )
+    // Binding has changed the statement's own tree.
+    const tree = await this.#binder.parse(this.#statement.sql)
+    const marked = withInstantsAsWritten(withUniqueNames(columns), tree, schemas, this.#spec)
+    return this.#bound(marked, NO_ORIGINS, undefined, step)
   }
 
   #bound(
@@ -440,10 +405,12 @@ class QueryRun {
   /** Outside UTC, converts the instants of a dataset or another query. Scans convert those of files. */
   async #converted(relation: Relation, columns: readonly TypedColumn[]): Promise<Relation> {
     const { isZoned, tuning } = this.#spec
-    const names = columns.filter(({ type }) => isInstant(type)).map(({ name }) => identifier(name))
-    if (!isZoned || relation.kind === 'stored' || names.length === 0) return relation
+    const items = columns
+      .filter(({ type }) => containsType(type, isInstant))
+      .map(({ name, type }) => `${zonedValue(identifier(name), type)} AS ${identifier(name)}`)
+    if (!isZoned || relation.kind === 'stored' || items.length === 0) return relation
     const step = bucketByBucket(relation, 'Dates as TIMESTAMPTZ')
-    const sql = `SELECT * REPLACE (${names.map(name => `${atUtc(name)} AS ${name}`).join(', ')}) ${step.sql}`
+    const sql = `SELECT * REPLACE (${items.join(', ')}) ${step.sql}`
     return await resultOf({ ...step, sql, columns: withZones(columns) }, { runner: this.#runner, tuning })
   }
 }

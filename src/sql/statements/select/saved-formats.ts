@@ -22,7 +22,7 @@ import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet
 import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
 import type { FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
-import { atUtc, dayOf } from '../../duckdb/instants.ts'
+import { atUtc, dayOf, withNestedZones } from '../../duckdb/instants.ts'
 import type { PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
 import {
   checkFolderType,
@@ -142,7 +142,7 @@ function columnsOf(all: TypedColumn[], saved: SavedFormat): TypedColumn[] {
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
   if (saved.columns === undefined)
-    return all.map(({ name, type }) => ({ name, type: transformType(type, parquetType) }))
+    return all.map(({ name, type }) => ({ name, type: transformType(withNestedZones(type), parquetType) }))
   return Object.entries(saved.columns).map(([name, typeName]) => {
     const given = find(name).type
     const declared = parseDeclaredType(name, typeName)

@@ -13,6 +13,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { instantText, numberText, withoutPointZero, zonedText } from '../../duckdb/value-text.ts'
 import { jsonText } from '../../duckdb/json-value.ts'
+import { zonedType, zonedValue } from '../../duckdb/instants.ts'
 
 /** How a query spells its values where no type is stored: in JSON lines, in CSV and in folder names. */
 
@@ -91,10 +92,16 @@ export function inJson({ name, type }: TypedColumn): SavedValue {
     case 'float':
     case 'exact-number':
     case 'bytes':
-    case 'nested':
     case 'plain':
       return { sql: value, type }
+    case 'nested':
+      return withOffsets(value, type)
   }
+}
+
+/** Makes DuckDB write the instants in a list, map or struct with their offset. */
+function withOffsets(value: string, type: DataType): SavedValue {
+  return { sql: zonedValue(value, type), type: zonedType(type) }
 }
 
 /** @param isFrame A DataFrame spells all numbers, lists, maps and structs as an RDD does. */
@@ -115,7 +122,7 @@ export function inCsv({ name, type }: TypedColumn, isFrame: boolean): SavedValue
     case 'nested': {
       // Bytes keep DuckDB's spelling, because a column that is declared as BLOB would read base64 as its letters.
       const isJson = isFrame && !containsKind(type, 'blob', 'union')
-      return isJson ? text(jsonText(value, type, 0)) : unchanged
+      return isJson ? text(jsonText(value, type, 0)) : withOffsets(value, type)
     }
     case 'exact-number':
     case 'bytes':

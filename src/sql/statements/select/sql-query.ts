@@ -17,7 +17,9 @@ import { plainScanOf } from './plain-scan.ts'
 import { calledIn, tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
-import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
+import { withBound, type BoundQuery } from './query-run.ts'
+import type { QuerySpec } from './query-spec.ts'
+import { withNestedZones } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saved-formats.ts'
 import type { TableSource } from '../../sources/table-source.ts'
@@ -232,7 +234,8 @@ export class SqlQuery implements ComputedSource {
     const columns = this.options.asText === true ? [] : await this.columns(action)
     return columns.map(({ name, type: own }) => {
       // Strings may have microseconds, which the type of a Date lacks.
-      const type = isInstant(own) && this.options.dates === 'string' ? TIMESTAMP : rowTypeOf(own)
+      const type =
+        isInstant(own) && this.options.dates === 'string' ? TIMESTAMP : rowTypeOf(withNestedZones(own))
       return { name, type: asValues ? valueTypeOf(receivedType(type), this.options) : type }
     })
   }

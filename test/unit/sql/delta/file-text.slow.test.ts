@@ -77,7 +77,13 @@ test.each(
       `insert into t select id, v, due from (select *, due as d from '/b.json') where d < '2026-03-02 13:00'`,
     ),
     'a cast': run(`insert into t select id, v, due::text from '/b.json'`),
-    'a union': run(`insert into t select id, v, due from '/b.json' union all select 0, '', 'x'`),
+    'a union with a time': run(
+      `insert into t select id, v, due from '/b.json' union all select 0, '', '2026-01-01'::date`,
+    ),
+    'a sort by position': run(`insert into t select id, v, due from '/b.csv' order by 3`),
+    'a union that compares rows': run(
+      `insert into t select id, v, due from '/b.json' union select 0, '', 'x'`,
+    ),
     'a sort': append(mesh => mesh.read.json('/b.json').orderBy(e => e.due)),
     'a function': append(mesh =>
       mesh.csv('/b.csv', { header: true, types: { v: 'string' }, infer: true }).map(row => row),

@@ -1,13 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
-import { withZones } from '../duckdb/instants.ts'
 import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
-import type { Binder } from './binder.ts'
-import { copied, mentionsKind, tablesIn, walk, type Query } from './tree.ts'
-import { DayConversion, type DateColumn, type DaySettings } from './day-conversion.ts'
+import { mentionsKind, walk } from './tree.ts'
 
 /** Times at which the year or the month differs between UTC and a zone on either side of it, in winter and in summer. */
 const SAMPLES = `(VALUES ('2025-12-31 23:59:30Z'), ('2026-01-01 00:00:30Z'), ('2026-06-30 23:59:30Z')) AS samples(sample)`
@@ -24,45 +20,11 @@ const call = z.object({
   children: z.array(operand),
 })
 
-interface UtcQuery {
-  tree: Query
-  /** By the tables' names in the tree. */
-  schemas: ReadonlyMap<string, readonly TypedColumn[]>
-  dates: readonly DateColumn[]
-  /** The expressions such as `current_date` that it has read. */
-  clocks: readonly string[]
-}
-
-/** The receivers of warnings that have had this one. */
-const warned = new WeakSet<object>()
-
-/** Warns a submitted program once if a query that names no time zone would give another result in the program's. */
-export async function warnOfRunZone(
-  { tree, schemas, dates, clocks }: UtcQuery,
-  spec: DaySettings & { runZone: string | undefined; environment: { onWarning: (text: string) => void } },
-  binder: Binder,
-): Promise<void> {
-  const { runZone, environment } = spec
-  if (runZone === undefined || warned.has(environment.onWarning)) return
-  const twinOf = (table: string): string => (schemas.has(table) ? `${table}_zoned` : table)
-  const zoned = copied(tree)
-  for (const [name, columns] of schemas) await binder.declare(twinOf(name), withZones(columns))
-  for (const table of tablesIn(zoned)) table.table_name = twinOf(table.table_name)
-  const twins = dates.map(each => ({ ...each, table: twinOf(each.table) }))
-  await new DayConversion(zoned, twins, spec, binder).convert()
-  if (!(await dependsOnZone(await binder.print(zoned), clocks, runZone, binder.database))) return
-  warned.add(environment.onWarning)
-  environment.onWarning(
-    `this run's time zone is ${runZone}, but its SQL computes days and hours in UTC: ` +
-      `pass { timeZone: '${runZone}' } to the query, or { timeZone: 'UTC' } to keep UTC`,
-  )
-}
-
 /**
  * Whether a query in UTC would compute something else in another zone. Each cast and call of its bound plan that
  * involves a TIMESTAMPTZ is tried on sample times in both zones.
  */
-async function dependsOnZone(
+export async function dependsOnZone(
   sql: string,
   clocks: readonly string[],
   zone: string,

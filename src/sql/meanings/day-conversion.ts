@@ -1,24 +1,15 @@
 import { types } from 'node:util'
 import { getOrInsert } from '../../base/maps.ts'
 import { DATE, TIMESTAMPTZ, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
-import { sqlName } from '../../rows/types/duckdb-types.ts'
-import { asDates, atUtc, isDay, isUtcMidnight } from '../duckdb/instants.ts'
+import { atUtc, holdsDates, isDay, isUtcMidnight } from '../duckdb/instants.ts'
 import { folded, identifier, literal } from '../duckdb/sql-text.ts'
-import type { Binder } from './binder.ts'
-import { calledName, nameParts, parameterOf, signature, typed, withArguments } from './nodes.ts'
-import {
-  expressionsIn,
-  isExpression,
-  isFrom,
-  isQuery,
-  queriesIn,
-  replaceNode,
-  walk,
-  type Expression,
-  type Query,
-} from './tree.ts'
-import { inBindOrder, typeIn, withReplaced, type QueryPart } from './type-probe.ts'
-import { operandGroups, type Operand } from './operand-groups.ts'
+import { candidatesOf, type Flow, type ValueLineage } from '../lineage/flows.ts'
+import type { QueryLineage } from '../lineage/query-lineage.ts'
+import type { Binder } from '../parser/binder.ts'
+import { calledName, parameterOf, signature, statedType } from '../parser/nodes.ts'
+import { operandGroups, type Operand } from '../parser/operand-groups.ts'
+import { expressionsIn, isExpression, isQuery, replaceNode, type Query } from '../parser/tree.ts'
+import { inBindOrder, typeIn, withReplaced, type QueryPart } from '../parser/type-probe.ts'
 
 /** A column that holds `Date` values. */
 export interface DateColumn {
@@ -35,78 +26,63 @@ export interface DaySettings {
 }
 
 const EQUALITY = /^COMPARE_(?:EQUAL|NOTEQUAL|(?:NOT_)?(?:IN|DISTINCT_FROM))$/
-const DAY = typed('epoch', 'DATE')
 
 /**
  * JavaScript gets a DATE as a `Date` at midnight UTC, but outside UTC DuckDB takes a DATE for local midnight. This turns
  * such a `Date` back into its day wherever it meets a DATE. Hourly events are at midnight UTC once a day, so except in a
  * test for equality, a column counts as days only if all its values do.
+ *
+ *     WHERE due < $day
+ *     WHERE due < timezone('UTC', $day)::DATE
  */
 export class DayConversion {
   readonly #query: Query
   readonly #dates: readonly DateColumn[]
   readonly #spec: DaySettings
   readonly #binder: Binder
-  readonly #hasDates: boolean
+  readonly #lineage: QueryLineage
   /** Long conditions repeat their columns, and each probe binds the whole query. */
   readonly #known = new Map<Query, Map<string, Promise<DataType | undefined>>>()
 
-  constructor(query: Query, dates: readonly DateColumn[], spec: DaySettings, binder: Binder) {
+  constructor(
+    query: Query,
+    lineage: QueryLineage,
+    dates: readonly DateColumn[],
+    spec: DaySettings,
+    binder: Binder,
+  ) {
     this.#query = query
     this.#dates = dates
     this.#spec = spec
     this.#binder = binder
-    this.#hasDates = dates.length > 0 || [...spec.parameters.values()].flat().some(types.isDate)
+    this.#lineage = lineage
   }
 
   /** Changes the tree. */
   async convert(): Promise<void> {
-    if (!this.#hasDates && !expressionsIn(this.#query).some(each => castsTo(each, TIMESTAMPTZ))) return
-    const names = this.#instantNames()
-    const mayBeInstant = ({ part, column = '' }: Operand): boolean =>
-      isFrom(part) ? names.has(folded(String(column))) : this.#mayHaveInstant(part, names)
+    if (this.#dates.length === 0 && !this.#statesInstant(this.#query)) return
+    const { parameters } = this.#spec
+    const mayNeedConversion = (operand: Operand): boolean =>
+      passesDates(this.#lineageOf(operand), parameters) ||
+      (isExpression(operand.part) && this.#statesInstant(operand.part))
     for (const [site, scope] of inBindOrder(this.#query, this.#query)) {
-      if (isQuery(site) && !this.#mayHaveInstant(site, names)) continue
+      if (isQuery(site) && !this.#lineage.ofColumn(site).some(flow => isOfDates(flow, parameters))) continue
       const namesOf = async (part: QueryPart): Promise<string[]> =>
         fieldsOf(await this.#typeOf(part, scope)).map(({ name }) => name)
       for (const group of await operandGroups(site, namesOf))
-        if (group.some(mayBeInstant)) await this.#convertGroup(group, site, scope)
+        if (group.some(mayNeedConversion)) await this.#convertGroup(group, site, scope)
     }
   }
 
-  /** Marks the result columns that pass `Date` values on, for the queries that read this one. */
-  async marked(columns: TypedColumn[]): Promise<TypedColumn[]> {
-    if (!this.#hasDates || !columns.some(({ type }) => type.kind === 'timestamptz')) return columns
-    const fields = fieldsOf(await typeIn(this.#query, this.#query, this.#binder, this.#asDays(this.#dates)))
-    return columns.map((each, at) =>
-      each.type.kind === 'timestamptz' && fields[at]?.type.kind === 'date' ? asDates(each) : each,
-    )
-  }
-
-  /** The folded names under which a `Date` may appear. Only operands with such a name are worth a probe. */
-  #instantNames(): Set<string> {
-    const names = new Set([...this.#dates.map(({ name }) => name), ...listedNames(this.#query)].map(folded))
-    const naming = [
-      ...expressionsIn(this.#query).filter(({ alias }) => alias),
-      // One side of a UNION names the values of the other.
-      ...queriesIn(this.#query).filter(({ type }) => type !== 'SELECT_NODE'),
-    ]
-    for (let known = -1; known < names.size;) {
-      known = names.size
-      for (const part of naming.filter(each => this.#mayHaveInstant(each, names)))
-        for (const { alias } of expressionsIn(part)) if (alias) names.add(folded(alias))
-    }
-    return names
-  }
-
-  #mayHaveInstant(part: QueryPart, names: ReadonlySet<string>): boolean {
+  /** Whether it has a `Date` parameter or a cast to TIMESTAMPTZ. */
+  #statesInstant(part: QueryPart): boolean {
     return expressionsIn(part).some(
-      each =>
-        each.class === 'STAR' ||
-        castsTo(each, TIMESTAMPTZ) ||
-        this.#valuesOf(each).some(types.isDate) ||
-        nameParts(each).some(name => names.has(folded(name))),
+      each => statedType(each)?.kind === 'timestamptz' || this.#valuesOf(each).some(types.isDate),
     )
+  }
+
+  #lineageOf({ part, column }: Operand): ValueLineage {
+    return isExpression(part) ? this.#lineage.ofExpression(part) : this.#lineage.ofColumn(part, column)
   }
 
   async #convertGroup(group: readonly Operand[], site: QueryPart, scope: Query): Promise<void> {
@@ -145,41 +121,22 @@ export class DayConversion {
       return `${literal(row![0])}::TIMESTAMP[]`
     }
     if (value !== undefined) return isDay(value) ? day : undefined
-    const comesFrom = async (dates: readonly DateColumn[]): Promise<boolean> =>
-      fieldOf(await typeIn(this.#query, operand.part, this.#binder, this.#asDays(dates)), operand)?.type
-        .kind === 'date'
-    // Trying the columns that the operand names first saves a probe for each of the others.
-    const written = expressionsIn(operand.part).flatMap(nameParts)
-    const named = this.#dates.filter(({ name }) => written.map(folded).includes(folded(name)))
-    const origins = (await comesFrom(named)) ? named : this.#dates
-    if (origins !== named && !(await comesFrom(origins))) return undefined
+    const lineage = this.#lineageOf(operand)
+    if (!passesDates(lineage, this.#spec.parameters)) return undefined
     if (EQUALITY.test(site.type) && Object.values(site).flat().includes(operand.part)) return local(x)
-    for (const date of origins) {
-      const isNeeded = !(await comesFrom(origins.filter(each => each !== date)))
-      if (isNeeded && !(await date.holdsDays())) return undefined
+    for (const { source } of candidatesOf(lineage)) {
+      if (source.kind !== 'column') continue
+      const date = this.#dates.find(({ table, name }) => table === source.table && name === source.name)
+      if (date !== undefined && !(await date.holdsDays())) return undefined
     }
     return day
-  }
-
-  /** Binds these columns, and the days among the parameters, as DATE. What passes them on is then a DATE too. */
-  #asDays(dates: readonly DateColumn[]): (node: object) => object | undefined {
-    return node => {
-      if (isFrom(node) && node.type === 'BASE_TABLE')
-        return withReplaced(
-          node,
-          dates.flatMap(({ table, name }) => (table === node.table_name ? { key: name, value: DAY } : [])),
-        )
-      if (!isExpression(node) || !this.#valuesOf(node).every(isDay)) return undefined
-      const days = { ...withArguments(node, [DAY]), function_name: 'list_value' }
-      return Array.isArray(this.#valueOf(node)) ? days : { ...DAY, alias: node.alias }
-    }
   }
 
   async #typeOf(part: QueryPart, scope: Query): Promise<DataType | undefined> {
     if (this.#valueOf(part) !== undefined)
       return this.#valuesOf(part).some(types.isDate) ? TIMESTAMPTZ : undefined
     if (isExpression(part) && part.class === 'CONSTANT') return undefined
-    if (isExpression(part) && castsTo(part, DATE)) return DATE
+    if (isExpression(part) && statedType(part)?.kind === 'date') return DATE
     return await getOrInsert(
       getOrInsert(this.#known, scope, () => new Map()),
       signature(part),
@@ -197,21 +154,26 @@ export class DayConversion {
   }
 }
 
-/** The names in lists such as `t(a, b)`, which rename columns by position. */
-function listedNames(query: Query): string[] {
-  const names: unknown[] = []
-  walk(query, node => void names.push(Reflect.get(node, 'aliases'), Reflect.get(node, 'column_name_alias')))
-  return names.flat().filter(name => typeof name === 'string')
+/** Whether a value is a column of `Date` values or a day among the parameters, or a choice between those and DATEs. */
+export function passesDates(value: ValueLineage, parameters: DaySettings['parameters']): boolean {
+  const candidates = candidatesOf(value)
+  // A text literal takes the type of the values beside it.
+  const mayBeDay = (flow: Flow): boolean =>
+    isOfDates(flow, parameters) || flow.type?.kind === 'date' || flow.type?.kind === 'text'
+  return candidates.some(flow => isOfDates(flow, parameters)) && candidates.every(mayBeDay)
+}
+
+function isOfDates({ source, from, type, how }: Flow, parameters: DaySettings['parameters']): boolean {
+  if (how !== 'passed' && how !== 'unknown') return false
+  if (source.kind === 'column') return from.length === 0 && type !== undefined && holdsDates(type)
+  const values = [parameters.get(parameterOf(source.expression))].flat()
+  return values.every(value => value === null || isDay(value))
 }
 
 /** DuckDB's optimizer compares a DATE with a constant instant by its time of day in UTC, which misses local midnight. */
 function localConstant(x: string, part: QueryPart, site: QueryPart): string | undefined {
   const isConstant = isExpression(part) && expressionsIn(part).every(each => each.class !== 'COLUMN_REF')
   return isConstant && site.type.startsWith('COMPARE_') ? `${x}::TIMESTAMP` : undefined
-}
-
-function castsTo(expression: Expression, type: DataType): boolean {
-  return expression.class === 'CAST' && expression.cast_type.id === sqlName(type)
 }
 
 function isDateOrDateList(type: DataType): boolean {

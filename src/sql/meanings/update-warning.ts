@@ -1,7 +1,7 @@
-import { parameterOf } from '../../parser/nodes.ts'
-import { isExpression, walk, type Query } from '../../parser/tree.ts'
-import type { ActionContext } from '../../planner/steps/step-runner.ts'
-import type { ChangeFeed, TableColumn, TableSource } from '../../sources/table-source.ts'
+import { parameterOf } from '../parser/nodes.ts'
+import { isExpression, walk, type Query } from '../parser/tree.ts'
+import type { ActionContext } from '../planner/steps/step-runner.ts'
+import type { ChangeFeed, TableSource } from '../sources/table-source.ts'
 
 /** Warns of queries that were written for Delta's change feed, and read changes that have no updates. */
 
@@ -19,11 +19,6 @@ export async function feedWithoutKeysIn(
     for (const { feedWithoutKeys } of await source.columns(action))
       if (feedWithoutKeys) return feedWithoutKeys
   return undefined
-}
-
-/** Marks all text columns of a query, since any may be `_change_type` under another name. */
-export function withFeed(columns: readonly TableColumn[], feedWithoutKeys: ChangeFeed): TableColumn[] {
-  return columns.map(column => (column.type.kind === 'text' ? { ...column, feedWithoutKeys } : column))
 }
 
 export function warnOfUpdateTypes(

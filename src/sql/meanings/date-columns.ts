@@ -1,10 +1,10 @@
-import { getOrInsert } from '../../../base/maps.ts'
-import type { TypedColumn } from '../../../rows/types/data-type.ts'
-import { holdsDates, isDay, isUtcMidnight, mayHoldDays } from '../../duckdb/instants.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
-import type { DateColumn } from '../../parser/day-conversion.ts'
-import type { ActionContext } from '../../planner/steps/step-runner.ts'
-import type { TableSource } from '../../sources/table-source.ts'
+import { getOrInsert } from '../../base/maps.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { holdsDates, isDay, isUtcMidnight, mayHoldDays } from '../duckdb/instants.ts'
+import { identifier } from '../duckdb/sql-text.ts'
+import type { DateColumn } from './day-conversion.ts'
+import type { ActionContext } from '../planner/steps/step-runner.ts'
+import type { TableSource } from '../sources/table-source.ts'
 
 /** Which columns of a table hold only days. A query is bound several times. */
 const knownDays = new WeakMap<TableSource, Map<string, boolean>>()

@@ -1,0 +1,124 @@
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import {
+  contains,
+  NO_ORIGINS,
+  type ColumnOrigins,
+  type FileColumn,
+  type FileValue,
+  type PassedValue,
+} from '../duckdb/file-values.ts'
+import {
+  candidatesOf,
+  partOf,
+  startsWith,
+  type Flow,
+  type Path,
+  type Source,
+  type ValueLineage,
+} from '../lineage/flows.ts'
+import type { QueryLineage } from '../lineage/query-lineage.ts'
+import type { ActionContext } from '../planner/steps/step-runner.ts'
+import type { TableSource } from '../sources/table-source.ts'
+
+/**
+ * The values of CSV and JSON files that reach the columns of a query.
+ * @param sources By their names in the tree.
+ */
+export async function fileOrigins(
+  columns: readonly TypedColumn[],
+  lineage: QueryLineage,
+  sources: ReadonlyMap<string, TableSource>,
+  action: ActionContext,
+): Promise<ColumnOrigins> {
+  const tables = new Map<string, ColumnOrigins>()
+  for (const [name, source] of sources) tables.set(name, (await source.origins?.(action)) ?? NO_ORIGINS)
+  const readsFiles = tables.values().some(({ values }) => values.flat().length > 0)
+  return readsFiles ? new QueryOrigins(columns, lineage, tables) : NO_ORIGINS
+}
+
+/** A value of files in a column of one of the query's tables. */
+interface Input {
+  passed: PassedValue
+  source: Source
+  /** Those of that table. */
+  origins: ColumnOrigins
+}
+
+class QueryOrigins implements ColumnOrigins {
+  readonly values: ColumnOrigins['values']
+  readonly #columns: readonly TypedColumn[]
+  readonly #results: readonly ValueLineage[]
+  readonly #lineage: QueryLineage
+  readonly #tables: ReadonlyMap<string, ColumnOrigins>
+  readonly #inputs: ReadonlyMap<FileColumn, Input[]>
+
+  constructor(
+    columns: readonly TypedColumn[],
+    lineage: QueryLineage,
+    tables: ReadonlyMap<string, ColumnOrigins>,
+  ) {
+    this.#columns = columns
+    this.#lineage = lineage
+    this.#tables = tables
+    const inputs = [...tables].flatMap(([table, origins]) =>
+      origins.values.flatMap((values, index) =>
+        values.map(passed => ({ passed, source: lineage.sourceOf(table, index), origins })),
+      ),
+    )
+    this.#inputs = Map.groupBy(inputs, ({ passed }) => passed.column)
+    this.#results = lineage.result(columns).map(({ value }) => value)
+    this.values = this.#results.map(value => value.flatMap(flow => this.#carriedBy(flow)))
+  }
+
+  async isFixed(value: FileValue, action: ActionContext): Promise<boolean> {
+    if (await this.#isUsed(value, action)) return true
+    // As text, it would turn the other branches of a union into text, in DuckDB's spelling.
+    for (const branch of this.#branchesWith(value)) {
+      if (branch.type?.kind === 'text') continue
+      const others = this.#carriedBy(branch)
+      if (others.length === 0) return true
+      for (const other of others) if (await this.#isUsed(other, action)) return true
+    }
+    return false
+  }
+
+  /** Whether this query, or one that it reads, relies on the inferred type. */
+  async #isUsed(value: FileValue, action: ActionContext): Promise<boolean> {
+    const { uses } = this.#lineage
+    for (const { source, passed, origins } of this.#inputs.get(value.column) ?? []) {
+      const isUsedAt = (path: Path): boolean =>
+        uses.reads(source, path) || uses.combinedWith(source, path).length > 0
+      if (pathsTo(value, [passed]).some(isUsedAt) || (await origins.isFixed(value, action))) return true
+    }
+    return false
+  }
+
+  /** All that the result may have in the place of a value, unless that is text anyway. */
+  #branchesWith(value: FileValue): ValueLineage {
+    return this.#results.flatMap((result, at) => {
+      if (result.length === 1 || this.#columns[at]!.type.kind === 'text') return []
+      return pathsTo(value, this.values[at]!).flatMap(path => candidatesOf(path.reduce(partOf, result)))
+    })
+  }
+
+  /** The values of files that a flow passes on, as they are or as text. */
+  #carriedBy({ source, from, to, how }: Flow): PassedValue[] {
+    if (source.kind !== 'column' || how === 'computed' || how === 'adjusted') return []
+    const inColumn = this.#tables.get(source.table)!.values[source.index] ?? []
+    return inColumn.flatMap(({ column, path, nestedAt = [] }) => {
+      if (!startsWith(from, nestedAt) && !startsWith(nestedAt, from)) return []
+      return {
+        column,
+        path: [...path, ...from.slice(nestedAt.length)],
+        nestedAt: [...to, ...nestedAt.slice(from.length)],
+      }
+    })
+  }
+}
+
+/** Where a value is in a column that has these. */
+function pathsTo(value: FileValue, passed: readonly PassedValue[]): Path[] {
+  return passed
+    .filter(each => contains(each, value))
+    .map(({ path, nestedAt = [] }) => [...nestedAt, ...value.path.slice(path.length)])
+}

@@ -1,0 +1,74 @@
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import type { QueryLineage } from '../../lineage/query-lineage.ts'
+import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
+import { keepFormerConversions } from '../../meanings/former-types.ts'
+import type { TableSchemas } from '../../meanings/typed-lineage.ts'
+import { warnOfRunZone } from '../../meanings/run-zone.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { rewriteListParameters } from '../../parser/list-parameters.ts'
+import { protectOrderedRowNumbers } from '../../parser/ordered-row-numbers.ts'
+import { pinCurrentTime } from '../../parser/pinned-values.ts'
+import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
+import { forTry } from '../../planner/for-try.ts'
+import type { QuerySpec } from './query-spec.ts'
+
+/** The passes over a query's tree between the resolution of its tables and planning. They change it in place. */
+
+/** A tree whose views are inlined, and whose tables the binder knows. */
+export interface DeclaredQuery {
+  tree: Query
+  spec: QuerySpec
+  binder: Binder
+  /** The columns of its tables as DuckDB sees them, in the query's time zone. */
+  schemas: ReadonlyMap<string, readonly TypedColumn[]>
+  tables: TableSchemas
+  dates: readonly DateColumn[]
+  /** The values of `now()` and the like, with their types. */
+  clocks: Map<string, [string, string]>
+  /** Resolves the tree as it is now. */
+  lineage(): QueryLineage
+}
+
+type BindingPass = (query: DeclaredQuery) => Promise<void> | void
+
+/** These run before the tree is first bound, which may fail without them. */
+export const BEFORE_BINDING: readonly BindingPass[] = [
+  pinClocks,
+  useTwinsInTry,
+  ({ tree }) => protectOrderedRowNumbers(tree),
+  // It asks DuckDB for types, so all else must bind by now.
+  ({ tree, spec, binder }) => rewriteListParameters(tree, spec.parameters, binder),
+]
+
+/** These run once the result's columns have their names, which their rewrites would otherwise change. */
+export const AFTER_BINDING: readonly BindingPass[] = [
+  // It may turn a wall-clock time into an instant, which the later passes have to see.
+  keepConversions,
+  convertDays,
+  // It judges the query as it will run.
+  ({ tree, tables, dates, clocks, spec, binder }) =>
+    warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
+]
+
+/** `now()` becomes `'2026-03-02 14:30:00+00'::TIMESTAMPTZ`. */
+async function pinClocks({ tree, schemas, binder, clocks }: DeclaredQuery): Promise<void> {
+  const names = [...schemas.values()].flat().map(({ name }) => folded(name))
+  await pinCurrentTime(tree, new Set(names), binder, clocks)
+}
+
+/** `TRY(f(x))` becomes `TRY(__udf_try_f(…))`, because TRY refuses the udf itself. */
+function useTwinsInTry({ tree, binder }: DeclaredQuery): void {
+  if (binder.udfs.length === 0) return
+  for (const each of expressionsIn(tree))
+    if (each.type === 'OPERATOR_TRY') replaceNode(each, forTry(each, binder))
+}
+
+async function keepConversions({ tree, tables, binder, spec }: DeclaredQuery): Promise<void> {
+  for (const warning of await keepFormerConversions(tree, tables, binder)) spec.environment.onWarning(warning)
+}
+
+async function convertDays(query: DeclaredQuery): Promise<void> {
+  const { tree, dates, spec, binder } = query
+  if (spec.isZoned) await new DayConversion(tree, query.lineage(), dates, spec, binder).convert()
+}
