@@ -224,6 +224,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { planner: '*', delta: '*' },
     { udf: '*', lineage: 'flows query-lineage scope' },
     { parser: '*' },
+    { conversions: '*' },
     { duckdb: '*' },
   ],
   'src/sql/streams': [

@@ -1,10 +1,12 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { isJsNumber, isNumeric } from '../../rows/types/data-type.ts'
+import { isJsNumber, VARCHAR } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
+import { conversionOf } from '../conversions/conversion.ts'
+import { LOSSES } from '../conversions/losses.ts'
 import { dataTypeOf, fieldNamed, holdsText, zonedField, type Field } from '../delta/log/schema.ts'
 import { storedValue } from '../delta/write/table-layout.ts'
-import { LEADING_ZERO, leadingZeroWarning } from '../delta/write/text-warnings.ts'
-import { folded, identifier, literal, noRows } from '../duckdb/sql-text.ts'
+import { codeWarning } from '../delta/write/text-warnings.ts'
+import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
 import { opensTable } from '../parser/table-names.ts'
 import { isWord, tokensOf, type Token } from '../parser/tokens.ts'
@@ -62,7 +64,7 @@ export async function withTargetTypes<T>(
   const withTextConverted = ctesFor(isText)
   for (const ctes of new Set([ctesFor(lacksOwnType), '', withTextConverted])) {
     try {
-      const warnings = ctes === withTextConverted ? await zeroWarnings(session, shapes, target) : []
+      const warnings = ctes === withTextConverted ? await codeWarnings(session, shapes, target) : []
       const bound = await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
       for (const warning of warnings) session.warn(warning)
       return bound
@@ -79,8 +81,8 @@ export async function withTargetTypes<T>(
   throw new ShoalError(first.code, first.details, message)
 }
 
-/** The write cannot see the leading zeros of texts that were converted before it, so this searches the computed RDDs. */
-async function zeroWarnings(
+/** The write cannot see the codes among texts that were converted before it, so this searches the computed RDDs. */
+async function codeWarnings(
   session: Session,
   shapes: ReadonlyMap<string, DatasetShape>,
   { path, fields }: TargetColumns,
@@ -90,17 +92,17 @@ async function zeroWarnings(
     const numbers = columns
       .filter(({ name, type }) => type.kind === 'text' && !onlyNull.includes(name))
       .flatMap(({ name }) => fieldNamed(fields, name) ?? [])
-      .filter(field => isNumeric(dataTypeOf(field.type)))
+      .filter(field => LOSSES.code.applies(VARCHAR, dataTypeOf(field.type)))
     if (isUnknown || numbers.length === 0) continue
     const tests = numbers.map(
-      ({ name }, at) =>
-        `count_if(regexp_matches(${identifier(name)}, ${literal(LEADING_ZERO)})) AS zero${at}`,
+      ({ name, type }, at) =>
+        `count_if(${LOSSES.code.occurs(conversionOf(identifier(name), VARCHAR, dataTypeOf(type)))}) AS codes${at}`,
     )
     const search = generated(`SELECT ${tests.join(', ')} FROM ${identifier(table)}`, 0)
     const [row = {}] = await session.withQuery(search, query => query.rows())
     const counts = Object.values(row)
     for (const [at, field] of numbers.entries())
-      if (Number(counts[at]) > 0) warnings.push(leadingZeroWarning(path, field.name, [field.name]))
+      if (Number(counts[at]) > 0) warnings.push(codeWarning(path, field.name, [field.name]))
   }
   return warnings
 }

@@ -1,10 +1,7 @@
 import {
-  isAnyTimestamp,
   isDateOrTimestamp,
   isJsNumber,
-  isNumeric,
   isScalar,
-  scaleOf,
   transformType,
   VARCHAR,
   type DataType,
@@ -16,20 +13,26 @@ import {
   type LengthLimit,
 } from '../../../rows/types/delta-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import { dayOf, isUtcMidnight } from '../../duckdb/instants.ts'
+import { conversionOf, type Conversion } from '../../conversions/conversion.ts'
+import {
+  unmarkedScalar,
+  unmarkedText,
+  withLongNumbersMarked,
+  withNumbersMarked,
+} from '../../conversions/json-numbers.ts'
+import { LOSSES, lossesOf, type Way } from '../../conversions/losses.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { withLists } from '../../duckdb/sql-types.ts'
 import { jsonText } from '../../duckdb/json-value.ts'
 import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 import { DECLARED_TYPE, typesIn } from './table-schema.ts'
-import { LEADING_ZERO } from './text-warnings.ts'
 import type { NewType, TypePath } from './type-paths.ts'
 import { widerTypes } from './wider-types.ts'
 
 /**
- * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if the cast is
- * lossy. DuckDB's own casts silently round 1.5 to 2 and drop the time of day.
+ * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if a value would
+ * suffer one of the `LOSSES` that a write or an ALTER refuses.
  */
 
 /** An expression, and its type. */
@@ -49,11 +52,13 @@ interface Target extends CastOptions {
   depth: number
   /** The declared length of each string in `type`, in the order of `typesIn`. */
   strings: readonly (LengthLimit | undefined)[]
+  /** Its value comes from JSON whose numbers are marked. */
+  isMarked?: true
 }
 
 export interface CastOptions {
-  /** Returns SQL that warns of a lost leading zero in this column or field, and is true. */
-  warnOfZero?: ((name: string, path: TypePath) => string) | undefined
+  /** Returns SQL that warns of a code that becomes a number in this column or field, and is true. */
+  warnOfCode?: ((name: string, path: TypePath) => string) | undefined
   /** For values that a table holds already. Even rounding to a float and losing a leading zero fail. */
   isExact?: boolean
   /** Returns the end of the message for a scalar that does not fit. */
@@ -68,8 +73,6 @@ type Nested = Exclude<DeltaType, string>
 const JSON_PART: DataType = { kind: 'opaque', name: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
 const WITH_USING = ': give the new values with USING'
-/** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
-const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const
 
 /** @throws SQL_INVALID where no value could fit */
 export function checkedCast(value: string, type: DataType, field: Field, options: CastOptions): string {
@@ -92,7 +95,7 @@ function valueError(head: string, value: string, tail: string): string {
 /** Returns `source.value` unchanged if no check or cast is needed. */
 function castValue(given: Source, target: Target): string {
   const { name, type, nullable } = target
-  const source = fromJson(given, type)
+  const source = fromJson(given, target)
   const cast =
     typeof type === 'string' ? castScalar(source, target, scalarOf(type)!) : castNested(source, target, type)
   const result = holdsText(type) ? withDeclaredLength(cast, target) : cast
@@ -111,12 +114,13 @@ function withDeclaredLength(text: string, { name, type, strings: [limit] }: Targ
 }
 
 /** JSON's null becomes NULL, and its scalars are read as text. */
-function fromJson(source: Source, to: DeltaType): Source {
+function fromJson(source: Source, { type: to, isMarked }: Target): Source {
   const { value, type } = source
   if (type !== JSON_PART && (type.kind !== 'json' || holdsText(to))) return source
-  return typeof to === 'string'
-    ? { value: `json_extract_string(${value}, '$')`, type: VARCHAR }
-    : { value: `(CASE WHEN json_type(${value}) <> 'NULL' THEN ${value} END)`, type: JSON_PART }
+  if (typeof to !== 'string')
+    return { value: `(CASE WHEN json_type(${value}) <> 'NULL' THEN ${value} END)`, type: JSON_PART }
+  if (!isMarked) return { value: `json_extract_string(${value}, '$')`, type: VARCHAR }
+  return { value: holdsText(to) ? unmarkedText(value) : unmarkedScalar(value), type: VARCHAR }
 }
 
 /** Checks values rather than types, because a NULL literal is described as INTEGER. @param advice SQL. */
@@ -148,41 +152,44 @@ function castScalar(source: Source, target: Target, to: DeltaScalar): string {
   if (to.kind === 'text') return asText(source, target.depth)
   if (isContainer(from)) return checked(source, target, 'false', 'NULL')
   if (from.kind === 'enum') return castScalar({ value: `${value}::VARCHAR`, type: VARCHAR }, target, to)
-  const { cast, fits } = conversion(source, to, target)
-  const mayLoseZero = from.kind === 'text' && isNumeric(to)
-  const result = mayLoseZero ? withZeroWarning(value, cast, target) : cast
-  return checked(source, target, fits, result, adviceFor(source, target, to))
+  const conversion = conversionOf(value, from, to)
+  const result = withCodeWarning(conversion, target)
+  return checked(
+    source,
+    target,
+    isStorable(conversion, wayOf(target)),
+    result,
+    adviceFor(conversion, target, to),
+  )
 }
 
-function conversion(source: Source, to: DeltaScalar, options: CastOptions): { cast: string; fits: string } {
-  const { value, type: from } = source
-  const { cast, isExact } = from.kind === 'text' ? parsed(value, to) : converted(value, from, to)
-  const fits = `${isDateOrTimestamp(to) ? `isfinite(${cast})` : `${cast} IS NOT NULL`} AND ${isExact}`
-  return { cast, fits: options.isExact ? `${fits} AND ${isUnchanged(source, cast, to)}` : fits }
+function wayOf({ isExact }: CastOptions): Way {
+  return isExact ? 'alter' : 'write'
 }
 
-/** Rules out the small changes that a write accepts. A float stands for its shortest digits. */
-function isUnchanged({ value, type: from }: Source, cast: string, to: DeltaScalar): string {
-  if (from.kind !== 'text') {
-    const kinds = [from.kind, to.kind]
-    const result = kinds.includes('float') && kinds.includes('decimal') ? `${cast}::VARCHAR` : cast
-    return to.kind === 'date' ? 'true' : `TRY_CAST(${result} AS ${sqlName(from)}) = ${value}`
-  }
-  // DuckDB reads 25/03/24 as a day of the year 25.
-  if (isDateOrTimestamp(to)) return String.raw`regexp_matches(${value}, '^\s*\d{4}')`
-  if (!isNumeric(to)) return 'true'
-  const digitsOf = (text: string): string => `trim(regexp_replace(${text}, '[eE].*|[^0-9]', '', 'g'), '0')`
-  return `NOT regexp_matches(${value}, ${literal(LEADING_ZERO)}) AND ${digitsOf(value)} = ${digitsOf(`${cast}::VARCHAR`)}`
+function isStorable(conversion: Conversion, way: Way): string {
+  const { result, to } = conversion
+  const isValid = isDateOrTimestamp(to) ? `isfinite(${result})` : `${result} IS NOT NULL`
+  const checks = lossesOf(conversion, way, 'refuse').map(loss => `NOT (${loss.occurs(conversion)})`)
+  return [isValid, ...checks].join(' AND ')
 }
 
 /** SQL for the remedy that suits a value which does not fit. */
-function adviceFor(source: Source, { path, advise, adviseWider }: Target, to: DeltaScalar): string {
-  const otherwise = literal(advise?.(path) ?? '')
-  if (adviseWider === undefined) return otherwise
-  const cases = widerTypes(to, source.type).map(
-    wider =>
-      `WHEN ${conversion(source, wider, {}).fits} THEN ${literal(adviseWider({ path, type: deltaName(wider)! }))}`,
+function adviceFor(conversion: Conversion, target: Target, to: DeltaScalar): string {
+  const { value, from } = conversion
+  const { path, advise, adviseWider } = target
+  const way = wayOf(target)
+  const cases = lossesOf(conversion, way, 'refuse').flatMap(({ occurs, reasons }) =>
+    reasons?.[way] === undefined
+      ? []
+      : `WHEN ${occurs(conversion)} THEN ${literal(`, because it ${reasons[way]}`)}`,
   )
+  if (adviseWider !== undefined)
+    for (const wider of widerTypes(to, from)) {
+      const advice = adviseWider({ path, type: deltaName(wider)! })
+      cases.push(`WHEN ${isStorable(conversionOf(value, from, wider), 'write')} THEN ${literal(advice)}`)
+    }
+  const otherwise = literal(advise?.(path) ?? '')
   return cases.length === 0 ? otherwise : `CASE ${cases.join(' ')} ELSE ${otherwise} END`
 }
 
@@ -196,78 +203,27 @@ function isContainer(type: DataType): boolean {
   return !isScalar(type) && type.kind !== 'union'
 }
 
-function withZeroWarning(text: string, number: string, { name, path, warnOfZero }: Target): string {
-  if (warnOfZero === undefined) return number
-  // The comparison rules out most values, for less than the pattern costs.
-  const hasNoZero = `${text} >= '1' OR NOT regexp_matches(${text}, ${literal(LEADING_ZERO)})`
-  return `CASE WHEN ${hasNoZero} THEN ${number} WHEN ${warnOfZero(name, path)} THEN ${number} END`
+function withCodeWarning(conversion: Conversion, { name, path, warnOfCode }: Target): string {
+  const { result } = conversion
+  if (warnOfCode === undefined || !lossesOf(conversion, 'write', 'warn').includes(LOSSES.code)) return result
+  return `CASE WHEN ${LOSSES.code.occurs(conversion)} THEN CASE WHEN ${warnOfCode(name, path)} THEN ${result} END ELSE ${result} END`
 }
 
-interface Conversion {
-  /** NULL where it fails. */
-  cast: string
-  isExact: string
-}
-
-function converted(value: string, from: DataType, to: DeltaScalar): Conversion {
-  if (from.kind === 'timestamptz' && to.kind === 'date')
-    return { cast: dayOf(value), isExact: `(${isUtcMidnight(value)} OR ${dayOf(value)} = ${value})` }
-  if (from.kind === 'float' && to.kind === 'decimal') {
-    const tolerance = TOLERANCES[from.bits]
-    // The shortest text of a float is the number that was meant: 19.99, not 19.98999977.
-    const cast = `TRY_CAST(${value}::VARCHAR AS ${sqlName(to)})`
-    return {
-      cast,
-      isExact: `abs(${cast}::DOUBLE - ${value}::DOUBLE) <= abs(${value}::DOUBLE) * ${tolerance}`,
-    }
-  }
-  const cast = `TRY_CAST(${value} AS ${sqlName(to)})`
-  if (to.kind === 'float' && (from.kind === 'float' || scaleOf(from) > 0)) return { cast, isExact: 'true' }
-  // Sums of integers are stored as such decimals.
-  if (to.kind === 'float' && from.kind === 'decimal') return parsed(`${value}::VARCHAR`, to)
-  // Time zones convert as in any cast. Daylight saving transitions would break a round-trip check.
-  if (isAnyTimestamp(from) && isAnyTimestamp(to)) {
-    const plain = from.kind === 'timestamptz' ? value : `TRY_CAST(${value} AS TIMESTAMP)`
-    const isExact = from.kind === 'timestamp' && from.unit === 'ns' ? `epoch_ns(${value}) % 1000 = 0` : 'true'
-    return { cast: `TRY_CAST(${plain} AS ${sqlName(to)})`, isExact }
-  }
-  return { cast, isExact: `TRY_CAST(${cast} AS ${sqlName(from)}) = ${value}` }
-}
-
-function parsed(text: string, to: DeltaScalar): Conversion {
-  const cast = `TRY_CAST(${text} AS ${sqlName(to)})`
-  return { cast, isExact: isParsedExactly(text, cast, to) }
-}
-
-/** The condition that `cast` has lost nothing of `text`. */
-function isParsedExactly(text: string, cast: string, to: DeltaScalar): string {
-  const lacks = (pattern: string): string => `NOT regexp_matches(${text}, ${literal(pattern)})`
-  const nanoseconds = String.raw`\.\d{6}\d*[1-9]`
-  switch (to.kind) {
-    case 'float': {
-      // JSON spells a large double as its shortest digits, followed by zeros.
-      const wholes = `TRY_CAST(${cast} AS HUGEINT), TRY_CAST(${cast}::VARCHAR AS DECIMAL(38,0))::HUGEINT`
-      const keepsDigits = `${lacks(String.raw`^\s*[+-]?\d+\s*$`)} OR TRY_CAST(${text} AS HUGEINT) IN (${wholes})`
-      return `(NOT isinf(${cast}) OR contains(lower(${text}), 'inf')) AND (${keepsDigits})`
-    }
-    case 'integer':
-    case 'decimal': {
-      // Doubles compare numbers with exponents, and the pattern finds fractions that are too long for a double.
-      const fraction = String.raw`\.\d{${scaleOf(to)}}\d*[1-9]\d*\s*$`
-      return `TRY_CAST(${text} AS DOUBLE) = ${cast}::VARCHAR::DOUBLE AND ${lacks(fraction)}`
-    }
-    case 'date':
-      return `${cast} = TRY_CAST(${text} AS TIMESTAMP) AND ${lacks(nanoseconds)}`
-    case 'timestamp':
-      return lacks(String.raw`${nanoseconds}|:\d\d(\.\d*)?\s*[+-][0:]*[1-9]`)
-    case 'timestamptz':
-      return lacks(nanoseconds)
-    case 'boolean':
-    case 'blob':
-    case 'text':
-    case 'json':
-      return 'true'
-  }
+/** ALTER takes only JSON. A write also takes DuckDB's own syntax, and keeps the spelling of numbers in both. */
+function parseNested(source: Source, target: Target, to: Nested): string {
+  const { value } = source
+  const json = `__v${target.depth}`
+  const marked = target.isExact ? withLongNumbersMarked(value) : withNumbersMarked(value)
+  const parts = castValue(
+    { value: json, type: JSON_PART },
+    { ...target, depth: target.depth + 1, isMarked: true },
+  )
+  const asJson = `list_transform([${marked}], lambda ${json}: ${parts})[1]`
+  if (target.isExact) return checked(source, target, `json_valid(${value})`, asJson, literal(WITH_USING))
+  const shape = transformType(dataTypeOf(to), part => (isScalar(part) ? VARCHAR : part))
+  const opened = { value: `TRY(${value}::${sqlName(shape)})`, type: shape }
+  const cast = checked(source, target, `${opened.value} IS NOT NULL`, castNested(opened, target, to))
+  return `CASE WHEN ${LOSSES.jsonSyntax.occurs(conversionOf(value, VARCHAR, shape))} THEN ${asJson} ELSE ${cast} END`
 }
 
 function castNested(source: Source, target: Target, to: Nested): string {
@@ -284,16 +240,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
       literal(target.isExact ? WITH_USING : advice),
     )
   }
-  // DuckDB's cast of text would drop the backslashes of JSON's escapes.
-  if (type.kind === 'text' && target.isExact) {
-    const result = castValue({ value: `${value}::JSON`, type: JSON_PART }, target)
-    return checked(source, target, `json_valid(${value})`, result, literal(WITH_USING))
-  }
-  if (type.kind === 'text') {
-    const shape = transformType(dataTypeOf(to), part => (isScalar(part) ? VARCHAR : part))
-    const opened = { value: `TRY(${value}::${sqlName(shape)})`, type: shape }
-    return checked(source, target, `${opened.value} IS NOT NULL`, castNested(opened, target, to))
-  }
+  if (type.kind === 'text') return parseNested(source, target, to)
   const item = `__v${target.depth}`
   const depth = target.depth + 1
   // The parts are cast in the order of their types, and each takes its own strings.
@@ -333,7 +280,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
     const at = indexes[position]!
     const part =
       at < 0
-        ? { value: 'NULL::VARCHAR', type: VARCHAR }
+        ? { value: `NULL::${duckTypeOf(field.type)}`, type: dataTypeOf(field.type) }
         : { value: `struct_extract_at(${value}, ${at + 1})`, type: type.fields[at]!.type }
     const member = inner(part, field.name, field.type, field.nullable)
     isSame &&= member === part.value && type.fields[position]?.name === field.name

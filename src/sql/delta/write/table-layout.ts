@@ -17,7 +17,7 @@ import { atUtc, holdsDates, withNestedZones } from '../../duckdb/instants.ts'
 import { DECLARED_TYPE, mergedField, schemaFor } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
-import { leadingZeroWarning } from './text-warnings.ts'
+import { codeWarning } from './text-warnings.ts'
 import { alterStatement, type NewType } from './type-paths.ts'
 import { lacksValues, UNTYPED_MARK } from './wider-types.ts'
 import { raiseWarning } from '../../duckdb/row-warnings.ts'
@@ -153,7 +153,7 @@ export function tableFiles(
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
     // A declared type would no longer describe the column.
-    const casting = DECLARED_TYPE in field.metadata ? { warnOfZero: options.warnOfZero } : options
+    const casting = DECLARED_TYPE in field.metadata ? { warnOfCode: options.warnOfCode } : options
     const value = (index: number): string => {
       if (becomesLocalTime(columns[index]!.type, field)) localized.add(field.name)
       return storedValue(`__c${index}`, columns[index]!, field, isZoned, casting)
@@ -197,8 +197,8 @@ function castMessages(
   const warnings: string[] = []
   const widenings = new Map<string, NewType>()
   const options: CastOptions = {
-    warnOfZero(name, path) {
-      warnings.push(leadingZeroWarning(table, name, path))
+    warnOfCode(name, path) {
+      warnings.push(codeWarning(table, name, path))
       return raiseWarning(warnings.length - 1)
     },
     advise: path =>

@@ -1,14 +1,12 @@
-import { INTEGER, isInstant, isNumeric, type DataType } from '../../../rows/types/data-type.ts'
+import { INTEGER, isScalar, type DataType } from '../../../rows/types/data-type.ts'
 import { deltaName } from '../../../rows/types/delta-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
+import { LOSSES } from '../../conversions/losses.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { dataTypeOf, duckTypeOf, holdsText, type DeltaType, type Field } from '../log/schema.ts'
+import { dataTypeOf, duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
 import { alterStatement, type TypePath } from './type-paths.ts'
 
 /** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
-
-/** As in the postal code 01067. Two digits are left out, because months, days and hours are written so. */
-export const LEADING_ZERO = String.raw`^\s*0\d\d`
 
 /** The warning for a column that gets values of this type, if numbers or booleans among them are stored as text. */
 export function numbersWarning(path: string, field: Field, type: DataType): string | undefined {
@@ -24,7 +22,7 @@ export function numbersWarning(path: string, field: Field, type: DataType): stri
 
 /** The warning for a text column that gets instants, which SQL in UTC spells without their zone. */
 export function zoneWarning(path: string, field: Field, type: DataType): string | undefined {
-  if (!isInstant(type) || !holdsText(field.type)) return undefined
+  if (!LOSSES.zone.applies(type, dataTypeOf(field.type))) return undefined
   return (
     `column "${field.name}" of ${path} holds text, so its new Date values are stored in UTC without a zone: ` +
     `write toISOString() or cast them to TIMESTAMPTZ to keep it. The option types declares a column that is null in the first save`
@@ -43,18 +41,18 @@ export function booleansWarning(path: string, field: Field, type: DataType): str
 function hasBooleanForNumber(given: DataType, stored: DataType): boolean {
   if (given.kind === 'list' && stored.kind === 'list') return hasBooleanForNumber(given.item, stored.item)
   if (given.kind === 'map' && stored.kind === 'map') return hasBooleanForNumber(given.value, stored.value)
-  if (given.kind !== 'struct' || stored.kind !== 'struct')
-    return given.kind === 'boolean' && isNumeric(stored)
+  if (given.kind !== 'struct' || stored.kind !== 'struct') return LOSSES.truth.applies(given, stored)
   const types = new Map(stored.fields.map(({ name, type }) => [folded(name), type]))
   return given.fields.some(({ name, type }) => hasBooleanForNumber(type, types.get(folded(name)) ?? type))
 }
 
 /** @param name The column, or the value nested in it. */
-export function leadingZeroWarning(table: string, name: string, path: TypePath): string {
+export function codeWarning(table: string, name: string, path: TypePath): string {
   const statement = alterStatement(table, { path, type: 'string' })
   return (
-    `column "${name}" of ${table} holds numbers, so a text has lost its leading zero, as 007 becomes 7: if these are ` +
-    `codes, make it VARCHAR with ${statement}, and replace these rows. A cast to a number drops zeros without this warning`
+    `column "${name}" of ${table} holds numbers, so a text has lost its leading zero or another character, ` +
+    `as 007, +15550101 and 12E3 do: if these are ` +
+    `codes, make it VARCHAR with ${statement}, and replace these rows. A cast to a number drops them without this warning`
   )
 }
 
@@ -62,8 +60,8 @@ export function leadingZeroWarning(table: string, name: string, path: TypePath):
 function retyped(stored: DeltaType, given: DataType | undefined, isInner = true): DeltaType {
   if (typeof stored === 'string') {
     // Inner INTEGERs may be those of `[]` or `{a: NULL}`, which no statistics tell from values.
-    if (!holdsText(stored) || given === undefined || (isInner && isSameType(given, INTEGER))) return stored
-    return isNumeric(given) || given.kind === 'boolean' ? deltaName(given)! : stored
+    if (given === undefined || (isInner && isSameType(given, INTEGER))) return stored
+    return isScalar(given) && LOSSES.order.applies(given, dataTypeOf(stored)) ? deltaName(given)! : stored
   }
   if (stored.type === 'array' && given?.kind === 'list')
     return { ...stored, elementType: retyped(stored.elementType, given.item) }

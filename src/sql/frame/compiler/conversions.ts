@@ -1,14 +1,26 @@
+import {
+  BIGINT,
+  DECIMAL_DIGITS_MAX,
+  decimalType,
+  DOUBLE,
+  FLOAT,
+  INTEGER,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
+import { conversionOf, type Conversion } from '../../conversions/conversion.ts'
+import { LOSSES, lossesOf, type Loss } from '../../conversions/losses.ts'
+import { withLeaves, type Step } from '../tree/leaves.ts'
 import { newVariable, reusing } from '../tree/lambdas.ts'
 import { fieldShape, isDecimal, isDouble, isUntyped, itemShape, type Shape } from '../tree/shape.ts'
-import { fieldOf, keyword, quotedText, separated, sql, type Sql, type Term } from '../tree/sql.ts'
+import { applied, quotedText, sql, typeName, type Sql, type Term } from '../tree/sql.ts'
 import { POINT_ZERO } from '../../duckdb/value-text.ts'
 
 /** The conversions of a DataFrame that differ from DuckDB's casts, which would change what a value means. */
 
-/** The end of a time whose offset from UTC is not zero. */
-const OFFSET = String.raw`:\d\d(?:\.\d*)?\s*[+-][0:]*[1-9][\d:]*\s*$`
-
-export type CastKeyword = 'CAST' | 'TRY_CAST'
+/** The condition that a conversion of the value has this loss. */
+export function suffers(loss: Loss, value: Sql, { from, to }: Pick<Conversion, 'from' | 'to'>): Sql {
+  return applied(operand => `(${loss.occurs(conversionOf(operand, from, to))})`, value)
+}
 
 /** A whole number becomes `7`, as in JavaScript. */
 export function asText(value: Term): Sql {
@@ -27,10 +39,10 @@ export function asNested(value: Term): Term {
 /** Converts a value to DOUBLE. An integer that a number cannot hold fails the query. */
 function asNumber(given: Sql, advice: string): Sql {
   return reusing(given, value => {
-    const number = sql`CAST(${value} AS DOUBLE)`
-    const isUnsafe = sql`typeof(${value}) LIKE '%INT' AND abs(${number}) > ${Number.MAX_SAFE_INTEGER}`
-    const failed = failure(value, `is beyond 2^53 and does not fit a number: ${advice}`)
-    return sql`(CASE WHEN ${isUnsafe} THEN ${failed} ELSE ${number} END)`
+    const loss = LOSSES.unsafeInteger
+    const isUnsafe = sql`typeof(${value}) LIKE '%INT' AND ${suffers(loss, value, { from: BIGINT, to: DOUBLE })}`
+    const failed = failure(value, `${loss.reasons.union}: ${advice}`)
+    return sql`(CASE WHEN ${isUnsafe} THEN ${failed} ELSE CAST(${value} AS DOUBLE) END)`
   })
 }
 
@@ -45,45 +57,61 @@ export function asCommon(term: Term, common: Shape, subject: string): Sql {
   // A list without any value is stored as one of texts, which would turn the other elements into text.
   if (itemShape(term.shape) === 'empty' && !isUntyped(itemShape(common)))
     return sql`list_transform(${term}, lambda ${newVariable()}: NULL)`
-  const advice = `cast ${subject} to BIGINT, or to DOUBLE to round`
-  const check = (value: Sql): Sql | undefined => checkedBigints(value, term.shape, common, advice)
-  const checked = check(term.sql)
-  if (checked === undefined) return term.sql
-  if (isDouble(common)) return checked
-  // DuckDB converts a nested value itself. The condition only makes it evaluate the checks.
-  return reusing(term, value => sql`(CASE WHEN isnan(${check(value)!}) THEN NULL ELSE ${value} END)`)
+  return withEachNumber(term, common, (number, shape) =>
+    number.shape === 'bigint' && isDouble(shape)
+      ? asNumber(number.sql, `cast ${subject} to BIGINT, or to DOUBLE to round`)
+      : widened(number, shape, subject),
+  )
 }
 
-/** The greatest of the bigints in a value that become numbers, each through `asNumber`. Undefined if it has none. */
-function checkedBigints(value: Sql, shape: Shape, common: Shape, advice: string): Sql | undefined {
-  if (typeof shape === 'string' || isDecimal(shape))
-    return shape === 'bigint' && isDouble(common) ? asNumber(value, advice) : undefined
-  if ('item' in shape) {
-    const element = newVariable()
-    const checked = checkedBigints(element, shape.item, itemShape(common), advice)
-    const list = shape.isMap ? sql`map_values(${value})` : value
-    return checked && sql`list_max(list_transform(${list}, lambda ${element}: ${checked}))`
-  }
-  const fields = [...shape.fields].flatMap(
-    ([name, field]) => checkedBigints(fieldOf(value, name), field, fieldShape(common, name), advice) ?? [],
-  )
-  return fields.length === 0 ? undefined : sql`greatest(${separated(fields)})`
+/** Like `asCommon`, for a value that the result need not hold, so that a long integer may be rounded. */
+export function asOperand(term: Term, common: Shape, subject: string): Term {
+  return { ...term, sql: withEachNumber(term, common, (number, shape) => widened(number, shape, subject)) }
+}
+
+function withEachNumber(
+  term: Term,
+  common: Shape,
+  convert: (number: Term, common: Shape) => Sql | undefined,
+): Sql {
+  // A FLOAT stays one beside a constant that it holds, as in coalesce(share, 0).
+  const fitsFloat = (value: unknown): boolean => typeof value === 'number' && Math.fround(value) === value
+  if (term.sql.kind === 'parameter' && [term.sql.value].flat().every(fitsFloat)) return term.sql
+  return withLeaves(term, (leaf, path) => convert(leaf, path.reduce(partOf, common))) ?? term.sql
+}
+
+function partOf(shape: Shape, step: Step): Shape {
+  if (step === 'key') return 'other'
+  return step === 'item' ? itemShape(shape) : fieldShape(shape, step.field)
 }
 
 /**
- * Parses a time with its offset, which DuckDB's cast to TIMESTAMP discards.
- * @param isZoned Outside UTC an offset is refused, because a TIMESTAMP would have either the wrong hour or the wrong `Date`.
+ * Casts a number so that DuckDB chooses a common type that holds all values. It prefers a FLOAT to any exact type, and
+ * gives up places where decimals would need more than 38 digits.
+ *
+ *   price * share                     →  CAST(price AS DOUBLE) * share
+ *   coalesce(sum(fee), sum(price))    →  coalesce(sum(fee), CAST(sum(price) AS DECIMAL(38,4)))
  */
-export function asTimestamp(given: Sql, cast: CastKeyword, isZoned: boolean): Sql {
-  const advice = 'cast it to TIMESTAMPTZ for the instant, or to TIMESTAMP_NTZ to discard the offset'
-  return reusing(given, text => {
-    const instant = isZoned
-      ? sql`to_timestamp(${failure(text, `has an offset, which a TIMESTAMP outside UTC cannot keep: ${advice}`)})`
-      : sql`${keyword(cast)}(${text} AS TIMESTAMPTZ)`
-    const hasOffset = sql`regexp_matches(${text}, ${quotedText(OFFSET)})`
-    const plain = sql`${keyword(cast)}(${text} AS TIMESTAMP)`
-    return sql`(CASE WHEN ${hasOffset} THEN CAST(${instant} AS TIMESTAMP) ELSE ${plain} END)`
+function widened(number: Term, common: Shape, subject: string): Sql | undefined {
+  const own = exactTypeOf(number.shape)
+  if (own === undefined) return undefined
+  const loses = (from: DataType, to: DataType): boolean => lossesOf({ from, to }, 'union', 'avoid').length > 0
+  // A shape does not tell a FLOAT from a DOUBLE, beside which DuckDB adds this cast itself.
+  if (isDouble(common)) return loses(own, FLOAT) ? sql`CAST(${number} AS DOUBLE)` : undefined
+  if (!isDecimal(common) || common.precision < DECIMAL_DIGITS_MAX) return undefined
+  const type = decimalType(common.precision, common.scale)
+  if (!loses(type, own)) return undefined
+  const reason = `leaves no room for ${type.scale} places: cast ${subject} to a DECIMAL with fewer places, or to DOUBLE`
+  return reusing(number, value => {
+    const result = sql`TRY_CAST(${value} AS ${typeName(type)})`
+    return sql`(CASE WHEN ${result} IS NULL THEN CAST(${failure(value, reason)} AS ${typeName(type)}) ELSE ${result} END)`
   })
+}
+
+function exactTypeOf(shape: Shape): DataType | undefined {
+  if (isDecimal(shape)) return decimalType(shape.precision, shape.scale)
+  if (shape === 'integer') return INTEGER
+  return shape === 'bigint' || shape === 'wide' ? BIGINT : undefined
 }
 
 /** A cast to DOUBLE that fails with a message. `error()` is volatile, so the planner would not distribute the query. */

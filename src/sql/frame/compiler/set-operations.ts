@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { uniteWithFractions } from '../exact/unions.ts'
 import { selectAll, STAGE, type Item, type Schema, type Select } from '../tree/query.ts'
-import { commonShape, type Shape } from '../tree/shape.ts'
+import { commonShape, isDecimal, isDouble, type Shape } from '../tree/shape.ts'
 import { NULL, sql } from '../tree/sql.ts'
 import { asCommon } from './conversions.ts'
 import type { StepScope } from './step-scope.ts'
@@ -36,7 +36,7 @@ function combined(step: SetStep, inputs: readonly Select[], alias: string, scope
   })
   const branches = inputs.flatMap(input => {
     const earlier = operator === 'UNION ALL' ? branchesOfUnion(input, columns) : undefined
-    return earlier ?? [asBranch(input, columns, scope)]
+    return earlier ?? [asBranch(step, input, columns, scope)]
   })
   const select = selectAll({ kind: 'set', operator, names, branches }, alias, { columns })
   return { ...select, columns: scope.columns(select.columns) }
@@ -68,11 +68,14 @@ function branchesOfUnion(input: Select, columns: Schema['columns']): readonly Se
   return keepsRows && keepsColumns ? union.branches : undefined
 }
 
-function asBranch(input: Select, columns: Schema['columns'], scope: StepScope): Select {
+function asBranch(step: SetStep, input: Select, columns: Schema['columns'], scope: StepScope): Select {
   const select = scope.extensible(input, STAGE.WINDOWS)
-  const items = columns.map(
-    ({ name, shape }) => [name, forCommonColumn(select.columns.get(name) ?? MISSING, name, shape)] as const,
-  )
+  const items = columns.map(({ name, shape }): [string, Item] => {
+    const item = select.columns.get(name) ?? MISSING
+    // As in eq(), the decimal 0.1 equals the FLOAT 0.1. As DOUBLEs they would differ.
+    const isCompared = step.operator !== 'UNION ALL' && isDecimal(item.shape) && isDouble(shape)
+    return [name, isCompared ? item : forCommonColumn(item, name, shape)]
+  })
   return { ...select, columns: new Map(items), order: [] }
 }
 

@@ -1,3 +1,4 @@
+import { asOperand } from '../compiler/conversions.ts'
 import {
   absoluteFraction,
   addFractions,
@@ -60,6 +61,8 @@ function computed(formula: Formula, terms: readonly Term[]): Term {
   // A carry may add a digit.
   if (isDecimal(shape))
     return { sql: formula(...terms), shape: resized(shape, shape.precision + 1, shape.scale) }
+  if (isDouble(shape))
+    return { sql: formula(...terms.map(term => asOperand(term, shape, 'the operands'))), shape }
   if (shape !== 'integer') return { sql: formula(...terms), shape }
   const widened: Term = { sql: sql`CAST(${terms[0]!} AS BIGINT)`, shape: 'wide' }
   return { sql: formula(...terms.with(0, widened)), shape: 'wide' }

@@ -1,10 +1,20 @@
-import { isInstant, type DataType } from '../../../rows/types/data-type.ts'
+import {
+  isDateOrTimestamp,
+  isInstant,
+  isScalar,
+  transformType,
+  VARCHAR,
+  type DataType,
+} from '../../../rows/types/data-type.ts'
 import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
-import { asText, asTimestamp, type CastKeyword } from '../compiler/conversions.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { asText } from '../compiler/conversions.ts'
 import type { CallNode } from '../compiler/expression-tree.ts'
+import { fromText, plainCast, type Casting, type CastKeyword } from '../compiler/from-text.ts'
 import { castRational } from '../exact/rounding.ts'
+import { withLeaves, type Step } from '../tree/leaves.ts'
 import { castShape } from '../tree/shape.ts'
-import { keyword, sql, typeName, type Sql, type Term } from '../tree/sql.ts'
+import type { Sql, Term } from '../tree/sql.ts'
 import { checkArgument } from './arguments.ts'
 import type { Method, Methods } from './method.ts'
 import { callNode, nodeOf } from './nodes.ts'
@@ -24,14 +34,34 @@ export function typeArgument(method: string, given: unknown): DataType {
   return parseDeclaredType(`${method}()`, given)
 }
 
-export function castTo(value: Term, type: DataType, cast: CastKeyword, isZoned: boolean): Term {
+function castTo(value: Term, type: DataType, cast: CastKeyword, isZoned: boolean): Term {
   const shape = castShape(type)
   if (shape === 'text') return { sql: asText(value), shape }
-  if (isInstant(type) && value.shape === 'text') return { sql: asTimestamp(value.sql, cast, isZoned), shape }
-  const convert = (from: Sql): Sql => sql`${keyword(cast)}(${from} AS ${typeName(type)})`
+  const how: Casting = { way: 'cast', cast, isZoned }
+  const convert = (from: Sql): Sql => plainCast(from, type, how)
   if (value.shape === 'rational' && (type.kind === 'decimal' || type.kind === 'integer'))
     return { sql: castRational(value, type.kind === 'decimal' ? type.scale : 0, convert), shape }
-  return { sql: convert(value.sql), shape }
+  return { sql: convert(withTextsParsed(value, type, how) ?? value.sql), shape }
+}
+
+/** Converts those texts of a value for which a plain cast would not do. Undefined if it has none. */
+function withTextsParsed(value: Term, type: DataType, how: Casting): Sql | undefined {
+  return withLeaves(value, (leaf, path) => {
+    const to = path.reduce(partOf, type)
+    if (leaf.shape !== 'text' || to === undefined) return undefined
+    if (isScalar(to)) return fromText(leaf.sql, to, how)
+    // The times in a nested value stay text at first, so that they can be checked.
+    const outline = transformType(to, part => (isDateOrTimestamp(part) ? VARCHAR : part))
+    const opened = { sql: fromText(leaf.sql, outline, how)!, shape: castShape(outline) }
+    return withTextsParsed(opened, to, how) ?? opened.sql
+  })
+}
+
+function partOf(type: DataType | undefined, step: Step): DataType | undefined {
+  if (type?.kind === 'list') return type.item
+  if (type?.kind === 'map') return step === 'key' ? type.key : type.value
+  if (type?.kind !== 'struct' || typeof step === 'string') return undefined
+  return type.fields.find(({ name }) => folded(name) === folded(step.field))?.type
 }
 
 /** The conversion of the option `schema`. It is a cast, except that instants that are declared as TIMESTAMP stay instants. */

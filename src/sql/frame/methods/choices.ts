@@ -1,4 +1,4 @@
-import { asCommon } from '../compiler/conversions.ts'
+import { asCommon, asOperand } from '../compiler/conversions.ts'
 import type { CallNode, ExpressionNode } from '../compiler/expression-tree.ts'
 import { combineFractions } from '../exact/fractions.ts'
 import { withFraction } from '../exact/terms.ts'
@@ -27,9 +27,13 @@ export function alternatives(name: string, terms: readonly Term[]): Term[] {
 
 export function choiceNode(name: 'coalesce' | 'greatest' | 'least', operands: readonly unknown[]): CallNode {
   const render = (terms: readonly Term[]): Term => {
+    const shape = shapeOfAll(terms)
     // A comparison reads values that it does not return, which therefore need not fit.
-    const values = name === 'coalesce' ? alternatives(name, terms) : terms
-    const result = { sql: sql`${keyword(name)}(${separated(values)})`, shape: shapeOfAll(terms) }
+    const values =
+      name === 'coalesce'
+        ? alternatives(name, terms)
+        : terms.map(term => asOperand(term, shape, `all values of ${name}()`))
+    const result = { sql: sql`${keyword(name)}(${separated(values)})`, shape }
     const isChosen = (term: Term): Sql =>
       name === 'coalesce' ? sql`${term} IS NOT NULL` : sql`${term} = ${result}`
     return withChosenFraction(result, terms.map(isChosen), terms)

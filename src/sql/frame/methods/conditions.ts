@@ -1,5 +1,7 @@
-import { DATE, decimalType, type DataType } from '../../../rows/types/data-type.ts'
+import { DATE, decimalType, TIMESTAMPTZ, type DataType } from '../../../rows/types/data-type.ts'
+import { LOSSES } from '../../conversions/losses.ts'
 import { isDay } from '../../duckdb/instants.ts'
+import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { CallNode, ExpressionNode } from '../compiler/expression-tree.ts'
 import { isDecimal, shapeOf } from '../tree/shape.ts'
@@ -60,15 +62,19 @@ function conditionNode(name: string, operands: readonly ExpressionNode[], formul
 
 /**
  * Gives a constant the type of a column, if that holds it. Otherwise DuckDB would cast each row, and skip no row groups.
- * Other operands stay as they are.
+ * A text with an offset becomes an instant beside instants. Other operands stay as they are.
  */
 export function constantLike({ shape }: Term, operand: Term): Term {
   if (operand.sql.kind !== 'parameter') return operand
   const { value } = operand.sql
-  const cast = (text: string, type: DataType): Term => ({
-    sql: sql`CAST(${parameter(text)} AS ${typeName(type)})`,
+  const cast = (constant: SqlValue, type: DataType): Term => ({
+    sql: sql`CAST(${parameter(constant)} AS ${typeName(type)})`,
     shape: shapeOf(type),
   })
+  const hasOffset = (each: unknown): boolean =>
+    typeof each === 'string' && LOSSES.offsetOfInstant.pattern.test(each)
+  if (shape === 'instant' && [value].flat().some(hasOffset))
+    return cast(value, Array.isArray(value) ? { kind: 'list', item: TIMESTAMPTZ } : TIMESTAMPTZ)
   if (shape === 'date' && isDay(value)) {
     const day = /^"(\d{4}-\d\d-\d\d)/.exec(JSON.stringify(value))?.[1]
     if (day !== undefined) return cast(day, DATE)

@@ -22,7 +22,7 @@ export const NESTED_METHODS = {
 function elementAt(container: Term, key: Term): Term {
   if (container.shape === 'null') return NULL
   const shape = itemShape(container.shape)
-  const isMap = typeof container.shape === 'object' && 'isMap' in container.shape
+  const isMap = typeof container.shape === 'object' && 'key' in container.shape
   if (isMap) return { sql: sql`map_extract_value(${container}, ${key})`, shape }
   const position = reusing(key, index => sql`if(${index} < 0, ${index}, ${index} + 1)`)
   return { sql: sql`list_extract(${container}, CAST(${position} AS BIGINT))`, shape }

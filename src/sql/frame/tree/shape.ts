@@ -24,7 +24,8 @@ import type { SqlValue } from '../../duckdb/parameters.ts'
 export type Shape =
   | ScalarShape
   | DecimalShape
-  | { item: Shape; isMap?: true }
+  /** A list, or a map if it has a `key`. */
+  | { item: Shape; key?: Shape }
   | { fields: ReadonlyMap<string, Shape> }
 type ScalarShape =
   | 'bigint'
@@ -79,7 +80,7 @@ export function shapeOf(type: DataType): Shape {
     case 'list':
       return { item: shapeOf(type.item) }
     case 'map':
-      return { item: shapeOf(type.value), isMap: true }
+      return { item: shapeOf(type.value), key: shapeOf(type.key) }
     case 'struct':
       return { fields: new Map(type.fields.map(field => [field.name, shapeOf(field.type)])) }
     case 'integer':
@@ -187,7 +188,7 @@ export function isUntyped(shape: Shape): boolean {
 }
 
 export function isList(shape: Shape): boolean {
-  return typeof shape === 'object' && 'item' in shape && shape.isMap === undefined
+  return typeof shape === 'object' && 'item' in shape && shape.key === undefined
 }
 
 /** The shape of values that come from any of these. */

@@ -107,6 +107,16 @@ export function keyword(text: string): Sql {
   return composite([text])
 }
 
+/** Applies a function that builds SQL as text to a node. NUL, which no query can contain, holds the node's places. */
+export function applied(build: (operand: string) => string, operand: Sql): Sql {
+  return composite(
+    build('\0')
+      .split('\0')
+      .flatMap(syntax => [operand, syntax])
+      .slice(1),
+  )
+}
+
 export function parameter(value: SqlValue): Sql {
   return { kind: 'parameter', value }
 }

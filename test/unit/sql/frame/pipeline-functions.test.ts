@@ -151,6 +151,7 @@ test('JSON text keeps its digits and offsets', () => {
         .mod(10),
       7.89,
     ],
+    long: [lit('[12345678901234567.89]').parseJson('DECIMAL(20,2)[]').at(0).mod(10), 7.89],
     misfits: [lit('[1.5, 2.0, "x", {}]').parseJson('INTEGER[]', { orNull: true }), [null, 2, null, null]],
   }))
 })
@@ -209,7 +210,6 @@ test.each([
   [() => lit('2024').parseDate('yyyy'), "a format like '%Y-%m-%d'"],
   [() => lit('01.02.24').parseDate('%d.%m.%Y'), '%y reads two'],
   [() => lit('12 BST').parseTimestamp('%H %Z'), 'cannot take %Z'],
-  [() => lit('[12345678901234567.89]').parseJson('DECIMAL(20,2)[]'), 'may have lost digits'],
   [() => lit('{').jsonValue('$.a'), '{ orNull: true }'],
   [() => lit('1.5').parseJson('INTEGER'), '1.5 is no integer'],
   [() => lit('{}').parseJson('INTEGER[]'), 'Expected ARRAY'],

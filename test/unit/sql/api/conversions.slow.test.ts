@@ -1,0 +1,192 @@
+import { afterAll, beforeEach, describe, expect, test } from 'vitest'
+import { array, createLocal, greatest, lit, sql, when } from '../../../../src/index.ts'
+
+/** Pairs of types under each way of converting. A value stays the same, or the outcome is the one that the manual gives. */
+
+const warnings: string[] = []
+const mesh = createLocal({ onWarning: warning => warnings.push(warning) })
+afterAll(() => mesh[Symbol.asyncDispose]())
+beforeEach(() => void warnings.splice(0))
+
+let tables = 0
+const newTable = () => `t${++tables}`
+const frameOf = (items: string) => mesh.sql(`select ${items}`).toDF()
+const valuesOf = async rows => (await rows.collect()).map(row => Object.values(row)[0])
+const textsOf = frame => valuesOf(frame.select(e => ({ v: sql('VARCHAR')`${e.v}::varchar` })))
+const stored = (table: string) => valuesOf(mesh.sql(`select v::varchar from ${table} order by 1`))
+
+const REFUSED = 'refused'
+const warned = (text: string) => `${text}, with a warning`
+
+async function outcomeOf(convert: Promise<unknown[]>): Promise<string> {
+  try {
+    const text = (await convert).join()
+    return warnings.splice(0).length > 0 ? warned(text) : text
+  } catch (error) {
+    if (error.code !== 'SQL_FAILED') throw error
+    return REFUSED
+  }
+}
+
+describe('a value that is given a type', () => {
+  const WAYS = {
+    async append(value: string, type: string) {
+      const t = newTable()
+      await mesh.execute(`create table ${t} (v ${type}); insert into ${t} select ${value}`)
+      return await stored(t)
+    },
+    async alter(value: string, type: string) {
+      const t = newTable()
+      await mesh.execute(`create table ${t} as select ${value} v; alter table ${t} alter v type ${type}`)
+      return await stored(t)
+    },
+    cast: (value: string, type: string) =>
+      textsOf(frameOf(`${value} v`).select(e => ({ v: e.v.cast(type) }))),
+    sql: (value: string, type: string) => valuesOf(mesh.sql(`select (${value})::${type}::varchar`)),
+  }
+  const STRICT = { append: REFUSED, alter: REFUSED }
+  const NEVER = { ...STRICT, cast: REFUSED }
+  const asCode = (text: string) => ({ append: warned(text), alter: REFUSED })
+  const OFFSET = `'2026-06-01T00:00:00+02:00'`
+
+  // A value, a type, the result, and the ways that have another outcome.
+  test.each([
+    [`'2026-01-22'`, 'DATE', '2026-01-22', {}],
+    [`'0022-01-26'`, 'DATE', '0022-01-26', {}],
+    [`'22/01/26'`, 'DATE', '0022-01-26', NEVER],
+    [`' 2-1-26 10:00:00'`, 'TIMESTAMP', '0002-01-26 10:00:00', NEVER],
+    [`'22-01-26'`, 'TIMESTAMPTZ', '0022-01-26 00:00:00+00', NEVER],
+    [`[{d: '22/01/26'}]`, 'STRUCT(D DATE)[]', `[{'D': 0022-01-26}]`, NEVER],
+    [`'["22/01/26"]'`, 'DATE[]', '[0022-01-26]', NEVER],
+    [`map {'22/01/26': 1}`, 'MAP(DATE, INTEGER)', '{0022-01-26=1}', NEVER],
+    [`'2026-01-22 10:00:00'`, 'DATE', '2026-01-22', STRICT],
+    [`timestamp '2026-01-22 10:00:00'`, 'DATE', '2026-01-22', STRICT],
+    [`'2026-01-22 10:00:00.0000001'`, 'TIMESTAMP', '2026-01-22 10:00:00', STRICT],
+    [OFFSET, 'TIMESTAMPTZ', '2026-05-31 22:00:00+00', {}],
+    [OFFSET, 'TIMESTAMP', '2026-06-01 00:00:00', { ...STRICT, cast: '2026-05-31 22:00:00' }],
+    [`[${OFFSET}]`, 'TIMESTAMP[]', `['2026-06-01 00:00:00']`, { ...STRICT, cast: `['2026-05-31 22:00:00']` }],
+    [`'+12'`, 'INTEGER', '12', {}],
+    [`'1.5e3'`, 'DOUBLE', '1500.0', {}],
+    [`'007'`, 'INTEGER', '7', asCode('7')],
+    [`'+15550101'`, 'BIGINT', '15550101', asCode('15550101')],
+    [`'12E3'`, 'DOUBLE', '12000.0', asCode('12000.0')],
+    [`'2026_01'`, 'INTEGER', '202601', asCode('202601')],
+    [`'1.5'`, 'INTEGER', '2', STRICT],
+    [`1.234`, 'DECIMAL(9,2)', '1.23', STRICT],
+    [`16777217`, 'FLOAT', '16777216.0', STRICT],
+    [`1234567.89`, 'FLOAT', '1234567.9', { alter: REFUSED }],
+    [`'[0.123456789012345678]'`, 'DECIMAL(38,18)[]', '[0.123456789012345678]', {}],
+    [String.raw`'["a\nb", 1.10]'`, 'VARCHAR[]', '[a\nb, 1.10]', { alter: '[a\nb, 1.1]', sql: '[anb, 1.10]' }],
+    [`'[a, 1.10]'`, 'VARCHAR[]', '[a, 1.10]', { alter: REFUSED }],
+    [`'{"tea":2}'`, 'MAP(VARCHAR, INTEGER)', '{tea=2}', { sql: REFUSED }],
+  ])('%s as %s', async (value, type, result, others) => {
+    for (const [way, convert] of Object.entries(WAYS))
+      expect.soft(await outcomeOf(convert(value, type)), way).toBe(others[way] ?? result)
+  })
+
+  test('no write stores a short year, and the remedies read it', async () => {
+    const t = newTable()
+    await mesh.execute(`create table ${t} as select '22/01/26'::date v`)
+    const rows = mesh.parallelize([{ v: '22/01/26' }], 1)
+    const remedy = /22\/01\/26.*strptime\(text, '%d\/%m\/%y'\)/
+    await expect(rows.saveAsTable(t, { mode: 'append' })).rejects.toThrow(remedy)
+    for (const statement of [
+      `insert into ${t} values ('22/01/26'), (date '2026-01-01')`,
+      `update ${t} set v = '22/01/26'`,
+      `merge into ${t} t using (select '22/01/26' v) s on t.v = s.v when matched then update set v = s.v`,
+    ])
+      await expect(mesh.execute(statement), statement).rejects.toThrow(remedy)
+    await mesh.execute(`update ${t} set v = strptime('22/01/26', '%d/%m/%y')`)
+    expect(await stored(t)).toEqual(['2026-01-22'])
+
+    const converted = convert => textsOf(rows.toDF().select(e => ({ v: convert(e.v) })))
+    await expect(converted(v => v.cast('DATE'))).rejects.toThrow(`parseDate('%d/%m/%y')`)
+    await expect(converted(() => lit('["22/01/26"]').parseJson('DATE[]'))).rejects.toThrow('four digits')
+    expect(await converted(v => v.tryCast('DATE').coalesce(v.parseDate('%d/%m/%y')))).toEqual(['2026-01-22'])
+  })
+
+  test('texts in JSON keep every character in a nested column', async () => {
+    const texts = ['a\nb', '\t', '\\n', '"1.10"', "it's", 'NULL', '', ' [x, {y: ', '\u0001😀', null]
+    const values = texts.map(text => ({ l: [text], s: text }))
+    const type = 'STRUCT(l VARCHAR[], s VARCHAR)'
+    const rows = values.map((value, id) => ({ id, v: JSON.stringify(value) }))
+    const frame = mesh.parallelize(rows, 1).toDF()
+    const t = newTable()
+    await mesh.execute(`create table ${t} (id int, v ${type})`)
+    await frame.saveAsTable(t, { mode: 'append' })
+    expect(await valuesOf(mesh.sql(`select v from ${t} order by id`))).toEqual(values)
+    expect(await valuesOf(frame.orderBy('id').select(e => ({ v: e.v.cast(type) })))).toEqual(values)
+  })
+
+  test('parseJson keeps the digits of long numbers, and the former spelling of short ones', async () => {
+    const long = '-0.123456789012345678'
+    const json = `{"t":[${long},1.10,"\\"${long}",[${long}]],"j":{"a":${long}},"f":${long},"n":9007199254740993.0}`
+    const type = 'STRUCT(t VARCHAR[], j JSON, f DOUBLE, n BIGINT)'
+    expect(await valuesOf(frameOf('1').select(() => ({ v: lit(json).parseJson(type) })))).toEqual([
+      {
+        t: [long, '1.1', `"${long}`, `[${long}]`],
+        j: `{"a":${long}}`,
+        f: Number(long),
+        n: 9007199254740993n,
+      },
+    ])
+  })
+})
+
+describe('values of two types in one column', () => {
+  const only = (frame, name: string) => frame.select(name).rename({ [name]: 'v' })
+  /** Each gives the value of `a`, in a column that may also get `b`. */
+  const WAYS = {
+    union: frame => only(frame, 'b').limit(0).unionByName(only(frame, 'a')),
+    join: frame => only(frame, 'a').join(only(frame, 'b').limit(0), 'v', 'full'),
+    unpivot: frame => frame.unpivot([], ['a', 'b'], 'name', 'v').where(e => e.name.eq('a')),
+    when: frame => frame.select(e => ({ v: when(e.a.isNull(), e.b).otherwise(e.a) })),
+    coalesce: frame => frame.select(e => ({ v: e.a.coalesce(e.b) })),
+    greatest: frame => frame.select(e => ({ v: greatest(e.a, e.b) })),
+    array: frame => frame.select(e => ({ v: array(e.a, e.b).at(0) })),
+    lag: frame => frame.select(e => ({ v: e.b.lag(1, e.a).over({ orderBy: e.a }) })),
+  }
+
+  test.each([
+    ['0.0049::decimal(38,4)', '0::decimal(38,2)', '0.0049'],
+    ['0.0049', '0::decimal(38,0)', '0.0049'],
+    ['1234567.89', '1::float', '1234567.89'],
+    ['16777217', '1::float', '16777217.0'],
+    ['[{n: 0.0049, s: 1}, null]', '[{n: 0::decimal(38,2), s: 1}]', `[{'n': 0.0049, 's': 1}, NULL]`],
+    [`map {'k': 16777217}`, `map {'k': 1::float}`, '{k=16777217.0}'],
+  ])('%s beside %s', async (a, b, result) => {
+    for (const [way, combine] of Object.entries(WAYS))
+      expect.soft(await outcomeOf(textsOf(combine(frameOf(`${a} a, ${b} b`)))), way).toBe(result)
+  })
+
+  test('decimals that no type holds together are refused', async () => {
+    const frame = frameOf(`${10n ** 30n}::decimal(38,0) a, 0.5::decimal(38,18) b`)
+    await expect(WAYS.union(frame).collect()).rejects.toThrow(/no room for 18 places: cast column "v"/)
+    const rounded = frame.withColumns(e => ({ b: e.b.cast('DECIMAL(38,2)') }))
+    expect(await textsOf(WAYS.union(rounded))).toEqual([`${10n ** 30n}.00`])
+  })
+
+  test('arithmetic with a FLOAT keeps the digits of the other operand', async () => {
+    const frame = frameOf('1234567.89 price, 16777217 n, 1::float f').select(e => ({
+      all: array(e.price.mul(e.f), e.f.mul(e.n), e.n.sub(e.f), e.f.mul(16777217), e.n.mod(e.f.add(1))),
+      type: sql('VARCHAR')`typeof(${e.f.mul(2).coalesce(0)})`,
+    }))
+    expect(await frame.first()).toEqual({ all: [1234567.89, 16777217, 16777216, 16777217, 1], type: 'FLOAT' })
+  })
+
+  test('intersect still finds a decimal among FLOATs', async () => {
+    expect(await frameOf('0.1 v').intersect(frameOf('0.1::float v')).count()).toBe(1)
+  })
+
+  test('the wider results go into tables of the former types, or name the remedy', async () => {
+    const append = (t: string, items: string) => WAYS.union(frameOf(items)).saveAsTable(t, { mode: 'append' })
+    await mesh.execute('create table shares (v float); create table sums (v decimal(38,2))')
+    await append('shares', '0.1 a, 1::float b')
+    expect(await stored('shares')).toEqual(['0.1'])
+    await append('sums', '0.5000 a, 1::decimal(38,2) b')
+    await expect(append('sums', '0.0049 a, 1::decimal(38,2) b')).rejects.toThrow('change the type')
+    await mesh.execute('alter table sums alter v type decimal(38,4)')
+    await append('sums', '0.0049 a, 1::decimal(38,2) b')
+    expect(await stored('sums')).toEqual(['0.0049', '0.5000'])
+  })
+})
