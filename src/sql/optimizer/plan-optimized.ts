@@ -4,13 +4,11 @@ import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
 import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
 import type { Step } from '../planner/steps/step.ts'
-import { argumentsOf, table, withArguments } from '../parser/nodes.ts'
+import { argumentsOf, table } from '../parser/nodes.ts'
 import { copied, expressionsIn, isQuery, queriesIn, tablesIn, type Query } from '../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { OPTIMIZER_RULES } from './rules.ts'
 import type { OptimizerRule, RuleContext } from './optimizer-rule.ts'
-
-const REWRITTEN_BY = '; rewritten by '
 
 /**
  * Tries the optimizer rules of a stage, and plans the first valid result. Undefined if no rule applies.
@@ -38,9 +36,8 @@ export async function planOptimized(
     })
     if (result === undefined) continue
     const step = isQuery(result) ? await plan(result) : result
-    const [what, later] = step.what.split(REWRITTEN_BY)
-    const names = new Set([rule.name, ...(later?.split(', ') ?? [])])
-    return { ...step, what: what + REWRITTEN_BY + [...names].join(', '), columns: withUniqueNames(columns) }
+    const rules = [...new Set([rule.name, ...(step.rules ?? [])])]
+    return { ...step, rules, columns: withUniqueNames(columns) }
   }
   return undefined
 }
@@ -68,8 +65,7 @@ async function normalized(query: Query, { catalog }: PlannerContext): Promise<Qu
   const tree = copied(query)
   for (const node of expressionsIn(tree).toReversed()) {
     if (node.class !== 'CONJUNCTION') continue
-    const operands = argumentsOf(node).flatMap(each => (each.type === node.type ? argumentsOf(each) : [each]))
-    Object.assign(node, withArguments(node, operands))
+    node.children = node.children.flatMap(each => (each.type === node.type ? argumentsOf(each) : [each]))
   }
   const seen = new Set<string>()
   for (const each of tablesIn(tree)) {

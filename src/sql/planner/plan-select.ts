@@ -111,8 +111,8 @@ async function fromFirstSplit(
   const inputs = [allOf(only, { ...only.relation, splits: only.relation.splits.slice(0, 1) })]
   const what = `the first rows of ${titleOf(only)}`
   const found = await runner.exchange(
-    { how: 'in place', what, parts: 1, sql: await binder.print(query), columns, inputs },
+    { how: 'in place', what, purpose: 'probe', parts: 1, sql: await binder.print(query), columns, inputs },
     { by: 'nothing' },
   )
-  return found.rows < limit ? undefined : reading(found, 'LIMIT')
+  return found.rows < limit ? undefined : { ...reading(found, 'LIMIT'), purpose: 'limit' }
 }

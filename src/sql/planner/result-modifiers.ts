@@ -248,13 +248,15 @@ async function planDistinct(each: Step, modifiers: ResultModifiers, planning: Pl
 
 function merged(parts: Exchange, modifiers: ResultModifiers): Step {
   const { columns, isDistinct, distinctOn, orders, limit, offset } = modifiers
+  const isLimited = limit !== undefined || offset > 0n
   const what = [
     isDistinct && 'DISTINCT',
     distinctOn.length > 0 && 'DISTINCT ON',
     orders.length > 0 && 'ORDER BY',
-    (limit !== undefined || offset > 0n) && 'LIMIT',
+    isLimited && 'LIMIT',
   ]
   const step = reading(parts, what.filter(Boolean).join(', '))
+  if (isLimited || orders.length > 0) step.purpose = isLimited ? 'limit' : 'sort'
   return { ...step, sql: lastText(ROWS, parts.columns, modifiers), columns }
 }
 

@@ -1,7 +1,7 @@
 import { fractionOf, reportOf, sumOf } from './loads.ts'
 import { hasLongRows } from './relation.ts'
 import { fractionText, loadText, tablesText } from './step-text.ts'
-import { isPartitioned, type Load, type Step, type StepInput } from './step.ts'
+import { descriptionOf, isPartitioned, type Load, type Step, type StepInput } from './step.ts'
 import { SHUFFLE_COST, PART_BYTES, type SqlTuning } from './tuning.ts'
 
 /** A reason why more workers would not make a step faster. */
@@ -21,7 +21,7 @@ const SKEW = { times: 4, fraction: 3 / 4 } as const
 export function bottlenecksOf(step: Step, tuning: SqlTuning): Bottleneck[] {
   const { how, what, parts, inputs = [], fullestTask } = reportOf(step, true)
   // The LIMIT probe stops early, so its input size does not matter.
-  if (fullestTask === undefined || what.startsWith('the first rows of')) return []
+  if (fullestTask === undefined || step.purpose === 'probe') return []
   const floorBytes = tuning.parts === undefined ? PART_BYTES.min : LARGE_BYTES_MIN
   const isLarge = ({ bytes }: Load): boolean =>
     bytes > Math.max(tuning.broadcastBytes, tuning.wholeBytes, floorBytes)
@@ -60,12 +60,12 @@ function whyBroadcast({ how }: Step): string {
 }
 
 function whySingle(step: Step): string {
-  const { how, what } = step
-  if (how === 'whole') return what
+  const { how, purpose } = step
+  if (how === 'whole') return descriptionOf(step)
   if (how === 'by range') return whySkewed(step)
   if (how !== 'merge') return whyUnsplit(step)
-  if (what.includes('LIMIT')) return 'because its LIMIT or OFFSET counts all of them'
-  return what.includes('ORDER BY')
+  if (purpose === 'limit') return 'because its LIMIT or OFFSET counts all of them'
+  return purpose === 'sort'
     ? 'because its ORDER BY is not partitioned by range'
     : 'because its aggregates or windows need them together'
 }

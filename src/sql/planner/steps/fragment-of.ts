@@ -11,7 +11,7 @@ import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { calledIn } from '../../parser/tokens.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type InputSplit } from './relation.ts'
-import { isPartitioned, plannedPeers, type Step } from './step.ts'
+import { descriptionOf, isPartitioned, plannedPeers, type Step } from './step.ts'
 
 export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
 
@@ -101,9 +101,10 @@ function settingsFor(step: Step, output: FragmentOutput, all: QuerySettings): Qu
 /** The maximum length of a step's description in job and stage names. */
 const LABEL_CHARS_MAX = 80
 
-function labelOf({ how, what, operations }: Step): string {
+function labelOf(step: Step): string {
+  const { how, operations } = step
   // The description of a single task only says why it is one.
-  const label = `sql: ${how === 'whole' && operations ? operations.join(', ') : `${how}, ${what}`}`
+  const label = `sql: ${how === 'whole' && operations ? operations.join(', ') : `${how}, ${descriptionOf(step)}`}`
   return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
 }
 

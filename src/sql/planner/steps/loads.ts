@@ -1,14 +1,22 @@
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
 import { readFractionOf, type Exchange, type InputSplit, type Relation } from './relation.ts'
-import { isPartitioned, type Input, type Load, type SqlStep, type Step, type StepInput } from './step.ts'
+import {
+  descriptionOf,
+  isPartitioned,
+  type Input,
+  type Load,
+  type SqlStep,
+  type Step,
+  type StepInput,
+} from './step.ts'
 
 /** The input sizes of a step's tasks, known in advance from footers and from the output of earlier steps. */
 
 /** The step as `steps()` reports it. @param isMeasured The preceding steps have run, so their sizes are exact. */
 export function reportOf(step: Step, isMeasured: boolean): SqlStep {
-  const { how, what, parts, operations } = step
-  const outline = { how, what, parts, ...(operations && { operations }) }
+  const { how, parts, operations } = step
+  const outline = { how, what: descriptionOf(step), parts, ...(operations && { operations }) }
   // Nothing is known of the rows of an RDD before a step has read them.
   const known = step.inputs.filter(({ relation }) => relation.kind === 'stored' || relation.bucketRows)
   if (!isMeasured || known.length === 0) return outline
@@ -32,10 +40,11 @@ export function reportOf(step: Step, isMeasured: boolean): SqlStep {
 }
 
 /** The step as the plan of a query shows it. */
-export function traceOf({ how, what, parts, inputs, operations }: Step): TracedStep {
+export function traceOf(step: Step): TracedStep {
+  const { how, parts, inputs, operations } = step
   return {
     how,
-    what,
+    what: descriptionOf(step),
     ...(operations && { operations }),
     tasks: parts,
     inputs: inputs.map(input => {

@@ -77,10 +77,21 @@ export type Input = View & {
   )
 
 /** A plan fragment whose output is not yet chosen. */
-export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts' | 'operations'> {
+export interface Step extends Pick<SqlStep, 'how' | 'parts' | 'operations'> {
+  /** Prose for `descriptionOf`. Nothing is decided by it. */
+  what: string
+  /** `probe`: tries to fill a LIMIT from one split. `limit`, `sort`: merges rows for a LIMIT, or only for ORDER BY. */
+  purpose?: 'probe' | 'limit' | 'sort'
+  /** The optimizer rules that led to it, in the order of their use. */
+  rules?: string[]
   sql: string
   columns: TypedColumn[]
   inputs: Input[]
+}
+
+/** The text that plans, job names and warnings show for a step. */
+export function descriptionOf({ what, rules }: Step): string {
+  return rules === undefined ? what : `${what}; rewritten by ${rules.join(', ')}`
 }
 
 /** A broadcast input: every task reads the whole relation. */
