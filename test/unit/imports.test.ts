@@ -20,7 +20,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       chaos: 'index',
       node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local readers run-config shoal-context shorten-error submit files/*',
     },
-    { sql: 'client duckdb/sql-text index parser/tokens serving streams/checkpoint-record worker' },
+    {
+      sql: 'client duckdb/sql-text index parser/token-cursor parser/tokens serving streams/checkpoint-record worker',
+    },
     {
       dht: 'client index worker',
       gossip: 'index',

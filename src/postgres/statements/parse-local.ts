@@ -21,7 +21,7 @@ export function parseLocalSelect(reader: TokenReader): LocalItem[] | undefined {
 }
 
 function parseItem(reader: TokenReader): LocalItem | undefined {
-  reader.accept('pg_catalog .')
+  reader.accept('pg_catalog', '.')
   if (reader.next?.kind !== 'word') return undefined
   const name = reader.take().value
   if (/^\d{1,9}$/.test(name)) return { name: '?column?', call: 'integer', operands: [String(Number(name))] }

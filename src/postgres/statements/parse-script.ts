@@ -134,7 +134,7 @@ function parseSet(reader: TokenReader): Statement {
 /** The rest of `INTERVAL '+02:00' HOUR TO MINUTE`, as a bare number. The setting refuses an offset with minutes. */
 function hoursEast(reader: TokenReader): string {
   const offset = reader.constant()
-  reader.expect('hour to minute')
+  reader.expect('hour', 'to', 'minute')
   return offset.replace(/:00$/, '')
 }
 
@@ -151,7 +151,7 @@ function parseShow(reader: TokenReader): Statement {
 
 function settingName(reader: TokenReader): string {
   if (reader.acceptAny('time zone', 'timezone')) return 'TimeZone'
-  if (reader.accept('transaction isolation level')) return 'transaction_isolation'
+  if (reader.accept('transaction', 'isolation', 'level')) return 'transaction_isolation'
   if (reader.accept('names')) return 'client_encoding'
   return reader.accept('schema') ? 'search_path' : reader.constant()
 }
@@ -164,7 +164,7 @@ function parseDeclare(reader: TokenReader): Statement {
   reader.expect('cursor')
   const isHeld = reader.acceptAny('with hold', 'without hold') === 'with hold'
   reader.expect('for')
-  return { kind: 'declare', name, isBinary, isHeld, query: queryText(reader.text, reader.rest()) }
+  return { kind: 'declare', name, isBinary, isHeld, query: queryText(reader.text, reader.query()) }
 }
 
 function parseFetch(tag: 'FETCH' | 'MOVE', reader: TokenReader): Statement {

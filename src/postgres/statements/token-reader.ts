@@ -1,47 +1,29 @@
-import { argumentsAt, isSign, isWord, type Token } from '../../sql/parser/tokens.ts'
+import { TokenCursor } from '../../sql/parser/token-cursor.ts'
+import { argumentsAt, isSign, type Token } from '../../sql/parser/tokens.ts'
 import { failure } from '../errors.ts'
 
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', t: '\t', n: '\n', f: '\f', r: '\r' }
 /** PostgreSQL's own limit is 63 bytes. */
 const NAME_CHARS_MAX = 256
 
-/** Reads the tokens of one statement. Its methods throw syntax errors. */
-export class TokenReader {
+/** Reads one statement with PostgreSQL's names and literals. Its methods throw syntax errors. */
+export class TokenReader extends TokenCursor {
   /** The client's whole text. */
   readonly text: string
-  readonly #tokens: readonly Token[]
-  #at = 0
 
   constructor(text: string, tokens: readonly Token[]) {
+    super(tokens)
     this.text = text
-    this.#tokens = tokens
   }
 
-  get next(): Token | undefined {
-    return this.#tokens[this.#at]
-  }
-
-  /** Consumes a phrase of keywords and signs, such as `with hold`, if it comes next. */
-  accept(phrase: string): boolean {
-    const parts = phrase.split(' ')
-    const ahead = this.#tokens.slice(this.#at, this.#at + parts.length)
-    if (!parts.every((part, at) => isWord(ahead[at], part) || isSign(ahead[at], part))) return false
-    this.#at += parts.length
-    return true
-  }
-
-  /** @returns the phrase that it has consumed */
+  /** Consumes and returns the first of these phrases, such as `with hold`, that comes next. */
   acceptAny<Phrase extends string>(...phrases: Phrase[]): Phrase | undefined {
-    return phrases.find(phrase => this.accept(phrase))
-  }
-
-  expect(phrase: string): void {
-    if (!this.accept(phrase)) throw this.unexpected()
+    return phrases.find(phrase => this.accept(...phrase.split(' ')))
   }
 
   take(): Token {
     if (this.next === undefined) throw this.unexpected()
-    return this.#tokens[this.#at++]!
+    return this.tokens[this.at++]!
   }
 
   name(): string {
@@ -63,23 +45,17 @@ export class TokenReader {
   /** The tokens between the parentheses that come next, if any do. */
   parenthesized(): Token[] | undefined {
     if (!isSign(this.next, '(')) return undefined
-    const { close } = argumentsAt(this.#tokens, this.#at)
-    const inner = this.#tokens.slice(this.#at + 1, close)
+    const { close } = argumentsAt(this.tokens, this.at)
+    const inner = this.tokens.slice(this.at + 1, close)
     if (inner.length === 0) throw this.unexpected()
-    this.#at = close
+    this.at = close
     this.expect(')')
     return inner
   }
 
-  /** Consumes all remaining tokens, of which there must be one. */
-  rest(): Token[] {
-    const rest = [this.take(), ...this.#tokens.slice(this.#at)]
-    this.#at = this.#tokens.length
-    return rest
-  }
-
-  end(): void {
-    if (this.next !== undefined) throw this.unexpected()
+  /** PostgreSQL does not say what it expected. */
+  protected expected(): Error {
+    return this.unexpected()
   }
 
   unexpected(): Error {

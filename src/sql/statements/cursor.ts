@@ -1,6 +1,7 @@
 import type { ShoalError } from '../../base/errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import { isSign, isWord, type Token } from '../parser/tokens.ts'
+import { TokenCursor } from '../parser/token-cursor.ts'
+import { isSign } from '../parser/tokens.ts'
 import { itemsOf, type Script, type Tokens } from './script.ts'
 
 /** As for DuckDB's expressions. Parsers recurse over parentheses. */
@@ -9,26 +10,16 @@ const DEPTH_MAX = 1_000
 /**
  * A token cursor for the non-query parts of statements, for which DuckDB has no tree. Its methods throw SQL_INVALID.
  */
-export class Cursor {
+export class Cursor extends TokenCursor {
   readonly script: Script
-  readonly tokens: Tokens
   /** The offset of the cursor's first token in the script. */
   readonly start: number
-  #at = 0
 
   /** @param start For a part without tokens. */
   constructor(script: Script, tokens: Tokens, start = 0) {
+    super(tokens)
     this.script = script
-    this.tokens = tokens
     this.start = tokens[0]?.start ?? start
-  }
-
-  get next(): Token | undefined {
-    return this.tokens[this.#at]
-  }
-
-  get rest(): Tokens {
-    return this.tokens.slice(this.#at)
   }
 
   get position(): number {
@@ -39,36 +30,12 @@ export class Cursor {
     return new Cursor(this.script, tokens, this.position)
   }
 
-  skip(count = 1): Tokens {
-    return this.tokens.slice(this.#at, (this.#at += count))
-  }
-
-  /** Whether these words come next. */
-  peek(...words: string[]): boolean {
-    return words.every((word, index) => isWord(this.tokens[this.#at + index], word))
-  }
-
-  /** Consumes these words if they come next. */
-  accept(...words: string[]): boolean {
-    if (!this.peek(...words)) return false
-    this.#at += words.length
-    return true
-  }
-
-  expect(...words: string[]): void {
-    if (!this.accept(...words)) throw this.expected(words.join(' ').toUpperCase())
-  }
-
-  end(): void {
-    if (this.next !== undefined) throw this.expected('the end of the statement')
-  }
-
   /** A word, a quoted name or a string. */
   name(what: string): string {
     const { next } = this
     const name = next === undefined || next.kind === 'parameter' ? undefined : this.script.stringOf(next)
     if (name === undefined || name === '') throw this.expected(what)
-    this.#at++
+    this.at++
     return name
   }
 
@@ -76,21 +43,20 @@ export class Cursor {
   wholeNumber(what: string): number {
     const text = this.next && this.script.settingOf(this.next)
     if (text === undefined || !/^\d{1,15}$/.test(text)) throw this.expected(what)
-    this.#at++
+    this.at++
     return Number(text)
   }
 
   /** The tokens between the parentheses that come next, if any do. */
   parenthesized(): Tokens | undefined {
     if (!isSign(this.next, '(')) return undefined
-    for (let index = this.#at, depth = 0; index < this.tokens.length; index++) {
+    for (let index = this.at, depth = 0; index < this.tokens.length; index++) {
       if (isSign(this.tokens[index], '(') && ++depth > DEPTH_MAX)
         throw this.script.invalid(
           this.position,
           `parentheses are nested deeper than the limit of ${DEPTH_MAX}`,
         )
-      if (isSign(this.tokens[index], ')') && --depth === 0)
-        return this.skip(index + 1 - this.#at).slice(1, -1)
+      if (isSign(this.tokens[index], ')') && --depth === 0) return this.skip(index + 1 - this.at).slice(1, -1)
     }
     throw this.script.invalid(this.position, 'this parenthesis is not closed')
   }
@@ -115,12 +81,6 @@ export class Cursor {
     const keys = names.map(folded)
     const twice = names.find((_, index) => keys.indexOf(keys[index]!) !== index)
     if (twice !== undefined) throw this.script.invalid(position, `the column "${twice}" is named twice`)
-  }
-
-  /** Consumes all remaining tokens. */
-  query(): Tokens {
-    if (this.next === undefined) throw this.expected('a query')
-    return this.skip(this.rest.length)
   }
 
   expected(what: string): ShoalError {
