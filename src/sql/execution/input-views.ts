@@ -47,20 +47,20 @@ export class InputViews {
   readonly #inputs: TypedFragment['inputs']
   /** The task returns whole structs. This stands in for `usedPaths` in plans of clients up to 0.4.0. */
   readonly #givesStructs: boolean
-  readonly #mayCallMax: boolean
+  readonly #callsMax: boolean
   #scans: CheckedScan[] = []
   #areKeysChecked = false
 
   constructor(
     database: Database,
-    { inputs, columns, output, sql }: TypedFragment,
+    { inputs, columns, output, traits }: TypedFragment,
     host: FragmentHost,
     signal: AbortSignal,
   ) {
     this.#database = database
     this.#inputs = inputs
     this.#givesStructs = output.kind !== 'exchange' && columns.some(hasStruct)
-    this.#mayCallMax = /\bmax\b/i.test(sql)
+    this.#callsMax = traits.callsMax
     this.#host = host
     this.#signal = signal
     this.stager = new RangeStager(database, host, signal)
@@ -94,7 +94,7 @@ export class InputViews {
   #unionOf({ columns, source, where }: TypedFragment['inputs'][number], selects: string[]): string {
     // DuckDB answers max() over one scan from its statistics, where can_have_nan puts NaN. A union makes it read the rows.
     const isParquet = source.kind === 'files' && source.scan.format === 'parquet'
-    if (this.#mayCallMax && isParquet && columns.some(({ type }) => type.kind === 'float'))
+    if (this.#callsMax && isParquet && columns.some(({ type }) => type.kind === 'float'))
       selects.push(noRows(columns))
     const rows = selects.join(' UNION ALL ') || noRows(columns, placeholderOf)
     return where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`

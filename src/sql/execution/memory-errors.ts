@@ -10,9 +10,6 @@ import { namesGroupRows } from './written-files.ts'
 /** TASK_MEMORY errors. DuckDB does not name the operator that ran out, so the message lists the query's candidates. */
 
 const MIB = 2 ** 20
-/** Holistic aggregates, whose state grows with their input. Excludes the short list used to merge variances. */
-const HOLISTIC =
-  /(?<!list_reduce\()\b(list|array_agg|string_agg|group_concat|listagg|median|mad|mode|quantile(?:_cont|_disc)?|histogram|entropy|json_group_\w+)"?\(/gi
 
 /** DuckDB also reports a full spill directory as 'Out of Memory'. */
 export function isOutOfMemory(error: unknown): boolean {
@@ -25,7 +22,7 @@ export function isOutOfMemory(error: unknown): boolean {
 
 /** @param isComputed The query has given all its rows, so its operators are not the cause. */
 export function queryTooLarge(
-  { sql, output, splitBy = [] }: TypedFragment,
+  { traits, output, splitBy = [] }: TypedFragment,
   inputs: readonly StagedInput[],
   operator: string,
   { limitBytes, isComputed }: { limitBytes: number; isComputed: boolean },
@@ -40,17 +37,18 @@ export function queryTooLarge(
       `Column "${longest.column}" has values of about ${humanBytes(longest.valueBytes)}: ` +
         `leave it out, or ${memoryAdvice(VALUE_COPIES * longest.valueBytes)}`,
     )
-  const code = isComputed ? '' : sql.replaceAll(/'[^']*'|"[^"]*"(?!\()/g, '')
-  const holistic = new Set(Array.from(code.matchAll(HOLISTIC), ([, name]) => `${name!.toLowerCase()}()`))
+  const holistic = isComputed ? [] : traits.holistic.map(name => `${name}()`)
   const isSplit = splitBy.length > 0
-  const isApproximable = /median|quantile/.test([...holistic].join())
+  const isApproximable = /median|quantile/.test(holistic.join())
   const causes = [
-    holistic.size > 0 &&
-      `All values of ${isSplit ? 'a group' : 'the groups'} stay in memory for ${[...holistic].join(' and ')}: ` +
+    holistic.length > 0 &&
+      `All values of ${isSplit ? 'a group' : 'the groups'} stay in memory for ${holistic.join(' and ')}: ` +
         `aggregate fewer values${isApproximable ? ', or use approx_quantile()' : ''}`,
-    /\bOVER \(/i.test(code) &&
+    !isComputed &&
+      traits.hasWindow &&
       'One task holds a whole partition of a window: partition by more columns, or select fewer',
-    /\bJOIN\b/i.test(code) &&
+    !isComputed &&
+      traits.hasJoin &&
       'A join holds all rows of one key, or a table that is not cut: filter its sides, or select fewer columns',
     output.kind === 'file' &&
       namesGroupRows(output.options) &&

@@ -1,4 +1,4 @@
-import { PART_NUMBER, type Fragment } from '../../rdd/plan/fragment.ts'
+import type { Fragment } from '../../rdd/plan/fragment.ts'
 import { printColumns } from '../../rows/types/duckdb-types.ts'
 import { Database } from '../duckdb/database.ts'
 import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-space.ts'
@@ -48,7 +48,7 @@ export async function* runFragment(
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
     udfs = defineFunctions(database, functions, host)
-    if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)
+    if (fragment.traits.readsPartNumber) await database.run(`SET VARIABLE __part = ${host.partition}`)
     const warnings = (fragment.output.kind === 'file' && fragment.output.warnings) || []
     await declareWarnings(warnings, database)
     const stage = (inBatches: boolean): Promise<StagedInput[]> =>

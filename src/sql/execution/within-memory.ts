@@ -105,8 +105,7 @@ async function configure(
   )
   await database.set('max_temp_directory_size', `${way === 'trial' ? 0 : spillBytes}B`)
   await database.set('preserve_insertion_order', 'true')
-  const hasPivotFilter = /\bpivot(?:_wider)?\b/i.test(fragment.sql) && /\bfilter\b/i.test(fragment.sql)
-  await database.set('pivot_filter_threshold', hasPivotFilter ? '0' : PIVOT_FILTER_THRESHOLD)
+  await database.set('pivot_filter_threshold', fragment.traits.hasPivotFilter ? '0' : PIVOT_FILTER_THRESHOLD)
   await database.set('threads', String(threads))
   await database.set('memory_limit', `${bytes}B`)
 }

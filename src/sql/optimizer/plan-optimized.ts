@@ -4,7 +4,7 @@ import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
 import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
 import type { Step } from '../planner/steps/step.ts'
-import { argumentsOf, table } from '../parser/nodes.ts'
+import { argumentsOf, table, withArguments } from '../parser/nodes.ts'
 import { copied, expressionsIn, isQuery, queriesIn, tablesIn, type Query } from '../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { OPTIMIZER_RULES } from './rules.ts'
@@ -65,7 +65,8 @@ async function normalized(query: Query, { catalog }: PlannerContext): Promise<Qu
   const tree = copied(query)
   for (const node of expressionsIn(tree).toReversed()) {
     if (node.class !== 'CONJUNCTION') continue
-    node.children = node.children.flatMap(each => (each.type === node.type ? argumentsOf(each) : [each]))
+    const operands = argumentsOf(node).flatMap(each => (each.type === node.type ? argumentsOf(each) : [each]))
+    Object.assign(node, withArguments(node, operands))
   }
   const seen = new Set<string>()
   for (const each of tablesIn(tree)) {

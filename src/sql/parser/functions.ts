@@ -97,6 +97,11 @@ export function isRandomCall(call: Expression): boolean {
   )
 }
 
+/** Whether it calls a table function that takes a query or names of tables as strings. */
+export function isDynamicSql(expression: Expression): boolean {
+  return /^query(?:_table)?$/i.test(calledName(expression))
+}
+
 export function isUnnest(expression: Expression): boolean {
   const name = calledName(expression)
   return name === 'unnest' || name === 'unlist'

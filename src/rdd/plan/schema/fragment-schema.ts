@@ -242,8 +242,23 @@ export const fragmentFunction = z.object({
   fn: closureRef,
 })
 
+/** What a task must know of its SQL. The planner reads it from the syntax tree. */
+export const queryTraits = z.object({
+  /** It has `PART_NUMBER`. */
+  readsPartNumber: z.boolean(),
+  callsMax: z.boolean(),
+  /** An aggregate of a PIVOT has a FILTER. */
+  hasPivotFilter: z.boolean(),
+  hasWindow: z.boolean(),
+  hasJoin: z.boolean(),
+  /** The names of its aggregates whose state grows with their input. */
+  holistic: texts,
+})
+
 export const fragment = z.object({
   sql: text,
+  /** Absent in plans up to 0.6.0, and where the planner has no tree. The task then guesses them from the text. */
+  traits: queryTraits.exactOptional(),
   /** `where` is a `ByPart` of SQL conditions that the rows of each part meet. */
   inputs: z.array(z.object({ name: text, columns, source, where: texts.exactOptional() })),
   /** The output columns, by position. */

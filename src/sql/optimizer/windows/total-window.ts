@@ -13,7 +13,7 @@ import { kindOf } from '../../planner/windows/window-frames.ts'
 import { commonKeysOf } from '../../planner/windows/window-keys.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { functionCall, groupedBy, select, signature } from '../../parser/nodes.ts'
+import { argumentsOf, functionCall, groupedBy, select, signature } from '../../parser/nodes.ts'
 import {
   rewritten,
   type Expression,
@@ -86,9 +86,10 @@ async function leadOf(
 }
 
 function aggregateOf(window: WindowCall): FunctionCall {
-  const { function_name: name, children, schema, distinct } = window
+  const { function_name: name, schema, distinct } = window
+  const given = argumentsOf(window)
   return {
-    ...functionCall(name === 'count' && children.length === 0 ? 'count_star' : name, children),
+    ...functionCall(name === 'count' && given.length === 0 ? 'count_star' : name, given),
     schema,
     distinct,
     filter: window.filter_expr,

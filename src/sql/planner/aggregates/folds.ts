@@ -35,7 +35,7 @@ function isList(call: Expression | undefined): boolean {
 export function foldOver(same: Expression, state: Expression): Expression {
   return rewritten(same, each =>
     each.class === 'FUNCTION' && isList(each)
-      ? { ...each, children: [state], filter: withArguments(each.filter!, [state]) }
+      ? { ...withArguments(each, [state]), filter: withArguments(each.filter!, [state]) }
       : undefined,
   )
 }

@@ -109,17 +109,17 @@ export class PhaseBuilder {
 
   /** Merges partial states by the aggregate's formula: `count(x)` becomes a sum of counts. */
   fromStates(aggregate: FunctionCall): Expression {
-    const { children, filter, distinct } = aggregate
+    const { filter, distinct } = aggregate
     const formula = this.#formulas.get(formulaOf(aggregate))
     if (formula === undefined) throw needsAllRows(aggregate)
     const overArguments = (inner: FunctionCall): Expression => ({
-      ...rewritten(inner, part => children[['x', 'y'].indexOf(bareName(part) ?? '')]),
+      ...rewritten(inner, part => argumentsOf(aggregate)[['x', 'y'].indexOf(bareName(part) ?? '')]),
       filter,
       distinct: distinct || inner.distinct,
     })
     const passed = (part: Expression): Expression =>
       part.type === 'OPERATOR_IS_NOT_NULL'
-        ? withArguments(part, part.children.map(passed))
+        ? withArguments(part, argumentsOf(part).map(passed))
         : column(this.#partials.add(this.#withAggregates(part, overArguments)))
     return this.#withAggregates(formula, outer =>
       rewritten(outer, part => (part === outer ? undefined : passed(part))),
@@ -130,8 +130,11 @@ export class PhaseBuilder {
   fromStatesOrValues(aggregate: FunctionCall): Expression {
     if (!aggregate.distinct) return this.fromStates(aggregate)
     if (this.#hasSetForEachValue)
-      return { ...aggregate, children: [column(this.values.add(distinctValue(aggregate)))], filter: null }
-    if (aggregate.children.every(isConstant)) throw needsAllRows(aggregate)
+      return {
+        ...withArguments(aggregate, [column(this.values.add(distinctValue(aggregate)))]),
+        filter: null,
+      }
+    if (argumentsOf(aggregate).every(isConstant)) throw needsAllRows(aggregate)
     return this.values.addOperands(aggregate)
   }
 

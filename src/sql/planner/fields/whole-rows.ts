@@ -1,5 +1,6 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import { calledName, isCall, isOrderByAll, nameParts } from '../../parser/nodes.ts'
+import { isDynamicSql } from '../../parser/functions.ts'
+import { isCall, isOrderByAll, nameParts } from '../../parser/nodes.ts'
 import {
   expressionsIn,
   fromsIn,
@@ -12,8 +13,6 @@ import {
   type Select,
 } from '../../parser/tree.ts'
 
-/** Table functions that name tables in a string. */
-const DYNAMIC_SQL = new Set(['query', 'query_table'])
 /** What DuckDB calls a derived table without an alias. */
 const UNNAMED_SUBQUERY = /^unnamed_subquery\d*$/
 
@@ -43,7 +42,7 @@ export class WholeRows {
       if (comparesUnnamedItems(query)) this.#addQuery(query)
       if (hasUnnamedInputs(query)) this.#addFrom(query.from_table)
     }
-    const isDynamic = expressions.some(each => DYNAMIC_SQL.has(folded(calledName(each))))
+    const isDynamic = expressions.some(isDynamicSql)
     const rowNames = new Set(expressions.flatMap(possibleRowNames))
     for (const from of froms)
       if (isDynamic || hidesNames(from) || rowNames.has(rowNameOf(from))) this.#addFrom(from)

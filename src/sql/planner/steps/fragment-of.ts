@@ -55,6 +55,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   const peers = plannedPeers(step)
   const fragment = {
     sql: step.sql,
+    ...(step.traits && { traits: step.traits }),
     columns: printColumns(step.columns),
     inputs,
     fetchedBytes,

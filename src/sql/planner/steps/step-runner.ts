@@ -6,10 +6,18 @@ import { combined, namedByContent, steps, VALUES } from '../../../rdd/lineage/bu
 import { freeze, type FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import { builtin, type Lineage, type Probe } from '../../../rdd/lineage/lineage.ts'
 import { partials } from '../../../rdd/lineage/requester.ts'
-import type { BucketRows, Column, Cut, ExchangeSizes, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import type {
+  BucketRows,
+  Column,
+  Cut,
+  ExchangeSizes,
+  FragmentOutput,
+  QuerySettings,
+} from '../../../rdd/plan/fragment.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { fragmentOf, type StepLineage } from './fragment-of.ts'
 import { reportOf, tablesOf } from './loads.ts'
+import type { StepOutline } from './step-outline.ts'
 import { bytesOf, hasLongRows, type Exchange } from './relation.ts'
 import { plannedPeers, type ProfiledStep, type Step } from './step.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
@@ -27,8 +35,7 @@ export interface ActionContext extends Pick<Probe, 'runsJobs'> {
 }
 
 export interface StepHooks {
-  /** Names what a step does. */
-  operationsOf?(step: Step): Promise<string[]>
+  outlineOf?(step: Step): Promise<StepOutline>
   /** Sees each step before it runs. */
   inspect?(step: Step): Promise<void>
 }
@@ -70,15 +77,11 @@ export class StepRunner {
     const { parts, columns } = step
     checkExchangeable(columns)
     const sizesBucket = bucketsOf(cut, parts)
-    const pairs = fragmentOf(
-      step,
-      { kind: 'exchange', cut, sizesBucket, countsBuckets: true },
-      this.#settings,
-    )
+    const output: FragmentOutput = { kind: 'exchange', cut, sizesBucket, countsBuckets: true }
+    const { report, lineage: pairs } = await this.#prepare(step, output)
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
     const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
     const lineage = namedByContent(steps(shuffled, 'exchange', [VALUES]))
-    const report = await this.#report(step)
     const tables = [...new Set(step.inputs.flatMap(({ relation }) => tablesOf(relation)))]
     const exchange = { kind: 'exchange', columns, lineage, cut, tables, step: pairs.step } as const
     const buckets = Array.from({ length: sizesBucket }, (_, bucket) => bucket)
@@ -129,10 +132,9 @@ export class StepRunner {
 
   /** Collects a step's small result for the planner, in any order. Undefined in a dry run. */
   async rowsOf<Row>(step: Step): Promise<Row[] | undefined> {
-    const report = await this.#report(step)
+    const { report, lineage } = await this.#prepare(step, { kind: 'rows', options: { dates: 'date' } })
     if (!this.#action.runsJobs) return undefined
     await this.#hooks.inspect?.(step)
-    const lineage = fragmentOf(step, { kind: 'rows', options: { dates: 'date' } }, this.#settings)
     const all = Array.from({ length: step.parts }, (_, part) => part)
     const rows = await this.#collect<Row>(lineage, all, lineage, { report })
     lineage.step.rows = rows.length
@@ -141,18 +143,23 @@ export class StepRunner {
 
   /** Runs the last step of a query for its profile, and discards its rows. As text, no value fails to convert. */
   async drain(step: Step): Promise<ProfiledStep> {
-    const report = await this.#report(step)
-    const lineage = fragmentOf(step, { kind: 'rows', options: { asText: true } }, this.#settings)
+    const { report, lineage } = await this.#prepare(step, { kind: 'rows', options: { asText: true } })
     const all = Array.from({ length: step.parts }, (_, part) => part)
     await this.#collect(lineage, all, lineage, { report, kind: 'count' })
     return report
   }
 
-  async #report(step: Step): Promise<ProfiledStep> {
+  /** Adds the step to the reports, and builds its lineage. */
+  async #prepare(
+    step: Step,
+    output: FragmentOutput,
+  ): Promise<{ report: ProfiledStep; lineage: StepLineage }> {
     const report = reportOf(step, this.#action.runsJobs)
     this.reports.push(report)
-    if (this.#hooks.operationsOf) report.operations = await this.#hooks.operationsOf(step)
-    return report
+    const outline = await this.#hooks.outlineOf?.(step)
+    if (outline?.operations) report.operations = outline.operations
+    const planned = outline?.traits ? { ...step, traits: outline.traits } : step
+    return { report, lineage: fragmentOf(planned, output, this.#settings) }
   }
 
   /** Steps planned for all workers run one at a time. Otherwise tasks would find their peers busy and lose locality. */

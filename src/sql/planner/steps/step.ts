@@ -1,7 +1,7 @@
 import { BIGINT, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import type { ByPart } from '../../../rdd/plan/fragment.ts'
+import type { ByPart, QueryTraits } from '../../../rdd/plan/fragment.ts'
 import type { MapRange } from '../../../rdd/plan/task.ts'
 import type { Exchange, InputSplit, Relation, StoredTable } from './relation.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
@@ -85,6 +85,8 @@ export interface Step extends Pick<SqlStep, 'how' | 'parts' | 'operations'> {
   /** The optimizer rules that led to it, in the order of their use. */
   rules?: string[]
   sql: string
+  /** Set once the step is planned. SQL that is wrapped around it afterwards must add none. */
+  traits?: QueryTraits
   columns: TypedColumn[]
   inputs: Input[]
 }

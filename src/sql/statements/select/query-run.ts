@@ -40,7 +40,7 @@ import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
 import { NO_ORIGINS, type ColumnOrigins } from '../../duckdb/file-values.ts'
 import { storeResult } from './computed-source.ts'
-import { operationsOf } from '../../planner/steps/operations.ts'
+import { outlineOf } from '../../planner/steps/step-outline.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
 import type { DateColumn } from '../../meanings/day-conversion.ts'
 import { fileOrigins } from '../../meanings/file-origins.ts'
@@ -143,7 +143,7 @@ class QueryRun {
   readonly #runner: StepRunner
   readonly #hooks: StepHooks = {
     inspect: step => this.#warnOf(step),
-    operationsOf: step => operationsOf(step, this.#binder),
+    outlineOf: step => outlineOf(step, this.#binder),
   }
   readonly #relations = new Map<TableSource, Relation>()
   /** The keys of the bottlenecks, and the warnings about columns, that have been reported. */
@@ -360,8 +360,8 @@ class QueryRun {
         const step = await last(rowsMax)
         if (this.#action.runsJobs) await this.#warnOf(step)
         const scan = tree?.type === 'SELECT_NODE' && isScanQuery(tree, this.#functions) && { scan: tree }
-        const operations = await operationsOf(step, this.#binder)
-        return { last: { ...step, columns, operations }, before: this.#runner.reports, ...scan }
+        const outline = await outlineOf(step, this.#binder)
+        return { last: { ...step, columns, ...outline }, before: this.#runner.reports, ...scan }
       },
     }
   }

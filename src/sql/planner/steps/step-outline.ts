@@ -1,6 +1,7 @@
 import { hasCode } from '../../../base/index.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { expressionsIn, fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
+import { traitsOf } from './query-traits.ts'
 import type { Step } from './step.ts'
 
 /** DuckDB's whole list takes 100 ms to load, which a name is not worth. Other aggregates are noticed by their GROUP BY. */
@@ -10,15 +11,18 @@ const COMMON_AGGREGATES = new Set(
   ),
 )
 
-/** Names what a step's query does, for people who read the plan. */
-export async function operationsOf({ sql, inputs }: Step, binder: Binder): Promise<string[]> {
+export type StepOutline = Pick<Step, 'operations' | 'traits'>
+
+/** What a step's query does: its operations for people who read the plan, and its traits for its tasks. */
+export async function outlineOf({ sql, inputs }: Step, binder: Binder): Promise<StepOutline> {
   // The task reports a syntax error better.
   const tree = await binder.parse(sql).catch((error: unknown) => {
     if (!hasCode(error, 'SQL_INVALID')) throw error
   })
   const scans = inputs.some(({ relation }) => relation.kind === 'stored')
   const operations = [...(scans ? ['scan'] : []), ...(tree ? operationsIn(tree, binder) : [])]
-  return operations.length > 0 ? operations : ['project']
+  const traits = tree ? traitsOf(tree) : undefined
+  return { operations: operations.length > 0 ? operations : ['project'], ...(traits && { traits }) }
 }
 
 function operationsIn(tree: Query, binder: Binder): string[] {
@@ -35,8 +39,7 @@ function operationsIn(tree: Query, binder: Binder): string[] {
     aggregate:
       selects.some(
         query => query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING',
-      ) ||
-      expressions.some(each => each.class === 'FUNCTION' && COMMON_AGGREGATES.has(each.function_name ?? '')),
+      ) || expressions.some(each => each.class === 'FUNCTION' && COMMON_AGGREGATES.has(each.function_name)),
     pivot: froms.includes('PIVOT'),
     window: expressions.some(each => each.class === 'WINDOW'),
     'set operation': selects.length < queries.length,
