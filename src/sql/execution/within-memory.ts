@@ -3,6 +3,7 @@ import type { Database } from '../duckdb/database.ts'
 import { isOvercommitted, batchingBytes, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { sliceBytesFor } from '../duckdb/long-rows.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
+import { emptyOutput } from './empty-output.ts'
 import { isOutOfMemory, queryTooLarge } from './memory-errors.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { hasLongRows, rowBytesOf, type StagedInput } from './staged-input.ts'
@@ -65,6 +66,11 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
       host.economize(granted.bytes)
     }
     inputs = await task.stage(isSplit)
+    const known = await emptyOutput(fragment, inputs)
+    if (known !== undefined) {
+      for (const element of known) yield [element]
+      return
+    }
     const isLong = hasLongRows(inputs)
     // Only a single thread can limit its buffers in bytes.
     const attempt = isLong && output.kind !== 'rows' ? { ...granted, threads: 1 } : granted

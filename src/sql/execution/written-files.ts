@@ -186,7 +186,7 @@ export async function bucketRowsOf({ rows, files, unpartitionedRows }: WrittenEx
   return counts
 }
 
-async function rowsIn(path: string): Promise<number> {
+export async function rowsIn(path: string): Promise<number> {
   const { groups } = await ParquetFooter.readLocal(path)
   return groups.reduce((sum, { rows }) => sum + rows, 0)
 }

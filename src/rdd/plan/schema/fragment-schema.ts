@@ -271,6 +271,8 @@ export const fragment = z.object({
   splitBy: z.array(z.object({ input: text, hash: text })).exactOptional(),
   /** An input that may also be sliced between any two rows. */
   linearInput: text.exactOptional(),
+  /** The query only converts the rows of one exchange, so a task that gets none may skip it. */
+  mapsRows: z.literal(true).exactOptional(),
   /** A locality hint: where each task transfers the fewest bytes. */
   peers: texts.exactOptional(),
   output,

@@ -62,6 +62,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
     weightBytes,
     splitBy,
     ...(linearInput !== undefined && { linearInput }),
+    ...(step.mapsRows && { mapsRows: step.mapsRows }),
     ...(peers && { peers }),
     output,
     settings: settingsFor(step, output, settings),

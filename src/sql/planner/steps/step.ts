@@ -87,6 +87,8 @@ export interface Step extends Pick<SqlStep, 'how' | 'parts' | 'operations'> {
   sql: string
   /** Set once the step is planned. SQL that is wrapped around it afterwards must add none. */
   traits?: QueryTraits
+  /** As in a fragment. */
+  mapsRows?: true
   columns: TypedColumn[]
   inputs: Input[]
 }

@@ -57,7 +57,7 @@ export class DatasetSource implements ComputedSource {
   #stored: ComputedResult | undefined
 
   constructor(files: Exchange, context: DatasetSpec) {
-    this.#step = bucketByBucket(files, 'the rows of a dataset')
+    this.#step = { ...bucketByBucket(files, 'the rows of a dataset'), mapsRows: true }
     this.#context = context
   }
 
