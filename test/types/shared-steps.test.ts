@@ -206,15 +206,27 @@ test('one expression replaces many columns', () => {
   notes.mapColumns(['title', 'stars'], column => column.trim())
 })
 
-test('a name that is chosen at run time promises none of its columns', () => {
+test('a name that is chosen at run time indexes the result', () => {
   for (const name of ['text', 'stars'] as const) {
-    type Chosen = { id: bigint; text?: string | null; stars?: number | null }
+    type Chosen = { id: bigint; text: string | null; stars: number | null }
     typeOf(notes.select('id', name)).toEqualTypeOf<Chosen>()
     typeOf(notes.groupBy('id', name).agg(() => ({ n: count() }))).toEqualTypeOf<Plus<Chosen, { n: number }>>()
-    typeOf(notes.dropNulls(name)).toEqualTypeOf<Note>()
+    typeOf(notes.dropNulls(name)).toEqualTypeOf<Plus<Note, { text: string; stars: number }>>()
   }
   const names: (keyof Leg)[] = ['origin', 'delay']
   typeOf(trips.select(...names)).toEqualTypeOf<Leg>()
+})
+
+test('a key of a union type can be read with or without a test for undefined', () => {
+  const sales = mesh.read.table<{ city: string; shop: string }>('sales')
+  const labels = async (key: 'city' | 'shop') => {
+    const rows = await sales
+      .groupBy(key)
+      .agg(() => ({ n: count() }))
+      .collect()
+    return rows.flatMap(row => [row[key].toUpperCase(), row[key]?.trim(), row.city ?? row.shop])
+  }
+  expectTypeOf(labels).returns.resolves.toEqualTypeOf<string[]>()
 })
 
 test('rows of a union type go through steps', () => {

@@ -30,7 +30,7 @@ type JoinOn<Left, Right> =
 
 const JOIN_TYPES: readonly JoinType[] = ['inner', 'left', 'right', 'full', 'semi', 'anti']
 
-/** The groups of a DataFrame, as `groupBy` returns them. `Sure` are the keys that are not chosen at run time. */
+/** The groups of a DataFrame, as `groupBy` returns them. Keys that are not among `Sure` are optional in the result. */
 export interface GroupedFrame<Row extends object, Keys extends keyof Row, Sure = Keys> {
   /** Returns one row for each group, with its keys and these aggregates. */
   agg<Named extends NamedColumns>(
@@ -79,7 +79,7 @@ export class DataFrame<
    */
   select<Name extends ColumnName<Row>, Names extends Name[] = Name[]>(
     ...names: Names
-  ): DataFrame<Rows.Only<Row, Names[number], Certain<Names>>>
+  ): DataFrame<Rows.Only<Row, Names[number]>>
   /** Replaces all columns: `select(e => ({ id: e.id, euros: e.cents.div(100) }))`. */
   select<Named extends NamedColumns>(
     columns: ((columns: Columns<Row>) => Named) | Checks.NameInErrors<Row>,
@@ -211,7 +211,7 @@ export class DataFrame<
    */
   dropNulls<Name extends ColumnName<Row>, Names extends [Name, ...Name[]] = [Name, ...Name[]]>(
     ...names: Names
-  ): DataFrame<Rows.NotNull<Row, Certain<Names>>> {
+  ): DataFrame<Rows.NotNull<Row, Names[number]>> {
     const tests = namesOf('dropNulls', names).map(name => new Expr(columnNode(name)).isNotNull())
     return this.#then('dropNulls', { op: 'where', condition: nodeOf(tests.reduce((a, b) => a.and(b))) })
   }
@@ -309,7 +309,7 @@ export class DataFrame<
    */
   groupBy<Name extends ColumnName<Row>, Keys extends Name[] = Name[]>(
     ...keys: Keys
-  ): GroupedFrame<Row, Keys[number], Certain<Keys>> {
+  ): GroupedFrame<Row, Keys[number]> {
     const names = keys.length === 0 ? [] : namesOf('groupBy', keys)
     return withHints('groups', {
       agg: aggregates =>
