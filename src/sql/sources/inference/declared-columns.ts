@@ -1,6 +1,6 @@
 import { classifyValues } from '../../../rdd/io/untidy/classifier.ts'
 import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
-import { containsType, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { containsKind, containsType, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, literal, literalList } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
@@ -26,6 +26,8 @@ interface NotationOptions {
 const PLAIN = 'plain'
 /** The class of values that only a declaration gives this type, such as 007 as an INTEGER. */
 const CONVERTED = 'converted'
+/** The class of integers such as 7.000, whose point `inferMarks` interprets. */
+const POINTED = 'pointed'
 /** The class of values of which the type loses a part, such as 1.9 as an INTEGER. */
 const LOSSY = 'lossy'
 /** A time that ends in `Z`, an offset or the name of a zone. */
@@ -157,14 +159,17 @@ export class DeclaredColumns {
   checksOf(wanted: TextSample): TypedCheck[] {
     return this.#columns.flatMap((column): TypedCheck[] => {
       const { sample, ...check } = column
-      return sample === wanted && this.#needsCheck(column) ? [{ ...check, kind: 'parsed' }] : []
+      if (sample !== wanted || !this.#needsCheck(column)) return []
+      // Without marks, a check would warn of values such as 7.000, whose meaning the sample has already settled.
+      if (this.#classes.get(column)?.has(POINTED)) check.marks ??= { decimal: '.', thousands: '' }
+      return [{ ...check, kind: 'parsed' }]
     })
   }
 
   #needsCheck(column: InferredColumn): boolean {
     const { type, format, marks, sample } = column
     const family = typeFamily(type)
-    if (family === undefined) return hasNestedText(type)
+    if (family === undefined) return needsJsonParser(type)
     // Only DuckDB's reader applies the user's format to nested values.
     if (family === 'time' && !takesFormat(column) && namedFormat(type, this.#options) !== undefined)
       return false
@@ -176,8 +181,9 @@ export class DeclaredColumns {
     // A check explains the failure. JSON's true and false convert to numbers, but their text does not.
     const unread = classes.get(OTHER)?.examples
     if (unread !== undefined) return unread.some(text => text !== 'true' && text !== 'false')
-    // A check would warn of values such as 7.000, whose meaning the sample has already settled.
-    return !sample.isComplete && family !== 'fraction' && isAllPlain(classes)
+    if (sample.isComplete) return false
+    // The check of an integer only warns of rounding, which the sample may have done already.
+    return family === 'time' || (family === 'integer' && !classes.has(LOSSY))
   }
 }
 
@@ -200,9 +206,10 @@ function takesFormat({ type, path }: InferredColumn): boolean {
   return typeFamily(type) === 'time' && path.length === 0
 }
 
-/** Such a CSV column may have JSON with escapes. A check is a CASE, so it cannot return a fixed-size array. */
-function hasNestedText(type: DataType): boolean {
+/** Such a CSV column may have JSON with escapes or maps. A check is a CASE, so it cannot return a fixed-size array. */
+function needsJsonParser(type: DataType): boolean {
   if (containsType(type, part => part.kind === 'list' && part.size !== undefined)) return false
+  if (containsKind(type, 'map')) return true
   const { leaves } = nestedColumns([{ name: '', type }])
   return leaves.some(leaf => leaf.path.length > 0 && leaf.type.kind === 'text')
 }
@@ -218,10 +225,9 @@ function classOf(column: InferredColumn, text: string): string {
   const family = typeFamily(column.type)
   if (family === 'fraction') return `CASE WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
   const isPlain = family === 'integer' ? matches(text, String.raw`0|-?[1-9]\d*`) : `${verdict(false)} IS NULL`
-  // In the sample, `inferMarks` decides what 1.000 means.
-  const isLossy = `${verdict(true)} = ${SUSPECT} AND NOT ${matches(text, WHOLE_THOUSANDS)}`
   return (
     `CASE WHEN ${isPlain} THEN '${PLAIN}' WHEN ${verdict(true)} = ${CHANGED} THEN '${OTHER}' ` +
-    `WHEN ${isLossy} THEN '${LOSSY}' ELSE '${CONVERTED}' END`
+    `WHEN ${matches(text, WHOLE_THOUSANDS)} THEN '${POINTED}' ` +
+    `WHEN ${verdict(true)} = ${SUSPECT} THEN '${LOSSY}' ELSE '${CONVERTED}' END`
   )
 }

@@ -1,4 +1,4 @@
-import { isScalar, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { containsKind, isScalar, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
@@ -52,10 +52,16 @@ export function parsed(check: Pick<TypedCheck, 'type' | 'format' | 'marks'>, raw
   return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${sqlName(type)})`
 }
 
-/** A list, map or struct in CSV. DuckDB's cast also takes JSON, but reads the `\n` in its strings as `n`. */
+/** A list, map or struct in CSV. DuckDB's cast also takes JSON, but not for a map, and reads the `\n` in its strings as `n`. */
 function parsedNested(type: DataType, raw: string): string {
+  const needsJson = containsKind(type, 'map') ? 'true' : `contains(${raw}, '\\')`
+  // JSON's numbers would pass through doubles, so they get quotes: {"a":0.10} becomes {"a":"0.10"}.
+  const json =
+    containsKind(type, 'decimal') && !containsKind(type, 'json')
+      ? String.raw`regexp_replace(${raw}, '"((?:[^"\\]|\\.)*)"|(-?\d[-+.\deE]*)', '"\1\2"', 'g')`
+      : raw
   // TRY_CAST would turn only the faulty element into NULL.
-  const fromJson = `CASE WHEN contains(${raw}, '\\') AND json_valid(${raw}) THEN TRY(${raw}::JSON::${sqlName(type)}) END`
+  const fromJson = `CASE WHEN ${needsJson} AND json_valid(${raw}) THEN TRY(${json}::JSON::${sqlName(type)}) END`
   return `coalesce(${fromJson}, TRY(${raw}::${sqlName(type)}))`
 }
 

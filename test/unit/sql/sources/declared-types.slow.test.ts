@@ -123,6 +123,10 @@ test.each([
     warnings: [expect.stringContaining('"v" (1.9)')],
   })
   await expect(late('DATE', '2024-01-22', '25-03-24')).rejects.toThrow('"v" has 25-03-24')
+  for (const usual of format === 'csv' ? ['007', '7.000'] : ['007'])
+    expect((await late('INT', usual, '1.9')).warnings).toContainEqual(expect.stringContaining('"v" (1.9)'))
+  expect(await late('INT', '007', '008')).toEqual({ values: [8], warnings: [] })
+  await expect(late('DATE', '2024-01-22 10:30:00', '25-03-24')).rejects.toThrow('"v" has 25-03-24')
 })
 
 test.each([
