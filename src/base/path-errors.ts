@@ -20,6 +20,6 @@ export function discardedCopy(path: string): ShoalError<'NOT_FOUND'> {
   return new ShoalError(
     'NOT_FOUND',
     { path },
-    `${path} does not exist: the copy of a file: input or a workbook ends with its batch of newFiles(), so create the dataset again`,
+    `${path} does not exist: newFiles() keeps the copies of only its latest file: inputs and workbooks, so create the dataset again`,
   )
 }

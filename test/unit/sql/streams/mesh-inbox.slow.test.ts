@@ -4,6 +4,7 @@ import { attach, type Mesh } from '../../../../src/node/index.ts'
 import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { backUp } from '../../../support/sql/back-up.ts'
+import { keepAtMost } from '../../../support/sql/kept-copies.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 let cluster: InProcessMesh
@@ -62,6 +63,7 @@ test('files and requests wake a loop, and its archive is replayed after a restor
 })
 
 test('a dataset whose local input was freed with its batch names that cause', async () => {
+  keepAtMost({ bytesMax: 0 })
   await using folder = await tempFolder('copies')
   await writeFile(`${folder.path}/a`, 'x')
   await utimes(`${folder.path}/a`, 1, 1)
