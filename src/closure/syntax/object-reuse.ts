@@ -1,20 +1,12 @@
 import type { AnyNode } from 'acorn'
 import { getOrInsert } from '../../base/maps.ts'
-import { MUTATING_METHODS } from './mutations.ts'
-import { childrenOf, memberName, namesOf } from './simple-syntax.ts'
+import { memberName, namesOf } from './simple-syntax.ts'
+import { changedBy, loopsAround, pathOf, sitesOf, type Site } from './sites.ts'
 
 /**
  * Recognizes *object reuse*: code that changes an object after it has yielded or returned it. A false alarm costs only a
  * copy of each row, so variables are compared by name.
  */
-
-/** A syntax node with its surroundings. */
-interface Site {
-  node: AnyNode
-  parent: Site | undefined
-  /** The innermost function around the node. */
-  owner: AnyNode
-}
 
 /** An index of some sites, which spares a search of them for each change. */
 interface SiteIndex {
@@ -27,7 +19,7 @@ interface SiteIndex {
 }
 
 export function reusesObjects(program: AnyNode): boolean {
-  const sites = sitesBelow({ node: program, parent: undefined, owner: program })
+  const sites = sitesOf(program)
   const all = indexOf(sites)
   const sitesByOwner = Map.groupBy(sites, ({ owner }) => owner)
   const indexes = new Map<AnyNode, SiteIndex>()
@@ -47,16 +39,6 @@ export function reusesObjects(program: AnyNode): boolean {
   })
 }
 
-function sitesBelow(parent: Site, found: Site[] = []): Site[] {
-  const owner = 'params' in parent.node ? parent.node : parent.owner
-  for (const node of childrenOf(parent.node)) {
-    const site = { node, parent, owner }
-    found.push(site)
-    sitesBelow(site, found)
-  }
-  return found
-}
-
 function indexOf(sites: readonly Site[]): SiteIndex {
   const index: SiteIndex = { declarations: new Map(), handedOn: new Set(), yields: [] }
   for (const site of sites) {
@@ -66,37 +48,6 @@ function indexOf(sites: readonly Site[]): SiteIndex {
     if (site.node.type === 'YieldExpression') index.yields.push(site.node.start)
   }
   return index
-}
-
-/** The object that changes at this site: `row` in `row.n++`, `row.push(1)` or `Object.assign(row, more)`. */
-function changedBy(site: Site): AnyNode | undefined {
-  const { node, parent } = site
-  if (node.type !== 'MemberExpression') return undefined
-  if (isAssigned(site)) return node.object
-  if (parent?.node.type !== 'CallExpression' || parent.node.callee !== node) return undefined
-  const method = memberName(node)
-  if (method === 'assign') return parent.node.arguments[0]
-  // Dates and buffers have dozens of methods such as `setHours` and `writeUInt8`.
-  return MUTATING_METHODS.has(method) || /^(set|write)/.test(method) ? node.object : undefined
-}
-
-function isAssigned({ node, parent }: Site): boolean {
-  if (parent === undefined) return false
-  const around = parent.node
-  if (around.type === 'AssignmentExpression') return around.left === node
-  if (around.type === 'UnaryExpression') return around.operator === 'delete'
-  if (around.type === 'Property') return parent.parent?.node.type === 'ObjectPattern'
-  return around.type === 'UpdateExpression' || around.type === 'ArrayPattern'
-}
-
-/** `['state', 'rows', '']` for `state.rows[i]` or `state.rows.get(i)`. Undefined unless it begins with a variable. */
-function pathOf(node: AnyNode | undefined): string[] | undefined {
-  if (node?.type === 'Identifier') return [node.name]
-  if (node?.type === 'ThisExpression') return ['this']
-  const isLookup = node?.type === 'CallExpression' && ['get', 'at'].includes(memberName(node.callee))
-  const member = isLookup ? node.callee : node
-  if (member?.type !== 'MemberExpression') return undefined
-  return pathOf(member.object)?.concat(isLookup ? '' : memberName(member))
 }
 
 /** Whether the object at this path, or one that contains it, is used as a value. */
@@ -140,18 +91,4 @@ function mayYieldBetween(declaration: Site, change: Site, own: SiteIndex): boole
   const { end } = loopsAround(change).findLast(loop => loop.start > start) ?? change.node
   const isLoopVariable = declaration.parent?.parent?.node.type === 'ForStatement'
   return isLoopVariable || own.yields.some(offset => offset > start && offset < end)
-}
-
-const LOOPS = new Set([
-  'ForStatement',
-  'ForOfStatement',
-  'ForInStatement',
-  'WhileStatement',
-  'DoWhileStatement',
-])
-
-/** Innermost first. */
-function loopsAround({ parent }: Site): AnyNode[] {
-  if (parent === undefined) return []
-  return LOOPS.has(parent.node.type) ? [parent.node, ...loopsAround(parent)] : loopsAround(parent)
 }

@@ -18,10 +18,10 @@ export function resolveSteps(branch: Branch, context: StepContext): ResolvedStep
   if (context.isAhead) warnOfEarlyCalls(context.task.plan, branch, context.task)
   return branch.steps.flatMap((each, index) => {
     const step = resolveStep(each, context)
-    const needsCopy =
-      holdsRows(each.step) &&
-      mayReuseRows(context.task.plan, { ...branch, steps: branch.steps.slice(0, index) })
-    return needsCopy ? [copyingStep('rows', each.operator), step] : [step]
+    if (!holdsRows(each.step)) return [step]
+    const { task } = context
+    const before = { ...branch, steps: branch.steps.slice(0, index) }
+    return mayReuseRows(task.plan, before) ? [copyingStep(task, before, 'rows', each.operator), step] : [step]
   })
 }
 

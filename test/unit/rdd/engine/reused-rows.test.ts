@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { changedAfterYield } from '../../../../src/closure/syntax/late-changes.ts'
 import { reusesObjects } from '../../../../src/closure/syntax/object-reuse.ts'
 import { parseProgram } from '../../../../src/closure/syntax/simple-syntax.ts'
 import { createLocal } from '../../../../src/node/local/create-local.ts'
@@ -83,6 +84,7 @@ test.each([
   'class { next() { this.row.n++; return { value: this.row } } }',
 ])('reuse is recognized in %s', source => {
   expect(reusesObjects(parseProgram(`[${source}]`))).toBe(true)
+  expect(changedAfterYield(parseProgram(`[${source}]`))).toBeUndefined()
 })
 
 test.each([
@@ -95,6 +97,49 @@ test.each([
   'function* (rows) { const seen = new Set(); for (const row of rows) { seen.add(row.id); yield row } }',
 ])('no row is copied for %s', source => {
   expect(reusesObjects(parseProgram(`[${source}]`))).toBe(false)
+})
+
+test.each([
+  ['g', 'let g; for (const x of rows) { if (g && x) g.push(x); else { g = [x]; yield { g } } }'],
+  ['g', 'let g = []; yield g; for (const x of rows) { if (x) { g = []; yield g } g.push(x) }'],
+  ['g', 'for (const x of rows) { let g = m.get(x); if (!g) { m.set(x, g = []); yield [x, g] } g.push(x) }'],
+  ['g', 'for (const x of rows) { if (!m.has(x)) { const g = []; m.set(x, g); yield g } m.get(x).push(x) }'],
+  ['row', 'let last; for (const row of rows) { if (last) last.next = row.id; yield row; last = row }'],
+  [undefined, 'let g = []; for (const x of rows) { if (x) { yield g; g = [] } g.push(x) } yield g'],
+  [undefined, 'let g; for (const x of rows) { if (x) g = []; g.push(x); yield g }'],
+  [undefined, 'for (const x of rows) { const g = [x]; yield g; g.length = 0 }'],
+  [undefined, 'for (const x of rows) { const g = { a: [] }; for (const y of x) g.a.push(y); yield g }'],
+  [undefined, 'for (const row of rows) { if (row.ok) { yield row; continue } row.a.n++; yield row }'],
+  [undefined, 'for (const row of rows) { if (row.ok) yield row; else { row.bad = true; log(row) } }'],
+  [
+    undefined,
+    'for (const row of rows) { if (row.ok) { yield row; continue } row.n++; rest.push(row) } yield* rest',
+  ],
+  [undefined, 'for (const k of rows) { if (!m.has(k)) { m.set(k, { k, n: 0 }); yield k } m.get(k).n++ }'],
+  [undefined, 'const g = []; for (const x of rows) g.push(x); yield g'],
+])('the object that is completed after its yield is %s in %s', (variable, body) => {
+  expect(changedAfterYield(parseProgram(`[function* (rows) { ${body} }]`))).toBe(variable)
+})
+
+test('a group that is filled after its yield gives a warning, unless the groups are collected first', async () => {
+  function* runs(numbers) {
+    let run
+    for (const n of numbers) {
+      if (run?.at(-1) !== n - 1) yield (run = [])
+      run.push(n)
+    }
+  }
+  const outcome = async step => {
+    const warnings: string[] = []
+    await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+    return [await step(mesh.parallelize([1, 2, 5], 1)).collect(), warnings]
+  }
+  const lost = [[[], []], [expect.stringContaining('changes "run" after it has yielded it')]]
+  const whole = [[1, 2], [5]]
+  expect(await outcome(rdd => rdd.mapPartitions(runs))).toEqual(lost)
+  expect(await outcome(rdd => rdd.mapPartitions(rows => runs(rows)).sortBy(() => 0, true, 1))).toEqual(lost)
+  expect(await outcome(rdd => rdd.mapPartitions(rows => [...runs(rows)]))).toEqual([whole, []])
+  expect(await outcome(rdd => rdd.mapPartitions(runs).glom())).toEqual([[whole], []])
 })
 
 test('a copy is encoded as its row was, whatever changes later', () => {
