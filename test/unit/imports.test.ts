@@ -215,7 +215,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { frame: '*', streams: '*' },
     {
       statements:
-        'alter/change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session',
+        'alter/change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session spellings/spelling-warnings',
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
@@ -235,7 +235,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     {
       write:
-        'checked-cast save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types write-txn writer-features',
+        'checked-cast file-text save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
     {
@@ -298,7 +298,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/statements': [
     { 'row-changes': 'replace-where row-change' },
     { alter: 'alter change-types' },
-    { maintenance: '*' },
+    { maintenance: '*', spellings: 'spelling-warnings' },
     {
       select:
         'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query',

@@ -25,7 +25,7 @@ export function datasetOrigins(
     // Functions may compute any column. Their numbers get the general warning for text columns, but Dates have none.
     if (Object.hasOwn(schema.types ?? {}, name) || !(isReader || isAnyTimestamp(type))) return undefined
     const reader = ancestors.map(each => readerOf(each, name)).find(Boolean)
-    return reader && { name, type, reader, hasDateFormat: false }
+    return reader && { name, type, reader }
   }
   const origins = readerOrigins(columns.map(fileColumn))
   return canReadAsText(lineage) ? origins : fixedOrigins(origins)

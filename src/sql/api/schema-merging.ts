@@ -1,6 +1,6 @@
 import { withJsNumbers, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Widener } from '../delta/write/wider-types.ts'
-import type { ActionContext, QueryHost } from './query-engine.ts'
+import type { ActionContext, QueryHost, Session } from './query-engine.ts'
 import type { TypedRows } from './typed-source.ts'
 
 /** What a save needs to adapt a table to its rows. */
@@ -22,10 +22,11 @@ export function givenType({ isInferred, onlyNull }: TypedRows, { name, type }: T
 export function widenerOf(newHost: () => QueryHost): Widener {
   return async widening => {
     const { widenTable } = await import('./query-engine.ts')
-    const host = newHost()
-    await widenTable(
-      { ...host, withQuery: ({ sql }, use, binding = {}) => use(host.query(sql, {}, binding)) },
-      widening,
-    )
+    await widenTable(sessionOf(newHost()), widening)
   }
+}
+
+/** Runs generated queries outside of a script. */
+export function sessionOf(host: QueryHost): Omit<Session, 'meshOnly'> {
+  return { ...host, withQuery: ({ sql }, use, binding = {}) => use(host.query(sql, {}, binding)) }
 }

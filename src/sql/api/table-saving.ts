@@ -13,7 +13,7 @@ import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
-import { givenType, mergingFiles, widenerOf } from './schema-merging.ts'
+import { givenType, mergingFiles, sessionOf, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -41,6 +41,7 @@ export const queryHosts = new WeakMap<DatasetEnvironment, HostOf>()
 interface OpenRows extends GivenRows, Disposable {
   /** The rows have already updated their accumulators. */
   isCounted: boolean
+  timeZone: string
   origins: ColumnOrigins
   /** Opens the same rows, with these values of their origins read as text. */
   withText(texts: readonly FileValue[]): RowsOpener
@@ -57,6 +58,7 @@ export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): 
     return {
       columns: await query.columns(action),
       isZoned: query.isZoned,
+      timeZone: query.timeZone,
       isCounted: false,
       origins: await query.ownOrigins(action),
       withText: texts => queryRows(later => query.withText(texts, later)),
@@ -86,6 +88,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
         isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
       })),
       isZoned: false,
+      timeZone: 'UTC',
       isCounted: rows.isCached,
       origins: datasetOrigins(dataset, described, schema),
       withText: texts => datasetRows(datasetWithText(dataset, texts), schema),
@@ -204,6 +207,11 @@ export async function tableRows(
     isZoned: rows.isZoned,
     origins: { values: rows.origins.values, isFixed: value => rows.origins.isFixed(value, action) },
     withText: texts => tableRows(environment, rows.withText(texts), options, labels),
+    async compareSpellings(texts, written, stored) {
+      const { appendedSpellingWarnings } = await import('./query-engine.ts')
+      const host = queryHosts.get(environment)!('', rows.timeZone, options)
+      return await appendedSpellingWarnings(sessionOf(host), texts, written, stored)
+    },
     async save(files, directory, prefix) {
       const dataset = { environment, lineage: rows.lineageOf(files) }
       const sink = deltaSink(files.partitionBy, prefix)

@@ -12,8 +12,10 @@ import type { TypedCheck } from './typed-plan.ts'
 export interface FileColumn extends TypedColumn {
   /** `rdd` stands for `mesh.csv()`. */
   reader: 'csv' | 'json' | 'rdd'
-  /** Its dates are not in ISO 8601. */
-  hasDateFormat: boolean
+  /** The format of its dates unless that is ISO 8601, and the marks in its numbers unless they are SQL's. */
+  notation?: Pick<TypedCheck, 'format' | 'marks'> | undefined
+  /** The formats that the reader's options name. */
+  givenFormats?: { date?: string; timestamp?: string } | undefined
 }
 
 /** A column of files, or a value nested in it. */
@@ -48,10 +50,17 @@ export const NO_ORIGINS: ColumnOrigins = { values: [], isFixed: async () => true
 export function readerOrigins(columns: readonly (FileColumn | undefined)[]): ColumnOrigins {
   return {
     values: columns.map(column =>
-      column === undefined || column.type.kind === 'text' ? [] : [{ column, path: [] }],
+      column === undefined || (column.type.kind === 'text' && !isMixedJson(column.type))
+        ? []
+        : [{ column, path: [] }],
     ),
     isFixed: async () => false,
   }
+}
+
+/** Whether it is text that stands for JSON values of several kinds. */
+export function isMixedJson(type: DataType): boolean {
+  return type.kind === 'text' && type.meaning === 'mixed-json'
 }
 
 /** The same origins, of which none can be read again. They retain no query. */

@@ -121,7 +121,7 @@ function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
     relation.scan.format === 'json'
       ? relation.columns.map(column => ({ ...column, isField: true }))
       : relation.columns
-  const origins = originsOf(relation, new Set(inference?.names))
+  const origins = originsOf(relation, inference)
   const source: TableSource = {
     columns: async () => columns,
     relation: async () => ({ relation, steps: [] }),
@@ -142,14 +142,18 @@ function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
   return source
 }
 
-function originsOf({ columns, scan }: StoredTable, inferred: ReadonlySet<string>): ColumnOrigins {
+function originsOf({ columns, scan }: StoredTable, inference: InspectedTable['inference']): ColumnOrigins {
   const { format: reader, readings, constants } = scan
   if (reader === 'parquet') return NO_ORIGINS
-  const formatted = readings.flatMap(({ checks = [] }) => checks).filter(({ format }) => format !== undefined)
+  const inferred = new Set(inference?.names)
+  const notations = readings
+    .flatMap(({ checks = [] }) => checks)
+    .filter(({ format, marks }) => format ?? marks)
   return readerOrigins(
     columns.map(({ name, type }) => {
       if (!inferred.has(name) || constants.includes(name)) return undefined
-      return { name, type, reader, hasDateFormat: formatted.some(({ column }) => column === name) }
+      const notation = notations.find(({ column }) => column === name)
+      return { name, type, reader, notation, givenFormats: inference?.formats }
     }),
   )
 }

@@ -67,6 +67,8 @@ export function commitActions(change: Change, { id, base, adds, readsTable }: Wr
     isBlindAppend: change.dependsOn === undefined && removes.length === 0 && !readsTable,
     engineInfo: 'Shoal',
     txnId: id,
+    // Writes to such a table need not look for the spellings of earlier releases.
+    ...(base === undefined && { keepsFileText: true }),
   }
   const removal = { deletionTimestamp: timestamp, dataChange, extendedFileMetadata: true }
   return [

@@ -1,4 +1,4 @@
-import { DOUBLE, isScalar, type DataType } from '../../../rows/types/data-type.ts'
+import { DOUBLE, isDateOrTimestamp, isScalar, VARCHAR, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { contains, fieldStep, type FileValue, type RowOrigins } from '../../duckdb/file-values.ts'
 import { fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
@@ -11,7 +11,11 @@ interface TypedValue extends FileValue {
   spelledPath: string[]
 }
 
-interface StoredText extends TypedValue {
+export interface StoredText extends TypedValue {
+  /** The index of the column of the rows that has it. */
+  position: number
+  /** The path to it from that column, and from `field`. */
+  innerPath: string[]
   /** The table's column that it is stored in, perhaps as a nested value. */
   field: Field
   /** The inferred type of all that `field` gets. */
@@ -21,13 +25,9 @@ interface StoredText extends TypedValue {
 }
 
 /** Inferred types whose values SQL spells as files do, with rare exceptions. */
-const SPELLED_ALIKE = new Set<DataType['kind']>(['integer', 'date', 'uuid', 'json'])
-
-const DECLARATIONS = {
-  csv: `as 'VARCHAR' in read_csv(path, types = {…}), or in a DataFrame's option schema`,
-  json: `as 'VARCHAR' in read_json(path, columns = {…}), or in a DataFrame's option schema`,
-  rdd: `as 'string' in csv(path, { types: {…}, infer: true })`,
-}
+const SPELLED_ALIKE = new Set<DataType['kind']>(['integer', 'date', 'json'])
+/** The formats in which SQL spells dates and times. */
+const SQL_FORMATS = new Set(['%Y-%m-%d', '%Y-%m-%d %H:%M:%S', 'iso'])
 
 /** @param targets The table's column for each column of the rows, if it is stored. */
 export async function storedTexts(
@@ -35,7 +35,7 @@ export async function storedTexts(
   targets: readonly (Field | undefined)[],
 ): Promise<StoredText[]> {
   const uses = origins.values.flatMap((values, at) =>
-    values.map(value => ({ value, texts: textsFor(value, targets[at]) })),
+    values.map(value => ({ value, texts: textsFor(value, at, targets[at]) })),
   )
   const stored: StoredText[] = []
   for (const text of uses.flatMap(({ texts }) => texts)) {
@@ -48,14 +48,24 @@ export async function storedTexts(
   return stored
 }
 
-function textsFor(value: FileValue, field: Field | undefined): Omit<StoredText, 'isReadable'>[] {
+function textsFor(
+  value: FileValue,
+  position: number,
+  field: Field | undefined,
+): Omit<StoredText, 'isReadable'>[] {
   const given = withType(value)
   if (given === undefined || field === undefined) return []
-  return textsIn(given, field.type).map(text => ({ ...text, field, givenType: given.type }))
+  return textsIn(given, field.type).map(text => ({
+    ...text,
+    position,
+    innerPath: text.spelledPath.slice(value.path.length),
+    field,
+    givenType: given.type,
+  }))
 }
 
 /** Undefined unless its path leads through structs. */
-function withType({ column, path }: FileValue): TypedValue | undefined {
+export function withType({ column, path }: FileValue): TypedValue | undefined {
   let type = column.type
   const spelledPath: string[] = []
   for (const step of path) {
@@ -88,17 +98,53 @@ function textsIn(value: TypedValue, stored: DeltaType | undefined): TypedValue[]
   )
 }
 
+/** Whether SQL's spelling of its inferred type may differ from that of the files. */
+export function mayBeRespelled({ column, type }: StoredText): boolean {
+  if (!isScalar(type)) return false
+  return (
+    !SPELLED_ALIKE.has(type.kind) || Boolean(column.notation?.format ?? column.notation?.marks?.thousands)
+  )
+}
+
 /** The warning for a value that is stored in SQL's spelling of its inferred type, if that may differ from the file's. */
-export function rewriteWarning(
-  table: string,
-  { column, spelledPath, type, field }: StoredText,
-): string | undefined {
-  if (!isScalar(type) || (SPELLED_ALIKE.has(type.kind) && !column.hasDateFormat)) return undefined
+export function rewriteWarning(table: string, text: StoredText): string | undefined {
+  const { column, type } = text
+  // Most UUIDs are in lower case already.
+  if (!mayBeRespelled(text) || type.kind === 'uuid') return undefined
   // These were no text in the file.
   if (column.reader === 'json' && (isSameType(type, DOUBLE) || type.kind === 'boolean')) return undefined
-  const name = column.name + spelledPath.join('')
   return (
-    `column "${field.name}" of ${table} holds text, but "${name}" of the files was inferred as ${sqlName(type)} for the steps ` +
-    `before this write, so the stored text may differ from that of the files: to keep it, declare "${name}" ${DECLARATIONS[column.reader]}`
+    `column "${text.field.name}" of ${table} holds text, but "${nameOf(text)}" of the files was inferred as ${sqlName(text.type)} for ` +
+    `the steps before this write, so the stored text may differ from that of the files: to keep it, ${declaration(text, VARCHAR)}`
   )
+}
+
+/** The warning for a value that is read as text, although an option of the reader names its format. */
+export function unusedFormatWarning(table: string, text: StoredText): string | undefined {
+  const { column, type, field } = text
+  const format = column.givenFormats?.[type.kind === 'date' ? 'date' : 'timestamp']
+  if (!isDateOrTimestamp(type) || format === undefined || SQL_FORMATS.has(format)) return undefined
+  return (
+    `column "${field.name}" of ${table} holds text, so it gets "${nameOf(text)}" as the files spell it, and the format ${format} has ` +
+    `no effect: to store ISO 8601, ${declaration(text, type)}. Declared as text, it stays as it is without this warning`
+  )
+}
+
+/** Tells the user how to declare a type for the value. */
+export function declaration(value: TypedValue, type: DataType): string {
+  const { reader } = value.column
+  const start = `declare "${nameOf(value)}" as`
+  if (reader === 'rdd') return `${start} '${rddTypeName(type)}' in csv(path, { types: {…}, infer: true })`
+  const call = reader === 'csv' ? 'read_csv(path, types = {…})' : 'read_json(path, columns = {…})'
+  return `${start} '${sqlName(type)}' in ${call}, or in a DataFrame's option schema`
+}
+
+function rddTypeName(type: DataType): string {
+  if (type.kind === 'text') return 'string'
+  if (type.kind === 'boolean') return 'boolean'
+  return isDateOrTimestamp(type) ? 'date' : 'number'
+}
+
+function nameOf({ column, spelledPath }: TypedValue): string {
+  return column.name + spelledPath.join('')
 }

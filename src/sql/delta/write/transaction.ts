@@ -24,7 +24,13 @@ import { booleansWarning, numbersWarning, zoneWarning } from './text-warnings.ts
 import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
 import type { Field } from '../log/schema.ts'
 import { statisticsOf } from '../read/statistics.ts'
-import { rewriteWarning, storedTexts } from './file-text.ts'
+import {
+  mayBeRespelled,
+  rewriteWarning,
+  storedTexts,
+  unusedFormatWarning,
+  type StoredText,
+} from './file-text.ts'
 import { isUntyped } from './save-warnings.ts'
 import { withStatsColumns } from './stats-columns.ts'
 import { hasPath, withNewTypes, type NewType } from './type-paths.ts'
@@ -35,6 +41,8 @@ export interface TableRows extends GivenRows, Disposable {
   origins: RowOrigins
   /** The same rows, with these values of their origins read as text. */
   withText(texts: readonly FileValue[]): Promise<TableRows>
+  /** The warnings for values of these texts that the files of `stored` have in another spelling. */
+  compareSpellings(texts: readonly StoredText[], written: Snapshot, stored: Snapshot): Promise<string[]>
   /** Runs a job that saves the files below `prefix` in a new directory. @returns the tables that it has read */
   save(files: TableFiles, directory: string, prefix: string): Promise<TableVersion[]>
 }
@@ -50,6 +58,8 @@ export class Transaction implements Disposable {
   readonly adds: Add[] = []
   /** The versions of this table that the written rows were computed from. */
   readonly reads: TableVersion[] = []
+  /** The values that it reads as text, and that SQL may spell differently. */
+  readonly keptTexts: StoredText[] = []
   readonly #id = randomUUID()
   readonly #context: WriteContext
   readonly #path: string
@@ -124,9 +134,11 @@ export class Transaction implements Disposable {
     const texts = await storedTexts(origins, targets)
     for (const text of texts) {
       const { field, column, givenType, isReadable } = text
-      if (!isReadable) this.#warnOfText(field, rewriteWarning(this.#path, text))
+      this.#warnOfText(field, (isReadable ? unusedFormatWarning : rewriteWarning)(this.#path, text))
+      if (!isReadable) continue
+      if (mayBeRespelled(text)) this.keptTexts.push(text)
       // JSON tells numbers from text. Digits in CSV suggest a wrong type only for a column that has had no value yet.
-      else if (column.reader === 'json' || (this.#base !== undefined && isUntyped(field, this.#base)))
+      if (column.reader === 'json' || (this.#base !== undefined && isUntyped(field, this.#base)))
         this.#warnOfText(field, numbersWarning(this.#path, field, givenType))
     }
     return texts.filter(({ isReadable }) => isReadable)

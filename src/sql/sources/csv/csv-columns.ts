@@ -124,6 +124,7 @@ export async function csvColumns(
     readings: readingsOf([]),
     inference: {
       names: columns.map(({ name }) => name).filter(name => !named.has(name)),
+      formats: options.formats,
       withText: texts => ({ readings: readingsOf(texts) }),
     },
     warnings: [...forms, ...(omission === undefined ? common.warnings : [omission]), ...typeWarnings],

@@ -54,6 +54,7 @@ export interface InspectionResult extends Pick<
   inference?: {
     /** The columns whose types are not declared. */
     names: string[]
+    formats: ReaderOptions['formats']
     /** How tasks read the files if these values are text. */
     withText(texts: readonly FileValue[]): Pick<InspectionResult, 'readings' | 'readingsFor'>
   }

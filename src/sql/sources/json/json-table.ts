@@ -109,7 +109,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
     warnings: [...warnings, ...(await outsideSchemaWarnings(detected.columns, paths, context))],
     ...withText([]),
     ...longRecordSizes(samples, 'json', columns),
-    inference: { names: isNamed ? [] : columns.map(({ name }) => name), withText },
+    inference: { names: isNamed ? [] : columns.map(({ name }) => name), formats: options.formats, withText },
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
     splits: filled.flatMap(index => {
       const file = files[index]!

@@ -13,6 +13,7 @@ import { widenTable } from '../alter/change-types.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, indexOfWord, itemsOf, type Tokens } from '../script.ts'
 import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
+import { mergedSpellingWarnings } from '../spellings/spelling-warnings.ts'
 import { withTargetTypes } from '../target-types.ts'
 import { Target } from '../target.ts'
 import { textOf } from './assignments.ts'
@@ -167,7 +168,11 @@ export class RowChangeStatement implements ParsedStatement {
           : session.withQuery(typed, pin, { pins, texts, mergesSchema }))
       }
       const source = await session.withQuery(typed, pinWithText, { pins, mergesSchema })
-      return await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
+      const bound = await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
+      if (transaction.keptTexts.length === 0) return bound
+      const merged = { name: SOURCE, columns: source, pins, joined: namesIn([written.join!.on]) }
+      const ofSpelling = await mergedSpellingWarnings(session, transaction.keptTexts, merged, snapshot)
+      return { ...bound, warnings: [...bound.warnings, ...ofSpelling] }
     })
   }
 

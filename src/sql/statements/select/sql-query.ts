@@ -11,6 +11,7 @@ import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { receivedType, withNumbers } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
+import { mixedJsonWarnings } from './mixed-json-warnings.ts'
 import type { Binding } from './pins.ts'
 import { withTwins, zoned } from './planned-functions.ts'
 import { plainScanOf } from './plain-scan.ts'
@@ -306,6 +307,9 @@ export class SqlQuery implements ComputedSource {
         'this table is not deterministic and runs again to be saved, so its rows may differ from the cached ones: ' +
           'cast its fixed arrays, UNION values and other types that Parquet lacks',
       )
+    if (saved.format === 'json')
+      for (const text of mixedJsonWarnings(last.columns, this.#origins))
+        this.#spec.environment.onWarning(text)
     if (!isSingle || last.parts === 1 || saved.format === 'json') return this.#written(last, saved)
     if (saved.format !== 'csv')
       return this.#written(reading((await this.#exchanged(action)).relation, 'one file'), saved)

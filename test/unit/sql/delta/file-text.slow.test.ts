@@ -137,6 +137,20 @@ test.each([
   expect(warnings).toEqual([])
 })
 
+test.each([
+  [`read_csv('/b.csv', dateformat = '%d.%m.%y'`, 'types'],
+  [`read_json('/b.json', dateformat = '%d.%m.%y'`, 'columns'],
+])('a format without an effect gives a warning, and a declared type none: %s)', async (call, option) => {
+  const files = { '/b.csv': 'id,v\n2,31.01.26\n', '/b.json': '{"id":2,"v":"31.01.26"}' }
+  const { mesh, warnings, stored } = await local(TABLE, files)
+  for (const [at, type] of ['DATE', 'VARCHAR'].entries())
+    await mesh.execute(`insert into t (id, v) select ${3 + at}, v from ${call}, ${option} = {v: '${type}'})`)
+  expect(warnings).toEqual([])
+  await mesh.execute(`insert into t by name from ${call})`)
+  expect((await stored()).map(({ v }) => v)).toEqual(['31.01.26', '2026-01-31', '31.01.26'])
+  expect(warnings).toEqual([expect.stringMatching(/column "v" .* no effect.* as 'DATE'/)])
+})
+
 test('the rows of a DataFrame keep their types after a save, and cached ones are saved as they are', async () => {
   const { mesh, warnings } = await local()
   const rows = frame(mesh).select('id', 'v')
