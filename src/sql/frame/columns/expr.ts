@@ -511,7 +511,8 @@ export interface Expr<out T> {
    */
   dayOfWeek<A extends Time>(this: Expr<A>): Of<number, A>
   /**
-   * The start of the year, month or other unit. Weeks start on Monday. A DATE stays a DATE.
+   * The start of the year, month or other unit. Weeks start on Monday. A DATE stays a DATE. When clocks go back, the two
+   * equal hours stay apart.
    * @example
    * const df = mesh.sql(`select date '2024-01-31' as sold`).toDF()
    * await df.select(e => ({ month: e.sold.truncate('month') })).first() // → { month: 2024-01-01T00:00:00.000Z }
