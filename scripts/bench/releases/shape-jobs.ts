@@ -55,6 +55,15 @@ function jobsOn<Row extends { id: number }>(
           from ${file} join range(0, 1000000, 2) t(i) on id = i group by 1 order by 1`,
         ),
     },
+    ...[1, 3].map((count): Job => ({
+      name: `sql-first-${count}`,
+      run: ({ mesh }) =>
+        repeated(
+          mesh,
+          `select id, ${key} as k, ${amount} as amount from ${file}
+          qualify row_number() over (partition by id % 1000 order by hash(id) desc) <= ${count} order by id`,
+        ),
+    })),
     {
       name: 'sql-sort',
       run: ({ mesh }) =>

@@ -32,6 +32,7 @@ import { allOf, hashOf, isPartitioned, keyText, type Step } from '../../planner/
 import { boundsIn, isRanking } from '../../planner/rank-bounds.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { resolveSelect } from '../resolve-select.ts'
+import { firstRowCandidates } from './first-row-candidates.ts'
 import { computeFirst, keysOf, storedRangesOf } from './window-analysis.ts'
 
 /** The largest fraction of the rows that a reduction may keep and still pay: before a shuffle, and where none is needed. */
@@ -149,7 +150,18 @@ async function reduced(
   { outer, ranking, max }: FirstRows,
   { binder }: SelectRuleContext,
 ): Promise<Step> {
-  const rows = `(${source.sql}) ${identifier(outer.from_table.alias)}(${nameList(source.columns)})`
+  const [order] = ranking.orders
+  // A dense rank counts values, not rows.
+  const candidates =
+    order === undefined || (ranking.type === 'WINDOW_RANK_DENSE' && max > 1)
+      ? source.sql
+      : firstRowCandidates(source, {
+          keys: ranking.partitions.map(key => columnOf(key, source)),
+          sortColumn: columnOf(order.expression, source),
+          isDescending: directionOf(order).startsWith('DESC'),
+          count: max,
+        })
+  const rows = `(${candidates}) ${identifier(outer.from_table.alias)}(${nameList(source.columns)})`
   return {
     ...source,
     what: `each key's first rows of ${source.what}`,

@@ -19,6 +19,7 @@ let judge: Judge
 
 beforeAll(async () => {
   judge = await Judge.open()
+  await judge.run('pragma disable_optimizer')
   await judge.run(`create table events as
     select id, if(id % 7 > 1, 0, id % ${KEYS}) as k, id * 7919 % 3001 as ts from range(${ROWS}) r(id)`)
   await using folder = await tempFolder('first-rows')
@@ -80,6 +81,23 @@ test.for([{}, tuning])('the latest row of a key is found among NULLs, with %j', 
   const expected = await judge.answer(`select arg_max(id, ts) as id from ${history} group by k`)
   expect(difference(await answerOf(latest), expected, { isOrdered: false })).toBeUndefined()
 })
+
+test.for([1, 3])('tasks sort only the candidates for the first %i rows of each key', async count => {
+  const first = mesh.sql(`from events qualify row_number() ${OVER} <= ${count}`, { tuning })
+  const plan = await first.explain({ analyze: true })
+  expect(plan).toMatch(`${TASKS * KEYS * count} rows   window`)
+  expect(plan).not.toMatch('3,000 rows   window')
+})
+
+test.for(['', 'desc', 'nulls first', 'desc nulls first'])(
+  'the candidates include ties, NULL and NaN, in the order %j',
+  async direction => {
+    const odd = `case when id % 997 = 0 or k = 3 then null when id % 499 = 0 then 'nan'::double else ts // 50 end`
+    await stepsOf(
+      `from events qualify rank() over (partition by nullif(k, 1) order by ${odd} ${direction}, id % 2) <= 3`,
+    )
+  },
+)
 
 test('the filter of a DataFrame and dropDuplicates shuffle only the first rows of each key', async () => {
   const events = mesh.sql<{ id: bigint; k: bigint; ts: bigint }>('from events', { tuning }).toDF()
