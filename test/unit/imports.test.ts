@@ -248,7 +248,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/duckdb': [
     {
       parquet: 'decompressed-copy file-statistics parquet-chunks parquet-copy',
-      version: 'faulty-optimizers supported',
+      version: 'faults supported',
     },
   ],
   'src/sql/frame': [
@@ -273,6 +273,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'first-rows total-window window-aliases window-analysis window-keys window-levels window-over-groups window-over-join',
     },
   ],
+  'src/sql/parser': [{ faults: 'avoid-faults rewrite-faults' }],
   'src/sql/planner': [
     { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
     {

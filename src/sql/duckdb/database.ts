@@ -26,7 +26,7 @@ import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList, TRY_PREFIX } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
-import { FAULTY_OPTIMIZERS } from './version/faulty-optimizers.ts'
+import { FAULTS, faultsWith, WHOLE_OPTIMIZER, type FaultName } from './version/faults.ts'
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
 const IDLE_MAX = 2
@@ -44,6 +44,7 @@ const UNLOCKED_SETTINGS = [
   'enable_caching_operators',
   'streaming_buffer_size',
   'allocator_bulk_deallocation_flush_threshold',
+  'disabled_optimizers',
 ] as const
 /** The subfolder to which DuckDB spills. */
 const SPILL = 'spill'
@@ -57,6 +58,8 @@ interface Instance {
   /** The only directory that the instance may access. It exists while the instance is in use. */
   directory: string
   settings: Map<string, string>
+  /** Their optimizers are disabled in every use. */
+  faults: readonly FaultName[]
   /** The names and result types of its functions. The instance is reused only for the same ones. */
   signatures: string
   slots?: FunctionSlots
@@ -129,6 +132,14 @@ export class Database implements AsyncDisposable {
     settings.delete(name)
     await this.run(`SET GLOBAL ${name} = ${literal(value)}`)
     settings.set(name, value)
+  }
+
+  /** Disables the optimizers that have these faults, and enables those that an earlier use has disabled. */
+  async avoid(faults: readonly FaultName[]): Promise<void> {
+    await this.set('disabled_optimizers', optimizersOf([...this.#instance.faults, ...faults]))
+    // This setting ends with the connection.
+    if (faults.some(name => FAULTS[name].optimizer === WHOLE_OPTIMIZER))
+      await this.run('PRAGMA disable_optimizer')
   }
 
   /** Makes the functions that were announced to `open` callable until disposal. @internal */
@@ -304,22 +315,24 @@ function signaturesOf(functions: FunctionTypes): string {
   return JSON.stringify(Array.from(functions, ([name, { returns }]) => [name, returns]))
 }
 
+function optimizersOf(faults: readonly FaultName[]): string {
+  const optimizers = faults.map(name => FAULTS[name].optimizer)
+  return optimizers.filter(name => name !== WHOLE_OPTIMIZER).join(',')
+}
+
 async function lockedInstance(
   library: Library,
   directory: string,
   functions: FunctionTypes,
 ): Promise<Instance> {
-  const hasTwins = functions.keys().some(name => name.startsWith(TRY_PREFIX))
+  const faults: FaultName[] = faultsWith('disable')
+  if (functions.keys().some(name => name.startsWith(TRY_PREFIX))) faults.push('repeatedInTry')
   const duckdb = await library.DuckDBInstance.create(':memory:', {
     threads: '1',
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
     temp_directory: join(directory, SPILL),
-    disabled_optimizers: [
-      ...FAULTY_OPTIMIZERS,
-      // It computes a repeated call once, outside TRY, where its error fails the query.
-      ...(hasTwins ? ['common_subexpressions'] : []),
-    ].join(','),
+    disabled_optimizers: optimizersOf(faults),
   })
   const connection = await duckdb.connect()
   await connection.run(
@@ -328,5 +341,6 @@ async function lockedInstance(
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
-  return { duckdb, directory, settings: new Map(), signatures: signaturesOf(functions) }
+  const settings = new Map([['disabled_optimizers', optimizersOf(faults)]])
+  return { duckdb, directory, settings, faults, signatures: signaturesOf(functions) }
 }

@@ -4,6 +4,7 @@ import { Database } from '../duckdb/database.ts'
 import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-space.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { parseFragment, type TypedFragment } from '../duckdb/typed-plan.ts'
+import { avoidFaults } from '../parser/faults/avoid-faults.ts'
 import { InputViews } from './input-views.ts'
 import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
 import { rowsOf } from './row-values.ts'
@@ -59,7 +60,7 @@ export async function* runFragment(
       })
     yield* withinMemory({
       database,
-      fragment,
+      fragment: { ...fragment, sql: await avoidFaults(fragment, database) },
       host,
       spillBytes,
       profile,

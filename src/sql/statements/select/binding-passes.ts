@@ -6,8 +6,8 @@ import { keepFormerConversions } from '../../meanings/former-types.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
+import { rewriteFaults } from '../../parser/faults/rewrite-faults.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
-import { protectOrderedRowNumbers } from '../../parser/ordered-row-numbers.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
 import { forTry } from '../../planner/for-try.ts'
@@ -36,7 +36,6 @@ type BindingPass = (query: DeclaredQuery) => Promise<void> | void
 export const BEFORE_BINDING: readonly BindingPass[] = [
   pinClocks,
   useTwinsInTry,
-  ({ tree }) => protectOrderedRowNumbers(tree),
   // It asks DuckDB for types, so all else must bind by now.
   ({ tree, spec, binder }) => rewriteListParameters(tree, spec.parameters, binder),
 ]
@@ -49,6 +48,8 @@ export const AFTER_BINDING: readonly BindingPass[] = [
   // It judges the query as it will run.
   ({ tree, tables, dates, clocks, spec, binder }) =>
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
+  // It hides the operands of comparisons, also from the other passes.
+  async ({ tree, binder }) => void (await rewriteFaults(tree, binder)),
 ]
 
 /** `now()` becomes `'2026-03-02 14:30:00+00'::TIMESTAMPTZ`. */
