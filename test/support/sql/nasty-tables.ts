@@ -51,6 +51,11 @@ export const SCHEMAS: Record<string, [name: string, kind: Kind, type: string][]>
   ],
 }
 
+/** No rows of a table, although its statistics promise some. */
+export function emptied(table: string): string {
+  return `(from ${table} where hash(id) = 1)`
+}
+
 /**
  * Creates random tables of edge-case values in the reference DuckDB.
  * @returns the same rows as Parquet files `/TABLE/N.parquet`, some of them empty
@@ -68,11 +73,13 @@ export async function nastyTables(judge: Judge, seed: number): Promise<Record<st
     let rowCount = 0
     for (const file of dice.several(2, 4, at => `/${table}/${at}.parquet`)) {
       const nullShare = dice.one(0, 0.2, 0.2, 0.2, 0.9)
-      const rows = dice.several(0, 8, () => {
+      const rows = dice.several(0, 8, at => {
+        // Aggregates and top-Ns start from the first row, so NULLs matter most there.
+        const share = at === 0 && nullShare > 0 ? Math.max(nullShare, 0.5) : nullShare
         id += dice.one(0, 1, 1, 2)
         const values = columns
           .slice(1)
-          .map(([, kind]) => (dice.chance(nullShare) ? 'null' : dice.one(...VALUES[kind])))
+          .map(([, kind]) => (dice.chance(share) ? 'null' : dice.one(...VALUES[kind])))
         return `(${id}, ${values.join(', ')})`
       })
       if (rows.length > 0) await judge.run(`insert into ${table} values ${rows.join(', ')}`)

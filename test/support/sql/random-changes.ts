@@ -44,6 +44,7 @@ class Statements {
     return dice.rule(
       () => `${table}.id ${dice.one('=', '<', '>=', '<>')} ${dice.between(0, 11)}`,
       () => `${table}.n ${dice.one('=', '>', 'is distinct from')} ${this.#number(dice.one(...tables))}`,
+      () => `not (${table}.n = ${table}.id or (${table}.n is null and ${table}.id is null))`,
       () => `${table}.p = ${this.#text()}`,
       () => `${table}.${dice.one('n', 'p')} is ${dice.one('null', 'not null')}`,
       () => `(${this.condition(...tables)} ${dice.one('and', 'or', 'and not')} ${this.condition(...tables)})`,
@@ -108,6 +109,7 @@ export async function compareRandomChanges(
   const statements = new Statements(dice)
   const versions = new Map<number, object[]>()
   await using duck = await Duck.open()
+  await duck.query('pragma disable_optimizer')
 
   // Each step runs on both sides, and returns the table's version.
   const change = async (statement = statements.next()): Promise<number> => {

@@ -60,6 +60,10 @@ export class RandomExpressions {
     return dice.rule(
       () => `${sql} ${this.comparison()} ${this.constant(kind)}`,
       () => `${sql} ${this.comparison()} ${this.column(kind).sql}`,
+      () => {
+        const other = this.column(kind).sql
+        return `(${dice.one('', 'not ')}(${sql} = ${other} or (${sql} is null and ${other} is null)))`
+      },
       () => `${sql} is ${dice.one('null', 'not null')}`,
       () => `${sql} ${dice.one('in', 'not in')} (${this.constant(kind)}, ${this.constant(kind)})`,
       () =>

@@ -1,10 +1,11 @@
 import type { Dice } from './dice.ts'
+import { emptied } from './nasty-tables.ts'
 
 /** Random SELECTs that test join keys and the optimizer rules for joins. All tables have the columns `id` and `k`. */
 
 type Generator = (dice: Dice) => string
 
-const anyTable = (dice: Dice): string => dice.one('t', 't', 't', 'u', 'u', 'u', 'v', 'v', 'e')
+const anyTable = (dice: Dice): string => dice.one('t', 't', 't', 'u', 'u', emptied('u'), 'v', 'v', 'e')
 const joinKind = (dice: Dice): string =>
   dice.one('join', 'join', 'left join', 'left join', 'right join', 'full join')
 

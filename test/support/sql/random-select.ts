@@ -1,5 +1,5 @@
 import { Dice } from './dice.ts'
-import { SCHEMAS } from './nasty-tables.ts'
+import { emptied, SCHEMAS } from './nasty-tables.ts'
 import { RandomExpressions, type Expression } from './random-expressions.ts'
 
 /** A table, a FROM clause or a query, with its output columns. */
@@ -152,6 +152,7 @@ class Grammar {
       columns.map(column => (isUnique(column) && dice.chance(0.5) ? bare(column) : column)),
     )
     if (outer !== undefined && dice.chance(0.7)) conditions.push(this.#tie(outer, columns))
+    if (outer !== undefined && dice.chance(0.3)) conditions.push(this.#tie(outer, columns, '<>'))
     if (dice.chance(0.4))
       conditions.push(
         outer !== undefined && dice.chance(0.3) ? this.#over(outer).condition() : over.condition(),
@@ -170,8 +171,9 @@ class Grammar {
     const inner = this.#nests(0.25) ? this.#query() : undefined
     const [name, columns] =
       inner === undefined ? this.#dice.one(...this.#tables) : [`(${inner.sql})`, inner.columns]
+    const isEmptied = columns.some(({ sql }) => sql === 'id') && this.#dice.chance(0.08)
     return {
-      sql: `${name} ${alias}`,
+      sql: `${isEmptied ? emptied(name) : name} ${alias}`,
       columns: columns.map(({ sql, kind }) => ({ sql: `${alias}.${sql}`, kind })),
     }
   }
@@ -203,21 +205,21 @@ class Grammar {
     return { sql: `${joined} on ${this.#tie(left.columns, right.columns)}${more}`, columns }
   }
 
-  /** A join condition between two sets of columns, usually an equality. */
-  #tie(left: Expression[], right: Expression[]): string {
+  /** A join condition between two sets of columns, usually with this operator. */
+  #tie(left: Expression[], right: Expression[], operator = '='): string {
     const dice = this.#dice
     const ids = [left, right].map(side =>
       side.filter(({ sql, kind }) => sql.endsWith('.id') && kind === 'small'),
     )
     if (dice.chance(0.3) && ids.every(side => side.length > 0))
-      return ids.map(side => dice.one(...side).sql).join(' = ')
+      return ids.map(side => dice.one(...side).sql).join(dice.chance(0.8) ? ` ${operator} ` : ' < 100 + ')
     const one = this.#over(left).value(...right.map(({ kind }) => kind))
     const over = this.#over(right)
     const other =
       one.kind === 'small' && dice.chance(0.15)
         ? over.value('decimal', 'double', 'long')
         : over.value(one.kind)
-    return `${one.sql} ${dice.chance(0.8) ? '=' : over.comparison()} ${other.sql}`
+    return `${one.sql} ${dice.chance(0.8) ? operator : over.comparison()} ${other.sql}`
   }
 
   #scalar(outer: Expression[]): Expression {

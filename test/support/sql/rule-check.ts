@@ -50,7 +50,7 @@ export async function checkRule({ rule, select, seeds = runs(3, 30), tuning }: R
     for (const seed of some) {
       const made = select(new Dice(seed))
       const query = typeof made === 'string' ? { sql: made, isOrdered: false } : made
-      const wanted = await agreedAnswer(judge, query)
+      const wanted = await referenceAnswer(judge, query)
       if (wanted === undefined) continue
       const way = { ...TUNINGS[seed % TUNINGS.length], ...tuning }
       const table = local.sql(query.sql, { tables, tuning: way, asText: true })
@@ -70,15 +70,8 @@ async function emptyTable(judge: Judge): Promise<Record<string, Uint8Array>> {
   return { '/e/0.parquet': await readFile(path) }
 }
 
-/** DuckDB's result, or undefined if DuckDB rejects the query or gives a different result without its optimizer. */
-export async function agreedAnswer(judge: Judge, query: RandomQuery): Promise<Answer | undefined> {
-  try {
-    await judge.run('pragma disable_optimizer')
-    const plain = await judge.answer(query.sql)
-    await judge.run('pragma enable_optimizer')
-    const optimized = await judge.answer(query.sql)
-    return difference(plain, optimized, query) === undefined ? optimized : undefined
-  } catch {
-    return undefined
-  }
+/** DuckDB's result without its optimizer, whose faults Shoal must not share. Undefined if DuckDB rejects the query. */
+export async function referenceAnswer(judge: Judge, { sql }: RandomQuery): Promise<Answer | undefined> {
+  await judge.run('pragma disable_optimizer')
+  return await judge.answer(sql).catch(() => undefined)
 }

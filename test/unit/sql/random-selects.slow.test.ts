@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { randomSelect } from '../../support/sql/random-select.ts'
-import { agreedAnswer } from '../../support/sql/rule-check.ts'
+import { referenceAnswer } from '../../support/sql/rule-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
@@ -35,8 +35,8 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
       'random SELECT %i matches single-node DuckDB, however it is partitioned',
       async (seed, { skip }) => {
         const query = randomSelect(seed)
-        const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')
-        for (const [way, tuning] of inRotation(Object.entries(TUNINGS), seed)) {
+        const wanted = (await referenceAnswer(judge, query)) ?? skip('DuckDB has no answer')
+        for (const [way, tuning] of [['whole', {}] as const, ...inRotation(Object.entries(TUNINGS), seed)]) {
           const table = local.sql(query.sql, { tables, tuning, asText: true })
           const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
           expect(fault, `${way}: ${query.sql}`).toBeUndefined()
