@@ -52,9 +52,8 @@ function starsIn(item: Expression): Star[] {
 }
 
 function columnsOfStar(star: Star, scope: Scope, resolver: ExpressionResolver): Column[] {
-  const isMeant = ({ name, value }: Column, { table, column }: { table: string; column: string }): boolean =>
-    name === folded(column) &&
-    (table === '' || findColumn(scope.tables.get(folded(table)) ?? [], name)?.value === value)
+  const isMeant = (input: Column, { table, column }: { table: string; column: string }): boolean =>
+    input.name === folded(column) && (table === '' || (scope.tables.get(folded(table)) ?? []).includes(input))
   const excluded = new Set(star.exclude_list.map(folded))
   const replacements = new Map(star.replace_list.map(({ key, value }) => [folded(key), value]))
   const all = starInputs(star, scope)

@@ -1,54 +1,52 @@
 import {
+  containsKind,
   containsType,
-  INSTANT,
-  isInstant,
   isJsNumber,
-  isScalar,
-  TIMESTAMP,
   withJsNumbers,
-  type DataType,
   type TypedColumn,
 } from '../../rows/types/data-type.ts'
-import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { lacksValues } from '../delta/write/wider-types.ts'
 import { asDates } from '../duckdb/instants.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import {
-  candidatesOf,
-  ELEMENTS,
-  MAP_KEYS,
-  MAP_VALUES,
-  partOf,
-  stepToField,
-  type ValueLineage,
-} from '../lineage/flows.ts'
+import type { ValueLineage } from '../lineage/flows.ts'
 import type { Column } from '../lineage/scope.ts'
+import type { Binder } from '../parser/binder.ts'
+import type { Query } from '../parser/tree.ts'
 import type { ChangeFeed, TableColumn } from '../sources/table-source.ts'
 import { passesDates } from './day-conversion.ts'
-import { nameOf, outerTables } from '../parser/table-names.ts'
-import type { Query } from '../parser/tree.ts'
-import { lineageOf, type QueryInputs, type TableSchemas } from './typed-lineage.ts'
+import { withInstants } from './result-instants.ts'
+import type { TableSchemas } from './typed-lineage.ts'
 
 /** DuckDB's types have no `meaning`, so the columns of a result take theirs from their sources. */
 
+interface BoundTree {
+  tree: Query
+  tables: TableSchemas
+  binder: Binder
+  spec: { isZoned: boolean; parameters: ReadonlyMap<string, unknown> }
+}
+
 /** @param lineages One for each of the described columns. */
-export function withMeanings(
+export async function withMeanings(
   described: readonly TypedColumn[],
   lineages: readonly Column[],
-  tables: TableSchemas,
-  { isZoned, parameters }: { isZoned: boolean; parameters: ReadonlyMap<string, unknown> },
-): TableColumn[] {
+  { tree, tables, binder, spec }: BoundTree,
+): Promise<TableColumn[]> {
+  const { isZoned, parameters } = spec
+  const mayHaveInstants = !isZoned && described.some(({ type }) => containsKind(type, 'timestamp'))
+  const marked = mayHaveInstants
+    ? await withInstants(described, lineages, { sql: await binder.print(tree), tables, binder })
+    : described
   const fields = objectFields(lineages, tables)
   // This holds for the whole query, because stored keys such as `7` must not become `7.0` in a later release.
   const readsNumbers = tables
     .values()
     .some(columns => columns.some(({ type }) => containsType(type, isJsNumber)))
-  return described.map((column, at) => {
+  return marked.map((column, at) => {
     const lineage = lineages[at]!
     const { value } = lineage
     let { type } = column
-    if (!isZoned) type = withInstants(type, value)
-    else if (type.kind === 'timestamptz' && passesDates(value, parameters)) type = asDates(column).type
+    if (isZoned && type.kind === 'timestamptz' && passesDates(value, parameters)) type = asDates(column).type
     if (readsNumbers) type = withJsNumbers(type)
     if ((type.kind === 'text' || type.kind === 'json') && hasNoValues(lineage))
       type = { ...type, meaning: 'no-values' }
@@ -60,67 +58,6 @@ export function withMeanings(
       ...(feedWithoutKeys && { feedWithoutKeys }),
     }
   })
-}
-
-/**
- * Marks the instants of a query that runs as written.
- * @param tree As it was parsed. A PIVOT may have none, but its groups keep the names of their columns.
- * @param named The tables, by their names in the text.
- */
-export function withInstantsAsWritten(
-  columns: TypedColumn[],
-  tree: Query | undefined,
-  named: TableSchemas,
-  inputs: QueryInputs,
-): TypedColumn[] {
-  if (tree === undefined) {
-    const instants = [...named.values()].flat().filter(({ type }) => isInstant(type))
-    return columns.map(column =>
-      instants.some(({ name }) => name === column.name) ? asDates(column) : column,
-    )
-  }
-  const byFoldedName = new Map(Array.from(named, ([name, own]) => [folded(name), own]))
-  const tables = new Map(
-    outerTables(tree)
-      .map(nameOf)
-      .map(name => [name, byFoldedName.get(folded(name)) ?? []]),
-  )
-  const lineages = lineageOf(tree, tables, inputs).result(columns)
-  return columns.map(({ name, type }, at) => ({ name, type: withInstants(type, lineages[at]!.value) }))
-}
-
-/** Marks each TIMESTAMP in the type of a query in UTC that would be a TIMESTAMPTZ in another zone. */
-function withInstants(type: DataType, value: ValueLineage): DataType {
-  if (isScalar(type)) return isSameType(type, TIMESTAMP) && holdsInstants(value) ? INSTANT : type
-  const inner = (part: DataType, step: string): DataType => withInstants(part, partOf(value, step))
-  switch (type.kind) {
-    case 'list':
-      return { ...type, item: inner(type.item, ELEMENTS) }
-    case 'map':
-      return { ...type, key: inner(type.key, MAP_KEYS), value: inner(type.value, MAP_VALUES) }
-    case 'struct':
-      return {
-        ...type,
-        fields: type.fields.map((field, at) => ({
-          ...field,
-          type: inner(field.type, stepToField(field.name, at)),
-        })),
-      }
-    // No format stores a UNION.
-    case 'union':
-      return type
-  }
-}
-
-function holdsInstants(value: ValueLineage): boolean {
-  const { known = [], unknown = [] } = Object.groupBy(candidatesOf(value), ({ how }) =>
-    how === 'unknown' ? 'unknown' : 'known',
-  )
-  const has = (flows: ValueLineage, test: (type: DataType) => boolean): boolean =>
-    flows.some(({ type }) => type !== undefined && containsType(type, test))
-  // A TIMESTAMP of unknown origin is an instant if all that it may come from are.
-  const isWallClock = (type: DataType): boolean => type.kind === 'timestamp' && !isInstant(type)
-  return has(known, isInstant) || (has(unknown, isInstant) && !has(unknown, isWallClock))
 }
 
 /** A column that the query names stays a VARCHAR, as the manual promises. */

@@ -9,7 +9,7 @@ import { withoutUrlSecrets } from '../sources/catalog/named-tables.ts'
 import { checkOptions, parametersOf, type QueryOptions } from './select/sql-options.ts'
 import { Binder } from '../parser/binder.ts'
 import { errorPosition, located, relocated, withPosition, type EditedText } from '../parser/source-text.ts'
-import { readStatement } from '../parser/statement.ts'
+import { readStatement, type Statement } from '../parser/statement.ts'
 import { Cursor } from './cursor.ts'
 import { maintainTable, type FinishedWrite } from './maintenance/auto-maintenance.ts'
 import { parseStatement } from './parse-statement.ts'
@@ -27,7 +27,7 @@ export interface QueryOrigin extends Binding {
 /** The context that runs the queries of statements. */
 export interface QueryHost<Query extends ScriptQuery = ScriptQuery> extends Omit<
   Session,
-  'withQuery' | 'meshOnly'
+  'parse' | 'withQuery' | 'meshOnly'
 > {
   query(sql: string, values: Record<string, SqlValue>, origin: QueryOrigin): Query
 }
@@ -86,6 +86,7 @@ class ScriptRun<Query extends ScriptQuery> {
     this.session = {
       ...host,
       meshOnly: options.meshOnly ?? false,
+      parse: text => this.#inText(text, () => this.#parse(text.sql)),
       withQuery: (text, use, binding) => this.#withQuery(text, use, binding),
     }
   }
@@ -142,6 +143,11 @@ class ScriptRun<Query extends ScriptQuery> {
         this.#inText(query, () => readStatement(query.sql, this.#script.valuesIn(query.sql), binder)),
       )
     }
+  }
+
+  async #parse(sql: string): Promise<Statement['tree']> {
+    await using database = await Database.open({ signal: this.#host.signal })
+    return (await readStatement(sql, this.#script.valuesIn(sql), new Binder(database))).tree
   }
 
   #withQuery<T>(text: EditedText, use: (query: Query) => Promise<T>, binding?: Binding): Promise<T> {

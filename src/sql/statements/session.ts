@@ -11,6 +11,7 @@ import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
 import type { EditedText } from '../parser/source-text.ts'
 import type { RowOrigins } from '../duckdb/file-values.ts'
+import type { Query } from '../parser/tree.ts'
 
 /** The kind of a statement. SHOW, DESCRIBE and SUMMARIZE count as SELECT. */
 export type StatementCommand =
@@ -99,6 +100,8 @@ export interface Session extends WriteContext {
    * @param isNested Whether the statement converts a JSON column to a nested type, so that it needs no warning.
    */
   datasetShape(name: string, isNested: (column: string) => boolean): Promise<DatasetShape | undefined>
+  /** The tree of a query, without binding it. Undefined if DuckDB has none. */
+  parse(text: EditedText): Promise<Query | undefined>
   /** Errors get positions in the script. */
   withQuery<T>(text: EditedText, use: (query: ScriptQuery) => Promise<T>, binding?: Binding): Promise<T>
 }

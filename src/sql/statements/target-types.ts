@@ -22,8 +22,8 @@ interface TargetColumns {
   fields: readonly Field[]
   /** The conditions of a MERGE, as SQL. */
   conditions?: readonly string[]
-  /** Whether the statement has this column of `mesh.csv()` read as text, so that it needs no conversion. */
-  readsAsText?: (column: string) => boolean
+  /** The columns for which the statement has `mesh.csv()` read as text, so that they need no conversion. */
+  readAsText?: () => Promise<readonly Field[]>
 }
 
 type Choice = (column: TableColumn, field: Field, shape: DatasetShape) => boolean
@@ -42,16 +42,18 @@ export async function withTargetTypes<T>(
   target: TargetColumns,
   bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
 ): Promise<T> {
-  const { fields, conditions = [], readsAsText = () => false } = target
+  const { fields, conditions = [] } = target
   const shapes = await datasetsIn(session, query.sql, fields)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
+  const readsCsv = shapes.values().some(({ isCsvReader }) => isCsvReader)
+  const asText = readsCsv ? await target.readAsText?.() : undefined
   const comparisons = comparisonsIn(conditions)
   const lacksOwnType: Choice = ({ name, type }, field, { onlyNull, asJson, isCsvReader }) =>
     onlyNull.includes(name) ||
     (asJson.includes(name) && typeof field.type !== 'string') ||
     (isJsNumber(type) &&
       holdsText(field.type) &&
-      !(isCsvReader && readsAsText(name)) &&
+      !(isCsvReader && asText?.includes(field)) &&
       comparisons.get(folded(name)) === 'equality')
   // As text, 9 would be greater than 10.
   const isText: Choice = ({ name, type }, field) =>

@@ -28,7 +28,7 @@ import {
   touchedQuery,
   type RowChange,
 } from './change-queries.ts'
-import { refuseHiddenAliases } from './hidden-aliases.ts'
+import { refuseHiddenAliases } from './clause-lineage.ts'
 
 /** How often one attempt searches the files of concurrent writes, which may commit faster than that. */
 const CONFLICT_CHECKS_MAX = 20
@@ -75,7 +75,9 @@ export class ChangeRun {
       source.length > 0
         ? source
         : await this.#query(joinedQuery(change, names), query => query.givenColumns())
-    refuseHiddenAliases(change, target, joined)
+    await refuseHiddenAliases(change, target, joined, sql =>
+      this.#session.parse(generated(sql, this.#position)),
+    )
   }
 
   async isSourceEmpty(): Promise<boolean> {

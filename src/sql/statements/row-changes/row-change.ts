@@ -1,4 +1,4 @@
-import { fieldNamed } from '../../delta/log/schema.ts'
+import { fieldNamed, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
 import { isRepeated } from '../../delta/write/table-write.ts'
@@ -20,7 +20,7 @@ import { textOf } from './assignments.ts'
 import { checkQuery, namesIn, SOURCE, type RowChange } from './change-queries.ts'
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
-import { isOnlyCompared, sourceTargets } from './source-targets.ts'
+import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'
 import type { MergeColumns } from './all-columns.ts'
 import type { FileValue } from '../../duckdb/file-values.ts'
 
@@ -156,12 +156,13 @@ export class RowChangeStatement implements ParsedStatement {
       path: this.#target.path,
       fields: snapshot.fields,
       conditions: expressionsOf(written).conditions,
-      readsAsText: (column: string) => isOneTable && isOnlyCompared(written, column),
+      readAsText: async () =>
+        isOneTable ? await onlyCompared(written, snapshot.fields, this.#parserOf(session)) : [],
     }
     return withTargetTypes(session, text, target, async (typed, isGuessed) => {
       const pinWithText = async (query: ScriptQuery): Promise<readonly TableColumn[]> => {
         if (mergesSchema)
-          checkTyped(snapshot, this.#storedAsIs(session, snapshot, await query.givenColumns()))
+          checkTyped(snapshot, await this.#storedAsIs(session, snapshot, await query.givenColumns()))
         const texts = await this.#textsOf(query, session, transaction, snapshot)
         return await (texts.length === 0
           ? pin(query)
@@ -177,9 +178,13 @@ export class RowChangeStatement implements ParsedStatement {
   }
 
   /** The source's columns that the clauses store without computing with them, under the names of their targets. */
-  #storedAsIs(session: Session, snapshot: Snapshot, source: readonly TableColumn[]): TableColumn[] {
-    const change = this.#parse(this.#columnsOf(session, snapshot, source))
-    return sourceTargets(change, source, snapshot.fields).flatMap((field, at) =>
+  async #storedAsIs(
+    session: Session,
+    snapshot: Snapshot,
+    source: readonly TableColumn[],
+  ): Promise<TableColumn[]> {
+    const targets = await this.#targetsOf(session, snapshot, source)
+    return targets.flatMap((field, at) =>
       field === undefined ? [] : [{ name: field.name, type: source[at]!.type }],
     )
   }
@@ -194,8 +199,20 @@ export class RowChangeStatement implements ParsedStatement {
     const origins = await query.origins()
     if (origins.values.flat().length === 0) return []
     const source = await query.givenColumns()
+    return await transaction.chooseTexts(origins, await this.#targetsOf(session, snapshot, source))
+  }
+
+  #targetsOf(
+    session: Session,
+    snapshot: Snapshot,
+    source: readonly TableColumn[],
+  ): Promise<(Field | undefined)[]> {
     const change = this.#parse(this.#columnsOf(session, snapshot, source))
-    return await transaction.chooseTexts(origins, sourceTargets(change, source, snapshot.fields))
+    return sourceTargets(change, source, snapshot.fields, this.#parserOf(session))
+  }
+
+  #parserOf(session: Session): Parser {
+    return sql => session.parse(generated(sql, this.#clauses.start))
   }
 
   #columnsOf(session: Session, { fields }: Snapshot, source: readonly TableColumn[]): MergeColumns {

@@ -44,7 +44,8 @@ import { outlineOf } from '../../planner/steps/step-outline.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
 import type { DateColumn } from '../../meanings/day-conversion.ts'
 import { fileOrigins } from '../../meanings/file-origins.ts'
-import { withInstantsAsWritten, withMeanings } from '../../meanings/result-columns.ts'
+import { withInstantsAsWritten } from '../../meanings/result-instants.ts'
+import { withMeanings } from '../../meanings/result-columns.ts'
 import { AFTER_BINDING, BEFORE_BINDING, type DeclaredQuery } from './binding-passes.ts'
 import type { QuerySpec } from './query-spec.ts'
 import { lineageOf } from '../../meanings/typed-lineage.ts'
@@ -197,7 +198,7 @@ class QueryRun {
     for (const pass of AFTER_BINDING) await pass(query)
     const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
     const lineage = query.lineage()
-    const columns = withMeanings(described, lineage.result(described), query.tables, this.#spec)
+    const columns = await withMeanings(described, lineage.result(described), query)
     const origins = await fileOrigins(columns, lineage, query.sources, this.#action)
     return this.#bound(columns, origins, tree, rowsMax => this.#planTree(query, rowsMax))
   }
@@ -338,9 +339,8 @@ class QueryRun {
           })
     reportFallback(reason, this.#statement.text)
     await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
-    // Binding has changed the statement's own tree.
-    const tree = await this.#binder.parse(this.#statement.sql)
-    const marked = withInstantsAsWritten(withUniqueNames(columns), tree, schemas, this.#spec)
+    const query = { sql, tables: schemas, binder: this.#binder }
+    const marked = await withInstantsAsWritten(withUniqueNames(columns), query, this.#spec)
     return this.#bound(marked, NO_ORIGINS, undefined, step)
   }
 
