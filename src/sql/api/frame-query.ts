@@ -23,6 +23,8 @@ import type { QueryOptions } from '../statements/select/sql-options.ts'
 import { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
 import { isVolatileUdf } from '../udf/query-functions.ts'
+import { NO_ORIGINS, type ColumnOrigins } from '../duckdb/file-values.ts'
+import type { TextSources } from '../sources/text-sources.ts'
 
 /** The query behind a source of a DataFrame, and its kept rows if the source comes from `cache()`. */
 export interface Origin {
@@ -40,8 +42,15 @@ interface FrameSpec {
   origins: WeakMap<FrameSource, Origin>
 }
 
+interface Source extends ResolvedSource {
+  table: TableSource
+  /** Its schema if its table had these columns. */
+  schemaWith(columns: TableColumn[]): ResolvedSource
+}
+
 interface Resolved extends FrameSpec {
-  sources: ReadonlyMap<FrameSource, ResolvedSource>
+  sources: ReadonlyMap<FrameSource, Source>
+  hasPlainUnions?: boolean
   names: ReadonlyMap<string, TableSource>
   isZoned: boolean
   isVolatile: (udf: UdfDefinition) => boolean
@@ -52,7 +61,7 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const used = sourcesOf(step)
   const queries = await Promise.all(used.map(source => spec.origins.get(source)!.query(action.options)))
   const options = { ...sharedOptions(queries), ...spec.options }
-  const sources = new Map<FrameSource, ResolvedSource>()
+  const sources = new Map<FrameSource, Source>()
   const names = new Map<string, TableSource>()
   await using database = await Database.open(action.options)
   const resolve = async (source: FrameSource, at: number): Promise<void> => {
@@ -63,7 +72,8 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
     // The number tells versions of a table apart.
     const name = `${source.name}#${at + 1}`
     names.set(folded(name), table)
-    sources.set(source, { ...schemaOf(name, queries[at]!, await table.columns(action)), name: source.name })
+    const schemaWith = schemaOf.bind(undefined, name, queries[at]!)
+    sources.set(source, { ...schemaWith(await table.columns(action)), name: source.name, table, schemaWith })
   }
   await Promise.all(used.map(resolve))
   // The program may have called cache() or unpersist() meanwhile.
@@ -117,6 +127,7 @@ class FrameQuery extends SqlQuery {
   readonly compiled: CompiledFrame
   readonly #step: FrameStep
   readonly #resolved: Resolved
+  #withPlainUnions: FrameQuery | undefined
 
   constructor(step: FrameStep, resolved: Resolved) {
     const compiled = compile(step, resolved)
@@ -151,8 +162,29 @@ class FrameQuery extends SqlQuery {
     return mayLackColumns && !this.isStored ? await frameQuery(this.#step, this.#resolved, action) : this
   }
 
-  protected override unbound(): SqlQuery {
-    return new FrameQuery(this.#step, this.#resolved)
+  /** A union converts files whose inferred types differ, as for `1.10` and `1.2.3`. As text they need no conversion. */
+  protected override async readableOrigins(
+    bound: ColumnOrigins,
+    action: ActionContext,
+  ): Promise<ColumnOrigins> {
+    if (bound === NO_ORIGINS || this.#resolved.hasPlainUnions || this.#resolved.sources.size === 1)
+      return bound
+    this.#withPlainUnions ??= new FrameQuery(this.#step, { ...this.#resolved, hasPlainUnions: true })
+    if (this.#withPlainUnions.text === this.text) return bound
+    return await this.#withPlainUnions.ownOrigins(action).catch((error: unknown) => {
+      // A later step needs the converted type.
+      if (hasCode(error, 'SQL_INVALID')) return bound
+      throw error
+    })
+  }
+
+  protected override async unbound(texts: TextSources, action: ActionContext): Promise<SqlQuery> {
+    const sources = new Map(this.#resolved.sources)
+    for (const [key, source] of sources) {
+      const table = await texts.of(source.table, action)
+      sources.set(key, { ...source, ...source.schemaWith(await table.columns(action)) })
+    }
+    return new FrameQuery(this.#step, { ...this.#resolved, sources })
   }
 
   protected override async bind<T>(

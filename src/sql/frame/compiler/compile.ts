@@ -38,6 +38,8 @@ interface CompileOptions {
   /** The query's time zone is not UTC. */
   isZoned: boolean
   isVolatile: IsVolatile
+  /** Unions leave their conversions to DuckDB. Such a query is only analyzed, never run. */
+  hasPlainUnions?: boolean
 }
 
 /** A step that several others read is repeated for each, unless it has more SQL than this. */
@@ -95,7 +97,7 @@ class QueryBuilder {
   }
 
   #apply(step: FrameStep, input: Select): Select {
-    const scope = new StepScope(step, () => this.#newAlias(), this.#options.isZoned)
+    const scope = new StepScope(step, () => this.#newAlias(), this.#options)
     if (step.op === 'source') return input
     if (step.op === 'join') return applyJoin(step, input, this.build(step.inputs[1]!), scope)
     if (step.op === 'set') return applySetOperation(step, [input, this.build(step.inputs[1]!)], scope)

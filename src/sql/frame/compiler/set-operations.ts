@@ -72,6 +72,7 @@ function asBranch(step: SetStep, input: Select, columns: Schema['columns'], scop
   const select = scope.extensible(input, STAGE.WINDOWS)
   const items = columns.map(({ name, shape }): [string, Item] => {
     const item = select.columns.get(name) ?? MISSING
+    if (scope.hasPlainUnions && item.shape !== 'empty') return [name, item]
     // As in eq(), the decimal 0.1 equals the FLOAT 0.1. As DOUBLEs they would differ.
     const isCompared = step.operator !== 'UNION ALL' && isDecimal(item.shape) && isDouble(shape)
     return [name, isCompared ? item : forCommonColumn(item, name, shape)]

@@ -23,12 +23,19 @@ export class StepScope {
   readonly #step: FrameStep
   /** The query's time zone is not UTC. */
   readonly isZoned: boolean
+  /** Unions leave their conversions to DuckDB. */
+  readonly hasPlainUnions: boolean
   /** Returns a table alias that the query does not have yet. */
   readonly newAlias: () => string
 
-  constructor(step: FrameStep, newAlias: () => string, isZoned: boolean) {
+  constructor(
+    step: FrameStep,
+    newAlias: () => string,
+    options: { isZoned: boolean; hasPlainUnions?: boolean },
+  ) {
     this.#step = step
-    this.isZoned = isZoned
+    this.isZoned = options.isZoned
+    this.hasPlainUnions = options.hasPlainUnions ?? false
     this.newAlias = newAlias
   }
 

@@ -186,7 +186,12 @@ export class SqlQuery implements ComputedSource {
     await this.columns(action)
     const isFixed =
       this.isStored || this.options.columns !== undefined || this.#spec.textSources !== undefined
-    return isFixed ? fixedOrigins(this.#origins) : this.#origins
+    return isFixed ? fixedOrigins(this.#origins) : await this.readableOrigins(this.#origins, action)
+  }
+
+  /** The origins by which a write chooses the values for `withText`. */
+  protected async readableOrigins(bound: ColumnOrigins, _action: ActionContext): Promise<ColumnOrigins> {
+    return bound
   }
 
   /** Other queries must all see the same rows of it, and may outlive its files once it is computed. */
@@ -206,8 +211,16 @@ export class SqlQuery implements ComputedSource {
   async withText(texts: readonly FileValue[], action: ActionContext): Promise<SqlQuery> {
     const own = valuesFrom(await this.ownOrigins(action), texts)
     if (own.length === 0) return this
-    const query = this.unbound()
-    query.#spec = { ...this.#spec, textSources: new TextSources(own) }
+    const textSources = new TextSources(own)
+    const query = await this.unbound(textSources, action)
+    const { text, parameters, settings } = query.#spec
+    query.#spec = {
+      ...this.#spec,
+      text,
+      parameters,
+      settings: { ...this.#spec.settings, values: settings.values },
+      textSources,
+    }
     return query
   }
 
@@ -216,8 +229,8 @@ export class SqlQuery implements ComputedSource {
     return this
   }
 
-  /** The same query, not bound yet. */
-  protected unbound(): SqlQuery {
+  /** The same query, not bound yet, for tables that are read through these sources. */
+  protected async unbound(_texts: TextSources, _action: ActionContext): Promise<SqlQuery> {
     const { tables, environment, workers, store } = this.#spec
     return new SqlQuery(this.text, this.options, tables, {
       environment,

@@ -11,6 +11,7 @@ const warnings: string[] = []
 const mesh = createLocal({
   files: {
     '/a.csv': 'id,v\n1,1.10\n',
+    '/text.csv': 'id,v\n3,1.2.0\n',
     '/whole.csv': 'id,v\n2,3\n',
     '/list.json': '{"id":1,"l":["2026-03-02T14:30:00+02:00"]}',
   },
@@ -188,5 +189,20 @@ test('MERGE keeps the text of a value that it only chooses', async () => {
     merge into ${name} t using '/a.csv' s using (id)
     when matched and length(t.v) > 1 then update set v = case when s.id > 0 then s.v else t.v end`)
   expect(await mesh.table(name).collect()).toEqual([{ id: 1, v: '1.10' }])
+  expect(warnings).toEqual([])
+})
+
+test.each([
+  ['/whole.csv', '3'],
+  ['/text.csv', '1.2.0'],
+])('unionByName keeps the texts beside %s, whose inferred type differs', async (path, other) => {
+  const name = newName()
+  await mesh.execute(`create table ${name} (id int, v varchar)`)
+  await mesh.read
+    .csv('/a.csv')
+    .unionByName(mesh.read.csv(path))
+    .where(e => e.id.gt(0))
+    .saveAsTable(name, APPEND)
+  expect(await mesh.sql(`select v from ${name} order by id`).collect()).toEqual([{ v: '1.10' }, { v: other }])
   expect(warnings).toEqual([])
 })
