@@ -79,6 +79,8 @@ const rdd = (mesh, types) => mesh.csv('/number.csv', { header: true, types, infe
 test.each(
   Object.entries({
     INSERT: run(`insert into t from ${NUMBERS}`),
+    'the same INSERT as before': run(`insert into t select n, v from ${NUMBERS} order by 1`),
+    'MERGE of a union': run(merge(`(from ${NUMBERS} where n = 1 union all from ${NUMBERS} where n = 2)`)),
     'a DataFrame': mesh => mesh.read.csv('/number.csv').saveAsTable('t', APPEND),
     'an RDD': mesh => rdd(mesh, {}).saveAsTable('t', APPEND),
     MERGE: run(merge(NUMBERS)),

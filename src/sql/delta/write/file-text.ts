@@ -1,6 +1,12 @@
 import { DOUBLE, isDateOrTimestamp, isScalar, VARCHAR, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import { contains, fieldStep, type FileValue, type RowOrigins } from '../../duckdb/file-values.ts'
+import {
+  contains,
+  fieldStep,
+  type FileValue,
+  type PassedValue,
+  type RowOrigins,
+} from '../../duckdb/file-values.ts'
 import { fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 
 /** Finds the values of CSV and JSON files that a write stores as text, although another type was inferred for them. */
@@ -49,53 +55,56 @@ export async function storedTexts(
 }
 
 function textsFor(
-  value: FileValue,
+  value: PassedValue,
   position: number,
   field: Field | undefined,
 ): Omit<StoredText, 'isReadable'>[] {
   const given = withType(value)
   if (given === undefined || field === undefined) return []
-  return textsIn(given, field.type).map(text => ({
+  const { nestedAt = [] } = value
+  return textsIn(given, nestedAt.reduce(storedPart, field.type)).map(text => ({
     ...text,
     position,
-    innerPath: text.spelledPath.slice(value.path.length),
+    innerPath: [...nestedAt, ...text.spelledPath.slice(value.path.length)],
     field,
     givenType: given.type,
   }))
 }
 
-/** Undefined unless its path leads through structs. */
+/** Undefined if the column has no such part. */
 export function withType({ column, path }: FileValue): TypedValue | undefined {
-  let type = column.type
-  const spelledPath: string[] = []
-  for (const step of path) {
-    const field =
-      type.kind === 'struct' ? type.fields.find(({ name }) => fieldStep(name) === step) : undefined
-    if (field === undefined) return undefined
-    type = field.type
-    spelledPath.push(`.${field.name}`)
-  }
-  return { column, path, spelledPath, type }
+  let value: TypedValue | undefined = { column, path: [], spelledPath: [], type: column.type }
+  for (const step of path) value = value && partsOf(value).find(part => part.path.at(-1) === step)
+  return value
 }
 
 /** The parts of a value that are text in the stored type, and not in its own. */
 function textsIn(value: TypedValue, stored: DeltaType | undefined): TypedValue[] {
-  const { column, path, spelledPath, type } = value
-  if (typeof stored !== 'object')
-    return stored !== undefined && holdsText(stored) && type.kind !== 'text' ? [value] : []
+  if (typeof stored === 'object')
+    return partsOf(value).flatMap(part => textsIn(part, storedPart(stored, part.path.at(-1)!)))
+  return stored !== undefined && holdsText(stored) && value.type.kind !== 'text' ? [value] : []
+}
+
+/** The elements of a list, the values of a map, or the fields of a struct. */
+function partsOf({ column, path, spelledPath, type }: TypedValue): TypedValue[] {
   const part = (inner: DataType, step: string, spelled = step): TypedValue => ({
     column,
     type: inner,
     path: [...path, step],
     spelledPath: [...spelledPath, spelled],
   })
-  if (type.kind === 'list' && stored.type === 'array')
-    return textsIn(part(type.item, '[]'), stored.elementType)
-  if (type.kind === 'map' && stored.type === 'map') return textsIn(part(type.value, '{}'), stored.valueType)
-  if (type.kind !== 'struct' || stored.type !== 'struct') return []
-  return type.fields.flatMap(({ name, type: inner }) =>
-    textsIn(part(inner, fieldStep(name), `.${name}`), fieldNamed(stored.fields, name)?.type),
-  )
+  if (type.kind === 'list') return [part(type.item, '[]')]
+  if (type.kind === 'map') return [part(type.value, '{}')]
+  return type.kind === 'struct'
+    ? type.fields.map(field => part(field.type, fieldStep(field.name), `.${field.name}`))
+    : []
+}
+
+function storedPart(stored: DeltaType | undefined, step: string): DeltaType | undefined {
+  if (typeof stored !== 'object') return undefined
+  if (stored.type === 'array') return step === '[]' ? stored.elementType : undefined
+  if (stored.type === 'map') return step === '{}' ? stored.valueType : undefined
+  return step.startsWith('.') ? fieldNamed(stored.fields, step.slice(1))?.type : undefined
 }
 
 /** Whether SQL's spelling of its inferred type may differ from that of the files. */
