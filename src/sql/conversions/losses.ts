@@ -24,8 +24,9 @@ import type { Conversion } from './conversion.ts'
  * - `cast`, `parseJson`: those methods of a DataFrame
  * - `comparison`: a constant or parameter takes the type of the value beside it
  * - `union`: a DataFrame gives several values one type, as in `unionByName`, `coalesce` or arithmetic
+ * - `sqlUnion`: SQL's UNION, whose types are DuckDB's
  */
-export type Way = 'write' | 'alter' | 'cast' | 'parseJson' | 'comparison' | 'union'
+export type Way = 'write' | 'alter' | 'cast' | 'parseJson' | 'comparison' | 'union' | 'sqlUnion'
 
 /** `avoid` converts by other means, which keep the value. `warn-by-type` does not look at the values. */
 type Response = 'refuse' | 'warn' | 'warn-by-type' | 'avoid'
@@ -72,7 +73,10 @@ export const LOSSES = {
     occurs: hasMorePlaces,
     pattern: FRACTION,
     ways: { ...NOT_STORED, parseJson: 'refuse', comparison: 'avoid' },
-    reasons: { parseJson: 'is no integer: parse it as DOUBLE' },
+    reasons: {
+      parseJson: 'is no integer: parse it as DOUBLE',
+      comparison: 'is rounded: give it as a number',
+    },
   },
   /** '1.234' → 1.23 */
   placesOfText: {
@@ -80,6 +84,7 @@ export const LOSSES = {
     occurs: hasMorePlaces,
     pattern: FRACTION,
     ways: { ...NOT_STORED, comparison: 'avoid' },
+    reasons: { comparison: 'is rounded: give it as a number' },
   },
   /** '1e400' → Infinity */
   overflow: {
@@ -171,7 +176,7 @@ export const LOSSES = {
   places: {
     applies: (from, to) => to.kind === 'decimal' && scaleOf(from) > to.scale,
     occurs: doesNotReturn,
-    ways: { ...NOT_STORED, union: 'avoid' },
+    ways: { ...NOT_STORED, union: 'avoid', sqlUnion: 'warn-by-type' },
   },
   /** The DOUBLE 1.234 → 1.23, but not 0.1 + 0.2 → 0.30 */
   placesOfFloat: {
@@ -185,7 +190,7 @@ export const LOSSES = {
     applies: (from, to) =>
       isFloat32(to) && (from.kind === 'decimal' || (from.kind === 'integer' && from.bits > 16)),
     occurs: doesNotReturn,
-    ways: { union: 'avoid' },
+    ways: { union: 'avoid', sqlUnion: 'warn-by-type' },
   },
   /** An integer beyond 2^53 → a number that it shares with its neighbours */
   unsafeInteger: {

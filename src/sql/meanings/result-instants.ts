@@ -69,7 +69,7 @@ export async function withInstantsAsWritten(
 }
 
 /** @param zoned The type that DuckDB gives the value outside UTC, if it was asked. */
-function marked(type: DataType, value: ValueLineage, zoned: DataType | undefined): DataType {
+export function marked(type: DataType, value: ValueLineage, zoned: DataType | undefined): DataType {
   if (isScalar(type))
     return isSameType(type, TIMESTAMP) && (holdsInstants(value) || zoned?.kind === 'timestamptz')
       ? INSTANT

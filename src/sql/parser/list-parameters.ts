@@ -8,11 +8,18 @@ import { inBindOrder, typeIn } from './type-probe.ts'
 /** DuckDB searches a list anew for each row. In WHERE, a longer one becomes a subquery, which it hashes. */
 const SEARCHED_MAX = 10_000
 
-/** Makes `x IN $list` and `x = ANY($list)` convert text as `x = $value` does, and hashes long lists. */
+/**
+ * Makes `x IN $list` and `x = ANY($list)` convert text as `x = $value` does, and hashes long lists.
+ *
+ *   day IN $texts  →  day IN $texts::DATE[]
+ *   id IN $many    →  id IN (SELECT unnest(list_distinct($many)))
+ * @param typeForTexts The type in which to compare a value of the type `own` with these texts.
+ */
 export async function rewriteListParameters(
   query: Query,
   values: ReadonlyMap<string, unknown>,
   binder: Binder,
+  typeForTexts: (texts: string[], value: Expression, own: DataType) => Promise<DataType>,
 ): Promise<void> {
   if (!values.values().some(Array.isArray)) return
   // A query that binds needs no conversion, and is spared the probes.
@@ -23,15 +30,19 @@ export async function rewriteListParameters(
     const [list, x] = operandsOf(test)
     const items = list && values.get(parameterOf(list))
     if (!list || !x || !Array.isArray(items)) continue
-    const hasText = items.some(item => typeof item === 'string')
+    const texts = items.filter(item => typeof item === 'string')
+    const hasText = texts.length > 0
     const own = isMistyped ? await typeIn(query, x, binder) : undefined
     if (own !== undefined && hasText !== (own.kind === 'text')) {
       // The side with text takes the type of the other.
       const text = hasText ? list : x
-      const type = hasText ? own : itemOf(await typeIn(query, list, binder))
+      const type = hasText ? await typeForTexts(texts, x, own) : itemOf(await typeIn(query, list, binder))
       if (type !== undefined && type.kind !== 'null' && type.kind !== 'enum') {
         const target = sqlName(hasText ? { kind: 'list', item: type } : type)
         replaceNode(text, await binder.expression(`${await sqlOf(text)}::${target}`))
+        // A search would round the list to the places of a long decimal.
+        if (own.kind === 'decimal' && type !== own)
+          replaceNode(x, await binder.expression(`${await sqlOf(x)}::${sqlName(type)}`))
       }
     }
     // Like the search, list_distinct ignores the NULLs of the list.

@@ -35,7 +35,8 @@ export async function operandGroups(
   return names.map(column => leavesOf(part).map(leaf => ({ part: leaf, column })))
 }
 
-function groupsIn(expression: Expression): Expression[][] {
+/** The same among the direct operands of an expression. */
+export function groupsIn(expression: Expression): Expression[][] {
   const rows =
     expression.class === 'COMPARISON'
       ? [expression.left, expression.right]

@@ -1,8 +1,10 @@
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
+import { ComparedTexts } from '../../meanings/compared-texts.ts'
 import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
 import { keepFormerConversions } from '../../meanings/former-types.ts'
+import { warnOfNarrowUnions } from '../../meanings/loss-warnings.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
@@ -37,7 +39,7 @@ export const BEFORE_BINDING: readonly BindingPass[] = [
   pinClocks,
   useTwinsInTry,
   // It asks DuckDB for types, so all else must bind by now.
-  ({ tree, spec, binder }) => rewriteListParameters(tree, spec.parameters, binder),
+  convertLists,
 ]
 
 /** These run once the result's columns have their names, which their rewrites would otherwise change. */
@@ -45,6 +47,9 @@ export const AFTER_BINDING: readonly BindingPass[] = [
   // It may turn a wall-clock time into an instant, which the later passes have to see.
   keepConversions,
   convertDays,
+  // These two need the final types of operands.
+  query => new ComparedTexts(query).convert(),
+  warnOfNarrowUnions,
   // It judges the query as it will run.
   ({ tree, tables, dates, clocks, spec, binder }) =>
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
@@ -63,6 +68,11 @@ function useTwinsInTry({ tree, binder }: DeclaredQuery): void {
   if (binder.udfs.length === 0) return
   for (const each of expressionsIn(tree))
     if (each.type === 'OPERATOR_TRY') replaceNode(each, forTry(each, binder))
+}
+
+async function convertLists(query: DeclaredQuery): Promise<void> {
+  const texts = new ComparedTexts(query)
+  await rewriteListParameters(query.tree, query.spec.parameters, query.binder, texts.typeForList.bind(texts))
 }
 
 async function keepConversions({ tree, tables, binder, spec }: DeclaredQuery): Promise<void> {

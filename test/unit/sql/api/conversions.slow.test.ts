@@ -1,4 +1,4 @@
-import { afterAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { array, createLocal, greatest, lit, sql, when } from '../../../../src/index.ts'
 
 /** Pairs of types under each way of converting. A value stays the same, or the outcome is the one that the manual gives. */
@@ -189,4 +189,102 @@ describe('values of two types in one column', () => {
     await append('sums', '0.0049 a, 1::decimal(38,2) b')
     expect(await stored('sums')).toEqual(['0.0049', '0.5000'])
   })
+})
+
+describe('a text beside a value of another type', () => {
+  const seen = new Date('2026-05-31T23:30:00Z')
+  const SAME = '2026-06-01T01:30:00+02:00'
+  const EARLIER = '2026-06-01T00:00:00+02:00'
+  const types = { wall: 'TIMESTAMP_NTZ', day: 'DATE', n: 'INTEGER', price: 'DECIMAL(38,2)' }
+  const row = { seen, wall: seen, day: '2026-05-31', n: 2, price: 1.23, note: SAME }
+  const METHODS = { '=': 'eq', '<': 'lt', '<=': 'le', '>': 'gt', '>=': 'ge' }
+  const save = (name: string) => mesh.parallelize([row], 1).saveAsTable(name, { types })
+  beforeAll(() => save('events'))
+
+  // The last item is the warning, which comes once.
+  test.each([
+    ['seen', '<', EARLIER, 0],
+    ['seen', '=', SAME, 1],
+    ['wall', '=', '2026-05-31T23:30:00Z', 1],
+    ['wall', '=', SAME, 0, 'loses its offset'],
+    ['wall', '<', '2026-05-31 23:30:00.0000001', 0, 'nanoseconds'],
+    ['day', '<', '30/06/26', 0, 'four digits'],
+    ['day', '<=', '2026-05-31 23:59:59', 1],
+    ['day', '>=', '2026-05-31 10:00:00', 1, 'time of day'],
+    ['n', '>', '1.5', 1],
+    ['n', '=', '15e-1', 0],
+    ['price', '=', '1.234', 0],
+    ['price', '=', '1.230', 1],
+    ['note', '=', SAME, 1],
+  ])('%s %s %s', async (column, operator, text, count, warning?: string) => {
+    const where = (condition: string, options = {}) =>
+      mesh.sql(`from events where ${column} ${condition}`, options)
+    const frame = mesh.read.table('events')
+    const ways = {
+      constant: where(`${operator} '${text}'`),
+      parameter: where(`${operator} $1`, { values: [text] }),
+      zoned: where(`${operator} $1`, { values: [text], timeZone: 'Asia/Tokyo' }),
+      frame: frame.where(e => e[column][METHODS[operator]](text)),
+      ...(operator === '=' && {
+        between: where('between $1 and $1', { values: [text] }),
+        listed: where('in ($1, null)', { values: [text] }),
+        list: where('in $1', { values: [[text]] }),
+        any: where('= any($1)', { values: [[text]] }),
+        isIn: frame.where(e => e[column].isIn(Array(100).fill(text))),
+      }),
+    }
+    for (const [way, rows] of Object.entries(ways)) expect.soft(await rows.count(), way).toBe(count)
+    expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)])
+  })
+
+  test.each([
+    `with e as (select {t: [seen]} s from events) select s.t[1] = $1 from e`,
+    `select max(seen) + interval 1 minute > $1 from events`,
+    `select date_trunc('minute', seen) = $1 from events group by date_trunc('minute', seen) = $1`,
+    `select greatest(seen, $1) = seen and nullif(seen, $1) is null from events`,
+    `select case seen when $1 then true end from events`,
+    `select list_contains(list(seen), $1) from events`,
+    `select seen = note and note = $1 from events`,
+    `select seen < $1::timestamp and '22/01/26'::date < day and n = '1.5'::int from events`,
+    `select wall = $1::timestamptz and day < '2026-05-31 11:00:00'::timestamp from events`,
+  ])('%s', async text => {
+    expect(await outcomeOf(valuesOf(mesh.sql(text, { values: [SAME] })))).toBe('true')
+  })
+
+  test('a DataFrame applies the offset to declared instants and to fillers', async () => {
+    await mesh.fs.put('/seen.csv', `id,seen\n1,${seen.toISOString()}\n2,\n`)
+    const frame = mesh.read.csv('/seen.csv', { schema: { seen: 'TIMESTAMP' } })
+    expect(await frame.where(e => e.seen.eq(SAME)).count()).toBe(1)
+    expect(await valuesOf(frame.fillNulls({ seen: SAME }))).toEqual([seen, seen])
+    expect(warnings).toEqual([])
+  })
+
+  test('DELETE, UPDATE and MERGE change the rows that the instant selects', async () => {
+    await save('changed')
+    const run = (text: string, value: string) => mesh.execute(text, { values: [value] })
+    await run('delete from changed where seen < $1', EARLIER)
+    await run('update changed set n = n + 1 where seen = $1', SAME)
+    const merge = 'merge into changed t using (select $1 as slot) s on t.seen = s.slot'
+    await run(`${merge} when matched and t.seen >= $1 then update set n = n * 10`, SAME)
+    expect(await outcomeOf(valuesOf(mesh.sql('select n from changed')))).toBe('30')
+  })
+
+  test('coalesce keeps its type, and warns of a fraction', async () => {
+    const filled = (text: string) =>
+      outcomeOf(valuesOf(mesh.sql(`select coalesce(nullif(n, 2), ${text}) from events`)))
+    expect(await filled(`'2.5'`)).toBe(warned('3'))
+    expect(await filled('2.5')).toBe('2.5')
+  })
+})
+
+test("SQL's UNION keeps DuckDB's type, and warns where that drops digits", async () => {
+  await mesh.execute('create table trades as select 0.0049 fee, 10.55 price, 16777217 n, 1::float f')
+  const united = (a: string, b: string, how = '') =>
+    outcomeOf(stored(`(select ${a} v from trades union all ${how} select ${b} v from trades)`))
+  expect(await united('sum(fee)', 'sum(price)')).toBe(warned('0.00,10.55'))
+  expect(await united('sum(fee)', 'sum(price)::decimal(38,4)')).toBe('0.0049,10.5500')
+  expect(await united('round(sum(fee), 2)', 'sum(price)')).toBe('0.00,10.55')
+  expect(await united('f', 'n', 'by name')).toBe(warned('1.0,16777216.0'))
+  expect(await united('f::double', 'n')).toBe('1.0,16777217.0')
+  expect(await united('f', '0')).toBe('0.0,1.0')
 })
