@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs'
 import { DecompressedLayout } from '../../../rdd/io/formats/parquet/rewrite/decompressed-layout.ts'
 import { bytesOf, columnCount, copyChunks, type CopyRequest } from './parquet-chunks.ts'
 import { copiedColumns, ParquetCopy } from './parquet-copy.ts'
-import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 
 /** A task uses the decompressed copy if at least this fraction of the bytes it needs has been read before. */
 const REREAD_FRACTION_MIN = 1 / 2

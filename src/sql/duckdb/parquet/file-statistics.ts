@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
 import { scaleOf, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
-import { integerOf, ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import { integerOf } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
+import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 
 /** The statistics of a file in a Delta table's log, from the footer that DuckDB has written. */
 

@@ -1,8 +1,7 @@
 import type { ParquetCopy } from './parquet-copy.ts'
+import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import type {
   ByteSource,
-  ColumnChunk,
-  Extent,
   ParquetFooter,
   RowGroup,
 } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'

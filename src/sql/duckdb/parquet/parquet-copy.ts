@@ -3,7 +3,7 @@ import { readdir, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import { sleep } from '../../../base/time/deadline.ts'
-import { PARQUET_MAGIC } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import { PARQUET_MAGIC } from '../../../rdd/io/formats/parquet/footer/file-tail.ts'
 
 /** A copy has no checksums, so it expires this long after its last write. */
 const LIFETIME_MS = 600_000

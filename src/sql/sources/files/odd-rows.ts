@@ -3,7 +3,7 @@ import { totalLabel } from '../../../rdd/io/untidy/classifier.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Reading, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import type { FragmentHost } from '../../duckdb/fragment-host.ts'
-import type { Extent } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import type { Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import { syntaxOf } from '../../duckdb/reader-syntax.ts'
 
 interface Staged {

@@ -16,11 +16,8 @@ import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
 import { firstPages } from '../../../rdd/io/formats/parquet/rewrite/first-pages.ts'
 import { bytesOf, columnCount, copyChunks } from '../../duckdb/parquet/parquet-chunks.ts'
 import { claimCopy, ParquetCopy } from '../../duckdb/parquet/parquet-copy.ts'
-import {
-  ParquetFooter,
-  type ColumnChunk,
-  type Extent,
-} from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
+import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { dropMalformedLines, warnOfDropped } from './malformed-records.ts'
 
 /**

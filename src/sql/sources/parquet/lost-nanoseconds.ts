@@ -2,7 +2,8 @@ import { getOrInsert } from '../../../base/maps.ts'
 import { STATISTICS } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
 import { ThriftReader, TYPE } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
-import type { ColumnChunk, ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import type { ColumnChunk } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
+import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 
 /** Some writers, such as fastparquet, set only the deprecated fields. */

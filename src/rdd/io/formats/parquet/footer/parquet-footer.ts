@@ -1,60 +1,26 @@
 import { createReadStream, statSync } from 'node:fs'
 import { collect } from '../../../../../base/body.ts'
 import { badContent } from '../../../../../base/content/bad-content.ts'
-import {
-  CHUNK_METADATA,
-  ELEMENT,
-  FILE,
-  GROUP,
-  METADATA,
-  STATISTICS,
-  UNENCODED_BYTES,
-} from './footer-fields.ts'
+import { CHUNK_METADATA, ELEMENT, FILE, GROUP } from './footer-fields.ts'
 import { integerBytes, structListHead, ThriftReader, TYPE } from './thrift-reader.ts'
 import { withoutUndefinedBounds } from './undefined-bounds.ts'
 import { INSTANT_KEY } from '../parquet-types.ts'
-import { decodedBytesOf } from './decoded-size.ts'
+import {
+  columnChunk,
+  INTEGER_BYTES,
+  statisticsOf,
+  type ColumnChunk,
+  type Extent,
+  type Statistics,
+} from './chunk-metadata.ts'
+import { fileTail, readFooter } from './file-tail.ts'
 import { schemaColumns, type SchemaElement } from './schema-tree.ts'
-
-/** Bytes [start, end). */
-export interface Extent {
-  start: number
-  end: number
-}
 
 /** A stored file, as planner and tasks read it. */
 export interface ByteSource {
   path: string
   sizeBytes: number
   bytes(start: number, end: number): AsyncIterable<Uint8Array>
-}
-
-/** The values of one leaf of a column in one row group. */
-export interface ColumnChunk extends Extent {
-  /** The index of the top-level column. */
-  column: number
-  /** The number of values, and their encoded size before compression. */
-  values: number
-  uncompressedBytes: number
-  /** The estimated size of the values without any encoding. */
-  decodedBytes: number
-  /** The CompressionCodec of parquet.thrift. */
-  codec: number
-  bloomFilter?: Extent
-  /** The statistics show only NULLs. */
-  isAllNull: boolean
-  /** Min/max statistics. Set only for INT32 and INT64 chunks without NULLs. */
-  bounds?: { min: bigint; max: bigint }
-  /** Where the footer has its statistics. Cached footers would be too large with their values. */
-  statisticsAt: number | undefined
-}
-
-/** The statistics of a column chunk, with its bounds in their plain encoding. */
-interface Statistics {
-  nulls?: number
-  distinct?: number
-  min?: Buffer
-  max?: Buffer
 }
 
 export interface RowGroup extends Extent {
@@ -64,14 +30,9 @@ export interface RowGroup extends Extent {
   encoded: Uint8Array
 }
 
-export const PARQUET_MAGIC = Buffer.from('PAR1')
-/** The footer's length and the magic. */
-const TAIL_BYTES = 8
 /** Large enough to fetch most footers in one read. */
 const FIRST_READ_BYTES = 64 * 1024
 const FOOTER_BYTES_MAX = 256 * 2 ** 20
-/** Older writers omit the length of a Bloom filter. Theirs take at most 1 MiB plus a header. */
-const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
 /** The id of a key in the key-value metadata, and converted types. */
 const KEY = 1
@@ -79,8 +40,6 @@ const UTF8 = 0
 const TIMESTAMP_MILLIS = 9
 /** The ids of the logical type, of its fields, and of one of its units. */
 const TIMESTAMP = { id: 8, isAdjustedToUtc: 1, unit: 2, nanoseconds: 3 } as const
-/** Bytes of a value, by physical type: INT32 and INT64. */
-const INTEGER_BYTES: Record<number, number> = { 1: 4, 2: 8 }
 
 /** The locations of the row groups and column chunks of a Parquet file. */
 export class ParquetFooter {
@@ -137,20 +96,15 @@ export class ParquetFooter {
   /** @throws BAD_CONTENT */
   static async read(file: ByteSource): Promise<ParquetFooter> {
     const { path, sizeBytes } = file
-    const last = async (bytes: number): Promise<Buffer> =>
-      Buffer.from(await collect(file.bytes(Math.max(0, sizeBytes - bytes), sizeBytes), bytes))
-    let tail = await last(FIRST_READ_BYTES)
-    if (tail.length < TAIL_BYTES || !tail.subarray(-PARQUET_MAGIC.length).equals(PARQUET_MAGIC))
-      throw badContent(
-        path,
-        'it does not end as Parquet does: it is truncated, compressed, encrypted, or of another format',
-      )
-    const length = tail.readUInt32LE(tail.length - TAIL_BYTES) + TAIL_BYTES
-    if (length > Math.min(sizeBytes, FOOTER_BYTES_MAX))
-      throw badContent(path, `its Parquet footer claims to have ${length} bytes`)
-    if (length > tail.length) tail = await last(length)
+    const stored = await readFooter({
+      sizeBytes,
+      firstReadBytes: FIRST_READ_BYTES,
+      footerBytesMax: FOOTER_BYTES_MAX,
+      read: async (start, end) => Buffer.from(await collect(file.bytes(start, end), end - start)),
+      refuse: reason => badContent(path, reason),
+    })
     try {
-      const footer = new ParquetFooter(tail.subarray(-length, -TAIL_BYTES))
+      const footer = new ParquetFooter(stored)
       if (footer.groups.every(({ start, end }) => start >= 0 && start < end && end <= sizeBytes))
         return footer
       throw new RangeError('a row group lies outside the file')
@@ -242,18 +196,14 @@ export class ParquetFooter {
 
   /** The footer, length and magic for a file with only these row groups, at their original offsets. */
   tailFor(groups: readonly Pick<RowGroup, 'rows' | 'encoded'>[]): Buffer {
-    const tail = Buffer.concat([
+    return fileTail([
       this.bytes.subarray(0, this.#rowsAt.start),
       integerBytes(groups.reduce((sum, { rows }) => sum + rows, 0)),
       this.bytes.subarray(this.#rowsAt.end, this.#groupsAt.start),
       structListHead(groups.length),
       ...groups.map(({ encoded }) => encoded),
       this.bytes.subarray(this.#groupsAt.end),
-      Buffer.alloc(TAIL_BYTES - PARQUET_MAGIC.length),
-      PARQUET_MAGIC,
     ])
-    tail.writeUInt32LE(tail.length - TAIL_BYTES, tail.length - TAIL_BYTES)
-    return tail
   }
 }
 
@@ -304,95 +254,4 @@ function rowGroup(
   const start = chunks.reduce((least, chunk) => Math.min(least, chunk.start), Infinity)
   const end = chunks.reduce((most, chunk) => Math.max(most, chunk.end), 0)
   return { start, end, rows, chunks, encoded: bytes.subarray(from, reader.at) }
-}
-
-const NUMBERS: readonly number[] = [
-  METADATA.type,
-  METADATA.codec,
-  METADATA.values,
-  METADATA.uncompressedBytes,
-  METADATA.bytes,
-  METADATA.data,
-  METADATA.dictionary,
-  METADATA.bloom,
-  METADATA.bloomBytes,
-]
-
-/** @param columns Indexes of the columns seen so far in this row group, by name. */
-function columnChunk(
-  reader: ThriftReader,
-  columns: Map<string, number>,
-  keepsBloomFilter: () => boolean,
-): ColumnChunk {
-  const numbers: number[] = []
-  let path: Buffer[] = []
-  let statistics: Statistics = {}
-  let statisticsAt: number | undefined
-  let unencodedBytes: number | undefined
-  reader.struct(field => {
-    if (field === METADATA.bloom && !keepsBloomFilter()) reader.clearInteger()
-    else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
-    else if (field === METADATA.path) path = reader.list(() => reader.binary())
-    else if (field === METADATA.sizeStatistics)
-      unencodedBytes = reader.field(UNENCODED_BYTES, () => reader.integer())
-    else if (field === METADATA.statistics) {
-      statisticsAt = reader.at
-      statistics = statisticsOf(reader)
-    }
-  })
-  const name = String(path[0] ?? '')
-  const column = columns.get(name) ?? columns.size
-  columns.set(name, column)
-  // Some writers store offset 0 when there is no dictionary.
-  const start = Math.min(numbers[METADATA.data] ?? 0, numbers[METADATA.dictionary] || Infinity)
-  const { nulls, distinct, min, max } = statistics
-  const values = numbers[METADATA.values] ?? 0
-  const uncompressedBytes = numbers[METADATA.uncompressedBytes] ?? 0
-  const isAllNull = nulls !== undefined && nulls === numbers[METADATA.values]
-  const chunk: ColumnChunk = {
-    column,
-    start,
-    end: start + (numbers[METADATA.bytes] ?? 0),
-    values,
-    uncompressedBytes,
-    decodedBytes: decodedBytesOf({
-      type: numbers[METADATA.type] ?? 0,
-      values,
-      nulls: nulls ?? 0,
-      uncompressedBytes,
-      unencodedBytes,
-      dictionaryBytes: (numbers[METADATA.data] ?? 0) - start,
-      distinct,
-      boundBytes: min && max && Math.max(min.length, max.length),
-      isNested: path.length > 1,
-    }),
-    codec: numbers[METADATA.codec] ?? 0,
-    isAllNull,
-    statisticsAt,
-  }
-  const bloom = numbers[METADATA.bloom] ?? 0
-  if (bloom > 0)
-    chunk.bloomFilter = { start: bloom, end: bloom + (numbers[METADATA.bloomBytes] ?? BLOOM_BYTES_MAX) }
-  const width = INTEGER_BYTES[numbers[METADATA.type] ?? 0]
-  if (nulls === 0 && width !== undefined && min?.length === width && max?.length === width)
-    chunk.bounds = { min: integerOf(min), max: integerOf(max) }
-  return chunk
-}
-
-/** Decodes a bound. DuckDB writes wide decimals as 16 big-endian bytes. */
-export function integerOf(bytes: Buffer): bigint {
-  if (bytes.length === 4) return BigInt(bytes.readInt32LE())
-  if (bytes.length === 8) return bytes.readBigInt64LE()
-  return BigInt.asIntN(8 * bytes.length, BigInt(`0x${bytes.toString('hex')}`))
-}
-
-function statisticsOf(reader: ThriftReader): Statistics {
-  const found: Statistics = {}
-  reader.struct(field => {
-    if (field === STATISTICS.nulls) found.nulls = reader.integer()
-    else if (field === STATISTICS.distinct) found.distinct = reader.integer()
-    else if (field === STATISTICS.min) found.min = reader.binary()
-    else if (field === STATISTICS.max) found.max = reader.binary()
-  })
-  return found
 }

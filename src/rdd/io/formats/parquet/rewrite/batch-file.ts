@@ -3,7 +3,9 @@ import type { DecodedArray } from 'hyparquet'
 import { ByteWriter } from 'hyparquet-writer'
 import type { Leaf } from '../pages/leaf.ts'
 import type { Chunk } from '../pages/page-reader.ts'
-import { PARQUET_MAGIC, type Extent, type ParquetFooter, type RowGroup } from '../footer/parquet-footer.ts'
+import type { Extent } from '../footer/chunk-metadata.ts'
+import { PARQUET_MAGIC } from '../footer/file-tail.ts'
+import type { ParquetFooter, RowGroup } from '../footer/parquet-footer.ts'
 import {
   ParquetTypes,
   serializeTCompactProtocol,

@@ -1,6 +1,7 @@
 import { CHUNK_METADATA, GROUP, METADATA } from '../footer/footer-fields.ts'
 import { integerBytes, ThriftReader } from '../footer/thrift-reader.ts'
-import type { ColumnChunk, Extent, RowGroup } from '../footer/parquet-footer.ts'
+import type { ColumnChunk, Extent } from '../footer/chunk-metadata.ts'
+import type { RowGroup } from '../footer/parquet-footer.ts'
 
 /** The codecs that are decompressed, by their numbers in parquet.thrift. */
 export const CODEC = { snappy: 1, gzip: 2, zstd: 6 } as const

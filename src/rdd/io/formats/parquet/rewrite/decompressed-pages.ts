@@ -1,7 +1,7 @@
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { checkedSnappy } from '../codecs.ts'
 import { CODEC } from './decompressed-layout.ts'
-import type { ColumnChunk } from '../footer/parquet-footer.ts'
+import type { ColumnChunk } from '../footer/chunk-metadata.ts'
 import { ThriftReader } from '../footer/thrift-reader.ts'
 import { pageHeader } from './page-header.ts'
 

@@ -1,5 +1,6 @@
 import { collect } from '../../../../../base/body.ts'
-import type { ByteSource, ColumnChunk, RowGroup } from '../footer/parquet-footer.ts'
+import type { ColumnChunk } from '../footer/chunk-metadata.ts'
+import type { ByteSource, RowGroup } from '../footer/parquet-footer.ts'
 import { ThriftReader } from '../footer/thrift-reader.ts'
 import { pageHeader } from './page-header.ts'
 import { orUndefined } from '../../../../../base/fallbacks.ts'

@@ -1,4 +1,4 @@
-import type { Extent } from '../footer/parquet-footer.ts'
+import type { Extent } from '../footer/chunk-metadata.ts'
 import { integerBytes, TYPE, type ThriftReader } from '../footer/thrift-reader.ts'
 
 /** Thrift field ids of PageHeader and DataPageHeaderV2. V1 shares only `values`: its field 5 is statistics. */
