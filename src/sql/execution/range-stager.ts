@@ -18,6 +18,7 @@ import { inLineBatches } from '../sources/json/line-batches.ts'
 import { mayMoveRows, parquetJoiner } from '../sources/parquet/joined-parquet.ts'
 import { hasOversizedGroup } from '../sources/parquet/oversized-groups.ts'
 import { projectionOf, type Projection } from '../sources/parquet/projection.ts'
+import { hasUnsupportedChunk } from '../duckdb/parquet/unsupported-chunks.ts'
 
 /** Stages the ranges of stored files that a task reads, each once for all references to its table and all attempts. */
 export class RangeStager {
@@ -93,7 +94,10 @@ export class RangeStager {
       return { ...staging, size: sizeOfText(staging.path, scan.format) }
     }
     const { footer, columns } = await projected(file, scan, wanted)
-    await stageParquet(staging, footer, columns)
+    if (hasUnsupportedChunk(footer.groupsIn(file.range), columns)) {
+      const { stageDecoded } = await import('../sources/parquet/staged-batches.ts')
+      await stageDecoded(staging, { footer, columns })
+    } else await stageParquet(staging, footer, columns)
     return { ...staging, footer, size: sizeOfGroups(footer, footer.groupsIn(file.range), columns) }
   }
 

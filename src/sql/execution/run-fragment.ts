@@ -84,8 +84,6 @@ export async function* runFragment(
 }
 
 function withAdvice(reason: string): string {
-  if (reason.includes('BYTE_STREAM_SPLIT encoding is only supported'))
-    return `${reason}. mesh.parquet(path) reads such files, and its saveAsParquet() writes a copy that SQL can read`
   // A column of JSON files may be inferred as JSON in one batch, and as text in the next.
   if (!reason.startsWith('Malformed JSON at byte')) return reason
   return (

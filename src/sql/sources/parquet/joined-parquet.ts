@@ -3,9 +3,14 @@ import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { CHUNK_METADATA, GROUP } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
 import { ParquetFooter, type RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
-import { integerBytes, ThriftReader } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
+import {
+  integerBytes,
+  isInteger,
+  ThriftReader,
+} from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
 import { projectionOf } from './projection.ts'
+import { hasUnsupportedChunk } from '../../duckdb/parquet/unsupported-chunks.ts'
 
 /** Concatenates Parquet files unchanged, and appends a footer that lists all their row groups. */
 
@@ -41,6 +46,7 @@ export function parquetJoiner(
       })
       const footer = hasStructs ? projectionOf(file, whole, scan, wanted).footer : whole
       if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
+      if (hasUnsupportedChunk(footer.groups)) return undefined
       // Besides the schema, created_by and the key-value metadata affect how DuckDB reads values and statistics.
       const common = mayJoin ? footer.tailFor([]) : undefined
       if (!footer.isCorrected) return { content, footer, common }
@@ -65,9 +71,9 @@ function moved(group: RowGroup, bytes: number): RowGroup {
   const pieces: Uint8Array[] = []
   let copied = 0
   const struct = (positions: readonly number[], nested?: { field: number; read: () => unknown }): void =>
-    reader.struct(field => {
+    reader.struct((field, type) => {
       if (field === nested?.field) nested.read()
-      if (!positions.includes(field)) return
+      if (!positions.includes(field) || !isInteger(type)) return
       const start = reader.at
       const position = reader.integer()
       if (position < POSITION_MIN) return

@@ -10,6 +10,7 @@ import { BatchFile, type Batch } from '../../../rdd/io/formats/parquet/rewrite/b
 import type { Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import { physicalChunks } from '../../../rdd/io/formats/parquet/rewrite/physical-chunks.ts'
 import type { Staged, Unstaged } from '../files/joined-files.ts'
+import type { Staging } from '../files/staged-files.ts'
 import { sizeOfGroups } from '../files/staged-size.ts'
 import type { Projection } from './projection.ts'
 
@@ -35,8 +36,7 @@ export async function stageInBatches(
   const { footer } = selection
   const fileBytes = batchFileBytesFor(batchingBytes(host))
   const firstRow = footer.rowsBefore(range.start) + (selection.rows?.start ?? 0)
-  // The first rows may all be deleted.
-  const rowsMax = file.deletionVector === undefined ? (host.firstRows ?? Infinity) : Infinity
+  const rowsMax = neededRows(original)
   await using input = new ParquetInput({ ...host.open(file), reserve: reserving(original, selection) })
   await using batches = input.decodeAll(batchesOf(input, range, selection))
   const staged: Staged[] = []
@@ -59,6 +59,35 @@ export async function stageInBatches(
     collectGarbage('young')
   }
   return staged
+}
+
+/**
+ * Stages a range as one file of plain, uncompressed pages, in which rows keep their numbers.
+ * @throws as `stageInBatches`
+ */
+export async function stageDecoded(staging: Staging, projection: Projection): Promise<void> {
+  const { host, file, range, signal, path } = staging
+  const selection: Selection = { ...projection, rows: undefined }
+  const stepBytes = batchFileBytesFor(batchingBytes(host))
+  await using input = new ParquetInput({ ...host.open(file), reserve: reserving(staging, selection) })
+  using written = new BatchFile(path)
+  let checkedBytes = 0
+  for await (const batch of input.decodeAll(batchesOf(input, range, selection))) {
+    signal.throwIfAborted()
+    if (written.sizeBytes >= checkedBytes) {
+      checkFreeSpace(stepBytes, dirname(path), host)
+      collectGarbage('young')
+      checkedBytes = written.sizeBytes + stepBytes
+    }
+    written.add(batch)
+    if (written.rows >= neededRows(staging)) break
+  }
+  written.finish(projection.footer)
+}
+
+function neededRows({ host, file }: Unstaged): number {
+  // The first rows may all be deleted.
+  return file.deletionVector === undefined ? (host.firstRows ?? Infinity) : Infinity
 }
 
 async function* batchesOf(

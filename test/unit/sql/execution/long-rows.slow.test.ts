@@ -106,10 +106,10 @@ test('long lists reach JavaScript whole and in order, although a vector is conve
   )
 })
 
-test('a file whose encoding DuckDB lacks fails with a remedy that works', async () => {
+test('a file whose encoding DuckDB lacks is read, and so is its copy', async () => {
   const content = await readFile(`${import.meta.dirname}/../../../fixtures/split-integers.parquet`)
   await using mesh = createLocal({ files: { '/t.parquet': content } })
-  await expect(mesh.sql(`from '/t.parquet'`).collect()).rejects.toThrow('saveAsParquet()')
+  expect(await mesh.sql(`from '/t.parquet'`).collect()).toEqual([{ id: 1n }, { id: 2n }, { id: 3n }])
   await mesh.parquet('/t.parquet').saveAsParquet('/copy')
   expect(await mesh.sql(`from '/copy'`).collect()).toEqual([{ id: 1n }, { id: 2n }, { id: 3n }])
 })

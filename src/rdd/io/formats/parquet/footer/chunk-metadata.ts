@@ -1,6 +1,6 @@
 import { decodedBytesOf } from './decoded-size.ts'
 import { METADATA, STATISTICS, UNENCODED_BYTES } from './footer-fields.ts'
-import type { ThriftReader } from './thrift-reader.ts'
+import { isInteger, TYPE, type ThriftReader } from './thrift-reader.ts'
 
 /** Bytes [start, end). */
 export interface Extent {
@@ -19,6 +19,10 @@ export interface ColumnChunk extends Extent {
   decodedBytes: number
   /** The CompressionCodec of parquet.thrift. */
   codec: number
+  /** Its Type in parquet.thrift. */
+  physicalType: number
+  /** Some of its pages have the encoding BYTE_STREAM_SPLIT. */
+  hasSplitStreams: boolean
   bloomFilter?: Extent
   /** The statistics show only NULLs. */
   isAllNull: boolean
@@ -40,6 +44,8 @@ export interface Statistics {
 const BLOOM_BYTES_MAX = 2 ** 20 + 256
 /** Bytes of a value, by physical type: INT32 and INT64. */
 export const INTEGER_BYTES: Record<number, number> = { 1: 4, 2: 8 }
+
+const BYTE_STREAM_SPLIT = 9
 
 const NUMBERS: readonly number[] = [
   METADATA.type,
@@ -64,11 +70,16 @@ export function columnChunk(
   let statistics: Statistics = {}
   let statisticsAt: number | undefined
   let unencodedBytes: number | undefined
-  reader.struct(field => {
-    if (field === METADATA.bloom && !keepsBloomFilter()) reader.clearInteger()
-    else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
+  let hasSplitStreams = false
+  reader.struct((field, type) => {
+    // Some writers have put fields of their own under ids that Parquet assigned later. Thrift skips those by their type.
+    if (isInteger(type)) {
+      if (field === METADATA.bloom && !keepsBloomFilter()) reader.clearInteger()
+      else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
+    } else if (field === METADATA.encodings)
+      hasSplitStreams = reader.list(() => reader.integer()).includes(BYTE_STREAM_SPLIT)
     else if (field === METADATA.path) path = reader.list(() => reader.binary())
-    else if (field === METADATA.sizeStatistics)
+    else if (field === METADATA.sizeStatistics && type === TYPE.struct)
       unencodedBytes = reader.field(UNENCODED_BYTES, () => reader.integer())
     else if (field === METADATA.statistics) {
       statisticsAt = reader.at
@@ -102,6 +113,8 @@ export function columnChunk(
       isNested: path.length > 1,
     }),
     codec: numbers[METADATA.codec] ?? 0,
+    physicalType: numbers[METADATA.type] ?? 0,
+    hasSplitStreams,
     isAllNull,
     statisticsAt,
   }

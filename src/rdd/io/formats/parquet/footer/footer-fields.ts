@@ -6,6 +6,7 @@ export const GROUP = { chunks: 1, rows: 3 } as const
 export const CHUNK_METADATA = 3
 export const METADATA = {
   type: 1,
+  encodings: 2,
   path: 3,
   codec: 4,
   values: 5,

@@ -117,6 +117,10 @@ export class ThriftReader {
   }
 }
 
+export function isInteger(type: number): boolean {
+  return type === TYPE.i16 || type === TYPE.i32 || type === TYPE.i64
+}
+
 export function integerBytes(count: number): Uint8Array {
   return Uint8Array.from(unsignedBytes(2 * count))
 }
