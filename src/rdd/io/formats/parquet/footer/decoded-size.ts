@@ -6,11 +6,14 @@ const VALUE_BYTES = [1, 4, 8, 12, 4, 8, 4, 4]
 const REPEATED_BYTES_MIN = 64
 /** DuckDB truncates the bounds of longer values to about 256 bytes, or omits them. */
 const LONG_BOUND_BYTES = 250
+const BYTE_ARRAY = 6
 /**
- * The bits of a value's levels and run headers, beyond its dictionary index. At worst, the index and both levels are
+ * The bits of a value's run headers and padding, beyond its packed dictionary index and levels. At worst, all three are
  * runs of one, each with a header and padded to whole bytes.
  */
-const OVERHEAD_BITS = { usual: 2, worst: 48 } as const
+const OVERHEAD_BITS = { least: 0.1, usual: 2, worst: 48 } as const
+/** DuckDB's names for the repeated groups of lists and maps. */
+const REPEATED_NAMES = ['list', 'key_value']
 
 export interface ChunkSizes {
   type: number
@@ -22,9 +25,11 @@ export interface ChunkSizes {
   /** The compressed size of the dictionary page. DuckDB also records its number of entries. */
   dictionaryBytes: number
   distinct: number | undefined
-  /** The length of the longer of its minimum and maximum. */
-  boundBytes: number | undefined
-  isNested: boolean
+  /** The lengths of its minimum and maximum. */
+  minBytes: number | undefined
+  maxBytes: number | undefined
+  /** The names that lead to its leaf. */
+  path: readonly Buffer[]
 }
 
 export function decodedBytesOf(sizes: ChunkSizes): number {
@@ -37,18 +42,30 @@ export function decodedBytesOf(sizes: ChunkSizes): number {
   )
 }
 
-/** A lower bound of the average. Zero if it is unknown. */
-function dictionaryEntryBytes({
-  values,
-  uncompressedBytes,
-  dictionaryBytes,
-  distinct = 0,
-  boundBytes = Infinity,
-  isNested,
-}: ChunkSizes): number {
+/** The average, from what indexes and levels leave of the chunk. Zero if it is unknown. */
+function dictionaryEntryBytes(sizes: ChunkSizes): number {
+  const { values, nulls, uncompressedBytes, dictionaryBytes, distinct = 0 } = sizes
   if (distinct === 0 || dictionaryBytes === 0) return 0
-  // Overhead that is mistaken for a few entries makes each seem kilobytes long, so only signs of long values justify that risk.
-  const overheadBits = boundBytes >= LONG_BOUND_BYTES && !isNested ? OVERHEAD_BITS.usual : OVERHEAD_BITS.worst
-  const indexBytes = (values * (32 - Math.clz32(distinct) + overheadBits)) / 8
-  return Math.max(dictionaryBytes, uncompressedBytes - indexBytes) / distinct
+  const dataBits = (values - nulls) * bitsOf(distinct) + values * bitsBesideIndex(sizes)
+  return Math.max(dictionaryBytes, uncompressedBytes - dataBits / 8) / distinct
+}
+
+/** Overhead that is mistaken for a few entries makes each seem kilobytes long, so only signs of long values justify that risk. */
+function bitsBesideIndex(sizes: ChunkSizes): number {
+  const { type, minBytes, maxBytes } = sizes
+  const mayBeLong =
+    type === BYTE_ARRAY && Math.max(minBytes ?? Infinity, maxBytes ?? Infinity) >= LONG_BOUND_BYTES
+  if (!mayBeLong) return OVERHEAD_BITS.worst
+  const areBothLong = Math.min(minBytes ?? 0, maxBytes ?? 0) >= LONG_BOUND_BYTES
+  return levelBits(sizes) + (areBothLong ? OVERHEAD_BITS.least : OVERHEAD_BITS.usual)
+}
+
+/** Without NULLs and empty lists, the definition levels are one run. */
+function levelBits({ nulls, path }: ChunkSizes): number {
+  const repeated = path.filter(name => REPEATED_NAMES.includes(name.toString()))
+  return (nulls > 0 ? bitsOf(path.length) : 0) + bitsOf(repeated.length)
+}
+
+function bitsOf(highest: number): number {
+  return 32 - Math.clz32(highest)
 }
