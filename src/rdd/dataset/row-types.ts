@@ -9,8 +9,10 @@ import {
   DOUBLE,
   FLOAT,
   INSTANT,
+  INTEGER,
   isScalar,
   JSON_TEXT,
+  SMALLINT,
   VARCHAR,
   type DataType,
   type TypedColumn,
@@ -42,6 +44,8 @@ import type { ActionOptions } from './run.ts'
 const FOOTERS = { max: 256, atOnce: 16 } as const
 /** Inference finds these again, so losing them needs no warning. */
 const INFERRED_NAMES = new Set([DOUBLE, VARCHAR, BOOLEAN, BLOB, BIGINT, INSTANT, JSON_TEXT].map(declaredName))
+/** By bits, the types that hold unsigned integers, and are read as numbers like them. */
+const WIDER_TYPES: Readonly<Record<number, DataType>> = { 8: SMALLINT, 16: INTEGER, 32: DOUBLE }
 
 export interface TypedDataset {
   dataset: Dataset
@@ -128,10 +132,19 @@ async function sourceTypes(
 function agreedTypes(schemas: readonly TypedColumn[][]): Map<string, DataType> {
   const agreed = new Map<string, DataType>()
   for (const [name, columns] of Map.groupBy(schemas.flat(), column => column.name)) {
-    const first = columns[0]!.type
-    if (isDeclarable(first) && columns.every(({ type }) => isSameType(first, type))) agreed.set(name, first)
+    const first = withWiderItems(columns[0]!.type)
+    if (isDeclarable(first) && columns.every(({ type }) => isSameType(first, withWiderItems(type))))
+      agreed.set(name, first)
   }
   return agreed
+}
+
+/** The writer has no unsigned integers. Inference finds a number type for a column of them, but makes JSON of a list. */
+function withWiderItems(type: DataType): DataType {
+  if (type.kind !== 'list') return type
+  const { item } = type
+  const wider = item.kind === 'integer' && !item.isSigned ? WIDER_TYPES[item.bits] : undefined
+  return { ...type, item: wider ?? withWiderItems(item) }
 }
 
 /** The types that Parquet files have in common. Unreadable ones are left to the job, which reports or skips them. */

@@ -7,10 +7,18 @@ const DEPTH_MAX = 1_000
  * Extends `JSON.stringify` with exact bigints, Python's NaN and Infinity, maps as objects, sets and typed arrays as
  * arrays, and bytes as base64.
  * @param operator For error messages, as is `path`.
+ * @param onBytes Called for bytes in the value, which no reader can tell from text afterwards.
  * @throws TypeError for values that would become `{}` or null: promises, invalid dates, maps with object keys.
  */
-export function jsonText(value: unknown, operator: string, path: readonly (string | number)[] = []): string {
-  const text = isPlain(value, 0) ? JSON.stringify(value) : written(value, { operator, path: [...path] })
+export function jsonText(
+  value: unknown,
+  operator: string,
+  path: readonly (string | number)[] = [],
+  onBytes?: () => void,
+): string {
+  const text = isPlain(value, 0)
+    ? JSON.stringify(value)
+    : written(value, { operator, path: [...path], onBytes })
   // Omitting the line would lose an element.
   if (text === undefined) throw noJson(`${typeof value},`, { operator, path: [...path] })
   return text
@@ -41,6 +49,7 @@ export function hasToJson(value: unknown): value is { toJSON(key: string): unkno
 interface ValuePath {
   operator: string
   path: (string | number)[]
+  onBytes?: (() => void) | undefined
 }
 
 /** Whether `JSON.stringify` suffices, which is several times faster. */
@@ -87,7 +96,10 @@ function writtenObject(value: object, place: ValuePath): string | undefined {
   if (Array.isArray(value)) return arrayText(value, place)
   if (Object.getPrototypeOf(value) === Object.prototype && !('toJSON' in value))
     return objectText(value as Record<string, unknown>, place)
-  if (value instanceof Uint8Array) return JSON.stringify(Buffer.from(value).toString('base64'))
+  if (value instanceof Uint8Array) {
+    place.onBytes?.()
+    return JSON.stringify(Buffer.from(value).toString('base64'))
+  }
   if (types.isTypedArray(value)) return arrayText([...value], place)
   if (types.isSet(value)) return arrayText([...value], place)
   if (types.isMap(value)) return objectText(Object.fromEntries(mapEntries(value, place)), place)

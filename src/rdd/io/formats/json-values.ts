@@ -1,3 +1,4 @@
+import type { ColumnTypes } from '../../../rows/types/declared-types.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
 
@@ -18,7 +19,12 @@ interface Written {
 }
 
 /** Converts a value so that it survives the row codec, without changing how a column that is not nested stores it. */
-export function parquetValue(value: unknown, column: string, operator: string = OPERATOR): unknown {
+export function parquetValue(
+  value: unknown,
+  column: string,
+  operator: string = OPERATOR,
+  onBytes?: () => void,
+): unknown {
   if (value === null || isWritten(value)) return value
   // A generator may reuse these for its next row.
   if (value instanceof Date) return new Date(value)
@@ -28,7 +34,7 @@ export function parquetValue(value: unknown, column: string, operator: string = 
   if (text !== undefined) return text
   const list = listTypeOf(value)
   return {
-    [JSON_TEXT]: jsonText(value, operator, [column]),
+    [JSON_TEXT]: jsonText(value, operator, [column], onBytes),
     ...(list !== undefined && { list }),
   } satisfies Written
 }
@@ -55,6 +61,21 @@ export function warnOfTypedArray(column: string, value: unknown, task: Warner): 
     `column "${column}" has typed arrays, which are stored as JSON text: a Float32Array then takes about 4.5 times ` +
       `its size. To store lists, pass { types: { ${column}: '${list}' } } or { nested: true }`,
   )
+}
+
+/** Warns that a column has bytes inside JSON. */
+export type BytesWarner = (column: string) => void
+
+/** Queries and tables warn of all inferred JSON themselves, and a declared type is no surprise. */
+export function bytesWarner(operator: string, declared: ColumnTypes, task: Warner): BytesWarner {
+  return column => {
+    if (operator !== OPERATOR || Object.hasOwn(declared, column)) return
+    task.warn(
+      `bytes in ${column}`,
+      `column "${column}" is stored as JSON text, so the bytes in it come back as base64 text. Pass { nested: true } ` +
+        `to store structs and lists with bytes, or { types: { ${column}: 'JSON' } } to keep the text without this warning`,
+    )
+  }
 }
 
 /** Undefined unless the value is a typed array other than bytes. */

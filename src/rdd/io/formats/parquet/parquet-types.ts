@@ -51,8 +51,41 @@ const BY_NAME: Readonly<Record<string, DeclaredScalar>> = {
   TIMESTAMP_MICROS: TIMESTAMP,
 }
 
-/** The columns of a schema, except those of a type that the writer lacks. */
-export function parquetColumns(fields: readonly SchemaTree[]): TypedColumn[] {
+/** Numbers that the writer lacks. Lists of them are saved with wider items. */
+const NARROW_ITEMS: Readonly<Record<string, ScalarType>> = {
+  FLOAT16: FLOAT,
+  UINT_8: { ...TINYINT, isSigned: false },
+  UINT_16: { ...SMALLINT, isSigned: false },
+  UINT_32: { ...INTEGER, isSigned: false },
+}
+
+/** The columns of a schema, except those whose type a save cannot keep. */
+export function parquetColumns(columns: readonly SchemaTree[]): TypedColumn[] {
+  return columns.flatMap(column => {
+    const type = vectorType(column)
+    return type === undefined ? typedFields([column]) : [{ name: column.element.name, type }]
+  })
+}
+
+/** A list of scalars or of such lists. In older files the repeated field is the item itself. */
+function vectorType({ element, children: [repeated] }: SchemaTree): DataType | undefined {
+  if (element.repetition_type === 'REPEATED') return repeated ? undefined : listOf(itemType(element))
+  if (element.converted_type !== 'LIST' || repeated === undefined || repeated.children.length > 1)
+    return undefined
+  const [item] = repeated.children
+  if (item === undefined) return vectorType(repeated)
+  return listOf(vectorType(item) ?? (item.children.length === 0 ? itemType(item.element) : undefined))
+}
+
+function listOf(item: DataType | undefined): DataType | undefined {
+  return item && { kind: 'list', item }
+}
+
+function itemType(element: SchemaElement): ScalarType | undefined {
+  return NARROW_ITEMS[element.converted_type ?? element.logical_type?.type ?? ''] ?? leafType(element)
+}
+
+function typedFields(fields: readonly SchemaTree[]): TypedColumn[] {
   return fields.flatMap(field => {
     const type = field.element.repetition_type === 'REPEATED' ? undefined : typeOf(field)
     return type === undefined ? [] : [{ name: field.element.name, type }]
@@ -63,7 +96,7 @@ function typeOf({ element, children }: SchemaTree): DataType | undefined {
   if (children.length === 0) return leafType(element)
   const annotation = element.converted_type ?? element.logical_type?.type
   const members = annotation === undefined ? children : children[0]!.children
-  const fields = parquetColumns(members)
+  const fields = typedFields(members)
   if (fields.length < members.length) return undefined
   if (annotation === undefined) return { kind: 'struct', fields }
   const [first, second, third] = fields.map(({ type }) => type)

@@ -3,7 +3,7 @@ import type { SchemaElement } from 'hyparquet'
 import { snappyCompressor } from 'hysnappy'
 import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/declared-types.ts'
 import { jsonText } from '../../json-text.ts'
-import { OPERATOR, warnOfTypedArray, writtenText, type Warner } from '../../json-values.ts'
+import { OPERATOR, warnOfTypedArray, writtenText, type BytesWarner, type Warner } from '../../json-values.ts'
 import { encodeChunk, type Compression, type EncodedChunk } from './column-chunk.ts'
 import { Mismatch, recordWriter, writerOf, type ColumnWriter, type SchemaPlace } from './column-writers.ts'
 import type { LeafColumn } from './leaf-column.ts'
@@ -56,11 +56,11 @@ export class RowGroupWriter {
   /** Their size when the current vector began. */
   #vectorStart = 0
 
-  constructor(options: GroupOptions, task: Warner) {
+  constructor(options: GroupOptions, task: Warner, warnOfBytes?: BytesWarner) {
     const { operator } = options
     const toJson = (value: unknown, path: readonly string[]): string => {
       if (path.length === 1 && operator === OPERATOR) warnOfTypedArray(path[0]!, value, task)
-      return writtenText(value) ?? jsonText(value, operator, path.slice(0, 1))
+      return writtenText(value) ?? jsonText(value, operator, path.slice(0, 1), () => warnOfBytes?.(path[0]!))
     }
     this.#options = options
     this.#place = { path: [], definition: 0, repetition: 0, toJson }

@@ -1,0 +1,74 @@
+import { readFileSync } from 'node:fs'
+import { parquetWriteBuffer } from 'hyparquet-writer'
+import { beforeEach, expect, test } from 'vitest'
+import { createLocal } from '../../../../src/index.ts'
+
+const VECTORS = readFileSync(new URL('../../../fixtures/parquet/vectors.parquet', import.meta.url))
+const LISTS = { half: [Math.f16round(0.1), -2], u8: [0, 255], u16: [[65_535], null], u32: [2 ** 32 - 1] }
+
+const warnings: string[] = []
+const mesh = createLocal({ onWarning: text => warnings.push(text) })
+
+beforeEach(() => {
+  mesh.files.clear()
+  mesh.files.write('/in', VECTORS)
+  warnings.length = 0
+})
+
+test.each([
+  ['a file', () => mesh.parquet('/in')],
+  ['a query', () => mesh.sql(`from '/in'`)],
+])('the vectors of %s stay lists after a filter, and a struct stays JSON', async (_, source) => {
+  await source()
+    .filter(() => true)
+    .saveAsParquet('/out')
+  expect(await mesh.read.parquet('/out').collect()).toEqual([{ ...LISTS, pixel: '{"red":255}' }])
+  expect(warnings).toEqual([])
+})
+
+test('a repeated field stays a list after a filter', async () => {
+  const file = parquetWriteBuffer({
+    columnData: [{ name: 'v', data: [[1, 2]] }],
+    schema: [
+      { name: 'root', num_children: 1 },
+      { name: 'v', type: 'INT32', repetition_type: 'REPEATED' },
+    ],
+  })
+  mesh.files.write('/old', new Uint8Array(file))
+  await mesh
+    .parquet('/old')
+    .filter(() => true)
+    .saveAsParquet('/out')
+  expect(await mesh.read.parquet('/out').collect()).toEqual([{ v: [1, 2] }])
+})
+
+test('vectors are appended as the same JSON to files and tables that have them so, as those of 0.6.0 do', async () => {
+  const rows = mesh.parquet('/in').filter(() => true)
+  const untyped = rows.map(row => row)
+  await untyped.saveAsParquet('/out')
+  await rows.saveAsParquet('/out', { mode: 'append' })
+  await untyped.saveAsTable('t')
+  await rows.saveAsTable('t', { mode: 'append' })
+  for (const source of [`'/out'`, 't']) {
+    const [first, second] = await mesh.sql(`from ${source}`).collect()
+    expect(first).toMatchObject({ u8: '[0,255]' })
+    expect(second).toEqual(first)
+  }
+})
+
+test.each([{}, { partitionBy: 'id' }])(
+  'bytes inside JSON warn, and both remedies work: %j',
+  async options => {
+    const image = { bytes: Uint8Array.of(1, 2) }
+    const rows = mesh.parallelize([1, 2].map(id => ({ id, image, raw: image.bytes, tags: ['a'] })))
+    const saved = async (more: object): Promise<unknown> => {
+      await rows.saveAsParquet('/out', { ...options, ...more, mode: 'overwrite' })
+      return await mesh.parquet('/out', { columns: ['image'] }).first()
+    }
+    expect(await saved({})).toEqual({ image: { bytes: 'AQI=' } })
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/"image".*base64.*nested: true/)])
+    expect(await saved({ nested: true })).toEqual({ image })
+    expect(await saved({ types: { image: 'JSON' } })).toEqual({ image: { bytes: 'AQI=' } })
+    expect(warnings).toEqual([])
+  },
+)
