@@ -7,6 +7,22 @@ import { sqlInvalid } from './sql-errors.ts'
 /** The value of a query parameter. */
 export type SqlValue = null | boolean | number | bigint | string | Date | Uint8Array | readonly SqlValue[]
 
+/** A typed array that stands for a list. A `Uint8Array` stands for bytes instead. */
+export type Vector = Exclude<NodeJS.TypedArray, Uint8Array>
+
+/** What a program may pass as a parameter. */
+export type SqlParameter = SqlValue | Vector | readonly SqlParameter[]
+
+/** Replaces vectors with arrays, so that planners and peers know one form of list. */
+export function withPlainLists(value: SqlParameter): SqlValue {
+  if (types.isUint8Array(value)) return value
+  return isList(value) ? Array.from<SqlParameter, SqlValue>(value, withPlainLists) : value
+}
+
+function isList(value: SqlParameter): value is Vector | readonly SqlParameter[] {
+  return Array.isArray(value) || types.isTypedArray(value)
+}
+
 /** A value is bound to a variable of the connection once, so any piece of the query can name it. */
 export function parameterText(name: string, value: unknown): string {
   // NULL and lists without other values take their type from the context, which a variable cannot do.

@@ -1,3 +1,5 @@
+import type { Vector } from '../../duckdb/parameters.ts'
+
 /** The types of the operands and results of column expressions. */
 
 /** What an `Expr<T>` is to the type checker. Comparing this is cheaper than comparing all its methods. */
@@ -14,9 +16,10 @@ export type Fits<A, B> = [A] extends [B] ? true : false
 
 /** A column expression, or a value that is bound to the query. */
 export type Operand<T> = T | Typed<T>
-export type ValueOf<O> = O extends Typed<infer T> ? T : O
+export type ValueOf<O> = O extends Typed<infer T> ? T : AsList<O>
+type AsList<T> = T extends Vector ? T[number][] : T
 export type Numeric = number | bigint | null
-export type Constant = Numeric | boolean | string | Date | Uint8Array | readonly Constant[]
+export type Constant = Numeric | boolean | string | Date | Uint8Array | Vector | readonly Constant[]
 export type Argument = Constant | Typed<unknown>
 
 /** `R`, which is NULL where `A` or an operand among `B` is. */
@@ -24,7 +27,13 @@ export type Strict<R, A, B = never> = R | (null extends A | ValueOf<B> ? null : 
 
 /** `Widened` turns the literal types of numbers into their base types, and `Base` all literal types. */
 export type Widened<T> = T extends number ? number : T extends bigint ? bigint : T
-export type Base<T> = T extends string ? string : T extends boolean ? boolean : Widened<T>
+export type Base<T> = T extends string
+  ? string
+  : T extends boolean
+    ? boolean
+    : T extends Vector
+      ? AsList<T>
+      : Widened<T>
 
 /** The plain numbers or texts that go with `T`. Unlike a conditional type, an index accepts them where `T` is generic. */
 type Plain<T> = { number: number | bigint; string: string }[T extends unknown
@@ -43,7 +52,7 @@ type WithNullParts<T> = T extends readonly unknown[] | Record<string, unknown>
 
 /** The values that `T` can equal. A text outside a union of literals is probably misspelt. */
 export type Equal<T> = (T extends string ? T : Kind<T>) | Plain<T>
-export type Equatable<T> = Equal<T> | Typed<Kind<T> | null>
+export type Equatable<T> = Equal<T> | VectorFor<T> | Typed<Kind<T> | null>
 
 /** What a text or list can contain, and the keys and values of a list or map. */
 export type Part<T> = T extends readonly (infer Item)[] ? Equatable<Item> : Comparable<T>
@@ -51,7 +60,8 @@ export type KeyOf<T> = Operand<NonNullable<T> extends readonly unknown[] ? Numer
 export type ItemOf<T> = T extends readonly (infer Item)[] ? Item : T[keyof T]
 
 /** The lists that a list can be combined with. */
-export type ListLike<T> = Operand<readonly (Kind<ItemOf<NonNullable<T>>> | null)[] | null>
+export type ListLike<T> = Operand<readonly (Kind<ItemOf<NonNullable<T>>> | null)[] | null> | VectorFor<T>
+type VectorFor<T> = T extends readonly Numeric[] ? Vector : never
 
 /** An optional property is NULL where it is missing. */
 export type Stored<T> = T extends undefined ? null : T

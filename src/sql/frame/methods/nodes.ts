@@ -38,7 +38,7 @@ function copied(value: unknown): SqlValue {
   if (typeof value === 'number' || typeof value === 'bigint') return value
   if (types.isDate(value) && !Number.isNaN(value.getTime())) return new Date(value)
   if (types.isUint8Array(value)) return Uint8Array.from(value)
-  if (Array.isArray(value)) return Array.from(value, copied)
+  if (Array.isArray(value) || types.isTypedArray(value)) return Array.from<unknown, SqlValue>(value, copied)
   const advice = 'write null for NULL, array() or struct() to combine columns, and udf() for a function'
   const found = inspect(value, { depth: 0, breakLength: Infinity })
   throw sqlInvalid(`expected a column expression or a value, but got ${found}: ${advice}`)

@@ -1,7 +1,7 @@
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { loadLibrary } from '../../duckdb/library.ts'
-import { boundValue, type SqlValue } from '../../duckdb/parameters.ts'
+import { boundValue, withPlainLists, type SqlParameter, type SqlValue } from '../../duckdb/parameters.ts'
 import { kindOf, type ValueKind } from '../../execution/row-values.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
@@ -51,7 +51,7 @@ export type DeclaredRow<Columns extends DeclaredColumns<Record<string, unknown>>
 /** The options that all queries and statements take. */
 export interface QueryOptions extends RowOptions {
   /** The parameters `$1`, `$2` and `?` as an array, or `$name` as an object. They are bound, never interpolated. */
-  values?: readonly SqlValue[] | Readonly<Record<string, SqlValue>>
+  values?: readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>
   /** The expected result columns. @default any */
   columns?: Readonly<Record<string, ValueKind>>
   /** The zone of TIMESTAMPTZ values and `current_date`. @default 'UTC', regardless of the peers' zones */
@@ -100,7 +100,8 @@ export function checkOptions(options: QueryOptions): void {
 export function parametersOf({ values = [] }: QueryOptions): Map<string, SqlValue> {
   const library = loadLibrary()
   const entries = Object.entries(values).map(
-    ([key, value]) => [Array.isArray(values) ? String(Number(key) + 1) : folded(key), value] as const,
+    ([key, value]) =>
+      [Array.isArray(values) ? String(Number(key) + 1) : folded(key), withPlainLists(value)] as const,
   )
   for (const [name, value] of entries) boundValue(library, name, value)
   return new Map(entries)

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { beforeEach, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/index.ts'
+import { createLocal, lit } from '../../../../src/index.ts'
 
 const VECTORS = readFileSync(new URL('../../../fixtures/parquet/vectors.parquet', import.meta.url))
 const LISTS = { half: [Math.f16round(0.1), -2], u8: [0, 255], u16: [[65_535], null], u32: [2 ** 32 - 1] }
@@ -72,3 +72,22 @@ test.each([{}, { partitionBy: 'id' }])(
     expect(warnings).toEqual([])
   },
 )
+
+test('typed arrays are lists as parameters and as constants, except for bytes', async () => {
+  const values = {
+    a: Float32Array.of(0.5, 4),
+    b: [Int8Array.of(-1), Float16Array.of(1.5)],
+    c: BigInt64Array.of(1n),
+    d: new Float64Array(),
+    e: Uint8Array.of(1),
+  }
+  const row = { a: [0.5, 4], b: [[-1], [1.5]], c: [1n], d: [], e: values.e }
+  expect(await mesh.sql('select $a a, $b b, $c c, $d d, $e e', { values }).first()).toEqual(row)
+  const score = mesh.sql('select list_dot_product($1, [2, 1]) as n where 4 in $1', { values: [values.a] })
+  expect(await score.first()).toEqual({ n: 5 })
+  const frame = mesh.read
+    .parquet('/in')
+    .select(() => ({ a: lit(values.a), both: lit([4, 5]).intersect(values.a) }))
+  const first: { a: number[] } = await frame.first()
+  expect(first).toEqual({ a: row.a, both: [4] })
+})
