@@ -17,19 +17,6 @@ export function isPattern(path: string): boolean {
   return false
 }
 
-/** Datasets skip these names, which other programs use for metadata files beside their data. */
-export function isHidden(name: string): boolean {
-  return /^[._]/.test(name)
-}
-
-/** Returns a test for matches to skip: those with a hidden segment, unless the pattern itself names one. */
-export function hiddenFrom(pattern: string): (path: string) => boolean {
-  const names = pattern.split('/')
-  const fixed = names.findIndex(isPattern)
-  const namesHidden = names.slice(fixed).some(isHidden)
-  return path => !namesHidden && path.split('/').slice(fixed).some(isHidden)
-}
-
 /** Separates the literal directory that a pattern begins with from the rest. A plain path has no rest. */
 export function splitPattern(pattern: string): { directory: string; rest: string } {
   const names = pattern.split('/')

@@ -5,6 +5,7 @@ import { sizeOf, type SmallReadOptions, type StoredFile } from '../../rdd/client
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { findFiles, foundList } from '../messages/find-messages.ts'
 import { type SearchResult, type MeshFile, type Sample, type Search } from './file-search.ts'
+import type { SkipOptions } from '../../base/hidden-files.ts'
 
 const MIB = 2 ** 20
 /** Enough for about a million files. The list is parsed as one string, which cannot be much longer. */
@@ -38,7 +39,7 @@ export class FileFinder {
   }
 
   /** @throws NOT_FOUND, INVALID_PATH */
-  async find(wanted: Omit<Search, 'known'>, options: AbortOptions): Promise<MeshFile[]> {
+  async find(wanted: Omit<Search, 'known'>, options: AbortOptions & SkipOptions): Promise<MeshFile[]> {
     const key = JSON.stringify(wanted)
     const earlier = this.#earlier.get(key)
     const request = { ...wanted, ...(earlier && { known: earlier.version }) }
@@ -88,11 +89,11 @@ export class FileFinder {
     }
   }
 
-  async #ask(given: Search, { signal }: AbortOptions): Promise<SearchResult> {
+  async #ask(given: Search, { signal, onSkipped }: AbortOptions & SkipOptions): Promise<SearchResult> {
     const undividedBlocks = Math.min(given.undividedBlocks, Number.MAX_SAFE_INTEGER)
     const request = { ...given, undividedBlocks }
     const reply = await this.#access.callAttached(findFiles, request, { signal, timeoutMs: TIMEOUT_MS })
-    const { version, listBytes } = reply.head
+    const { version, listBytes, skipped = [] } = reply.head
     const body = await collect(reply.body, REPLY_BYTES_MAX)
     let at = listBytes
     // Copied, so that one sample in the cache does not hold the whole reply.
@@ -103,6 +104,7 @@ export class FileFinder {
       findings.samples.push(headBytes === 0 ? undefined : { head: next(headBytes), tail: next(tailBytes) })
     }
     if (at !== body.length) throw badReply(`it has ${body.length} bytes, and its list names ${at}`)
+    for (const path of skipped) onSkipped?.(path)
     return findings
   }
 }

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
-import { hiddenFrom, isHidden, isPattern } from '../../base/glob.ts'
+import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
 import {
   bodyOf,
   isUnsplittable,
@@ -15,7 +15,7 @@ import { FileClient, SMALL_BLOCK_BYTES, type FileEntry, type ReadOptions } from 
 import { sizeOf, type FoundFile } from '../../rdd/client.ts'
 import { expandPattern } from '../files/tree.ts'
 import { needsSpans, recordBlocks, tooLongLine } from './record-blocks.ts'
-import { findFiles } from '../messages/find-messages.ts'
+import { findFiles, SKIPPED_MAX } from '../messages/find-messages.ts'
 
 /**
  * Resolves a path or pattern to its files, with their blocks and holders. That takes many small requests, so the
@@ -81,7 +81,11 @@ export function serveFindFiles(
   transport.handle(findFiles, async ({ head, signal, onProgress }) => {
     await readBarrier({ signal })
     const options = { signal, onProgress, consistency: 'stale' } as const
-    const entries = await visibleFiles(own, head.path, options)
+    const skipped: string[] = []
+    const onSkipped = (path: string): void => {
+      if (skipped.length < SKIPPED_MAX) skipped.push(path)
+    }
+    const entries = await visibleFiles(own, head.path, { ...options, onSkipped })
     const { version, files, samples } = await describe(own, entries, head, options)
     const listed = files.map((file, index) => ({
       ...file,
@@ -90,7 +94,7 @@ export function serveFindFiles(
     }))
     const list = Buffer.from(JSON.stringify(listed))
     const bytes = Buffer.concat([list, ...samples.flatMap(each => (each ? [each.head, each.tail] : []))])
-    return { head: { version, listBytes: list.length }, body: bodyOf(bytes) }
+    return { head: { version, listBytes: list.length, skipped }, body: bodyOf(bytes) }
   })
 }
 
@@ -101,14 +105,16 @@ export function serveFindFiles(
 export async function visibleFiles(
   client: Pick<FileClient, 'ls' | 'stat'>,
   path: string,
-  { onProgress, ...read }: SearchOptions,
+  { onProgress, onSkipped, ...read }: SearchOptions & SkipOptions,
 ): Promise<FileEntry[]> {
   const entries = new Map<string, FileEntry>()
-  const isOut = isPattern(path) ? hiddenFrom(path) : () => false
+  const namesOf = wildcardNames(path)
   for (const entry of await expandPattern(client, path, read)) {
     // A pattern that ends in `**` has matched all descendants already.
-    if (isOut(entry.path) || (entry.type !== 'file' && /\/\*\*(?:\/\*)?$/.test(path))) continue
-    for await (const file of entry.type === 'file' ? [entry] : visibleBelow(client, entry.path, read)) {
+    if (entry.type !== 'file' && /\/\*\*(?:\/\*)?$/.test(path)) continue
+    if (skips(entry.path, namesOf(entry.path), { onSkipped })) continue
+    const files = entry.type === 'file' ? [entry] : visibleBelow(client, entry.path, { ...read, onSkipped })
+    for await (const file of files) {
       entries.set(file.path, file)
       onProgress?.()
     }
@@ -231,10 +237,10 @@ async function sampleOf(
 export async function* visibleBelow(
   files: Pick<FileClient, 'ls'>,
   path: string,
-  options: ReadOptions,
+  options: ReadOptions & SkipOptions,
 ): AsyncGenerator<FileEntry, void> {
   for (const entry of await files.ls(path, options)) {
-    if (isHidden(entry.name)) continue
+    if (skips(entry.path, [entry.name], options)) continue
     if (entry.type === 'file') yield entry
     else yield* visibleBelow(files, entry.path, options)
   }

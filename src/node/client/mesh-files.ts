@@ -28,7 +28,7 @@ import { SESSION_FILES } from '../config.ts'
 import { unescapeGlob } from '../../base/glob.ts'
 import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.ts'
 import { localVersions } from '../files/local-versions.ts'
-import { refuseInternalPath } from '../files/internal-paths.ts'
+import { isInternalPath, refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -37,6 +37,7 @@ import { FileHolds } from './file-holds.ts'
 import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshFile } from './file-search.ts'
 import { MeshStore } from './mesh-store.ts'
 import { meshVersions } from './mesh-versions.ts'
+import type { SkipOptions } from '../../base/hidden-files.ts'
 
 const DISCARDED_IDS_MAX = 10_000
 
@@ -94,7 +95,7 @@ export class MeshFiles implements FileResolver {
   async resolveText(
     paths: readonly string[],
     minPartitions: number,
-    { isWhole = false, ...options }: AbortOptions & { isWhole?: boolean } = {},
+    { isWhole = false, ...options }: AbortOptions & SkipOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
     const blocks: TextBlock[] = []
     for (const { path, fileId, blocks: stored, packed, cut, midLine } of await this.#find(paths, {
@@ -219,16 +220,23 @@ export class MeshFiles implements FileResolver {
         describe(this.#files, entries, { undividedBlocks, isSampled }, { signal })
       return (await withFailover(lookUp, { signal })).files
     }
+    const onSkipped = (path: string): void => {
+      // A warning must not show a name that the reader may not list.
+      if (!this.#isRestricted || !isInternalPath(path)) given.onSkipped?.(path)
+    }
     const found: MeshFile[][] = []
     const inMesh = [...paths.entries()].filter(([, path]) => !isLocalPath(path))
     await inParallel(inMesh, FIND_CONCURRENCY, signal, async ([index, path]) => {
       found[index] = await withLocalAdvice(
         path,
-        this.#finder.find({ path, undividedBlocks, isSampled }, { signal }),
+        this.#finder.find({ path, undividedBlocks, isSampled }, { signal, onSkipped }),
       )
     })
     for (const [index, path] of paths.entries())
-      found[index] ??= await this.#findLocal(path, cut, undividedBlocks, { signal })
+      found[index] ??= await this.#findLocal(path, cut, undividedBlocks, {
+        signal,
+        onSkipped: given.onSkipped,
+      })
     return found.flat()
   }
 
@@ -237,9 +245,9 @@ export class MeshFiles implements FileResolver {
     given: string,
     cut: FoundFile['cut'],
     undividedBlocks: number,
-    options: AbortOptions,
+    { onSkipped, ...options }: AbortOptions & SkipOptions,
   ): Promise<MeshFile[]> {
-    const entries = await this.#sessionStore.local(given, cut, options)
+    const entries = await this.#sessionStore.local(given, cut, { ...options, onSkipped })
     const { alone = [], sharing = [] } = Object.groupBy(entries, ({ within }) =>
       within ? 'sharing' : 'alone',
     )

@@ -12,9 +12,11 @@ import { FIND_CONCURRENCY, visibleFiles } from './file-search.ts'
 /** Detects new and changed files in the mesh. A file's id serves as its stamp, which changes when it is replaced. */
 export function meshVersions(client: FileClient): FileVersions {
   return {
-    async list(pattern, { changed, ...options }) {
+    async list(pattern, { changed, onSkipped, ...options }) {
       const ls = (path: string) => entriesOf(client, normalisePath(path), changed, options)
-      const found = unlessMissing(visibleFiles({ ls, stat: client.stat.bind(client) }, pattern, options))
+      const found = unlessMissing(
+        visibleFiles({ ls, stat: client.stat.bind(client) }, pattern, { ...options, onSkipped }),
+      )
       return ((await found) ?? [])
         .filter(({ path }) => !path.startsWith('/.trash/') && !(path[1] === '.' && isInternalPath(path)))
         .map(({ path, sizeBytes, modifiedMs, fileId }) => ({ path, sizeBytes, modifiedMs, stamp: fileId! }))

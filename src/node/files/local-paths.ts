@@ -1,8 +1,10 @@
 import { existsSync, type Stats } from 'node:fs'
 import { glob, readdir, stat } from 'node:fs/promises'
 import { isAbsolute, join, resolve, sep } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
-import { hiddenFrom, isHidden, isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
+import { isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
+import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
 import { localFailure } from './local-file.ts'
 
 /** One version of a local file. */
@@ -15,6 +17,10 @@ export interface LocalVersion {
   version: string
 }
 
+interface ListingOptions extends SkipOptions {
+  mayBeMissing?: boolean
+}
+
 /** Whether a source path is local: `file:///abs`, `file:/abs` or `file:relative`. */
 export function isLocalPath(path: string): boolean {
   return /^file:/i.test(path)
@@ -25,11 +31,15 @@ export function isLocalPath(path: string): boolean {
  * (`_…`, `.…`) in directories are skipped.
  * @throws LOCAL_FILE
  */
-export async function localFiles(path: string, mayBeMissing = false): Promise<LocalVersion[]> {
+export async function localFiles(
+  path: string,
+  { mayBeMissing = false, onSkipped }: ListingOptions = {},
+): Promise<LocalVersion[]> {
+  const options: ListingOptions = { mayBeMissing, onSkipped: each => onSkipped?.(pathToFileURL(each).href) }
   const pattern = onThisMachine(path)
-  const named = isPattern(pattern) ? await matching(pattern) : [resolve(unescapeGlob(pattern))]
+  const named = isPattern(pattern) ? await matching(pattern, options) : [resolve(unescapeGlob(pattern))]
   if (named.length === 0 && !mayBeMissing) throw refused(path, 'nothing here matches it')
-  const files = await Promise.all(named.map(each => filesAt(each, mayBeMissing)))
+  const files = await Promise.all(named.map(each => filesAt(each, options)))
   return [...new Map(files.flat().map(file => [file.path, file])).values()]
 }
 
@@ -89,17 +99,21 @@ export function onThisMachine(path: string): string {
   }
 }
 
-async function matching(pattern: string): Promise<string[]> {
+async function matching(pattern: string, options: SkipOptions): Promise<string[]> {
   const found: string[] = []
   // Node's patterns have no escapes, so the literal directory is passed apart.
   const { directory, rest } = splitPattern(isAbsolute(pattern) ? pattern : `./${pattern}`)
   for await (const path of glob(rest, { cwd: directory })) found.push(resolve(directory, path))
-  const isOut = hiddenFrom(resolve(pattern).replaceAll(sep, '/'))
-  return found.filter(path => !isOut(path.replaceAll(sep, '/'))).sort()
+  const namesOf = wildcardNames(resolve(pattern).replaceAll(sep, '/'))
+  return found.filter(path => !skips(path, namesOf(path.replaceAll(sep, '/')), options)).sort()
 }
 
 /** @param above The ancestor directories, to detect symlink cycles. */
-async function filesAt(path: string, mayBeMissing = false, above: string[] = []): Promise<LocalVersion[]> {
+async function filesAt(
+  path: string,
+  options: ListingOptions = {},
+  above: string[] = [],
+): Promise<LocalVersion[]> {
   try {
     const found = await stat(path)
     if (found.isFile())
@@ -107,11 +121,12 @@ async function filesAt(path: string, mayBeMissing = false, above: string[] = [])
     if (!found.isDirectory()) throw new Error('it is neither a file nor a directory')
     const directory = `${found.dev}.${found.ino}`
     if (above.includes(directory)) return []
-    const names = (await readdir(path)).filter(name => !isHidden(name)).sort()
-    const below = names.map(name => filesAt(join(path, name), mayBeMissing, [...above, directory]))
+    const names = (await readdir(path)).filter(name => !skips(join(path, name), [name], options)).sort()
+    const below = names.map(name => filesAt(join(path, name), options, [...above, directory]))
     return (await Promise.all(below)).flat()
   } catch (error) {
-    if (mayBeMissing && error instanceof Error && 'code' in error && error.code === 'ENOENT') return []
+    if (options.mayBeMissing && error instanceof Error && 'code' in error && error.code === 'ENOENT')
+      return []
     throw localFailure(path, 'read', error)
   }
 }

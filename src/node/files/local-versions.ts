@@ -22,8 +22,8 @@ type Identified = Required<FileVersion>
 
 /** The versions of `file:` files. A file is read once for its digest, and again if its version changes or it is to be removed. */
 export const localVersions: FileVersions = {
-  async list(pattern) {
-    const files = await localFiles(pattern, true)
+  async list(pattern, { onSkipped }) {
+    const files = await localFiles(pattern, { mayBeMissing: true, onSkipped })
     return files.map(file => ({ ...file, path: pathToFileURL(file.path).href, stamp: file.version }))
   },
   async identify(files, options) {

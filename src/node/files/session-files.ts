@@ -16,6 +16,7 @@ import { readLocal, type LocalSource } from './local-file.ts'
 import { localFiles, localVersion, type LocalVersion } from './local-paths.ts'
 import { RemovalQueue } from './removal-queue.ts'
 import { uploadFile } from './upload.ts'
+import type { SkipOptions } from '../../base/hidden-files.ts'
 
 /** Where the bytes of a local file are in the mesh. */
 interface StoredAt {
@@ -92,8 +93,12 @@ export class SessionFiles {
   }
 
   /** Stores the files of a `file:` path in the mesh. @throws LOCAL_FILE, and as `fs.upload` does */
-  async local(path: string, format: FileFormat, options: AbortOptions = {}): Promise<StoredLocal[]> {
-    const files = await localFiles(path)
+  async local(
+    path: string,
+    format: FileFormat,
+    options: AbortOptions & SkipOptions = {},
+  ): Promise<StoredLocal[]> {
+    const files = await localFiles(path, options)
     const places = new Map<LocalVersion, StoredAt>()
     await inParallel(batchesOf(files), SESSION_FILES.uploadsAtOnce, options.signal, async (batch, signal) => {
       const missing = batch.filter(file => !this.#uploads.has(keyOf(file, format)))

@@ -6,17 +6,21 @@ import { LocalFiles, type FileVersions, type FoundFile, type ListOptions } from 
 import { localFailure } from '../files/local-file.ts'
 import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local-paths.ts'
 import { localVersions } from '../files/local-versions.ts'
+import type { SkipOptions } from '../../base/hidden-files.ts'
 
 /** Lets `createLocal()` read `file:` paths. Where a mesh would upload such files, this loads them into memory. */
 export class MachineFiles extends LocalFiles {
   /** The ids of the loaded versions of each file, by its URL. */
   readonly #loaded = new Map<string, Set<string>>()
 
-  override async resolveFiles(paths: readonly string[], { signal }: AbortOptions = {}): Promise<FoundFile[]> {
+  override async resolveFiles(
+    paths: readonly string[],
+    options: AbortOptions & SkipOptions = {},
+  ): Promise<FoundFile[]> {
     const found: FoundFile[][] = []
     for (const path of paths) {
-      if (isLocalPath(path)) found.push(await this.#load(path, signal))
-      else found.push(await withLocalAdvice(path, super.resolveFiles([path])))
+      if (isLocalPath(path)) found.push(await this.#load(path, options))
+      else found.push(await withLocalAdvice(path, super.resolveFiles([path], options)))
     }
     return found.flat()
   }
@@ -37,9 +41,9 @@ export class MachineFiles extends LocalFiles {
     }
   }
 
-  async #load(pattern: string, signal: AbortSignal | undefined): Promise<FoundFile[]> {
+  async #load(pattern: string, { signal, onSkipped }: AbortOptions & SkipOptions): Promise<FoundFile[]> {
     const found: FoundFile[] = []
-    for (const { path } of await localFiles(pattern)) {
+    for (const { path } of await localFiles(pattern, { onSkipped })) {
       signal?.throwIfAborted()
       const content = await readFile(path).catch((error: unknown) => {
         throw localFailure(path, 'read', error)

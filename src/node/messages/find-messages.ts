@@ -21,6 +21,9 @@ export const foundList = z.compile(
   ),
 )
 
+/** The most skipped paths in a reply. A warning names only a few. */
+export const SKIPPED_MAX = 32
+
 /** Returns all that a dataset or query needs to know about the files of a path, behind one read barrier. */
 export const findFiles = message({
   name: 'node.files.find',
@@ -35,5 +38,10 @@ export const findFiles = message({
     /** The version of an earlier reply. If it is current, no file is read: no samples, and `packed` is false. */
     known: z.string().max(64).exactOptional(),
   }),
-  reply: z.object({ version: z.string().max(64), listBytes: count }),
+  reply: z.object({
+    version: z.string().max(64),
+    listBytes: count,
+    /** The first hidden paths that may hold data. Peers up to 0.6.0 omit them. */
+    skipped: z.array(z.string()).max(SKIPPED_MAX).exactOptional(),
+  }),
 })

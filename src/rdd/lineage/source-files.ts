@@ -7,6 +7,7 @@ import type { FileResolver } from '../plan/job-runner.ts'
 import type { TextSplit } from '../plan/plan.ts'
 import { shownPath } from '../plan/remote-access.ts'
 import type { Lineage } from './lineage.ts'
+import { warningOfSkipped } from '../plan/inputs/skipped-files.ts'
 
 /**
  * Resolves the paths of a source when `freeze` first meets it. The result stays in the RDD's marks, so all its actions
@@ -15,7 +16,7 @@ import type { Lineage } from './lineage.ts'
 
 interface SourceEnvironment {
   files: FileResolver
-  onWarning(text: string): void
+  onWarning: (text: string) => void
 }
 
 /** The splits of a text source, one for each partition. */
@@ -26,7 +27,10 @@ export async function resolvedSplits(
 ): Promise<TextSplit[]> {
   const { paths, minPartitions, isWhole = false, marks } = source
   if (marks.splits !== undefined) return marks.splits
-  const found = await environment.files.resolveText(paths, minPartitions, { signal, isWhole })
+  const found = await warningOfSkipped(
+    skip => environment.files.resolveText(paths, minPartitions, { ...skip, signal, isWhole }),
+    environment.onWarning,
+  )
   warnOfFolderColumns(source, found, environment)
   marks.splits ??= groupSmallParts(found, ({ start, end }) => end - start, minPartitions).map(joinedSplits)
   return marks.splits
@@ -42,7 +46,11 @@ export async function resolvedFiles(
   if (marks.files !== undefined) return marks.files
   const cut = layout.by === 'block' ? layout.cuts[0] : undefined
   const how = { signal, undividedBlocks: undividedBlocks(layout), ...(cut && { cut }) }
-  const resolve = (): Promise<FoundFile[]> => environment.files.resolveFiles(paths, how)
+  const resolve = (): Promise<FoundFile[]> =>
+    warningOfSkipped(
+      skip => environment.files.resolveFiles(paths, { ...how, ...skip }),
+      environment.onWarning,
+    )
   const found = (await source.find?.(resolve, { signal })) ?? { files: await resolve() }
   if (found.table === undefined) warnOfFolderColumns(source, found.files, environment)
   if (marks.files === undefined) Object.assign(marks, found)

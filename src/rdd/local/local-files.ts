@@ -23,9 +23,16 @@ import type {
 import type { StoredBlock, StoredFile, TextSplit } from '../plan/plan.ts'
 import { directoriesOf, isFile, LocalStore, VersionedContents } from './local-store.ts'
 import { memoryVersions } from './memory-versions.ts'
+import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
 
 /** Splits may be larger by this than an even cut, before one more is made (Hadoop's slop). */
 const SPLIT_SLOP = 1.1
+
+interface Match {
+  file: string
+  /** The segments of its path that can hide it. */
+  unnamed: string[]
+}
 
 /**
  * The in-memory file system of `createLocal()`, from which datasets resolve their inputs and to which they commit
@@ -70,7 +77,7 @@ export class LocalFiles implements FileResolver {
   async resolveText(
     paths: readonly string[],
     minPartitions: number,
-    { isWhole = false, ...options }: AbortOptions & { isWhole?: boolean } = {},
+    { isWhole = false, ...options }: AbortOptions & SkipOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
     const files = await this.resolveFiles(paths, options)
     const total = files.reduce((sum, { blocks }) => sum + sizeOf(blocks), 0)
@@ -78,12 +85,15 @@ export class LocalFiles implements FileResolver {
     return files.flatMap(file => split({ ...file, packed: file.packed || isWhole }, goal))
   }
 
-  async resolveFiles(paths: readonly string[], { signal }: AbortOptions = {}): Promise<FoundFile[]> {
-    signal?.throwIfAborted()
+  async resolveFiles(
+    paths: readonly string[],
+    options: AbortOptions & SkipOptions = {},
+  ): Promise<FoundFile[]> {
+    options.signal?.throwIfAborted()
     return paths.flatMap(path => {
-      const found = this.#visible(path)
-      if (found.length === 0 && this.list(unescapeGlob(path)).length === 0) throw notFound(path)
-      return found.map(file => this.found(file, this.read(file)))
+      const matches = this.#matches(path)
+      if (matches.length === 0 && this.list(unescapeGlob(path)).length === 0) throw notFound(path)
+      return visible(matches, options).map(file => this.found(file, this.read(file)))
     })
   }
 
@@ -107,7 +117,9 @@ export class LocalFiles implements FileResolver {
   }
 
   async versionsOf(_pattern: string): Promise<FileVersions> {
-    return memoryVersions(this.#contents, this.store, pattern => this.#visible(pattern))
+    return memoryVersions(this.#contents, this.store, (pattern, options) =>
+      visible(this.#matches(pattern), options),
+    )
   }
 
   async *readStored({ blocks }: StoredFile, start: number, end: number): AsyncGenerator<Uint8Array, void> {
@@ -138,23 +150,23 @@ export class LocalFiles implements FileResolver {
     return true
   }
 
-  #visible(path: string): string[] {
+  #matches(path: string): Match[] {
     const plain = unescapeGlob(path)
-    if (isFile(plain) && this.#contents.has(plain)) return [plain]
-    const matching = [...this.#contents.keys()].filter(
-      file => isFile(file) && directoriesOf(file).some(each => matchesGlob(each, path)),
-    )
-    const files = matching.length > 0 ? matching.sort() : this.list(plain).filter(isFile)
-    const names = path.split('/')
-    const pattern = names.findIndex(name => /[*?[{]/.test(name))
-    const named = pattern < 0 ? names.length : pattern
-    return files.filter(
-      file =>
-        !file
-          .split('/')
-          .slice(named)
-          .some(name => /^[._]/.test(name)),
-    )
+    if (isFile(plain) && this.#contents.has(plain)) return [{ file: plain, unnamed: [] }]
+    const namesOf = wildcardNames(path)
+    const below = (named: string, file: string): Match => ({
+      file,
+      unnamed: [...namesOf(named), ...file.split('/').slice(named.split('/').length)],
+    })
+    const matches = [...this.#contents.keys()].filter(isFile).flatMap(file => {
+      const named = directoriesOf(file).findLast(each => matchesGlob(each, path))
+      return named === undefined ? [] : below(named, file)
+    })
+    return matches.length > 0
+      ? matches
+      : this.list(plain)
+          .filter(isFile)
+          .map(file => below(plain, file))
   }
 
   async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {
@@ -225,6 +237,13 @@ export class LocalFiles implements FileResolver {
     if (content !== undefined) return content
     throw discardedCopy(blockId)
   }
+}
+
+function visible(matches: readonly Match[], options: SkipOptions): string[] {
+  return matches
+    .filter(({ file, unnamed }) => !skips(file, unnamed, options))
+    .map(({ file }) => file)
+    .sort()
 }
 
 function fileIdOf(path: string, content: Uint8Array): string {

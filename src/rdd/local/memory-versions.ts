@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { invalidPath } from '../../base/errors.ts'
 import type { FileVersion, FileVersions, ListedFile } from '../plan/job-runner.ts'
 import type { LocalStore, VersionedContents } from './local-store.ts'
+import type { SkipOptions } from '../../base/hidden-files.ts'
 
 /**
  * The versions of the files of `createLocal()`. Nothing is awaited between a check and its change, so both are atomic.
@@ -10,7 +11,7 @@ import type { LocalStore, VersionedContents } from './local-store.ts'
 export function memoryVersions(
   contents: VersionedContents,
   store: LocalStore,
-  matches: (pattern: string) => string[],
+  matches: (pattern: string, options: SkipOptions) => string[],
 ): FileVersions {
   function listed(path: string): ListedFile {
     const content = store.contentOf(path)
@@ -37,7 +38,7 @@ export function memoryVersions(
   }
 
   return {
-    list: async pattern => matches(pattern).map(listed),
+    list: async (pattern, options) => matches(pattern, options).map(listed),
     identify: async files => files.map(({ path }) => identified(path)),
     removeUnchanged,
     async moveUnchanged(file, target) {

@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { SkipOptions } from '../../base/hidden-files.ts'
 import type { Revision } from '../../base/revision.ts'
 import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
 import type { FileStore } from './file-store.ts'
@@ -114,7 +115,7 @@ export interface StagedOutput extends Disposable {
   merge(path: string, partitions: number, how: OutputMerge, options?: AbortOptions): Promise<void>
 }
 
-export interface ResolveOptions extends AbortOptions {
+export interface ResolveOptions extends AbortOptions, SkipOptions {
   /** How files of the requester's own machine (`file:` paths) are cut into blocks when they are stored. @default 'binary' */
   cut?: FoundFile['cut']
   /**
@@ -159,7 +160,10 @@ export type MoveOutcome = 'done' | 'changed' | 'taken'
 /** Tells which files are new or have changed, without resolving them, and removes those that have not changed. */
 export interface FileVersions {
   /** The files that a reader of the pattern would read, in any order. None if nothing matches. It may leave out those that are not at or below a `changed` path. */
-  list(pattern: string, options: AbortOptions & Pick<Revision, 'changed'>): Promise<ListedFile[]>
+  list(
+    pattern: string,
+    options: AbortOptions & SkipOptions & Pick<Revision, 'changed'>,
+  ): Promise<ListedFile[]>
   /** Each file as it is now. Undefined if it is gone, or if it came without a digest and its save is unfinished. */
   identify(files: FileVersion[], options: AbortOptions): Promise<(Required<FileVersion> | undefined)[]>
   /** Removes a file if it still has this digest; in the mesh, to the trash. A file that is gone counts as done. */
@@ -180,10 +184,11 @@ export interface FileResolver {
   resolveText(
     paths: readonly string[],
     minPartitions: number,
-    options?: AbortOptions & {
-      /** Each file is one split. @default false: only compressed and UTF-16 files are */
-      isWhole?: boolean
-    },
+    options?: AbortOptions &
+      SkipOptions & {
+        /** Each file is one split. @default false: only compressed and UTF-16 files are */
+        isWhole?: boolean
+      },
   ): Promise<TextSplit[]>
   /** The files themselves, in the same order. Throws NOT_FOUND. */
   resolveFiles(paths: readonly string[], options?: ResolveOptions): Promise<FoundFile[]>

@@ -34,6 +34,7 @@ import {
   valuesFrom,
   type ColumnOrigins,
 } from '../duckdb/file-values.ts'
+import { warningOfSkipped } from '../../rdd/plan/inputs/skipped-files.ts'
 
 /** Files as a query names them. */
 export interface NamedFiles {
@@ -86,7 +87,10 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
   let directories: Lister | undefined
   const resolve = (): Promise<FoundFile[]> => {
     if (cut === 'binary') directories = listingAhead(paths, resolver, { signal })
-    return resolver.resolveFiles(paths, { signal, cut, isSampled: true })
+    return warningOfSkipped(
+      skip => resolver.resolveFiles(paths, { ...skip, signal, cut, isSampled: true }),
+      lookup.warn,
+    )
   }
   const isLatest = version === undefined && atMs === undefined
   const mustBeTable = format === 'delta' || !isLatest

@@ -11,6 +11,7 @@ import type {
 import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import { isRemotePath } from '../../plan/remote-access.ts'
 import type { RemoteResolver } from './remote-resolver.ts'
+import type { SkipOptions } from '../../../base/hidden-files.ts'
 
 /**
  * The file resolver of every context. It passes `s3://` and web paths to a `RemoteResolver`, and all others to the
@@ -46,7 +47,7 @@ export class RemoteFiles implements FileResolver {
   async resolveText(
     paths: readonly string[],
     minPartitions: number,
-    options: AbortOptions & { isWhole?: boolean } = {},
+    options: AbortOptions & SkipOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
     return await this.#byKind(
       paths,

@@ -24,6 +24,7 @@ import { bucketOf } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
 import { matchesOf, visible } from './s3-matches.ts'
 import { openWebFile } from './web-source.ts'
+import type { SkipOptions } from '../../../base/hidden-files.ts'
 
 const NEWLINE = 0x0a
 
@@ -44,7 +45,7 @@ export class RemoteResolver {
   }
 
   /** Large objects are divided into blocks, and text at the ends of lines as in the mesh. */
-  async files(paths: readonly string[], options: AbortOptions): Promise<FoundFile[]> {
+  async files(paths: readonly string[], options: AbortOptions & SkipOptions): Promise<FoundFile[]> {
     const files = await mapRequests(await this.#whole(paths, options), file =>
       this.#inspected(file, REMOTE.blockBytes, options),
     )
@@ -68,7 +69,7 @@ export class RemoteResolver {
     paths: readonly string[],
     minPartitions: number,
     isWhole: boolean,
-    options: AbortOptions,
+    options: AbortOptions & SkipOptions,
   ): Promise<TextSplit[]> {
     const found = await this.#whole(paths, options)
     const share = sizeOf(found.flatMap(({ blocks }) => blocks)) / minPartitions
@@ -159,11 +160,13 @@ export class RemoteResolver {
   }
 
   /** Resolves each object as a single block, without probing its content. */
-  async #whole(paths: readonly string[], options: AbortOptions): Promise<FoundFile[]> {
+  async #whole(paths: readonly string[], options: AbortOptions & SkipOptions): Promise<FoundFile[]> {
     const found = await mapRequests(paths, async path => {
       if (!isS3Path(path)) return [await this.#fromWeb(path, options)]
       const { bucket, key } = bucketOf(await S3Client.own(), path, options)
-      return visible(await matchesOf(bucket, key), key).map(object => wholeFile(object, blockIdOf(object)))
+      return visible(await matchesOf(bucket, key), key, options).map(object =>
+        wholeFile(object, blockIdOf(object)),
+      )
     })
     return found.flat()
   }

@@ -1,12 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
-import {
-  hiddenFrom,
-  isHidden,
-  isPattern,
-  nameMatcher,
-  expandBraces,
-  unescapeGlob,
-} from '../../../base/glob.ts'
+import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../../base/glob.ts'
+import { skips, wildcardNames, type SkipOptions } from '../../../base/hidden-files.ts'
 import { REMOTE } from './config.ts'
 import { isRefusal, mapRequests } from './requests.ts'
 import { tooMany, type Bucket, type S3Object } from './s3-bucket.ts'
@@ -42,10 +36,11 @@ export async function matchesOf(bucket: Bucket, key: string, mayBeMissing = fals
 }
 
 /** Drops hidden names, which begin with `_` or `.`, unless the path spells them out. */
-export function visible(matches: readonly Match[], key: string): Match[] {
-  const isOut = isPattern(key) ? hiddenFrom(key) : () => false
+export function visible(matches: readonly Match[], pattern: string, options: SkipOptions): Match[] {
+  const namesOf = wildcardNames(pattern)
   return matches.filter(
-    match => !isOut(match.named) && !match.key.slice(match.named.length).split('/').some(isHidden),
+    ({ path, key, named }) =>
+      !skips(path, [...namesOf(named), ...key.slice(named.length).split('/')], options),
   )
 }
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, invalidPath, ShoalError } from '../../../base/errors.ts'
-import { isHidden } from '../../../base/glob.ts'
+import { isHidden } from '../../../base/hidden-files.ts'
 import { checkAppend, FileNames, SUCCESS_NAME, type SaveMode } from '../../../base/output-layout.ts'
 import { partName } from '../../plan/detached-job.ts'
 import type { SinkChunk } from '../../plan/inputs/sink-chunks.ts'

@@ -12,7 +12,7 @@ import { matchesOf, visible } from './s3-matches.ts'
 export const s3Versions: FileVersions = {
   async list(pattern, options) {
     const { bucket, key } = bucketOf(await S3Client.own(), pattern, options)
-    const objects = visible(await matchesOf(bucket, key, true), key)
+    const objects = visible(await matchesOf(bucket, key, true), key, options)
     return objects.map(object => ({ ...object, stamp: object.version, modifiedMs: object.modifiedMs ?? 0 }))
   },
   async identify(files, options) {

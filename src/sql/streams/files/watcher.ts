@@ -4,9 +4,11 @@ import { sleep } from '../../../base/time/deadline.ts'
 import type { Inbox } from './inbox.ts'
 import { requestsPath } from './requests.ts'
 import type { Listing } from './unprocessed.ts'
+import { warningOfSkipped } from '../../../rdd/plan/inputs/skipped-files.ts'
 
 /** The least pause between two polls, also as a multiple of the listing's duration, and the longest. */
 const POLL = { minMs: 1_000, factor: 20, maxMs: 300_000 }
+const SKIPPED_ADVICE = `rename them, or give another newFiles() a pattern such as 'DIRECTORY/_*'`
 
 /** Lists a pattern, and waits for changes. A directory of the mesh is watched, and other storage is polled. */
 export class Watcher {
@@ -17,6 +19,7 @@ export class Watcher {
   #filesRevision: Revision | undefined
   #requestsRevision: Revision | undefined
   #listingMs = 0
+  #hasWarned = false
 
   constructor(inbox: Inbox) {
     this.#inbox = inbox
@@ -38,7 +41,11 @@ export class Watcher {
     const changed = scope === 'all' ? undefined : this.#filesRevision?.changed
     return await retry(async () => {
       const startMs = performance.now()
-      const files = await versions.list(pattern, { signal: options.signal, changed })
+      const files = await warningOfSkipped(
+        skip => versions.list(pattern, { ...skip, signal: options.signal, changed }),
+        text => this.#warnOnce(text),
+        SKIPPED_ADVICE,
+      )
       this.#listingMs = performance.now() - startMs
       return { files, changed }
     })
@@ -71,6 +78,12 @@ export class Watcher {
     if (parent === undefined || name === undefined) return
     const names = await files.namesIn(parent, Infinity, { signal: options.signal })
     if (!names.includes(name)) warn(`newFiles() finds no ${this.#directory}, so it has no files`)
+  }
+
+  /** Each listing finds the skipped files again. */
+  #warnOnce(text: string): void {
+    if (!this.#hasWarned) this.#inbox.warn(text)
+    this.#hasWarned = true
   }
 
   async #nextFilesRevision(signal: AbortSignal): Promise<Revision | undefined> {

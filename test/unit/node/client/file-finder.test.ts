@@ -94,3 +94,21 @@ test('a missing path is reported, with a hint if it exists on this machine', asy
   await expect(resolver.resolveFiles(['/gone/*'])).rejects.toThrow('nothing matches /gone/*')
   await expect(resolver.resolveFiles([import.meta.filename])).rejects.toThrow('there is one on this machine')
 })
+
+test.each(['/parts', '/parts/*', '/parts/**'])('each search of %s reports hidden data', async pattern => {
+  const { resolver } = connect()
+  const onSkipped = vi.fn()
+  await resolver.resolveFiles([pattern], { onSkipped })
+  await resolver.resolveText([pattern], 1, { onSkipped })
+  await (await resolver.versionsOf(pattern)).list(pattern, { onSkipped })
+  expect(onSkipped.mock.calls.flat()).toEqual(Array(3).fill('/parts/_hidden'))
+})
+
+test('a restricted reader is not told of hidden files in internal directories', async () => {
+  await mesh.client('ada').put('/.sessions/other/_private', 'x', { parents: true })
+  const { resolver } = connect()
+  const onSkipped = vi.fn()
+  resolver.restrict()
+  expect(await resolver.resolveFiles(['/.sessions/other'], { onSkipped })).toEqual([])
+  expect(onSkipped).not.toHaveBeenCalled()
+})

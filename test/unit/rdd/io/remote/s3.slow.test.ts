@@ -61,6 +61,15 @@ describe.runIf(hasS3)('S3', () => {
   const s3 = useS3()
 
   describe('sources', () => {
+    test('a warning names hidden objects that may hold data', async () => {
+      const bucket = await s3.bucket({ 'd/a': '1', 'd/_b': '2', 'd/_SUCCESS': '' })
+      const warnings: string[] = []
+      await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+      expect(await mesh.textFile(`${bucket}/d`).collect()).toEqual(['1'])
+      expect(await mesh.textFile([`${bucket}/d`, `${bucket}/d/_*`]).collect()).toEqual(['1', '2'])
+      expect(warnings).toEqual([expect.stringContaining(`skipped: ${bucket}/d/_b. `)])
+    })
+
     test('directories, globs and hidden files behave as in the mesh file system', async () => {
       const keys = [
         'd/a.txt',

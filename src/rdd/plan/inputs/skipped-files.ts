@@ -1,0 +1,37 @@
+import type { SkipOptions } from '../../../base/hidden-files.ts'
+
+const NAMED_MAX = 5
+const READ_ADVICE = `add their paths, or a pattern such as 'DIRECTORY/_*', to an array of paths`
+
+/**
+ * Runs a search for files, and warns of the hidden ones that may hold data, unless another of its paths has found them.
+ * @param advice How to read them.
+ */
+export async function warningOfSkipped<File extends { path?: string }>(
+  search: (options: SkipOptions) => Promise<File[]>,
+  warn: (text: string) => void,
+  advice: string = READ_ADVICE,
+): Promise<File[]> {
+  const skipped = new Set<string>()
+  let found: File[] = []
+  try {
+    found = await search({ onSkipped: path => void skipped.add(path) })
+    return found
+  } finally {
+    // A search may fail because all its matches are hidden.
+    if (skipped.size > 0) for (const { path = '' } of found) deleteWithParents(skipped, path)
+    if (skipped.size > 0) warn(describeSkipped(skipped, advice))
+  }
+}
+
+function deleteWithParents(paths: Set<string>, path: string): void {
+  for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) paths.delete(path.slice(0, end))
+}
+
+function describeSkipped(paths: ReadonlySet<string>, advice: string): string {
+  const named = [...paths].sort().slice(0, NAMED_MAX).join(', ')
+  return (
+    `names that begin with "_" are skipped: ${named}${paths.size > NAMED_MAX ? ' and more' : ''}. ` +
+    `To read them, ${advice}. A pattern such as 'DIRECTORY/[!_]*' leaves them out without this warning`
+  )
+}
