@@ -11,10 +11,16 @@ import { ZstdFrameError, ZstdFrames } from './zstd-frames.ts'
 /** Commands to suggest for the formats that Shoal does not decompress. */
 const DECOMPRESS_COMMANDS = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'unzip -p' }
 
+/** The decoder's default limit stays, because it holds its window outside the memory that a task reserves. */
+const WINDOW_TOO_LARGE = 'ZSTD_error_frameParameter_windowTooLarge'
+const LONG_WINDOW =
+  'its zstd window, as set by --long, is larger than the 128 MiB that a reader may hold: ' +
+  'store what "zstd -dc --long=31 FILE | zstd" gives'
+
 /**
  * Decompresses gzip and zstd, detected by their magic bytes. Uncompressed data passes through.
  * @param options.isTruncated The file is known to be truncated: yield what can be decompressed, without an error.
- * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, and for corrupt compressed data
+ * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, for a long zstd window, and for corrupt compressed data
  */
 export async function* decompressStream(
   path: string,
@@ -56,6 +62,8 @@ export async function* decompressStream(
     for await (const chunk of input.pipe(decoder)) yield chunk as Uint8Array
   } catch (error) {
     if (failure.error !== undefined && !(failure.error instanceof ZstdFrameError)) throw failure.error
+    if (error instanceof Error && 'code' in error && error.code === WINDOW_TOO_LARGE)
+      throw badContent(path, LONG_WINDOW, error)
     const reason = error instanceof Error ? error.message : String(error)
     throw corruptFile(
       path,

@@ -1,3 +1,4 @@
+import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { folderColumns } from '../io/formats/folder-columns.ts'
 import { undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
@@ -13,6 +14,9 @@ import { warningOfSkipped } from '../plan/inputs/skipped-files.ts'
  * Resolves the paths of a source when `freeze` first meets it. The result stays in the RDD's marks, so all its actions
  * read the same version of the files. If two actions resolve concurrently, the first result wins.
  */
+
+const PATH_START = /^(?:[/{]|\w+:)/
+const PATH_ERRORS: readonly string[] = ['NOT_FOUND', 'INVALID_PATH', 'LOCAL_FILE']
 
 interface SourceEnvironment {
   files: FileResolver
@@ -30,7 +34,7 @@ export async function resolvedSplits(
   const found = await warningOfSkipped(
     skip => environment.files.resolveText(paths, minPartitions, { ...skip, signal, isWhole }),
     environment.onWarning,
-  )
+  ).catch(adviseOnCommas(source))
   warnOfFolderColumns(source, found, environment)
   marks.splits ??= groupSmallParts(found, ({ start, end }) => end - start, minPartitions).map(joinedSplits)
   return marks.splits
@@ -50,7 +54,7 @@ export async function resolvedFiles(
     warningOfSkipped(
       skip => environment.files.resolveFiles(paths, { ...how, ...skip }),
       environment.onWarning,
-    )
+    ).catch(adviseOnCommas(source))
   const found = (await source.find?.(resolve, { signal })) ?? { files: await resolve() }
   if (found.table === undefined) warnOfFolderColumns(source, found.files, environment)
   if (marks.files === undefined) Object.assign(marks, found)
@@ -61,6 +65,20 @@ export async function resolvedFiles(
 export function pathFields(given: readonly string[]): { path: string; paths?: string[] } {
   const paths = given.map(shownPath)
   return { path: paths.join(','), ...(paths.some(path => path.includes(',')) && { paths }) }
+}
+
+/** A rejection handler for a string that was split within a name, as in '/Sales, Europe'. */
+function adviseOnCommas({
+  paths,
+  hasPathList,
+}: Lineage & { paths: readonly string[] }): (cause: unknown) => never {
+  return cause => {
+    const isCut = hasPathList === false && paths.slice(1).some(path => !PATH_START.test(path))
+    if (!isCut || !(cause instanceof ShoalError) || !PATH_ERRORS.includes(cause.code)) throw cause
+    const whole = JSON.stringify([pathFields(paths).path])
+    const advice = `a comma separates paths; if it is part of a name, pass an array: ${whole}`
+    throw new ShoalError(cause.code, cause.details, `${cause.message}; ${advice}`, { cause })
+  }
 }
 
 /** A column that the source's own path names is no surprise. A list may hold paths that the programmer has never seen. */

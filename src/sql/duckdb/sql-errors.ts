@@ -3,6 +3,12 @@ import { ShoalError } from '../../base/errors.ts'
 /** DuckDB's words around the message of a `failingCondition`. */
 const FAILED_CONDITION = /^Could not convert string 'Shoal: ([^]*)' to BOOL[^]*/
 
+/** How DuckDB's parser of JSON refuses an escape such as \ud83d that lacks its other half. */
+export const LONE_SURROGATE = /Malformed JSON.*(?:low|high) surrogate in string/
+
+export const SURROGATE_ADVICE =
+  'a text has half of a surrogate pair, as when slice() cuts an emoji: call toWellFormed() on texts before saving them'
+
 /** SQL that fails with a message. `error()` is volatile, so its query would run in one task. @param message SQL that is not constant. */
 export function failingCondition(message: string): string {
   return `CAST('Shoal: ' || ${message} AS BOOLEAN)`

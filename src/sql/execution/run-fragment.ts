@@ -9,7 +9,7 @@ import { InputViews } from './input-views.ts'
 import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
 import { rowsOf } from './row-values.ts'
 import { savedFiles } from './saved-files.ts'
-import { DuckError, sqlFailed } from '../duckdb/sql-errors.ts'
+import { DuckError, LONE_SURROGATE, sqlFailed, SURROGATE_ADVICE } from '../duckdb/sql-errors.ts'
 import { renamed } from '../duckdb/sql-text.ts'
 import { defineFunctions } from '../udf/define-functions.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
@@ -84,6 +84,7 @@ export async function* runFragment(
 }
 
 function withAdvice(reason: string): string {
+  if (LONE_SURROGATE.test(reason)) return `${reason}; ${SURROGATE_ADVICE}`
   // A column of JSON files may be inferred as JSON in one batch, and as text in the next.
   if (!reason.startsWith('Malformed JSON at byte')) return reason
   return (

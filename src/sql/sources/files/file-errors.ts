@@ -2,7 +2,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Scan } from '../../../rdd/plan/fragment.ts'
 import { countLines } from './clean-text.ts'
-import type { DuckError } from '../../duckdb/sql-errors.ts'
+import { LONE_SURROGATE, SURROGATE_ADVICE, type DuckError } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { Staging } from './staged-files.ts'
 import { SQL_SYNTAX, type ReaderSyntax } from '../../duckdb/reader-syntax.ts'
@@ -46,6 +46,7 @@ function csvAdvice(syntax: ReaderSyntax): Advice {
 
 function jsonAdvice(syntax: ReaderSyntax): Advice {
   return [
+    [LONE_SURROGATE, `${SURROGATE_ADVICE}, or read JSON lines with jsonLines(path).toDF({ nested: true })`],
     [/unicode|utf-?8/i, `name its encoding: ${syntax.call('json', { encoding: 'windows-1252' })}`],
     [
       /transform error|whole numbers/,

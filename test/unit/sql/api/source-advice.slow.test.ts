@@ -1,5 +1,6 @@
 import { mkdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { constants, createZstdCompress } from 'node:zlib'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
@@ -59,4 +60,48 @@ describe.each(['', 'file:'])('paths with the scheme "%s"', scheme => {
     expect(await drain(`${folder.path}/_b*`, 'hidden')).toEqual([1])
     expect(warnings).toEqual([expect.stringMatching(/skipped: \S+_b\. .*another newFiles/)])
   })
+
+  test.each(['textFile', 'binaryFiles', 'csv'] as const)(
+    '%s advises an array for a comma in a name',
+    async reader => {
+      await using folder = await folderWith('Sales, Europe/a')
+      const path = `${folder.path}/Sales, Europe`
+      await expect(mesh[reader](path).count()).rejects.toThrow(`pass an array: ["${path}"]`)
+      expect(await mesh[reader]([path]).count()).toBe(1)
+      await expect(mesh[reader](`${folder.path},/gone`).count()).rejects.not.toThrow('comma')
+    },
+  )
+})
+
+test.each(['a\ud83d', '\ude00a'])(
+  'SQL explains the half of an emoji in %j, and both remedies work',
+  async text => {
+    const whole = [{ chunk: { text: text.toWellFormed() } }]
+    const rows = mesh.parallelize([{ chunk: { text } }], 1)
+    await rows.saveAsJsonLines('/cut')
+    await rows.saveAsParquet('/column')
+    for (const sql of [
+      `from '/cut'`,
+      `from read_json('/cut', columns = {chunk: 'JSON'})`,
+      `select chunk->>'text' from '/column'`,
+    ])
+      await expect(mesh.sql(sql).collect()).rejects.toThrow('toWellFormed()')
+    expect(await mesh.jsonLines<object>('/cut').toDF({ nested: true }).collect()).toEqual(whole)
+    await mesh.parallelize(whole).saveAsJsonLines('/whole')
+    expect(await mesh.read.json('/whole').collect()).toEqual(whole)
+  },
+)
+
+test('a zstd window above 128 MiB is named, and does not count as damage', async () => {
+  for (const windowLog of [27, 28]) {
+    const zstd = createZstdCompress({ params: { [constants.ZSTD_c_windowLog]: windowLog } })
+    // With two writes, the frame does not know its size, and keeps the whole window.
+    zstd.write('{"n":1}\n')
+    zstd.end('{"n":2}\n')
+    mesh.files.write(`/${windowLog}.jsonl.zst`, Buffer.concat(await zstd.toArray()))
+  }
+  expect(await mesh.jsonLines('/27.jsonl.zst').count()).toBe(2)
+  const path = '/28.jsonl.zst'
+  for (const rows of [mesh.jsonLines(path, { ignoreCorruptFiles: true }), mesh.read.json(path)])
+    await expect(rows.count()).rejects.toThrow('zstd -dc --long=31')
 })
