@@ -194,6 +194,7 @@ export function parquetSink(
     const parquet: PlannedParquet = {
       columns: Object.fromEntries(Object.entries(types).filter(([column]) => !partitionBy.includes(column))),
       isInferred: columns === undefined,
+      ...(columns === undefined && inference && { declared: inference.declared }),
       ...encoding,
     }
     const writer = builtin(isPacked ? 'packedParquetBytes' : 'parquetBytes', [], [parquet])

@@ -1,4 +1,3 @@
-import type { ColumnTypes } from '../../../rows/types/declared-types.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
 
@@ -16,27 +15,28 @@ interface Written {
   [JSON_TEXT]: string
   /** For a typed array, the list type that could store it. */
   list?: string
+  /** Some of its strings are bytes in base64. */
+  hasBytes?: true
 }
 
 /** Converts a value so that it survives the row codec, without changing how a column that is not nested stores it. */
-export function parquetValue(
-  value: unknown,
-  column: string,
-  operator: string = OPERATOR,
-  onBytes?: () => void,
-): unknown {
+export function parquetValue(value: unknown, column: string, operator: string = OPERATOR): unknown {
   if (value === null || isWritten(value)) return value
   // A generator may reuse these for its next row.
   if (value instanceof Date) return new Date(value)
   if (value instanceof Uint8Array) return new Uint8Array(value)
   if (typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'symbol') return value
-  const text = textOf(value)
-  if (text !== undefined) return text
+  return textOf(value) ?? serialized(value, column, operator)
+}
+
+/** Serializes a value as JSON, unless `parquetValue` has done so. */
+export function serialized(value: unknown, column: string, operator: string): Written {
+  if (isWritten(value)) return value
+  const written = asWritten('')
+  written[JSON_TEXT] = jsonText(value, operator, [column], () => (written.hasBytes = true))
   const list = listTypeOf(value)
-  return {
-    [JSON_TEXT]: jsonText(value, operator, [column], onBytes),
-    ...(list !== undefined && { list }),
-  } satisfies Written
+  if (list !== undefined) written.list = list
+  return written
 }
 
 /** A value that is stored as this JSON text. */
@@ -63,19 +63,14 @@ export function warnOfTypedArray(column: string, value: unknown, task: Warner): 
   )
 }
 
-/** Warns that a column has bytes inside JSON. */
-export type BytesWarner = (column: string) => void
-
-/** Queries and tables warn of all inferred JSON themselves, and a declared type is no surprise. */
-export function bytesWarner(operator: string, declared: ColumnTypes, task: Warner): BytesWarner {
-  return column => {
-    if (operator !== OPERATOR || Object.hasOwn(declared, column)) return
-    task.warn(
-      `bytes in ${column}`,
-      `column "${column}" is stored as JSON text, so the bytes in it come back as base64 text. Pass { nested: true } ` +
-        `to store structs and lists with bytes, or { types: { ${column}: 'JSON' } } to keep the text without this warning`,
-    )
-  }
+/** For a column whose type is inferred. @param value From `parquetValue` or `serialized`. */
+export function warnOfBytes(column: string, value: unknown, task: Warner): void {
+  if (!isWritten(value) || value.hasBytes !== true) return
+  task.warn(
+    `bytes in ${column}`,
+    `column "${column}" is stored as JSON text, so the bytes in it come back as base64 text. Pass { nested: true } ` +
+      `to store structs and lists with bytes, or { types: { ${column}: 'JSON' } } to keep the text without this warning`,
+  )
 }
 
 /** Undefined unless the value is a typed array other than bytes. */

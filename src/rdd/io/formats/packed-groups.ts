@@ -1,6 +1,5 @@
 import { decodeRows, encodeRows } from '../../../rows/index.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'
-import { bytesWarner } from './json-values.ts'
 import { BATCH_BYTES, RowPacker, unpackRows, type Packed } from './packed-rows.ts'
 import { inferredTypes, SchemaInferrer, type Inference } from './schema/row-schema.ts'
 import { PackedGroup, type ParquetEncoding } from './parquet/parquet-bytes.ts'
@@ -33,7 +32,7 @@ export function packGroups(
     const inferrer = new SchemaInferrer(inference)
     const packer = new RowPacker('parquet', operator, inference, task)
     const options = { columns: {}, codec, rowGroupRows, operator, option: 'types' } as const
-    const writer = new RowGroupWriter(options, task, bytesWarner(operator, inference.types, task))
+    const writer = new RowGroupWriter({ ...options, declared: inference.declared }, task)
     let isDirect = false
     let count = 0
     let columnBytes: Map<string, number> | undefined = new Map()

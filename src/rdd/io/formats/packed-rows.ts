@@ -5,7 +5,7 @@ import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
 import { hasToJson } from './json-text.ts'
-import { bytesWarner, OPERATOR, parquetValue, warnOfTypedArray, type Warner } from './json-values.ts'
+import { OPERATOR, parquetValue, warnOfBytes, warnOfTypedArray, type Warner } from './json-values.ts'
 import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './schema/row-schema.ts'
 
 /**
@@ -30,12 +30,15 @@ export class RowPacker {
   constructor(format: RowFormat, operator: string, inference: Inference | undefined, task: Warner) {
     const { types: declared = {}, nested = false } = inference ?? {}
     const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, declaresNested(type)]))
-    const warnOfBytes = bytesWarner(operator, declared, task)
     const convert = (value: unknown, column: string): unknown => {
       if (isNested.get(column) ?? nested) return nestedValue(value, column)
+      const converted = parquetValue(value, column, operator)
       // The job that writes these rows reports no warnings.
-      if (operator === OPERATOR) warnOfTypedArray(column, value, task)
-      return parquetValue(value, column, operator, () => warnOfBytes(column))
+      if (operator === OPERATOR) {
+        warnOfTypedArray(column, value, task)
+        if (!Object.hasOwn(declared, column)) warnOfBytes(column, converted, task)
+      }
+      return converted
     }
     this.#plain = format === 'csv' ? csvRow : row => parquetRow(row, convert)
   }

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
-import { parquetWriteBuffer } from 'hyparquet-writer'
+import { parquetSchema, type SchemaElement } from 'hyparquet'
 import { beforeEach, expect, test } from 'vitest'
 import { createLocal, lit } from '../../../../src/index.ts'
+import { parquetColumns } from '../../../../src/rdd/io/formats/parquet/parquet-types.ts'
+import { sqlName } from '../../../../src/rows/types/duckdb-types.ts'
 
 const VECTORS = readFileSync(new URL('../../../fixtures/parquet/vectors.parquet', import.meta.url))
 const LISTS = { half: [Math.f16round(0.1), -2], u8: [0, 255], u16: [[65_535], null], u32: [2 ** 32 - 1] }
@@ -26,20 +28,15 @@ test.each([
   expect(warnings).toEqual([])
 })
 
-test('a repeated field stays a list after a filter', async () => {
-  const file = parquetWriteBuffer({
-    columnData: [{ name: 'v', data: [[1, 2]] }],
-    schema: [
-      { name: 'root', num_children: 1 },
-      { name: 'v', type: 'INT32', repetition_type: 'REPEATED' },
-    ],
-  })
-  mesh.files.write('/old', new Uint8Array(file))
-  await mesh
-    .parquet('/old')
-    .filter(() => true)
-    .saveAsParquet('/out')
-  expect(await mesh.read.parquet('/out').collect()).toEqual([{ v: [1, 2] }])
+test('the lists of older files have types too', () => {
+  const schema: SchemaElement[] = [
+    { name: 'root', num_children: 2 },
+    { name: 'bare', type: 'INT32', repetition_type: 'REPEATED' },
+    { name: 'twoLevels', converted_type: 'LIST', repetition_type: 'OPTIONAL', num_children: 1 },
+    { name: 'array', type: 'FLOAT', repetition_type: 'REPEATED' },
+  ]
+  const columns = parquetColumns(parquetSchema({ schema }).children)
+  expect(columns.map(({ type }) => sqlName(type))).toEqual(['INTEGER[]', 'FLOAT[]'])
 })
 
 test('vectors are appended as the same JSON to files and tables that have them so, as those of 0.6.0 do', async () => {
@@ -56,11 +53,12 @@ test('vectors are appended as the same JSON to files and tables that have them s
   }
 })
 
-test.each([{}, { partitionBy: 'id' }])(
+test.each([false, true].flatMap(isMapped => [{ isMapped }, { isMapped, partitionBy: 'id' }]))(
   'bytes inside JSON warn, and both remedies work: %j',
-  async options => {
+  async ({ isMapped, ...options }) => {
     const image = { bytes: Uint8Array.of(1, 2) }
-    const rows = mesh.parallelize([1, 2].map(id => ({ id, image, raw: image.bytes, tags: ['a'] })))
+    const given = mesh.parallelize([1, 2].map(id => ({ id, image, raw: image.bytes, tags: ['a'] })))
+    const rows = isMapped ? given.map(row => ({ ...row, score: 1 })) : given
     const saved = async (more: object): Promise<unknown> => {
       await rows.saveAsParquet('/out', { ...options, ...more, mode: 'overwrite' })
       return await mesh.parquet('/out', { columns: ['image'] }).first()

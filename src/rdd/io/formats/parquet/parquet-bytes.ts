@@ -43,6 +43,8 @@ export interface PlannedParquet extends ParquetEncoding {
   columns?: ColumnTypes
   /** The user has not given `columns`. */
   isInferred?: boolean
+  /** Then the columns that `types` names. Plans up to 0.6.0 lack them. */
+  declared?: readonly string[]
 }
 
 /** A row group that was encoded during column inference. `parquetBytes` takes it as one element among its rows. */
@@ -63,7 +65,7 @@ const SAMPLE_ROWS = 65_536
  */
 export async function* parquetBytes(
   chunks: Chunks,
-  { columns: planned, isInferred = false, codec = 'SNAPPY', rowGroupRows }: PlannedParquet,
+  { columns: planned, isInferred = false, declared, codec = 'SNAPPY', rowGroupRows }: PlannedParquet,
   task: Warner,
   operator: string = OPERATOR,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -74,6 +76,7 @@ export async function* parquetBytes(
   const columns = planned ?? inferredTypes(inferSchema(sample))
   const options = {
     columns,
+    declared,
     codec,
     rowGroupRows,
     operator,

@@ -2,8 +2,14 @@ import { gzipSync, zstdCompressSync } from 'node:zlib'
 import type { SchemaElement } from 'hyparquet'
 import { snappyCompressor } from 'hysnappy'
 import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/declared-types.ts'
-import { jsonText } from '../../json-text.ts'
-import { OPERATOR, warnOfTypedArray, writtenText, type BytesWarner, type Warner } from '../../json-values.ts'
+import {
+  OPERATOR,
+  serialized,
+  warnOfBytes,
+  warnOfTypedArray,
+  writtenText,
+  type Warner,
+} from '../../json-values.ts'
 import { encodeChunk, type Compression, type EncodedChunk } from './column-chunk.ts'
 import { Mismatch, recordWriter, writerOf, type ColumnWriter, type SchemaPlace } from './column-writers.ts'
 import type { LeafColumn } from './leaf-column.ts'
@@ -25,6 +31,8 @@ export interface GroupOptions extends RowTarget {
   codec: keyof typeof COMPRESSORS
   /** Replaces the default limits of a row group. */
   rowGroupRows: number | undefined
+  /** The columns whose types the user has chosen. @default all */
+  declared?: readonly string[] | undefined
 }
 
 /** One column of a row group, with a chunk for each of its leaves. */
@@ -56,11 +64,16 @@ export class RowGroupWriter {
   /** Their size when the current vector began. */
   #vectorStart = 0
 
-  constructor(options: GroupOptions, task: Warner, warnOfBytes?: BytesWarner) {
-    const { operator } = options
+  constructor(options: GroupOptions, task: Warner) {
+    const { operator, declared } = options
     const toJson = (value: unknown, path: readonly string[]): string => {
-      if (path.length === 1 && operator === OPERATOR) warnOfTypedArray(path[0]!, value, task)
-      return writtenText(value) ?? jsonText(value, operator, path.slice(0, 1), () => warnOfBytes?.(path[0]!))
+      const column = path[0]!
+      const written = serialized(value, column, operator)
+      if (path.length === 1 && operator === OPERATOR) {
+        warnOfTypedArray(column, written, task)
+        if (declared?.includes(column) === false) warnOfBytes(column, written, task)
+      }
+      return writtenText(written)!
     }
     this.#options = options
     this.#place = { path: [], definition: 0, repetition: 0, toJson }
