@@ -51,6 +51,12 @@ test('vectors are appended as the same JSON to files and tables that have them s
     expect(first).toMatchObject({ u8: '[0,255]' })
     expect(second).toEqual(first)
   }
+  const tables = { s: rows }
+  await mesh.execute('insert into t from s', { tables })
+  await mesh.execute('merge into t using s on t.u8 = s.u8 when not matched then insert by name', { tables })
+  await mesh.execute('merge into t using s on false when not matched then insert by name', { tables })
+  const [stored, ...added] = await mesh.sql('from t').collect()
+  expect(added).toEqual([stored, stored, stored])
 })
 
 test.each([false, true].flatMap(isMapped => [{ isMapped }, { isMapped, partitionBy: 'id' }]))(
