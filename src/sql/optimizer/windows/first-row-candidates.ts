@@ -9,6 +9,7 @@
  */
 import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { identifier, renamed } from '../../duckdb/sql-text.ts'
+import { hasLongRows } from '../../planner/steps/relation.ts'
 import type { Step } from '../../planner/steps/step.ts'
 
 /** The aggregate holds this many values for each key, which it cannot spill. */
@@ -37,6 +38,8 @@ interface Ranking {
 
 /** A query for some rows of a step, which include the first `count` of each key and all that tie with them. */
 export function firstRowCandidates(source: Step, { keys, sortColumn, isDescending, count }: Ranking): string {
+  // Long rows are few, so their sort is cheap, while another copy of them could exhaust the memory.
+  if (source.inputs.some(hasLongRows)) return source.sql
   if (count > COUNT_MAX || ![...keys, sortColumn].every(({ type }) => PLAIN_KINDS.has(type.kind)))
     return source.sql
   const inRow = ({ name }: TypedColumn): string => `__row.${identifier(name)}`
