@@ -1,4 +1,4 @@
-import { JSON_TEXT, VARCHAR } from '../../rows/types/data-type.ts'
+import { JSON_TEXT, type DataType } from '../../rows/types/data-type.ts'
 import { conversionOf } from './conversion.ts'
 import { LOSSES } from './losses.ts'
 
@@ -22,10 +22,23 @@ export function withNumbersMarked(json: string): string {
   return marked(json, NUMBER)
 }
 
-/** The same, except that numbers which a DOUBLE holds take their shortest form. */
-export function withLongNumbersMarked(json: string): string {
-  const mayHaveAny = LOSSES.jsonDigits.occurs(conversionOf(json, JSON_TEXT, VARCHAR))
-  return `(CASE WHEN ${mayHaveAny} THEN ${marked(json, LONG_NUMBER)} ELSE ${json}::JSON END)`
+/** The same, except that numbers which a DOUBLE holds take their shortest form. @param to The type that the JSON gets. */
+export function withLongNumbersMarked(json: string, to: DataType): string {
+  const tests = [LOSSES.jsonDigits.occurs(conversionOf(json, JSON_TEXT, to))]
+  // Marking is slow, and most long numbers are for DOUBLE fields. Keys that may be spelled with escapes cannot be searched.
+  const keys = exactKeys(to, '')
+  if (keys.every(key => /^\w+$/.test(key)))
+    tests.push(
+      String.raw`regexp_matches(${json}, '"(?:${keys.join('|')})"\s*:\s*(?:[\[{]|-?\d+[.eE])|\\u00[3-7]')`,
+    )
+  return `(CASE WHEN ${tests.join(' AND ')} THEN ${marked(json, LONG_NUMBER)} ELSE ${json}::JSON END)`
+}
+
+/** The innermost keys of the values that need all their digits. */
+function exactKeys(type: DataType, key: string): string[] {
+  if (type.kind === 'struct') return type.fields.flatMap(field => exactKeys(field.type, field.name))
+  if (type.kind === 'list') return exactKeys(type.item, key)
+  return LOSSES.jsonDigits.applies(JSON_TEXT, type) ? [key] : []
 }
 
 /** Strings are matched to skip the digits in them. Each gets an empty mark behind it, which is removed again. */

@@ -39,6 +39,8 @@ import { widerTypes } from './wider-types.ts'
 interface Source {
   value: string
   type: DataType
+  /** The fields of a JSON object that stands for a struct. Building that struct would repeat all fields for each one. */
+  fields?: readonly string[]
 }
 
 /** The destination column or nested field. */
@@ -213,7 +215,7 @@ function withCodeWarning(conversion: Conversion, { name, path, warnOfCode }: Tar
 function parseNested(source: Source, target: Target, to: Nested): string {
   const { value } = source
   const json = `__v${target.depth}`
-  const marked = target.isExact ? withLongNumbersMarked(value) : withNumbersMarked(value)
+  const marked = target.isExact ? withLongNumbersMarked(value, dataTypeOf(to)) : withNumbersMarked(value)
   const parts = castValue(
     { value: json, type: JSON_PART },
     { ...target, depth: target.depth + 1, isMarked: true },
@@ -281,7 +283,10 @@ function castNested(source: Source, target: Target, to: Nested): string {
     const part =
       at < 0
         ? { value: `NULL::${duckTypeOf(field.type)}`, type: dataTypeOf(field.type) }
-        : { value: `struct_extract_at(${value}, ${at + 1})`, type: type.fields[at]!.type }
+        : {
+            value: source.fields?.[at] ?? `struct_extract_at(${value}, ${at + 1})`,
+            type: type.fields[at]!.type,
+          }
     const member = inner(part, field.name, field.type, field.nullable)
     isSame &&= member === part.value && type.fields[position]?.name === field.name
     return `${identifier(field.name)} := ${member}`
@@ -324,12 +329,13 @@ function openedJson(value: string, to: Nested): { fits: string; opened: Source }
   const names = to.fields.map(({ name }) => name)
   const members = names.map(name => {
     const pointer = `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`
-    return `${identifier(name)} := json_extract(${value}, ${literal(pointer)})`
+    return `json_extract(${value}, ${literal(pointer)})`
   })
   return {
     fits: `${isObject} AND list_has_all(${literalList(names)}, json_keys(${value}))`,
     opened: {
-      value: `struct_pack(${members.join(', ')})`,
+      value,
+      fields: members,
       type: { kind: 'struct', fields: names.map(name => ({ name, type: JSON_PART })) },
     },
   }

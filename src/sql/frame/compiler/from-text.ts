@@ -76,7 +76,9 @@ function withOffset(text: Sql, { cast, isZoned }: Casting): Sql {
 
 export function fromJson(given: Sql, to: DataType, casting: Casting): Sql {
   const needsDigits = lossesOf({ from: JSON_TEXT, to }, casting.way, 'avoid').includes(LOSSES.jsonDigits)
-  const marked = needsDigits ? withVariable(given, json => applied(withLongNumbersMarked, json)) : given
+  const marked = needsDigits
+    ? withVariable(given, json => applied(text => withLongNumbersMarked(text, to), json))
+    : given
   return withVariable(marked, json => fromPart(json, to, casting))
 }
 
