@@ -21,18 +21,11 @@ import {
   nested,
   ofSource,
   partOf,
+  subscript,
   type ValueLineage,
 } from './flows.ts'
 import { ruleOf } from './functions.ts'
-import {
-  resolveName,
-  scopeWith,
-  unknownColumns,
-  valueAt,
-  valuesOf,
-  type Column,
-  type Scope,
-} from './scope.ts'
+import { resolveName, scopeWith, unknownColumns, valueAt, type Column, type Scope } from './scope.ts'
 import { Uses } from './uses.ts'
 
 const WITH_LAMBDA = /^(?:list_|array_)?(transform|apply|filter|reduce)$/
@@ -208,15 +201,16 @@ export class ExpressionResolver {
     const columns = this.#context.subquery(subquery.subquery.node, scope)
     if (subquery.subquery_type === 'SCALAR') return valueAt(columns, 0)
     if (subquery.subquery_type === 'EXISTS') return this.#own(subquery, BOOLEAN)
-    const compared = this.uses.addCombined([
-      ...this.#resolveAll([subquery.child], scope),
-      ...valuesOf(columns),
-    ])
-    return this.#computed(subquery, [compared], BOOLEAN)
+    const left = anyOf(this.#resolveAll([subquery.child], scope))
+    // Several columns are compared with the fields of a row.
+    const compared = columns.map(({ value }, at) =>
+      this.uses.addCompared([columns.length === 1 ? left : subscript(left, at + 1), value]),
+    )
+    return this.#computed(subquery, compared, BOOLEAN)
   }
 
   #comparison(comparison: Expression, operands: readonly Expression[], scope: Scope): ValueLineage {
-    return this.#computed(comparison, [this.uses.addCombined(this.#resolveAll(operands, scope))], BOOLEAN)
+    return this.#computed(comparison, [this.uses.addCompared(this.#resolveAll(operands, scope))], BOOLEAN)
   }
 
   #computed(expression: Expression, inputs: readonly ValueLineage[], type?: DataType): ValueLineage {

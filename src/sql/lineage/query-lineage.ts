@@ -238,7 +238,7 @@ export class QueryLineage {
     const withKey = (column: Column): Column => {
       if (!keys.has(column.name)) return column
       const other = valueNamed(right.columns, column.name)
-      const either = this.uses.addCombined([column.value, other])
+      const either = this.uses.addCompared([column.value, other])
       if (join.join_type === 'RIGHT') return { ...column, value: other }
       return join.join_type === 'FULL' || join.join_type === 'OUTER' ? { ...column, value: either } : column
     }

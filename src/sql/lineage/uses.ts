@@ -11,6 +11,8 @@ import {
 
 /** What a query does with the columns of its tables besides passing them on. Each use relies on the column's type. */
 export class Uses {
+  /** The operands of each comparison and join key, as one value. */
+  readonly comparisons: ValueLineage[] = []
   readonly #read = new Map<Source, Set<Flow>>()
   readonly #extracted = new Map<Source, Set<Flow>>()
   readonly #groups = new Map<Source, Set<ValueLineage>>()
@@ -26,6 +28,13 @@ export class Uses {
     // NULL fits every type.
     if (values.filter(value => candidatesOf(value).length > 0).length > 1)
       for (const { source } of columnFlows(group)) addTo(this.#groups, source, group)
+    return group
+  }
+
+  /** Like `addCombined`, for the operands of a comparison. */
+  addCompared(values: readonly ValueLineage[]): ValueLineage {
+    const group = this.addCombined(values)
+    this.comparisons.push(group)
     return group
   }
 

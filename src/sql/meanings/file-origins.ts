@@ -1,4 +1,7 @@
-import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
+import { declaration, withType } from '../delta/write/file-text.ts'
+import { lacksValues } from '../delta/write/wider-types.ts'
+import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
 import {
   contains,
   NO_ORIGINS,
@@ -29,11 +32,19 @@ export async function fileOrigins(
   lineage: QueryLineage,
   sources: ReadonlyMap<string, TableSource>,
   action: ActionContext,
+  warn: (text: string) => void,
 ): Promise<ColumnOrigins> {
   const tables = new Map<string, ColumnOrigins>()
   for (const [name, source] of sources) tables.set(name, (await source.origins?.(action)) ?? NO_ORIGINS)
   const readsFiles = tables.values().some(({ values }) => values.flat().length > 0)
-  return readsFiles ? new QueryOrigins(columns, lineage, tables) : NO_ORIGINS
+  if (!readsFiles) return NO_ORIGINS
+  const origins = new QueryOrigins(columns, lineage, tables)
+  for (const value of origins.comparedWithText().flatMap(each => withType(each) ?? []))
+    warn(
+      `"${value.column.name}" of the files was inferred as ${sqlName(value.type)} and is compared with a text column, so 1.10 matches ` +
+        `'1.1': to compare their texts, ${declaration(value, VARCHAR)}. Declared as a number, it gives no warning`,
+    )
+  return origins
 }
 
 /** A value of files in a column of one of the query's tables. */
@@ -80,6 +91,19 @@ class QueryOrigins implements ColumnOrigins {
       for (const other of others) if (await this.#isUsed(other, action)) return true
     }
     return false
+  }
+
+  /** The fractions of CSV files that the query compares with a text column, as numbers or in SQL's spelling. */
+  comparedWithText(): FileValue[] {
+    const isText = ({ source, type, how }: Flow): boolean =>
+      source.kind === 'column' && how === 'passed' && type?.kind === 'text' && !lacksValues(type)
+    const fractions = this.#lineage.uses.comparisons.flatMap(operands =>
+      operands.filter(
+        ({ type, to }) =>
+          type?.kind === 'float' && operands.some(other => isText(other) && startsWith(other.to, to)),
+      ),
+    )
+    return fractions.flatMap(flow => this.#carriedBy(flow)).filter(({ column }) => column.reader === 'csv')
   }
 
   /** Whether this query, or one that it reads, relies on the inferred type. */

@@ -1,4 +1,11 @@
-import { DOUBLE, isDateOrTimestamp, isScalar, VARCHAR, type DataType } from '../../../rows/types/data-type.ts'
+import {
+  DOUBLE,
+  isDateOrTimestamp,
+  isScalar,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import {
   contains,
@@ -52,6 +59,23 @@ export async function storedTexts(
     stored.push({ ...text, isReadable: isOnlyText && !(await origins.isFixed(text)) })
   }
   return stored
+}
+
+/** Rows that define a table are stored as their query gives them, except for the values that a union turns into text. */
+export async function unitedWithText({
+  columns,
+  origins,
+}: {
+  columns: readonly TypedColumn[]
+  origins: RowOrigins
+}): Promise<RowOrigins> {
+  const united: FileValue[] = []
+  for (const value of origins.values.filter((_, at) => columns[at]?.type.kind === 'text').flat())
+    if (!(await origins.isFixed(value))) united.push(value)
+  return {
+    ...origins,
+    values: origins.values.map(values => values.filter(value => united.some(each => contains(value, each)))),
+  }
 }
 
 function textsFor(

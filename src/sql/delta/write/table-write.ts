@@ -26,6 +26,7 @@ import { checkTyped, withWidening, type Widener } from './wider-types.ts'
 import type { WriteTxn } from './write-txn.ts'
 import { checkWritable } from './writer-features.ts'
 import type { SavedTable, TableMode } from '../../../rdd/dataset/table-sink.ts'
+import { unitedWithText } from './file-text.ts'
 
 /** Writes rows to a Delta table: checks, the job, and the commit. */
 
@@ -209,9 +210,8 @@ async function writeOnce(
   const isDefining = base === undefined || (replacesSchema(write) && columns.length > 0)
   const schema = isDefining ? definedSchema(base, write, columns) : keptSchema(base, write, columns)
   using transaction = new Transaction(context, path, base, write.mergeSchema)
-  // Rows that define a table are stored as their query gives them, unless they are the first of several batches.
-  const written =
-    isDefining && mode !== 'append' ? { ...rows, origins: { ...rows.origins, values: [] } } : rows
+  // The first of several batches is stored like the later ones.
+  const written = isDefining && mode !== 'append' ? { ...rows, origins: await unitedWithText(rows) } : rows
   const rowCount =
     columns.length === 0 ? 0 : await transaction.write(written, schema, isDefining ? 'position' : match)
   const changesTable =

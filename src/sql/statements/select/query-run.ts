@@ -49,6 +49,7 @@ import { withMeanings } from '../../meanings/result-columns.ts'
 import { AFTER_BINDING, BEFORE_BINDING, type DeclaredQuery } from './binding-passes.ts'
 import type { QuerySpec } from './query-spec.ts'
 import { lineageOf } from '../../meanings/typed-lineage.ts'
+import { warnOfLoss } from '../../meanings/loss-warnings.ts'
 
 /** A query that serves another one, with its tables if they are resolved already. */
 type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
@@ -199,7 +200,9 @@ class QueryRun {
     const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
     const lineage = query.lineage()
     const columns = await withMeanings(described, lineage.result(described), query)
-    const origins = await fileOrigins(columns, lineage, query.sources, this.#action)
+    const origins = await fileOrigins(columns, lineage, query.sources, this.#action, text =>
+      warnOfLoss(query, text),
+    )
     return this.#bound(columns, origins, tree, rowsMax => this.#planTree(query, rowsMax))
   }
 

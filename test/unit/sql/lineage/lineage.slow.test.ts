@@ -71,22 +71,9 @@ test.each([
 ])('instants are found in %s', async sql => expect(await traced(sql)).toEqual(await zoned(sql)))
 
 test(`instants pass through all of DuckDB's functions that return them`, async () => {
-  const calls = [
-    ...['ts', '[ts]', '[[ts]]', '{a: ts}', 'map([1], [ts])', '[(1, ts)]'],
-    ...[
-      'ts, ts',
-      'ts, 1',
-      'ts, [0.5]',
-      'ts, interval 1 day',
-      'interval 1 day, ts',
-      `'day', ts`,
-      '[ts], 1',
-      '[ts], [ts]',
-      '[ts], ts',
-      'ts, [ts]',
-    ],
-    ...['map([1], [ts]), 1', 'ts, 1, 1', '[ts], 1, 1', 'ts, ts, interval 1 day'],
-  ]
+  const calls = `ts; [ts]; [[ts]]; {a: ts}; map([1], [ts]); [(1, ts)];
+    ts, ts; ts, 1; ts, [0.5]; ts, interval 1 day; interval 1 day, ts; 'day', ts; [ts], 1; [ts], [ts]; [ts], ts; ts, [ts];
+    map([1], [ts]), 1; ts, 1, 1; [ts], 1, 1; ts, ts, interval 1 day`.split(';')
   // timezone() turns either kind of time into the other.
   const names =
     await database.rows(`select distinct function_name from duckdb_functions() where function_name <> 'timezone' and (
@@ -120,6 +107,7 @@ test.each([
   'select v from t where v.abs() > 1',
   'select v from t natural join (select 1 as v)',
   'select v from t where 1 in (select v)',
+  'select v from t where (id, v) in (select 1, 2)',
   'select v from (select v, v + 1 from t)',
   'select list(distinct v) from t',
   'select [v, 1] from t',
