@@ -35,7 +35,7 @@ function fillerFor(name: string, column: Term, value: Term): Term {
       `fillNulls() needs a value of the type of column "${name}": pass another, or cast the column`,
     )
   if (column.shape !== 'bigint') return constantLike(column, value)
-  if (value.shape !== 'double') return { sql: value.sql, shape: 'bigint' }
+  if (value.shape !== 'double' && value.shape !== 'float') return { sql: value.sql, shape: 'bigint' }
   throw sqlInvalid(
     `fillNulls() needs an integer for column "${name}": cast the column to DOUBLE for another number`,
   )

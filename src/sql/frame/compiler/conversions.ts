@@ -96,7 +96,7 @@ function widened(number: Term, common: Shape, subject: string): Sql | undefined 
   const own = exactTypeOf(number.shape)
   if (own === undefined) return undefined
   const loses = (from: DataType, to: DataType): boolean => lossesOf({ from, to }, 'union', 'avoid').length > 0
-  // A shape does not tell a FLOAT from a DOUBLE, beside which DuckDB adds this cast itself.
+  // Beside a DOUBLE, DuckDB would add this cast itself.
   if (isDouble(common)) return loses(own, FLOAT) ? sql`CAST(${number} AS DOUBLE)` : undefined
   if (!isDecimal(common) || common.precision < DECIMAL_DIGITS_MAX) return undefined
   const type = decimalType(common.precision, common.scale)

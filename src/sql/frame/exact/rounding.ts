@@ -13,11 +13,11 @@ const PLACES_MAX = 21
 const ABSOLUTE_ERROR = sql`1e-8`
 const RELATIVE_ERROR = sql`5e-16`
 
-/** Rounds a term of the shape `double` or `rational`. */
+/** Rounds a term of the shape `double`, `float` or `rational`. */
 export function roundDouble(value: Term, places: number, rounding: Rounding): Term {
   const { shape } = value
   if (Math.abs(places) > PLACES_MAX) return { sql: builtIn(value.sql, places, rounding), shape }
-  if (shape === 'double') {
+  if (shape !== 'rational') {
     const rounded = places === 0 ? builtIn(value.sql, 0, rounding) : roundShortestText(value, places)
     return { sql: rounded, shape }
   }

@@ -24,7 +24,7 @@ export function withFraction(
 ): Term {
   if (!isDouble(result.shape)) return result
   const hasDecimal = operands.some(({ shape }) => shape === 'rational' || isDecimal(shape))
-  const term: Term = { sql: result.sql, shape: hasDecimal ? 'rational' : 'double' }
+  const term: Term = { sql: result.sql, shape: hasDecimal ? 'rational' : result.shape }
   const fractions = operands.map(fractionOf)
   if (formula === undefined || !fractions.every(each => each !== undefined)) return term
   return { ...term, fraction: formula(...fractions) }

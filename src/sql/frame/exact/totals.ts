@@ -21,6 +21,7 @@ export function sumOf(value: Term, overRows: OverRows): Term {
   if (isDecimal(shape))
     return { sql: total, shape: { ...shape, precision: DECIMAL_DIGITS_MAX, isWide: true } }
   if (!isDouble(shape)) return { sql: total, shape: 'wide' }
+  if (shape === 'float') return { sql: total, shape: 'double' }
 
   const fraction = fractionOf(value)
   // Numerators add up only if all rows have the same denominator.

@@ -9,7 +9,7 @@ import {
 import { BIGINT_DIGITS, type Rounding } from '../exact/integers.ts'
 import { builtIn, roundDouble } from '../exact/rounding.ts'
 import { withFraction } from '../exact/terms.ts'
-import { reusing } from '../tree/lambdas.ts'
+import { reusing, withVariable } from '../tree/lambdas.ts'
 import { asDecimalShape, isDecimal, isDouble, resized, shapeOfAll } from '../tree/shape.ts'
 import { sql, type Fraction, type Term } from '../tree/sql.ts'
 import { integerArgument } from './arguments.ts'
@@ -61,11 +61,34 @@ function computed(formula: Formula, terms: readonly Term[]): Term {
   // A carry may add a digit.
   if (isDecimal(shape))
     return { sql: formula(...terms), shape: resized(shape, shape.precision + 1, shape.scale) }
-  if (isDouble(shape))
-    return { sql: formula(...terms.map(term => asOperand(term, shape, 'the operands'))), shape }
+  if (isDouble(shape)) {
+    const operands = terms.map(term => asOperand(term, shape, 'the operands'))
+    const hasExact = shape === 'rational' || operands.some((each, at) => each.sql !== terms[at]!.sql)
+    const hasFloat = terms.some(term => term.shape === 'float')
+    return hasExact && hasFloat ? withShortestFloats(formula, operands) : { sql: formula(...operands), shape }
+  }
   if (shape !== 'integer') return { sql: formula(...terms), shape }
   const widened: Term = { sql: sql`CAST(${terms[0]!} AS BIGINT)`, shape: 'wide' }
   return { sql: formula(...terms.with(0, widened)), shape: 'wide' }
+}
+
+/**
+ * Beside an exact number, a FLOAT stands for its shortest digits. Otherwise 10 times 0.1 would be 1.0000000149.
+ *
+ *   price * share  →  CAST(price AS DOUBLE) * share::VARCHAR::DOUBLE
+ */
+function withShortestFloats(formula: Formula, operands: readonly Term[]): Term {
+  const shortest = (term: Term): Term => ({
+    sql: reusing(term, x => sql`if(${x} = trunc(${x}), CAST(${x} AS DOUBLE), CAST(${x} AS VARCHAR)::DOUBLE)`),
+    shape: 'double',
+  })
+  const result = formula(...operands.map(term => (term.shape === 'float' ? shortest(term) : term)))
+  // 100 times 0.07 is 7 as a FLOAT, and must still fit a column of integers.
+  const corrected = withVariable(
+    result,
+    x => sql`if(abs(round(${x}) - ${x}) < abs(${x}) * 3e-16, round(${x}), ${x})`,
+  )
+  return { sql: corrected, shape: 'rational' }
 }
 
 function product(a: Term, b: Term): Term {

@@ -14,7 +14,8 @@ import type { SqlValue } from '../../duckdb/parameters.ts'
  * - `bigint`: declared as a bigint
  * - `wide`: declared as a number, although DuckDB may compute it as an integer of more than 32 bits; never nested
  * - `integer`: an integer of at most 32 bits, which arithmetic must widen
- * - `double`: a DOUBLE or FLOAT, whose whole values become text without `.0`
+ * - `double`: a DOUBLE, whose whole values become text without `.0`
+ * - `float`: like `double`, but it may be a FLOAT
  * - `rational`: a DOUBLE from arithmetic on decimals, which is rounded as its exact value would be
  * - `date`, `text`: a DATE, a VARCHAR
  * - `instant`: a TIMESTAMP or TIMESTAMPTZ that is known to hold points in time
@@ -32,6 +33,7 @@ type ScalarShape =
   | 'wide'
   | 'integer'
   | 'double'
+  | 'float'
   | 'rational'
   | 'date'
   | 'instant'
@@ -55,8 +57,8 @@ export function isDecimal(shape: Shape): shape is DecimalShape {
   return typeof shape === 'object' && 'scale' in shape
 }
 
-export function isDouble(shape: Shape): shape is 'double' | 'rational' {
-  return shape === 'double' || shape === 'rational'
+export function isDouble(shape: Shape): shape is 'double' | 'float' | 'rational' {
+  return shape === 'double' || shape === 'float' || shape === 'rational'
 }
 
 /** What a decimal or an integer counts as beside a decimal. */
@@ -88,7 +90,7 @@ export function shapeOf(type: DataType): Shape {
     case 'bignum':
       return 'bigint'
     case 'float':
-      return 'double'
+      return type.bits === 32 ? 'float' : 'double'
     case 'text':
       return type.meaning === 'no-values' ? 'empty' : 'text'
     case 'json':
@@ -143,6 +145,7 @@ export function commonShape(a: Shape, b: Shape): Shape {
   if ([a, b].some(isDouble) && [a, b].includes('text')) return 'other'
   if (a === 'rational' || b === 'rational') return 'rational'
   if (a === 'double' || b === 'double') return 'double'
+  if (a === 'float' || b === 'float') return 'float'
   if (isDecimal(a) || isDecimal(b)) return commonDecimal(asDecimalShape(a), asDecimalShape(b))
   return [a, b].some(each => each === 'bigint' || each === 'wide') ? 'wide' : 'other'
 }
