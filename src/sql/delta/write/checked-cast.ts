@@ -1,4 +1,6 @@
 import {
+  DECIMAL_DIGITS_MAX,
+  FLOAT,
   isDateOrTimestamp,
   isJsNumber,
   isScalar,
@@ -63,8 +65,8 @@ export interface CastOptions {
   warnOfCode?: ((name: string, path: TypePath) => string) | undefined
   /** For values that a table holds already. Even rounding to a float and losing a leading zero fail. */
   isExact?: boolean
-  /** Returns the end of the message for a scalar that does not fit. */
-  advise?: ((path: TypePath) => string) | undefined
+  /** Returns the end of the message for a scalar that does not fit. @param roomy A type that holds it. */
+  advise?: ((path: TypePath, roomy: DeltaType) => string) | undefined
   /** The same, for one that would fit a wider type. */
   adviseWider?: ((wider: NewType) => string) | undefined
 }
@@ -156,13 +158,22 @@ function castScalar(source: Source, target: Target, to: DeltaScalar): string {
   if (from.kind === 'enum') return castScalar({ value: `${value}::VARCHAR`, type: VARCHAR }, target, to)
   const conversion = conversionOf(value, from, to)
   const result = withCodeWarning(conversion, target)
-  return checked(
-    source,
-    target,
-    isStorable(conversion, wayOf(target)),
-    result,
-    adviceFor(conversion, target, to),
-  )
+  const fits = isStorable(conversion, wayOf(target))
+  const advice = adviceFor(conversion, target, to)
+  if (target.isExact || from.kind !== 'float' || from.bits === 32 || to.kind !== 'decimal')
+    return checked(source, target, fits, result, advice)
+  const ofFloat = conversionOf(`TRY_CAST(${value} AS FLOAT)`, FLOAT, to)
+  const otherwise = checked(source, target, fitsAsFloat(value, ofFloat), ofFloat.result, advice)
+  return `CASE WHEN ${fits} THEN ${result} ELSE ${otherwise} END`
+}
+
+/**
+ * A union or `coalesce` with decimals turns the FLOAT 0.1 into the DOUBLE 0.10000000149011612, which still means 0.1.
+ * The many extra digits tell it from a DOUBLE such as 262144.125, which a FLOAT holds by chance.
+ */
+function fitsAsFloat(double: string, { value, result }: Conversion): string {
+  const isLonger = `length(${double}::VARCHAR) > length(${value}::VARCHAR) + 3`
+  return `${value} = ${double} AND ${isLonger} AND ${result}::VARCHAR::DOUBLE = ${value}::VARCHAR::DOUBLE`
 }
 
 function wayOf({ isExact }: CastOptions): Way {
@@ -191,7 +202,9 @@ function adviceFor(conversion: Conversion, target: Target, to: DeltaScalar): str
       const advice = adviseWider({ path, type: deltaName(wider)! })
       cases.push(`WHEN ${isStorable(conversionOf(value, from, wider), 'write')} THEN ${literal(advice)}`)
     }
-  const otherwise = literal(advise?.(path) ?? '')
+  const lacksPlaces = from.kind === 'decimal' && LOSSES.places.applies(from, to)
+  const roomy = deltaName(lacksPlaces ? { ...from, precision: DECIMAL_DIGITS_MAX } : VARCHAR)!
+  const otherwise = literal(advise?.(path, roomy) ?? '')
   return cases.length === 0 ? otherwise : `CASE ${cases.join(' ')} ELSE ${otherwise} END`
 }
 

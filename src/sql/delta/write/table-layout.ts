@@ -201,8 +201,8 @@ function castMessages(
       warnings.push(codeWarning(table, name, path))
       return raiseWarning(warnings.length - 1)
     },
-    advise: path =>
-      `: convert the value, or change the type, as in ${alterStatement(table, { path, type: 'string' })}`,
+    advise: (path, type) =>
+      `: convert the value, or change the type, as in ${alterStatement(table, { path, type })}`,
     adviseWider(wider) {
       const advice = `: widen the column with ${match === 'name' ? 'the option mergeSchema, or ' : ''}${alterStatement(table, wider)}`
       widenings.set(advice, wider)
