@@ -170,7 +170,6 @@ export class RowChangeStatement implements ParsedStatement {
       }
       const source = await session.withQuery(typed, pinWithText, { pins, mergesSchema })
       const bound = await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
-      if (transaction.keptTexts.length === 0) return bound
       const merged = { name: SOURCE, columns: source, pins, joined: namesIn([written.join!.on]) }
       const ofSpelling = await mergedSpellingWarnings(session, transaction.keptTexts, merged, snapshot)
       return { ...bound, warnings: [...bound.warnings, ...ofSpelling] }

@@ -9,16 +9,25 @@ import { leavesAt, parsed } from '../../sources/inference/value-checks.ts'
 
 /** The queries that compare new texts, such as `1.10`, with stored ones in SQL's spelling, such as `1.1`. */
 
+/** A text of a file, or a text in a MERGE's key that may have been parsed from JSON. */
+export type ComparedText = StoredText | Pick<StoredText, 'field' | 'position' | 'innerPath'>
+
+/** Up to 0.6.0, `parseJson` rounded long fractions, and a cast to a list dropped the backslash of an escape. */
+const AS_PARSED_BEFORE =
+  String.raw`CASE WHEN length(text) > 16 AND regexp_full_match(text, '-?(0|[1-9]\d*)\.\d+') ` +
+  `THEN json_extract_string(TRY_CAST(text AS JSON), '$') ` +
+  `ELSE replace(replace(replace(text, chr(10), 'n'), chr(13), 'r'), chr(9), 't') END`
+
 /** The new rows or the stored ones. */
 export interface Side {
   /** An item of FROM. */
   from: string
-  columnOf(text: StoredText): string
+  columnOf(text: ComparedText): string
 }
 
 export interface Comparison {
   /** Results refer to these by their `index`. */
-  texts: readonly StoredText[]
+  texts: readonly ComparedText[]
   given: Side
   /** The columns that a MERGE joins on, and that both sides have. */
   keys: readonly Field[]
@@ -61,8 +70,10 @@ function valuesOf({ texts, keys }: Comparison, side: Side): string {
     const context = keys.includes(text.field) ? hash : 'hash(0)'
     const column = identifier(side.columnOf(text))
     const value = text.innerPath.length === 0 ? column : `unnest(${leavesAt(text.innerPath, column)})`
+    const respelled = 'column' in text ? inSql(text, text.column.notation) : AS_PARSED_BEFORE
+    const recast = 'column' in text ? inSql(text, {}) : 'NULL'
     return (
-      `SELECT ${index} AS index, text, keys, ${inSql(text, text.column.notation)} AS respelled, ${inSql(text, {})} AS recast ` +
+      `SELECT ${index} AS index, text, keys, ${respelled} AS respelled, ${recast} AS recast ` +
       `FROM (SELECT ${value}::VARCHAR AS text, ${context} AS keys FROM ${side.from})`
     )
   })

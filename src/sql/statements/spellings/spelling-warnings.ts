@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { ShoalError } from '../../../base/errors.ts'
 import { textKey } from '../../../rdd/plan/inputs/may-match.ts'
-import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { actionsOf, type Add } from '../../delta/log/actions.ts'
 import { commitName, LOG_FOLDER } from '../../delta/log/log-files.ts'
-import { fieldNamed, type Field } from '../../delta/log/schema.ts'
+import { dataTypeOf, fieldNamed, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { rowCountOf, statisticsOf } from '../../delta/read/statistics.ts'
 import { declaration, type StoredText } from '../../delta/write/file-text.ts'
@@ -12,7 +12,14 @@ import { folded, literal } from '../../duckdb/sql-text.ts'
 import { generated } from '../script.ts'
 import { Pins } from '../select/pins.ts'
 import type { Session } from '../session.ts'
-import { boundsQuery, doubledQuery, uniformQuery, type Comparison, type Side } from './spelling-queries.ts'
+import {
+  boundsQuery,
+  doubledQuery,
+  uniformQuery,
+  type ComparedText,
+  type Comparison,
+  type Side,
+} from './spelling-queries.ts'
 
 /**
  * Up to 0.5.0, and after some queries in 0.6.0, a text column got `1.1` for a file's `1.10`. A write that stores `1.10`
@@ -63,21 +70,37 @@ export async function appendedSpellingWarnings(
   return await warningsOf(context, { texts, given: tableSide(WRITTEN), keys: [] }, table, pins)
 }
 
-/** Keys are compared in any table, because they miss their rows whoever has stored those. */
+/** Keys from files are compared in any table, because they miss their rows whoever has stored those. */
 export async function mergedSpellingWarnings(
   context: Context,
   all: readonly StoredText[],
   { name, pins, columns, joined }: MergeSource,
   table: Snapshot,
 ): Promise<string[]> {
+  if (table.files.size === 0) return []
   const ofKeys = all.filter(({ field }) => joined.has(folded(field.name)))
-  const texts = ofKeys.length === all.length || (await hasKeptFileText(context, table)) ? ofKeys : all
-  if (texts.length === 0 || table.files.size === 0) return []
+  const otherKeys = columns.flatMap((column, position) => {
+    const field = joined.has(folded(column.name)) ? fieldNamed(table.fields, column.name) : undefined
+    if (field === undefined || all.some(text => text.position === position)) return []
+    const innerPath = pathToText(column.type, dataTypeOf(field.type))
+    return innerPath === undefined ? [] : { field, position, innerPath }
+  })
+  const ofOldTable = [...all, ...otherKeys]
+  const texts =
+    ofKeys.length === ofOldTable.length || (await hasKeptFileText(context, table)) ? ofKeys : ofOldTable
+  if (texts.length === 0) return []
   const keys = columns
     .flatMap(column => fieldNamed(table.fields, column.name) ?? [])
     .filter(field => joined.has(folded(field.name)) && typeof field.type === 'string')
   const given: Side = { from: name, columnOf: ({ position }) => columns[position]!.name }
   return await warningsOf(context, { texts, given, keys }, table, pins)
+}
+
+/** Undefined unless both are text, or lists of it. */
+function pathToText(given: DataType, stored: DataType, path: string[] = []): string[] | undefined {
+  if (given.kind === 'list' && stored.kind === 'list')
+    return pathToText(given.item, stored.item, [...path, '[]'])
+  return given.kind === 'text' && stored.kind === 'text' ? path : undefined
 }
 
 /** Whether 0.7.0 or a later release has created it. False once its first commit has been vacuumed. */
@@ -132,7 +155,7 @@ async function compare(
     const found = doubled.find(row => row.index === index)
     if (found !== undefined)
       return warning(table, texts[index]!, `has ${literal(found.respelled)}`, found.text)
-    const isLikely = uniform.some(row => row.index === index)
+    const isLikely = 'column' in texts[index]! && uniform.some(row => row.index === index)
     return isLikely ? warning(table, texts[index]!, `has spellings like ${literal(low)}`, example) : []
   })
 }
@@ -140,7 +163,7 @@ async function compare(
 /** The oldest files that may have SQL's spelling of a new value, and then those that may have its own. */
 function filesToSearch(
   table: Snapshot,
-  texts: readonly StoredText[],
+  texts: readonly ComparedText[],
   bounds: readonly Bounds[],
 ): { files: Map<string, Add>; rowCount: number; isComplete: boolean } {
   const all = [...table.files].sort(([, a], [, b]) => a.modificationTime - b.modificationTime)
@@ -176,7 +199,13 @@ function tableSide(from: string): Side {
   return { from, columnOf: ({ field }) => field.name }
 }
 
-function warning({ path, version }: Snapshot, text: StoredText, finding: string, example: string): string {
+function warning({ path, version }: Snapshot, text: ComparedText, finding: string, example: string): string {
+  if (!('column' in text))
+    return (
+      `column "${text.field.name}" of ${path} ${finding} where the source has ${literal(example)}, and as keys these do not match. ` +
+      `Releases before 0.7.0 could lose digits and escapes of JSON. If they are one value, RESTORE version ${version}, and ` +
+      `UPDATE the stored texts before you merge again`
+    )
   return (
     `column "${text.field.name}" of ${path} ${finding} where the files have ${literal(example)}, and as keys these do not match. ` +
     `Releases before 0.7.0 could store a file's text so. If they are one value, RESTORE version ${version}, and before you write ` +
