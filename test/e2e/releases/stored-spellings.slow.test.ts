@@ -1,8 +1,6 @@
-import { execFile } from 'node:child_process'
-import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createLocal } from '../../../src/index.ts'
+import { tablesStoredBy } from '../../support/releases/stored-tables.ts'
 import { useReleases } from '../../support/releases/use-releases.ts'
 
 /** Writes into tables in which 0.6.0 has stored SQL's spelling of a file's text. */
@@ -47,20 +45,7 @@ const released = useReleases(['0.6.0'])
 let stored: Record<string, Uint8Array>
 
 beforeAll(async () => {
-  const program = `
-    import { createLocal } from '${new URL('../src/index.ts', pathToFileURL(released['0.6.0'])).href}'
-    const mesh = createLocal({ files: ${JSON.stringify(FILES)}, onWarning() {} })
-    await mesh.execute(${JSON.stringify(SCRIPT)})
-    const paths = mesh.files.list('/tables').filter(path => !path.endsWith('/'))
-    console.log(JSON.stringify(paths.map(path => [path, Buffer.from(mesh.files.read(path)).toString('base64')])))
-    await mesh.close()`
-  const options = { maxBuffer: 2 ** 26, timeout: 120_000 }
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    ['--input-type=module', '-e', program],
-    options,
-  )
-  stored = Object.fromEntries(JSON.parse(stdout).map(([path, text]) => [path, Buffer.from(text, 'base64')]))
+  stored = await tablesStoredBy(released['0.6.0'], FILES, `await mesh.execute(${JSON.stringify(SCRIPT)})`)
 }, 120_000)
 
 function upgraded(isKept = (_path: string) => true) {
