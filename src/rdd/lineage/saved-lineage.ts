@@ -184,7 +184,7 @@ export function parquetSink(
   const name = 'saveAsParquet'
   const partitionBy = partitionColumns(name, options)
   const encoding = {
-    ...(codec !== undefined && { codec }),
+    ...(codec !== undefined && { codec: inference ? parquetCodec(codec) : codec }),
     ...(rowGroupRows !== undefined && { rowGroupRows }),
   }
   /** @param isPacked The writer adds the columns that it finds in the summary. */
@@ -342,6 +342,14 @@ export function savedLineage(
   if (action === 'saveText') return { lineage, action: { kind: action, ...target, ...naming } }
   const bytes = steps(lineage, name, action.steps)
   return { lineage: bytes, action: { kind: 'saveBytes', format: action.format, ...target, ...naming } }
+}
+
+/** The other saves spell their codecs in lower case, so any case is accepted. */
+function parquetCodec(given: unknown): NonNullable<ParquetEncoding['codec']> {
+  const codecs = ['UNCOMPRESSED', 'SNAPPY', 'GZIP', 'ZSTD'] as const
+  const codec = codecs.find(each => each === String(given).toUpperCase())
+  if (codec !== undefined) return codec
+  throw invalid(`saveAsParquet: codec must be one of ${codecs.join(', ')}, not ${String(given)}`)
 }
 
 function ending(format: string, codec: SaveCodec | undefined): string {

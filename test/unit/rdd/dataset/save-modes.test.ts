@@ -286,3 +286,11 @@ describe('saveAsBinaryFiles', () => {
     expect(namesIn(local, '/out')).toEqual(['_SUCCESS', 'old/a'])
   })
 })
+
+test("Parquet's codec may be in lower case, and an unknown one is refused", async () => {
+  const local = createLocal()
+  const save = codec => local.parallelize([{ v: 5 }], 1).saveAsParquet('/out', { codec })
+  await expect(save('lzo')).rejects.toThrow('one of UNCOMPRESSED, SNAPPY, GZIP, ZSTD, not lzo')
+  await save('zstd')
+  expect(await local.parquet('/out').collect()).toEqual([{ v: 5 }])
+})
