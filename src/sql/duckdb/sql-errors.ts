@@ -1,7 +1,9 @@
 import { ShoalError } from '../../base/errors.ts'
 
-/** DuckDB's words around the message of a `failingCondition`. */
-const FAILED_CONDITION = /^Could not convert string 'Shoal: ([^]*)' to BOOL[^]*/
+/** Begins a message that is raised by casting it to BOOLEAN or DOUBLE. */
+export const FAILURE_MARK = 'Shoal: '
+/** DuckDB's words around such a message. */
+const FAILED_CAST = new RegExp(`^Could not convert string '${FAILURE_MARK}([^]*)' to (?:BOOL|DOUBLE)[^]*`)
 
 /** How DuckDB's parser of JSON refuses an escape such as \ud83d that lacks its other half. */
 export const LONE_SURROGATE = /Malformed JSON.*(?:low|high) surrogate in string/
@@ -11,7 +13,7 @@ export const SURROGATE_ADVICE =
 
 /** SQL that fails with a message. `error()` is volatile, so its query would run in one task. @param message SQL that is not constant. */
 export function failingCondition(message: string): string {
-  return `CAST('Shoal: ' || ${message} AS BOOLEAN)`
+  return `CAST('${FAILURE_MARK}' || ${message} AS BOOLEAN)`
 }
 
 /** A raw DuckDB error. The caller attributes it to the query, a file or the memory limit. */
@@ -28,7 +30,7 @@ export class DuckError extends Error {
     this.reason = this.message
       .slice(head.length)
       .replace(/\n+LINE \d+: .*\n *\^\s*$/, '')
-      .replace(FAILED_CONDITION, '$1')
+      .replace(FAILED_CAST, '$1')
       .trim()
   }
 }

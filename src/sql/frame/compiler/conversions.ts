@@ -13,6 +13,7 @@ import { withLeaves, type Step } from '../tree/leaves.ts'
 import { newVariable, reusing } from '../tree/lambdas.ts'
 import { fieldShape, isDecimal, isDouble, isUntyped, itemShape, type Shape } from '../tree/shape.ts'
 import { applied, quotedText, sql, typeName, type Sql, type Term } from '../tree/sql.ts'
+import { FAILURE_MARK } from '../../duckdb/sql-errors.ts'
 import { POINT_ZERO } from '../../duckdb/value-text.ts'
 
 /** The conversions of a DataFrame that differ from DuckDB's casts, which would change what a value means. */
@@ -116,5 +117,5 @@ function exactTypeOf(shape: Shape): DataType | undefined {
 
 /** A cast to DOUBLE that fails with a message. `error()` is volatile, so the planner would not distribute the query. */
 export function failure(value: Sql, reason: string): Sql {
-  return sql`CAST(${value} || ${quotedText(` ${reason}`)} AS DOUBLE)`
+  return sql`CAST(${quotedText(FAILURE_MARK)} || ${value} || ${quotedText(` ${reason}`)} AS DOUBLE)`
 }

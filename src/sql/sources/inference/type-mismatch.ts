@@ -71,6 +71,11 @@ export function mismatchError(
   const fault = isParsed
     ? `column "${name}" has ${shown(value)}${line === undefined ? '' : ` in line ${line}`}, which its type ${type} would change`
     : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is not a valid ${type}`
+  if (isParsed && check.format?.includes('%Y')) {
+    const short = check.format.replace('%Y', '%y')
+    const option = check.type.kind === 'date' ? { dateFormat: short } : { timestampFormat: short }
+    return `${fault}. %Y needs a year of four digits: if all years have two, use ${syntax.options(option)}, and otherwise ${typeAdvice(format, syntax, check, 'VARCHAR')}`
+  }
   if (check.isDeclared) return `${fault}. The type is declared: ${declaredAdvice(format, syntax, value)}`
   return `${fault}. The type was inferred from the first records: ${adviceOn(format, syntax, mismatch)}`
 }
