@@ -4,7 +4,7 @@ import type { QueryLineage } from '../../lineage/query-lineage.ts'
 import { ComparedTexts } from '../../meanings/compared-texts.ts'
 import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
 import { keepFormerConversions } from '../../meanings/former-types.ts'
-import { warnOfNarrowUnions } from '../../meanings/loss-warnings.ts'
+import { warnOfNarrowTypes } from '../../meanings/loss-warnings.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
@@ -49,7 +49,7 @@ export const AFTER_BINDING: readonly BindingPass[] = [
   convertDays,
   // These two need the final types of operands.
   query => new ComparedTexts(query).convert(),
-  warnOfNarrowUnions,
+  warnOfNarrowTypes,
   // It judges the query as it will run.
   ({ tree, tables, dates, clocks, spec, binder }) =>
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
