@@ -285,7 +285,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/sources': [
     { delta: 'delta-source schema-adapter', json: 'json-keys json-table line-batches' },
     {
-      csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers',
+      csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers tiny-decimals',
       parquet: 'joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
       workbook: 'workbook-files',
     },

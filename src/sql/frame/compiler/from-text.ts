@@ -1,5 +1,7 @@
 import {
+  isDateOrTimestamp,
   JSON_TEXT,
+  transformType,
   VARCHAR,
   type DataType,
   type MapType,
@@ -56,6 +58,7 @@ export function fromText(given: Sql, to: DataType, casting: Casting): Sql | unde
     const cases = losses.map(loss => {
       const when = sql`WHEN ${suffers(loss, text, types)} THEN`
       if (loss === LOSSES.offsetOfInstant) return sql`${when} ${withOffset(text, casting)}`
+      if (loss === LOSSES.tinyNumber) return sql`${when} ${plainCast(sql`0`, to, casting)}`
       if (loss === LOSSES.jsonSyntax)
         return sql`${when} ${withVariable(applied(withNumbersMarked, text), json => fromPart(json, to, casting))}`
       if (cast === 'TRY_CAST') return sql`${when} NULL`
@@ -63,6 +66,11 @@ export function fromText(given: Sql, to: DataType, casting: Casting): Sql | unde
     })
     return sql`(CASE ${separated(cases, ' ')} ELSE ${plainCast(text, to, casting)} END)`
   })
+}
+
+/** A nested type whose times and decimals stay text at first, so that they can be checked. */
+export function outlineOf(type: DataType): DataType {
+  return transformType(type, part => (isDateOrTimestamp(part) || part.kind === 'decimal' ? VARCHAR : part))
 }
 
 /** Outside UTC an offset is refused, because a TIMESTAMP would have either the wrong hour or the wrong `Date`. */

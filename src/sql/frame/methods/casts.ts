@@ -1,16 +1,9 @@
-import {
-  isDateOrTimestamp,
-  isInstant,
-  isScalar,
-  transformType,
-  VARCHAR,
-  type DataType,
-} from '../../../rows/types/data-type.ts'
+import { isInstant, isScalar, type DataType } from '../../../rows/types/data-type.ts'
 import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { asText } from '../compiler/conversions.ts'
 import type { CallNode } from '../compiler/expression-tree.ts'
-import { fromText, plainCast, type Casting, type CastKeyword } from '../compiler/from-text.ts'
+import { fromText, outlineOf, plainCast, type Casting, type CastKeyword } from '../compiler/from-text.ts'
 import { castRational } from '../exact/rounding.ts'
 import { withLeaves, type Step } from '../tree/leaves.ts'
 import { castShape } from '../tree/shape.ts'
@@ -50,8 +43,7 @@ function withTextsParsed(value: Term, type: DataType, how: Casting): Sql | undef
     const to = path.reduce(partOf, type)
     if (leaf.shape !== 'text' || to === undefined) return undefined
     if (isScalar(to)) return fromText(leaf.sql, to, how)
-    // The times in a nested value stay text at first, so that they can be checked.
-    const outline = transformType(to, part => (isDateOrTimestamp(part) ? VARCHAR : part))
+    const outline = outlineOf(to)
     const opened = { sql: fromText(leaf.sql, outline, how)!, shape: castShape(outline) }
     return withTextsParsed(opened, to, how) ?? opened.sql
   })

@@ -11,7 +11,7 @@ import { nestedColumns } from './nested-types.ts'
 import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { typeFamily } from './type-families.ts'
 import { declaredLoss } from './type-mismatch.ts'
-import { CHANGED, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
+import { CHANGED, isTiny, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
 
 /** The part of `ReaderOptions` that bears on declared columns. */
 interface NotationOptions {
@@ -19,6 +19,7 @@ interface NotationOptions {
   marks: TypedCheck['marks']
   declared: { option: string } | undefined
   sampleRows: number
+  dropsMalformed: boolean
   passed: ReadonlyMap<string, string>
 }
 
@@ -30,6 +31,8 @@ const CONVERTED = 'converted'
 const POINTED = 'pointed'
 /** The class of values of which the type loses a part, such as 1.9 as an INTEGER. */
 const LOSSY = 'lossy'
+/** The class of decimals such as 5e-05, which DuckDB's reader would round to 0.01. */
+const TINY = 'tiny'
 /** A time that ends in `Z`, an offset or the name of a zone. */
 const ZONED_TIME = /:\d\d[.\d]*\s*(?![AP]M\s*$)(?:[+-]\d|[A-Z])/i
 
@@ -181,6 +184,10 @@ export class DeclaredColumns {
     // A check explains the failure. JSON's true and false convert to numbers, but their text does not.
     const unread = classes.get(OTHER)?.examples
     if (unread !== undefined) return unread.some(text => text !== 'true' && text !== 'false')
+    // In other CSV files, tasks look for tiny numbers beyond the sample: see `withTinyDecimals`.
+    const isUnsearched = marks !== undefined || (this.#options.dropsMalformed && sample.formats !== undefined)
+    if (type.kind === 'decimal' && column.path.length === 0)
+      return classes.has(TINY) || (!sample.isComplete && isUnsearched)
     if (sample.isComplete) return false
     // The check of an integer only warns of rounding, which the sample may have done already.
     return family === 'time' || (family === 'integer' && !classes.has(LOSSY))
@@ -223,7 +230,9 @@ function classOf(column: InferredColumn, text: string): string {
   const verdict = (isDeclared: boolean): string =>
     leafVerdict({ ...column, kind: 'parsed', isDeclared }, text, value)
   const family = typeFamily(column.type)
-  if (family === 'fraction') return `CASE WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
+  const tiny = column.type.kind === 'decimal' ? `WHEN ${isTiny(column, text)} THEN '${TINY}'` : ''
+  if (family === 'fraction')
+    return `CASE ${tiny} WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
   const isPlain = family === 'integer' ? matches(text, String.raw`0|-?[1-9]\d*`) : `${verdict(false)} IS NULL`
   return (
     `CASE WHEN ${isPlain} THEN '${PLAIN}' WHEN ${verdict(true)} = ${CHANGED} THEN '${OTHER}' ` +

@@ -1,5 +1,7 @@
-import { containsKind, isScalar, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { containsKind, isScalar, TIMESTAMP, VARCHAR, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
+import { conversionOf } from '../../conversions/conversion.ts'
+import { LOSSES } from '../../conversions/losses.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { typeFamily } from './type-families.ts'
@@ -46,10 +48,20 @@ export function plainText({ marks }: Pick<TypedCheck, 'marks'>, raw: string): st
 }
 
 /** SQL that yields NULL if the text is not valid for the type. */
-export function parsed(check: Pick<TypedCheck, 'type' | 'format' | 'marks'>, raw: string): string {
+export function parsed(
+  check: Pick<TypedCheck, 'type' | 'format' | 'marks' | 'isDeclared'>,
+  raw: string,
+): string {
   const { type, format } = check
   if (!isScalar(type)) return parsedNested(type, raw)
-  return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${sqlName(type)})`
+  const cast = `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${sqlName(type)})`
+  if (type.kind !== 'decimal' || !check.isDeclared) return cast
+  return `(CASE WHEN ${isTiny(check, raw)} THEN 0::${sqlName(type)} ELSE ${cast} END)`
+}
+
+/** The condition that the text of a decimal rounds to 0, which DuckDB may get wrong. */
+export function isTiny(check: Pick<TypedCheck, 'type' | 'marks'>, raw: string): string {
+  return LOSSES.tinyNumber.occurs(conversionOf(plainText(check, raw), VARCHAR, check.type))
 }
 
 /** A list, map or struct in CSV. DuckDB's cast also takes JSON, but not for a map, and reads the `\n` in its strings as `n`. */

@@ -289,3 +289,65 @@ test("SQL's UNION keeps DuckDB's type, and warns where that drops digits", async
   expect(await united('f::double', 'n')).toBe('1.0,16777217.0')
   expect(await united('f', '0')).toBe('0.0,1.0')
 })
+
+test('SQL warns wherever a common type rounds decimals, and nowhere else', async () => {
+  await mesh.execute(
+    `create table d as select 1.25::decimal(9,2) a, 1.2345::decimal(9,4) b; create table prices as select a from d`,
+  )
+  const unpivoted = (a: string) => `value from (unpivot (select ${a} a, sum(b) b from d) on a, b)`
+  for (const [text, outcome] of [
+    ['sum(a) from prices union all select sum(a * 0.075) from prices', warned('0.09,1.25')],
+    ['sum(a) from prices union all select sum(a * 2.0) from prices', '1.25,2.50'],
+    [unpivoted('sum(a)'), warned('1.23,1.25')],
+    [unpivoted('sum(a)::decimal(38,4)'), '1.2345,1.2500'],
+    ['coalesce(sum(b), sum(a)) from d', warned('1.23')],
+    ['case when x > 0 then y else x end from (select sum(a) x, sum(a * a) y from prices)', warned('1.56')],
+    ['least(sum(b), round(sum(b), 3)) from d', warned('1.235')],
+    ['coalesce(sum(b), sum(a)::decimal(38,4)) from d', '1.2345'],
+    ['coalesce(round(sum(b), 2), sum(a)) from d', '1.23'],
+    ['coalesce(sum(a), 0, 0.000, 0::decimal(9,4)) from d', '1.25'],
+    ['coalesce(columns(*), 0) from (select sum(a), sum(b) from d)', '1.25'],
+    ['coalesce(b, a) from d', '1.2345'],
+  ])
+    expect.soft(await outcomeOf(stored(`(select ${text}) t(v)`)), text).toBe(outcome)
+})
+
+test('a tiny number with an exponent becomes the decimal 0', async () => {
+  const type = 'DECIMAL(9,2)'
+  const texts = ['5e-05', '5.551115123125783e-17', '-9E-7', '50e-5', '5e-3', '-1.25']
+  const expected = [0, 0, 0, 0, 0.01, -1.25]
+  const frame = frameOf(`unnest(['${texts.join("', '")}']) v`)
+  for (const convert of [
+    v => v.cast(type),
+    v => v.tryCast(type),
+    v => v.parseJson(type),
+    v => v.cast('DOUBLE').cast(type),
+  ])
+    expect(await valuesOf(frame.select(e => ({ v: convert(e.v) })))).toEqual(expected)
+  const list = frameOf(`'[${texts.join()}]' v`).select(e => ({ v: e.v.cast(`${type}[]`) }))
+  expect(await valuesOf(list)).toEqual([expected])
+  await mesh.fs.put('/tiny.jsonl', texts.map(v => JSON.stringify({ v })).join('\n'))
+  expect(await valuesOf(mesh.read.json('/tiny.jsonl', { schema: { v: type } }))).toEqual(expected)
+  for (const before of [0, 100_000]) {
+    const path = `/tiny${before}.csv`
+    await mesh.fs.put(path, `v\n${'1234567.25\n'.repeat(before)}${texts.join('\n')}\n`)
+    expect(await valuesOf(mesh.sql(`from read_csv('${path}', types = {v: '${type}'}) where v < 1`))).toEqual(
+      expected,
+    )
+    for (const options of [{}, { mode: 'dropMalformed' }] as const)
+      expect(
+        await valuesOf(mesh.read.csv(path, { schema: { v: type }, ...options }).where(e => e.v.lt(1))),
+      ).toEqual(expected)
+  }
+  expect(warnings).toEqual([])
+})
+
+test('the refusal of a short year gives only its reason, and a format that reads it', async () => {
+  await mesh.fs.put('/short.csv', 'd,id\n12-AUG-20,1\n')
+  const read = (option: string) => valuesOf(mesh.sql(`from read_csv('/short.csv', ${option})`))
+  const remedy = `dateformat = '%d-%b-%y'`
+  await expect(read(`dateformat = '%d-%b-%Y'`)).rejects.toThrow(remedy)
+  expect(await read(remedy)).toEqual([new Date('2020-08-12')])
+  const parsed = frameOf(`'12-AUG-20' v`).select(e => ({ v: e.v.parseDate('%d-%b-%Y') }))
+  await expect(parsed.collect()).rejects.toThrow(/^12-AUG-20 has no year of four digits: %y reads two$/)
+})
