@@ -1,5 +1,6 @@
 import { getOrInsert } from '../../base/maps.ts'
 import {
+  containsKind,
   containsType,
   DECIMAL_DIGITS_MAX,
   decimalType,
@@ -72,14 +73,16 @@ export class ComparedTexts {
 
   /** Changes the tree. */
   async convert(): Promise<void> {
-    const { tree, tables, spec } = this.#query
-    const hasInstants =
-      !spec.isZoned && [...tables.values()].flat().some(({ type }) => containsType(type, isInstant))
+    const { tree, tables } = this.#query
+    const columns = [...tables.values()].flat()
+    const mayConvertColumns = columns.some(({ type }) =>
+      containsType(type, part => this.#exactCast(part) !== undefined),
+    )
     for (const scope of queriesIn(tree)) {
       for (const site of ownExpressions(Object.values(scope)))
         for (const group of operandsOf(site)) {
           await this.#convertConstants(group, site, scope)
-          if (hasInstants && isComparison(site)) await this.#convertColumns(group)
+          if (mayConvertColumns && isComparison(site)) await this.#convertColumns(group)
         }
     }
     for (const [text, other] of this.#replacements) replaceNode(text, { ...other, alias: text.alias })
@@ -127,15 +130,28 @@ export class ComparedTexts {
     const values = group.filter(each => this.#textOf(each) === undefined)
     if (values.length < 2) return
     const types = values.map(each => this.#tracedType(each))
-    if (!types.some(type => type !== undefined && LOSSES.offsetOfInstant.applies(VARCHAR, type))) return
-    const instant = await binder.expression(atUtc('x::TIMESTAMPTZ'))
+    const sql = types.map(type => type && this.#exactCast(type)).find(Boolean)
+    if (sql === undefined || !types.some(type => type?.kind === 'text')) return
+    const cast = await binder.expression(sql)
     for (const text of values.filter((_, at) => types[at]?.kind === 'text')) {
       const operand = { ...text, alias: '' }
       this.#replacements.set(
         text,
-        copied(instant, node => (isExpression(node) && node.class === 'COLUMN_REF' ? operand : undefined)),
+        copied(cast, node =>
+          isExpression(node) && node.class === 'COLUMN_REF' ? copied(operand) : undefined,
+        ),
       )
     }
+  }
+
+  /** SQL that converts the text `x` as a write does, so that a key matches its stored value. Undefined if DuckDB's cast will do. */
+  #exactCast(to: DataType): string | undefined {
+    if (LOSSES.offsetOfInstant.applies(VARCHAR, to))
+      return this.#query.spec.isZoned ? undefined : atUtc('x::TIMESTAMPTZ')
+    if (!LOSSES.jsonSyntax.applies(VARCHAR, to) || !containsKind(to, 'text') || containsKind(to, 'enum'))
+      return undefined
+    const isJson = LOSSES.jsonSyntax.occurs(conversionOf('x', VARCHAR, to))
+    return `CASE WHEN ${isJson} THEN coalesce(TRY_CAST(x::JSON AS ${sqlName(to)}), x::${sqlName(to)}) ELSE x::${sqlName(to)} END`
   }
 
   async #exactValues(texts: readonly string[], to: DataType): Promise<Map<string, Expression>> {

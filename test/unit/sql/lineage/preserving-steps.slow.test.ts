@@ -231,3 +231,12 @@ test.each([
   await own.execute(sql.replace('FILE', `'/a.csv'`))
   expect(said).toEqual([expect.stringMatching(/"v" .* compared with a text column.* as 'VARCHAR'/)])
 })
+
+test('a key of JSON text matches the list that it was stored as', async () => {
+  const name = newName()
+  const merge = `merge into ${name} using (select $1 as v) s using (v) when not matched then insert *`
+  await mesh.execute(`create table ${name} (v text[]); ${merge}; ${merge}`, {
+    values: [JSON.stringify(['a\nb'])],
+  })
+  expect(await mesh.table(name).collect()).toEqual([{ v: ['a\nb'] }])
+})
