@@ -5,6 +5,7 @@ import { columnsOption, folded } from '../../duckdb/sql-text.ts'
 import { printCheck } from '../../duckdb/typed-plan.ts'
 
 const NEGATIVE_EXPONENT = /[\d.][eE]-\d+(?![\w-])/
+const MARKS = [`decimal_separator = ','`, 'thousands']
 const CHUNK_BYTES = 64 * 1024
 /** Chunks overlap, so that one of them has all of `5e-0`. */
 const OVERLAP_BYTES = 3
@@ -20,7 +21,7 @@ export function withTinyDecimals(
 ): Reading | undefined {
   const { names, quoting, checks = [], options, dropsMalformed } = reading
   // With these options, the planner adds the checks.
-  const hasMarks = options.some(option => /^"?(?:decimal_separator"? = ','|thousands)/.test(option))
+  const hasMarks = options.some(option => MARKS.some(start => option.replaceAll('"', '').startsWith(start)))
   if (quoting === undefined || dropsMalformed || hasMarks) return undefined
   const types = new Map(used.map(({ name, type }) => [folded(name), type]))
   for (const { column } of checks) types.delete(folded(column))
