@@ -46,7 +46,7 @@ async function play(peers: LocalCluster, { random, took }: Round): Promise<void>
   await cp(PROGRAMS, join(control.path, 'programs'), { recursive: true })
   await mesh.execute(`
     create table events (id bigint, shop varchar, amount bigint);
-    create table totals (shop varchar, events bigint, amount double)`)
+    create table totals (shop varchar, events bigint, amount double) tblproperties (delta.enableDeletionVectors = true)`)
   const programs = await Promise.all(
     ['load', 'totals'].map(name => Program.submit(peers, mesh, control.path, name)),
   )

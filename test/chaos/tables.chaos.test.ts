@@ -122,3 +122,61 @@ test('each acknowledged row appears exactly once when peers are killed during ap
   )
   expect(failures).toEqual([])
 })
+
+test('no deleted row returns when peers are killed while several writers change one file', async () => {
+  const rowCount = 10_000
+  const failures = await report.run(
+    'kill peers during changes with deletion vectors',
+    Math.ceil(ROUNDS / 2),
+    async ({ round, random }) => {
+      const table = `marked_${round}`
+      const attached = shuffled(random, cluster().running()).slice(0, WRITERS)
+      await using stack = new AsyncDisposableStack()
+      const clients: Mesh[] = []
+      for (const peer of attached) clients.push(stack.use(await cluster().connect(peer)))
+      await clients[0]!.execute(
+        `create table ${table} tblproperties (delta.enableDeletionVectors = true) as select range::int as id from range(${rowCount})`,
+      )
+      // Even ids are deleted, and odd ones negated.
+      const acknowledged: number[] = []
+      const inDoubt: number[] = []
+      let lastId = 0
+      const stop = new AbortController()
+      stack.defer(() => stop.abort())
+      const writers = clients.map(async mesh => {
+        while (!stop.signal.aborted) {
+          const id = ++lastId
+          try {
+            await mesh.execute(
+              `${id % 2 === 0 ? `delete from ${table}` : `update ${table} set id = -id`} where id = ${id}`,
+            )
+            acknowledged.push(id)
+          } catch (error) {
+            if (hasCode(error, 'UNKNOWN_OUTCOME')) inDoubt.push(id)
+            await sleep(100)
+          }
+        }
+      })
+      const advance = (wanted: number) => waitFor('changes', () => acknowledged.length >= wanted, APPENDS_MS)
+      await advance(5)
+      await sleep(below(random, 500))
+      await (round % 2 === 1 ? await cluster().leader() : attached[0]!).kill()
+      await advance(acknowledged.length + 5)
+      stop.abort()
+      await Promise.all(writers)
+
+      const mesh = stack.use(await cluster().connect())
+      const found = (await mesh.sql<{ id: number }>(`from ${table} order by abs(id)`).collect()).map(
+        ({ id }) => id,
+      )
+      const changed = new Set([...acknowledged, ...inDoubt.filter(id => !found.includes(id))])
+      const ids = Array.from({ length: rowCount }, (_, id) => id)
+      expect(found).toEqual(
+        ids.filter(id => !changed.has(id) || id % 2 === 1).map(id => (changed.has(id) ? -id : id)),
+      )
+      expect(await mesh.fs.glob(`/tables/${table}/**/*.bin`)).not.toEqual([])
+    },
+    () => cluster().heal(),
+  )
+  expect(failures).toEqual([])
+})

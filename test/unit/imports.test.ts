@@ -186,12 +186,12 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/*',
+        'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/* vector-encoding',
     },
     { schema: '*' },
   ],
   'src/rdd/io/formats/parquet': [
-    { rewrite: 'batch-file decompressed-layout decompressed-pages first-pages physical-chunks' },
+    { rewrite: 'batch-file decompressed-layout decompressed-pages first-pages physical-chunks split-file' },
     {
       pages: 'chunk-bytes leaf leaf-batches page-reader',
       writer: 'column-writers index leaf-column row-errors row-group',
@@ -235,7 +235,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     {
       write:
-        'checked-cast file-text save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types write-txn writer-features',
+        'checked-cast file-text save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types written-vectors write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write' },
     {

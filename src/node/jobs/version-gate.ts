@@ -1,4 +1,4 @@
-import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import { hasCode, ignoring, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -6,13 +6,25 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.6.0, so they need 5. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 5, 3: 5 }
+/** From this mesh version on, tasks write deletion vectors, and read the difference of two. */
+export const VECTORS_SINCE = 6
 
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
  * older clients must be able to decode a stored plan to resume its job.
  */
-export function meshVersionFor({ version }: Plan): number {
-  return PLANS_SINCE[version]
+export function meshVersionFor({ version, nodes }: Plan): number {
+  return nodes.some(usesVectors) ? VECTORS_SINCE : PLANS_SINCE[version]
+}
+
+function usesVectors(node: Plan['nodes'][number]): boolean {
+  if (node.op !== 'fragment') return false
+  const { inputs, output } = node.fragment
+  const scans = inputs.flatMap(({ source }) => (source.kind === 'files' ? source.scan : []))
+  return (
+    output.kind === 'vectors' ||
+    scans.some(scan => scan.rowNumber !== undefined || scan.files.some(file => file.onlyRows))
+  )
 }
 
 /**
@@ -27,6 +39,12 @@ export class VersionGate {
 
   constructor(access: Pick<MeshAccess, 'callLeader'>) {
     this.#access = access
+  }
+
+  /** For a feature that has a fallback. */
+  async allows(needed: number, options: AbortOptions): Promise<boolean> {
+    await this.admit(needed, options).catch(ignoring('TOO_OLD'))
+    return this.#version >= needed
   }
 
   /** @throws TOO_OLD */

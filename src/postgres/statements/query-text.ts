@@ -10,7 +10,7 @@ import { isIdentifier } from './token-reader.ts'
 const ROW_WRITES = ['insert', 'update', 'delete', 'merge']
 const WRITES = [
   ...ROW_WRITES,
-  ...'create alter drop truncate grant revoke comment vacuum analyze optimize restore'.split(' '),
+  ...'create alter drop truncate grant revoke comment vacuum analyze optimize reorg restore'.split(' '),
   ...'refresh reindex cluster import lock listen notify call do checkpoint'.split(' '),
 ]
 const CATALOG_SCHEMAS = ['pg_catalog', 'information_schema']

@@ -149,6 +149,7 @@ export const RDD_OPTIONS = {
       values: true,
       partitionOverwriteMode: true,
       autoCompact: true,
+      properties: true,
       mergeSchema: true,
       txnAppId: true,
       txnVersion: true,

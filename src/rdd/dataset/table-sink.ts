@@ -75,6 +75,8 @@ export interface TableSaveOptions extends ActionOptions {
    * @default the table's property `delta.autoOptimize.autoCompact`, or false
    */
   autoCompact?: boolean
+  /** Table properties to set with the rows, such as `{ 'delta.enableDeletionVectors': true }`. The others stay. */
+  properties?: Record<string, string | number | boolean>
   /** The name of the application that `txnVersion` belongs to. */
   txnAppId?: string
   /**

@@ -43,7 +43,10 @@ function filesOf(node: PlanNode): readonly { fileId: string }[] {
   const scanned = node.fragment.inputs.flatMap(({ source }) =>
     source.kind === 'files' ? source.scan.files : [],
   )
-  return [...scanned, ...scanned.flatMap(({ deletionVector }) => vectorFiles(deletionVector))]
+  return [
+    ...scanned,
+    ...scanned.flatMap(({ deletionVector, onlyRows }) => [deletionVector, onlyRows].flatMap(vectorFiles)),
+  ]
 }
 
 /** A Delta table's deletion vector lies in a file of its own, or in the plan. */

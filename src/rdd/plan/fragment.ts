@@ -20,6 +20,7 @@ export type Reading = z.infer<typeof schema.reading>
 export type ValueCheck = z.infer<typeof schema.valueCheck>
 export type TableVersion = z.infer<typeof schema.tableVersion>
 export type DeletionVector = z.infer<typeof schema.deletionVector>
+export type MarkedFile = z.infer<typeof schema.markedFile>
 export type ColumnMapping = z.infer<typeof schema.columnMapping>
 export type FragmentInput = Fragment['inputs'][number]
 export type QuerySettings = Fragment['settings']
@@ -47,10 +48,17 @@ export function ofPart<T>(items: ByPart<T>, partition: number): T {
   return items[items.length === 1 ? 0 : partition]!
 }
 
+/** Whether deletion vectors decide which of a file's rows are read. */
+export function skipsRows({ deletionVector, onlyRows }: ScannedFile): boolean {
+  return deletionVector !== undefined || onlyRows !== undefined
+}
+
 export interface FolderStart {
   /** The values of the partition columns. */
   values: (string | null)[]
   statistics?: FileStatistics
+  /** In a table. @default the part file of the task */
+  name?: string
 }
 
 export interface FileStatistics {

@@ -171,6 +171,10 @@ export function queryHost<Row extends object>(
         using rows = await tableRows(environment, rowsOf(table), action)
         return await transaction.write(rows, schema, match)
       },
+      markDeleted: async (transaction, files) => {
+        using rows = await tableRows(environment, rowsOf(table), action)
+        await transaction.markDeleted(rows, files)
+      },
       rows: () => table.collect(action),
       prepare: async () => {
         const held = holdQuery(table)

@@ -3,7 +3,7 @@ import { getOrInsert } from '../../base/maps.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { containsKind, DOUBLE, transformType, VARCHAR } from '../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
-import type { TableFiles } from '../delta/write/table-layout.ts'
+import type { TableFiles, VectorFiles } from '../delta/write/table-layout.ts'
 import { Database } from '../duckdb/database.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded, identifier } from '../duckdb/sql-text.ts'
@@ -139,12 +139,11 @@ class FrameQuery extends SqlQuery {
   }
 
   override async files(
-    saved: SavedFormat | TableFiles,
+    saved: SavedFormat | TableFiles | VectorFiles,
     isSingle: boolean,
     action: ActionContext,
   ): Promise<Lineage> {
-    if (saved.format === 'delta' || saved.format === 'parquet')
-      return await super.files(saved, isSingle, action)
+    if (saved.format !== 'csv' && saved.format !== 'json') return await super.files(saved, isSingle, action)
     const files = await super.files({ ...saved, isFrame: true }, isSingle, action)
     for (const { name, type } of await this.columns(action)) {
       const isOmitted = saved.format === 'csv' && saved.columns?.includes(name) === false

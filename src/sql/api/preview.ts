@@ -7,7 +7,7 @@ import { Database } from '../duckdb/database.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { JOINED } from '../sources/files/joined-files.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import type { Column, Reading, Scan } from '../../rdd/plan/fragment.ts'
+import { skipsRows, type Column, type Reading, type Scan } from '../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import { filesSource } from '../sources/files-source.ts'
 import { firstRecords } from '../sources/files/text-sample.ts'
@@ -130,7 +130,7 @@ function firstSplits(table: StoredTable): InputSplit[] {
   let bytes = 0
   for (const split of startingSplits(table)) {
     taken.push(split)
-    if (table.scan.files[split.file]!.deletionVector === undefined) rows += split.rows ?? 0
+    if (!skipsRows(table.scan.files[split.file]!)) rows += split.rows ?? 0
     bytes += split.end - split.start
     if (rows > ROWS || bytes >= SPLITS.bytes || taken.length === SPLITS.count) break
   }

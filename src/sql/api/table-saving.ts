@@ -1,4 +1,4 @@
-import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
+import type { GivenRows, TableFiles, VectorFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
 import { missingTxnWarner, withTxn } from '../delta/write/write-txn.ts'
@@ -21,6 +21,14 @@ import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/
 import { isDeltaTable } from '../delta/read/delta-path.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 import { datasetOrigins, datasetWithText } from './dataset-origins.ts'
+import { invariant } from '../../base/errors.ts'
+import {
+  canonicalKey,
+  canonicalSetting,
+  DELETION_VECTORS,
+  keyFault,
+  valueFault,
+} from '../delta/log/properties.ts'
 
 /** Writes queries and datasets to Delta tables. */
 
@@ -46,7 +54,7 @@ interface OpenRows extends GivenRows, Disposable {
   /** Opens the same rows, with these values of their origins read as text. */
   withText(texts: readonly FileValue[]): RowsOpener
   /** Returns a lineage whose elements are the contents of the data files. */
-  lineageOf(files: TableFiles): Lineage
+  lineageOf(files: TableFiles | VectorFiles): Lineage
 }
 
 export type RowsOpener = (action: ActionContext) => Promise<OpenRows>
@@ -93,6 +101,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       origins: datasetOrigins(dataset, described, schema),
       withText: texts => datasetRows(datasetWithText(dataset, texts), schema),
       lineageOf(files) {
+        invariant(files.format === 'delta', 'only queries find the rows to delete')
         // JSON that is appended to a list or struct becomes one.
         const texts = files.columns.filter(({ type }) => type.kind === 'text').map(({ name }) => folded(name))
         warnOfJson(
@@ -115,7 +124,7 @@ export async function saveAsTable(
   given: TableSaveOptions = {},
   timeZone?: () => Promise<string | undefined>,
 ): Promise<SavedTable> {
-  const { overwrite: _overwrite, partitionBy, replaceWhere, values, autoCompact, ...rest } = given
+  const { overwrite: _overwrite, partitionBy, replaceWhere, values, autoCompact, properties, ...rest } = given
   const options = { name: 'saveAsTable', ...rest }
   if (typeof name !== 'string')
     throw invalid(`saveAsTable() takes the name of a table, as in saveAsTable('sales')`)
@@ -133,7 +142,7 @@ export async function saveAsTable(
         `saveAsTable(): mode: 'ignore' would drop every batch once the table exists: use 'append'`,
       )
     const { maintainAfterSave, rowReplacer, writablePath } = await import('./query-engine.ts')
-    const write: TableWrite = { mode, partitionBy: names, txn }
+    const write: TableWrite = { mode, partitionBy: names, txn, properties: propertiesOf(properties) }
     const hostOf = queryHosts.get(environment)!
     if (replaceWhere !== undefined && mode === 'overwrite')
       write.replaceWhere = rowReplacer(
@@ -151,6 +160,21 @@ export async function saveAsTable(
     await maintainAfterSave(host, { path, version: saved.version, autoCompact })
     return saved
   })
+}
+
+function propertiesOf(given: unknown): Record<string, string> | undefined {
+  if (given === undefined) return undefined
+  if (typeof given !== 'object' || given === null || Symbol.iterator in given)
+    throw invalid(`saveAsTable(): properties is an object, such as { '${DELETION_VECTORS}': true }`)
+  const entries = Object.entries(given).map(([written, value]: [string, unknown]) => {
+    const key = canonicalKey(written)
+    const isScalar = typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean'
+    if (!isScalar) throw invalid(`saveAsTable(): the property ${key} is a string, a number or a boolean`)
+    const fault = keyFault(key) ?? valueFault(key, String(value))
+    if (fault !== undefined) throw invalid(`saveAsTable(): ${fault}`)
+    return [key, canonicalSetting(key, String(value))]
+  })
+  return Object.fromEntries(entries)
 }
 
 function tableModeOf(options: TableSaveOptions): TableWrite['mode'] {
@@ -214,7 +238,7 @@ export async function tableRows(
     },
     async save(files, directory, prefix) {
       const dataset = { environment, lineage: rows.lineageOf(files) }
-      const sink = deltaSink(files.partitionBy, prefix)
+      const sink = deltaSink(files.format === 'delta' ? files.partitionBy : [], prefix)
       const saving = { ...options, mode: 'errorIfExists' } as const
       const nodes = await writeParts(dataset, directory, sink, saving, { labels, isCounted })
       isCounted = true

@@ -2,6 +2,7 @@ import { badContent } from '../../base/content/bad-content.ts'
 import type { ShoalError } from '../../base/errors.ts'
 import {
   ofPart,
+  skipsRows,
   type InputSource,
   type Reading,
   type Scan,
@@ -11,7 +12,12 @@ import { containsKind, type TypedColumn } from '../../rows/types/data-type.ts'
 import { decodedColumn } from '../duckdb/exchange-types.ts'
 import { CheckedScan, SUSPECTS } from '../sources/csv/checked-scan.ts'
 import type { Database } from '../duckdb/database.ts'
-import { shadowsVirtualColumns, withDeletedRows } from '../sources/files/deletion-filter.ts'
+import {
+  rangesWithRows,
+  shadowsVirtualColumns,
+  skippedRowsOf,
+  withDeletedRows,
+} from '../sources/files/deletion-filter.ts'
 import { fileError } from '../sources/files/file-errors.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { isSmall, type Staged } from '../sources/files/joined-files.ts'
@@ -28,6 +34,9 @@ import { syntaxOf } from '../duckdb/reader-syntax.ts'
 import { fetchExchange } from './exchange-input.ts'
 import { RangeStager } from './range-stager.ts'
 import type { InputFile, StagedInput } from './staged-input.ts'
+
+/** For a larger file, a reader of its own costs less than finding the file of each row to number it. */
+const OWN_READER_BYTES = 2 ** 20
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 
@@ -142,23 +151,29 @@ export class InputViews {
     inBatches: boolean,
   ): Promise<InputRows> {
     const wanted = this.#wantedOf(scan)
-    const stored = columns.filter(({ name }) => !scan.constants.includes(name))
+    const stored = columns.filter(({ name }) => !scan.constants.includes(name) && name !== scan.rowNumber)
     const runs: Run[] = []
     const unsure: Staged[] = []
     const schema = scan.table && new SchemaAdapter(this.#database, stored, scan.mapping)
-    const own = ofPart(ranges, this.#host.partition)
+    const own: ScannedRange[] = []
+    for (const range of ofPart(ranges, this.#host.partition))
+      own.push(...(await rangesWithRows(range, scan.files[range.file]!, this.#host)))
     // One strict reader per kind suffices to fail on an open quote. One overall would not: filters may skip a kind.
     const failing = new Set<string>()
-    const hasVectors = own.some(({ file }) => scan.files[file]!.deletionVector !== undefined)
+    const hasVectors = own.some(({ file }) => skipsRows(scan.files[file]!))
     let followsPlain = false
     for (const { kind, group } of groupsOf(scan, own, columns)) {
       const { where, file: first } = group[0]!
       const index = scan.files[first]!.reading
       const reading = scan.readings[index]!
+      const skipped = await skippedRowsOf(scan.files[first]!, this.#host)
       for (const staging of await this.stager.stage(group, scan, wanted, inBatches)) {
         const fitted = await schema?.adapt(staging)
         const names = fitted?.names ?? reading.names
-        const isAlone = (scan.constants.length > 0 || hasVectors) && shadowsVirtualColumns(names)
+        const isLarge = (staging.size?.decodedBytes ?? 0) > OWN_READER_BYTES && staging.rows === undefined
+        const isAlone =
+          ((scan.constants.length > 0 || hasVectors) && shadowsVirtualColumns(names)) ||
+          (isLarge && (skipped !== undefined || scan.rowNumber !== undefined))
         if (reading.mayHaveMore === true) unsure.push(staging)
         // Pre-checking one small file's numbers costs more than checking them in SQL, but far less than an extra
         // reader.
@@ -181,7 +196,7 @@ export class InputViews {
             where,
             scan: new CheckedScan(scan, tiny ?? plain ?? reading, options, columns, fitted?.values),
           })
-        runs.at(-1)!.scan.files.push(await withDeletedRows(staging))
+        runs.at(-1)!.scan.files.push(withDeletedRows(staging, skipped))
       }
     }
     // All readings of JSON have the same names.
@@ -275,12 +290,13 @@ function groupsOf(
   columns: readonly TypedColumn[],
 ): RangeGroup[] {
   const used = scan.constants.map(constant => columns.some(({ name }) => name === constant))
+  const numbersRows = columns.some(({ name }) => name === scan.rowNumber)
   const groups: RangeGroup[] = []
   let joinedKind: string | undefined
   for (const range of ranges) {
     const file = scan.files[range.file]!
     const kind = JSON.stringify([file.reading, range.where, file.constants.filter((_, at) => used[at])])
-    const mayJoin = range.rows === undefined && isSmall(scan, file, range)
+    const mayJoin = !numbersRows && range.rows === undefined && isSmall(scan, file, range)
     if (!mayJoin || kind !== joinedKind) groups.push({ kind, group: [] })
     groups.at(-1)!.group.push(range)
     joinedKind = mayJoin ? kind : undefined

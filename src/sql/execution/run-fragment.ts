@@ -19,6 +19,7 @@ import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from '.
 import { declareWarnings, reportWarnings } from '../duckdb/row-warnings.ts'
 import { TaskProfile } from './task-profile.ts'
 import type { UdfProfile } from '../../rdd/plan/schema/step-profile.ts'
+import { savedVectors } from './saved-vectors.ts'
 
 const MIB = 2 ** 20
 /** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */
@@ -107,9 +108,17 @@ async function* outputOf(
       yield printColumns(await database.describe(`FROM (${sql})`))
       return
     case 'file': {
-      const rows = yield* savedFiles(database, sql, columns, output, buffers)
+      const rows = yield* savedFiles(
+        database,
+        sql,
+        columns,
+        { ...output, partition: host.partition },
+        buffers,
+      )
       return host.countSaved?.(rows)
     }
+    case 'vectors':
+      return yield* savedVectors(database, sql, output.files, host)
     case 'exchange': {
       const written = await writeExchange(
         database,

@@ -6,7 +6,12 @@ import { withNegativeZeros } from './negative-zeros.ts'
 import { fileStatistics } from '../duckdb/parquet/file-statistics.ts'
 import { renamed } from '../duckdb/sql-text.ts'
 import { rowsByFolder } from './rows-by-folder.ts'
-import { takePieces, writeSaved, type WriteBuffers } from './written-files.ts'
+import { rowsIn, takePieces, writeSaved, type WriteBuffers } from './written-files.ts'
+import { partName } from '../../rdd/plan/detached-job.ts'
+import { splitFile } from '../../rdd/io/formats/parquet/rewrite/split-file.ts'
+
+/** About the size of a table's largest file, which bounds what a change of one row rewrites. */
+const TABLE_FILE_BYTES = 128 * 2 ** 20
 
 /**
  * Writes a task's rows as files, and yields their contents.
@@ -17,7 +22,12 @@ export async function* savedFiles(
   database: Database,
   sql: string,
   columns: readonly TypedColumn[],
-  { options, partitionBy = [], statistics = false }: Extract<FragmentOutput, { kind: 'file' }>,
+  {
+    options,
+    partitionBy = [],
+    statistics = false,
+    partition,
+  }: Extract<FragmentOutput, { kind: 'file' }> & { partition: number },
   buffers: WriteBuffers | undefined,
 ): AsyncGenerator<readonly [Uint8Array | FolderStart], number> {
   const stored = columns.slice(0, columns.length - partitionBy.length)
@@ -33,13 +43,36 @@ export async function* savedFiles(
       ? withNegativeZeros(query, stored, write)
       : write(query, []))
     total += rows
-    if (statistics && rows === 0) {
-      rmSync(path)
-      break
+    if (statistics) {
+      if (rows > 0)
+        yield* tableFiles(
+          splitFile(path, TABLE_FILE_BYTES, () => database.newPath()),
+          stored,
+          values,
+          partition,
+        )
+      rmSync(path, { force: true })
+      continue
     }
-    if (statistics) yield [{ values, statistics: { rows, json: await fileStatistics(path, stored) } }]
-    else if (partitionBy.length > 0) yield [{ values }]
+    if (partitionBy.length > 0) yield [{ values }]
     for (const piece of takePieces(path)) yield [piece]
   }
   return total
+}
+
+/** Their names sort in the order of their rows: `part-00003.parquet`, `part-00003_00001.parquet`. */
+async function* tableFiles(
+  paths: AsyncIterable<string>,
+  columns: readonly TypedColumn[],
+  values: FolderStart['values'],
+  partition: number,
+): AsyncGenerator<readonly [Uint8Array | FolderStart], void> {
+  let at = 0
+  for await (const path of paths) {
+    const rows = await rowsIn(path)
+    const name = partName(partition, at === 0 ? '.parquet' : `_${String(at).padStart(5, '0')}.parquet`)
+    yield [{ name, values, statistics: { rows, json: await fileStatistics(path, columns) } }]
+    for (const piece of takePieces(path)) yield [piece]
+    at++
+  }
 }

@@ -1,4 +1,4 @@
-import { inspect } from 'node:util'
+import { inspect, isDeepStrictEqual } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import type { Add } from '../delta/log/actions.ts'
 import { fieldNamed, zonedField, type Field } from '../delta/log/schema.ts'
@@ -88,7 +88,12 @@ function splitAtWidenings(commits: readonly Commit[]): Commit[][] {
 
 /** Only commits that both add and remove files need a shuffle, in which their equal rows cancel. */
 async function rangeSource(range: Changes, lookup: TableLookup, view: ViewOf): Promise<TableSource> {
-  const { feed, table, commits } = range
+  const { feed, table } = range
+  const hasVectors = range.commits.some(({ added, removed }) =>
+    [...added, ...removed].some(add => add.deletionVector),
+  )
+  const isNarrowed = hasVectors && (await lookup.resolver.supportsVectors({ signal: lookup.signal }))
+  const commits = isNarrowed ? range.commits.map(withChangedRowsOnly) : range.commits
   const keys = keyColumns(table, feed.keys)
   const isMixed = ({ added, removed }: Commit): boolean => added.length > 0 && removed.length > 0
   const plain = await scanOf({ ...range, commits: commits.filter(commit => !isMixed(commit)) }, lookup)
@@ -96,6 +101,23 @@ async function rangeSource(range: Changes, lookup: TableLookup, view: ViewOf): P
   const mixed = await scanOf({ ...range, commits: commits.filter(isMixed) }, lookup)
   const difference = differenceSql(table.path, table.fields, keys)
   return view(commits.every(isMixed) ? difference : `FROM plain UNION ALL ${difference}`, { plain, mixed })
+}
+
+/** A file that only got another deletion vector has lost the rows of the new one, and regained those of the old one. */
+function withChangedRowsOnly(commit: Commit): Commit {
+  const onlyIn = (own: readonly Add[], other: readonly Add[]): Add[] => {
+    const twins = new Map(other.map(add => [add.path, add]))
+    return own.flatMap(add => {
+      const twin = twins.get(add.path)
+      if (twin === undefined || !isDeepStrictEqual(twin.partitionValues, add.partitionValues)) return add
+      return twin.deletionVector === undefined ? [] : { ...add, onlyRows: twin.deletionVector }
+    })
+  }
+  return {
+    ...commit,
+    added: onlyIn(commit.added, commit.removed),
+    removed: onlyIn(commit.removed, commit.added),
+  }
 }
 
 async function scanOf(

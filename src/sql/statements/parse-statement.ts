@@ -8,7 +8,7 @@ import { parseCopy } from './copy.ts'
 import { parseCreate } from './create.ts'
 import type { Cursor } from './cursor.ts'
 import { parseInsert } from './insert.ts'
-import { parseOptimize } from './maintenance/optimize.ts'
+import { parseOptimize, parseReorg } from './maintenance/optimize.ts'
 import { parseShowProperties } from './maintenance/table-properties.ts'
 import { parseDrop, parseVacuum } from './removals.ts'
 import { ROW_CHANGES, RowChangeStatement } from './row-changes/row-change.ts'
@@ -24,6 +24,7 @@ const PARSERS = new Map([
   ['drop', parseDrop],
   ['vacuum', parseVacuum],
   ['optimize', parseOptimize],
+  ['reorg', parseReorg],
   ['restore', parseRestore],
   ['explain', parseExplain],
   ['describe', parseDescribe],
@@ -38,7 +39,7 @@ const REFUSALS = [
   ['prepare execute deallocate', 'parameters take their values from an option'],
   [
     'call analyze comment grant revoke',
-    'the statements are CREATE, ALTER, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, DROP, OPTIMIZE, RESTORE, VACUUM, EXPLAIN and queries',
+    'the statements are CREATE, ALTER, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, DROP, OPTIMIZE, REORG, RESTORE, VACUUM, EXPLAIN and queries',
   ],
 ] as const
 

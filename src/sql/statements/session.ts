@@ -1,6 +1,6 @@
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
-import type { Transaction, WriteContext } from '../delta/write/transaction.ts'
+import type { TouchedFile, Transaction, WriteContext } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
 import type { WriteTxn } from '../delta/write/write-txn.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -30,6 +30,7 @@ export type StatementCommand =
   | 'VACUUM'
   | 'ALTER TABLE'
   | 'OPTIMIZE'
+  | 'REORG'
   | 'RESTORE'
 
 /** The outcome of a statement. */
@@ -72,6 +73,8 @@ export interface ScriptQuery {
   write(path: string, how: TableWrite): Promise<SavedTable>
   /** Writes the rows as data files of a transaction. @returns their number */
   stage(transaction: Transaction, schema: TableSchema, match: ColumnMatch): Promise<number>
+  /** Writes the deletion vectors of these files, whose rows to delete it gives. */
+  markDeleted(transaction: Transaction, files: readonly TouchedFile[]): Promise<void>
   save(path: string, saved: SavedFormat, mode: 'errorIfExists' | 'overwrite' | 'append'): Promise<void>
 }
 

@@ -71,7 +71,9 @@ class Statements {
       ...(dice.chance(0.4) ? clauses('not matched by source', ['t'], () => change('t')) : []),
     ]
     all.push(...clauses('not matched', ['s'], insert, all.length === 0 ? 1 : 0))
-    const on = `t.id = s.id ${dice.maybe(0.3, () => `and ${this.condition('t', 's')}`)}`
+    // Beside BY SOURCE, DuckDB's own MERGE has an internal error if a term names only the table.
+    const ofSource = all.some(clause => clause.includes('by source')) ? 'or s.id is null' : ''
+    const on = `t.id = s.id ${dice.maybe(0.3, () => `and (${this.condition('t', 's')} ${ofSource})`)}`
     return `merge into t using ${this.rows()} on ${on} ${all.join(' ')}`
   }
 
@@ -104,10 +106,13 @@ export async function compareRandomChanges(
   mesh,
   seed: number,
   steps: number,
+  { properties = '', onCommit = async (_version: number): Promise<void> => {} } = {},
 ): Promise<Map<number, object[]>> {
   const dice = new Dice(seed)
   const statements = new Statements(dice)
   const versions = new Map<number, object[]>()
+  // The version after each step. Its length does not depend on whether OPTIMIZE has found work.
+  const history: number[] = []
   await using duck = await Duck.open()
   await duck.query('pragma disable_optimizer')
 
@@ -129,7 +134,7 @@ export async function compareRandomChanges(
     change(`alter table t add column c${++statements.addedColumns} int`)
   const optimize = async (): Promise<number> => (await mesh.execute('optimize t')).version
   const restore = async (): Promise<number> => {
-    const version = dice.one(...versions.keys())
+    const version = dice.one(...history)
     await duck.query(`create or replace table t as from version_${version}`)
     statements.addedColumns = (await duck.query('describe t')).length - 3
     return (await mesh.execute(`restore table t to version as of ${version}`)).version
@@ -137,6 +142,7 @@ export async function compareRandomChanges(
   const vacuum = async (): Promise<number> => {
     const latest = Math.max(...versions.keys())
     versions.clear()
+    history.length = 0
     await mesh.execute('vacuum t retain 0 hours')
     return latest
   }
@@ -144,11 +150,15 @@ export async function compareRandomChanges(
   const create = 'create table t (id int not null, n int, p text)'
   const fill = `insert into t from ${statements.rows()}; insert into t from ${statements.rows()}`
   await duck.query(`${create}; ${fill}`)
-  let { version } = await mesh.execute(`${create} ${seed % 2 === 0 ? 'partitioned by (p)' : ''}; ${fill}`)
+  let { version } = await mesh.execute(
+    `${create} ${seed % 2 === 0 ? 'partitioned by (p)' : ''} ${properties}; ${fill}`,
+  )
   for (let step = 0; ; step++) {
     const rows = await duck.query('from t order by all')
     expect(await mesh.sql('from t order by all').collect(), `after step ${step}`).toEqual(rows)
     await duck.query(`create or replace table version_${version} as from t`)
+    if (history.length > 0 && !versions.has(version)) await onCommit(version)
+    history.push(version)
     versions.set(version, rows)
     if (step === steps) return versions
     version = await (

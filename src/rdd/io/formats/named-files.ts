@@ -282,14 +282,14 @@ export function deltaFiles(partitionBy: readonly string[], prefix: string): Stre
     const names = new FileNames()
     const written: WrittenFile[] = []
     for await (const chunk of flattened(
-      chunks as AsyncIterable<Iterable<Uint8Array | Required<FolderStart>>>,
+      chunks as AsyncIterable<Iterable<Uint8Array | (FolderStart & Pick<WrittenFile, 'statistics'>)>>,
     )) {
       if (chunk instanceof Uint8Array) {
         written.at(-1)!.bytes += chunk.length
         yield [chunk]
         continue
       }
-      const path = pathOf(partitionBy, chunk, partName(partition, '.parquet'))
+      const path = pathOf(partitionBy, chunk, chunk.name ?? partName(partition, '.parquet'))
       const file = `${prefix}/${path}`
       names.add(file)
       written.push({ ...chunk, path, bytes: 0 })

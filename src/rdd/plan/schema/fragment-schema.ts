@@ -140,6 +140,8 @@ export const scan = z.object({
       /** Parquet: saves tasks from reading the last block. They then forgo the Bloom filters stored there. */
       footer: bytes.exactOptional(),
       deletionVector: deletionVector.exactOptional(),
+      /** Only the rows in this vector are read, unless they are deleted. Since mesh version 6. */
+      onlyRows: deletionVector.exactOptional(),
     }),
   ),
   readings: z.array(reading),
@@ -152,6 +154,8 @@ export const scan = z.object({
   /** Set for a Delta table. Its one reading has no names: tasks map the columns of each file to the table's. */
   table: tableVersion.exactOptional(),
   mapping: columnMapping.exactOptional(),
+  /** The column of a Delta table's scan that has each row's number in its file. Since mesh version 6. */
+  rowNumber: text.exactOptional(),
 })
 
 /** `where` is a SQL condition that selects this task's rows of the range. Other tasks read the rest. */
@@ -200,6 +204,13 @@ const rowOptions: z.ZodType<RowOptions> = z.object({
   asText: z.boolean().exactOptional(),
 })
 
+/** A data file that gets a new deletion vector. `rows` includes the deleted ones. */
+export const markedFile = z.object({
+  path: text,
+  rows: count,
+  deletionVector: deletionVector.exactOptional(),
+})
+
 export const output = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('rows'),
@@ -224,6 +235,8 @@ export const output = z.discriminatedUnion('kind', [
     /** The warnings that the SQL may raise, by their index. */
     warnings: texts.exactOptional(),
   }),
+  /** A `FolderStart` and the bytes of one file with new deletion vectors for some of these. Since mesh version 6. */
+  z.object({ kind: z.literal('vectors'), files: z.array(markedFile) }),
   /** The columns of a query whose schema depends on its data. */
   z.object({ kind: z.literal('columns') }),
 ])

@@ -51,7 +51,9 @@ export async function checkConflicts(read: ReadSet, latest: Snapshot | undefined
   if (dependsOn === undefined && !removes?.length) return latest.version
   const [removed, added] = [filesOnlyIn(snapshot, latest), filesOnlyIn(latest, snapshot)]
   const own = new Set(removes?.map(file => file.path))
-  const files = new Map([...removed, ...added])
+  // A file with a new deletion vector is among both, and the write may have read the rows of either.
+  const files = new Map(removed)
+  for (const [file, add] of added) files.set(removed.has(file) ? `${file}\0${files.size}` : file, add)
   const isRemovedTwice = removed.values().some(file => own.has(file.path))
   const isConflict = isRemovedTwice || (files.size > 0 && (await dependsOn?.({ ...snapshot, files })))
   if (!isConflict) return latest.version

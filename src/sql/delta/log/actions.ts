@@ -88,7 +88,10 @@ const action = z.compile(
 
 export type Protocol = z.output<typeof protocol>
 export type Metadata = z.output<typeof metadata>
-export type Add = z.output<typeof add>
+export type Add = z.output<typeof add> & {
+  /** Never in the log. A table of changes has only those rows of the file that are in this vector. */
+  onlyRows?: z.output<typeof deletionVector>
+}
 export type Remove = z.output<typeof remove>
 export type Txn = z.output<typeof txn>
 export type Action = z.output<typeof action>

@@ -7,6 +7,8 @@ import type { Add, Remove } from './actions.ts'
 const Z85 = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#'
 const UUID_CHARS = 20
 
+export type VectorOwner = Pick<Add, 'path' | 'deletionVector'>
+
 /** Identifies a logical file. With another deletion vector, the same path has other rows. */
 export function logicalFileKey(path: string, { deletionVector: vector }: Add | Remove): string {
   return vector ? `${path}\0${vector.storageType}${vector.pathOrInlineDv}@${vector.offset}` : path
@@ -16,11 +18,29 @@ export function logicalFileKey(path: string, { deletionVector: vector }: Add | R
  * The file that holds an action's vector, relative to the table. Undefined if it has none, or one that is inline or has an
  * absolute path. @throws BAD_CONTENT
  */
-export function vectorPath({ path, deletionVector: vector }: Add | Remove): string | undefined {
+export function vectorPath({ path, deletionVector: vector }: VectorOwner): string | undefined {
   if (vector?.storageType !== 'u') return undefined
   const hex = z85Bytes(path, vector.pathOrInlineDv.slice(-UUID_CHARS)).toString('hex')
   const uuid = hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
-  return posix.join(vector.pathOrInlineDv.slice(0, -UUID_CHARS), `deletion_vector_${uuid}.bin`)
+  return posix.join(vector.pathOrInlineDv.slice(0, -UUID_CHARS), vectorFileName(uuid))
+}
+
+export function vectorFileName(uuid: string): string {
+  return `deletion_vector_${uuid}.bin`
+}
+
+/** The inverse of `vectorPath`. @param folder Relative to the table. */
+export function vectorLocation(
+  folder: string,
+  uuid: string,
+): { storageType: string; pathOrInlineDv: string } {
+  const words = uuid.replaceAll('-', '').match(/.{8}/g) ?? []
+  const digits = words.flatMap(word =>
+    [4, 3, 2, 1, 0].map(
+      power => Z85[Math.floor(Number.parseInt(word, 16) / Z85.length ** power) % Z85.length],
+    ),
+  )
+  return { storageType: 'u', pathOrInlineDv: folder + digits.join('') }
 }
 
 /** Decodes Z85, in which five characters stand for four bytes. @param path The data file, for the error. */

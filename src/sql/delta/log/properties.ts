@@ -6,13 +6,29 @@ import { intervalMs, LOG_CLEANUP_PROPERTY, LOG_RETENTION_PROPERTY, RETENTION_PRO
 export const AUTO_COMPACT = 'delta.autoOptimize.autoCompact'
 export const AUTO_VACUUM = 'shoal.autoVacuum'
 export const APPEND_ONLY = 'delta.appendOnly'
+export const DELETION_VECTORS = 'delta.enableDeletionVectors'
+/** Records that `DELETION_VECTORS` was set through Shoal. Users neither set nor see it. */
+export const VECTORS_CHOSEN = 'shoal.deletionVectorsChosen'
 
-const FLAGS = [AUTO_COMPACT, AUTO_VACUUM, APPEND_ONLY, LOG_CLEANUP_PROPERTY]
+const FLAGS = [AUTO_COMPACT, AUTO_VACUUM, APPEND_ONLY, DELETION_VECTORS, LOG_CLEANUP_PROPERTY]
 const INTERVALS = [RETENTION_PROPERTY, LOG_RETENTION_PROPERTY]
 const KNOWN = [...FLAGS, ...INTERVALS]
 
 export function isEnabled({ configuration }: Metadata, key: string): boolean {
   return configuration[key]?.toLowerCase() === 'true'
+}
+
+/** A table's configuration after these properties are set, or else removed. */
+export function withProperties(
+  configuration: Metadata['configuration'],
+  properties: Record<string, string | undefined>,
+): Metadata['configuration'] {
+  const changed = { ...configuration, ...properties }
+  if (DELETION_VECTORS in properties)
+    changed[VECTORS_CHOSEN] = properties[DELETION_VECTORS] === 'true' ? 'true' : undefined
+  return Object.fromEntries(
+    Object.entries(changed).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
+  )
 }
 
 /** As in Delta, known keys may be written in any case. */

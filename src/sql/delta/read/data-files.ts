@@ -5,7 +5,7 @@ import type { DeletionVector } from '../../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
-import { vectorPath, z85Bytes } from '../log/deletion-vectors.ts'
+import { vectorPath, z85Bytes, type VectorOwner } from '../log/deletion-vectors.ts'
 import { fieldNamed, fieldsByPath, typeChangesOf, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { filesBelow, isMissing } from '../log/table-files.ts'
@@ -22,7 +22,7 @@ export interface DataFile {
   values: (string | null)[]
 }
 
-type LocatedFile = FoundFile & { deletionVector?: DeletionVector }
+type LocatedFile = FoundFile & { deletionVector?: DeletionVector; onlyRows?: DeletionVector }
 
 /** Up to this many files are resolved for every query. That costs one request and detects a lost file immediately. */
 const UNCACHED_FILES_MAX = 64
@@ -73,7 +73,7 @@ function valueReader(table: string, field: Field): (path: string, add: Add) => s
 export async function locateFiles(
   resolver: FileResolver,
   snapshot: Snapshot,
-  files: readonly DataFile[],
+  files: readonly Pick<DataFile, 'path' | 'add'>[],
   options: VersionOptions,
 ): Promise<LocatedFile[]> {
   const nowMs = performance.now()
@@ -84,7 +84,15 @@ export async function locateFiles(
     return entry !== undefined && entry.untilMs > nowMs ? entry.file : undefined
   })
   const unknown = files.filter((_, index) => known[index] === undefined)
-  const paths = [...new Set(unknown.flatMap(({ path, add }) => [path, vectorPath(add) ?? path]))]
+  const paths = [
+    ...new Set(
+      unknown.flatMap(({ path, add }) => [
+        path,
+        vectorPath(add) ?? path,
+        vectorPath(selectionOf(add)) ?? path,
+      ]),
+    ),
+  ]
   const found = await withTrashFallback(resolver, snapshot, options, async trashed => {
     if (trashed.size === 0) return await filesBelow(resolver, snapshot.path, paths, options)
     const shown = paths.map(path => posix.join(snapshot.path, path))
@@ -98,7 +106,12 @@ export async function locateFiles(
   return files.map(({ path, add }, index) => {
     if (known[index] !== undefined) return known[index]
     const deletionVector = vectorOf(add, byPath.get(vectorPath(add)))
-    const file = { ...byPath.get(path)!, ...(deletionVector && { deletionVector }) }
+    const onlyRows = vectorOf(selectionOf(add), byPath.get(vectorPath(selectionOf(add))))
+    const file = {
+      ...byPath.get(path)!,
+      ...(deletionVector && { deletionVector }),
+      ...(onlyRows && { onlyRows }),
+    }
     const sizeBytes = sizeOf(file.blocks)
     if (sizeBytes !== add.size)
       throw badContent(file.path, `it has ${sizeBytes} bytes, but the Delta log says ${add.size}`)
@@ -107,8 +120,16 @@ export async function locateFiles(
   })
 }
 
+/** `onlyRows` is found like a deletion vector. */
+function selectionOf({ path, onlyRows }: Add): VectorOwner {
+  return { path, deletionVector: onlyRows }
+}
+
 /** @param file Undefined for an inline vector. */
-function vectorOf({ path, deletionVector }: Add, file: FoundFile | undefined): DeletionVector | undefined {
+function vectorOf(
+  { path, deletionVector }: VectorOwner,
+  file: FoundFile | undefined,
+): DeletionVector | undefined {
   if (deletionVector === undefined) return undefined
   // The first byte of a file of vectors is its version.
   const { pathOrInlineDv, offset = 1, sizeInBytes: sizeBytes, cardinality } = deletionVector

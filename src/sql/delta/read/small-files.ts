@@ -3,8 +3,9 @@ import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, partitionFields, type DataFile } from './data-files.ts'
 import { localTimeOf } from './partition-values.ts'
+import { rowCountOf } from './statistics.ts'
 
-/** Finds the files that compaction would merge. */
+/** Finds the files that compaction would merge, or rewrite without their deleted rows. */
 
 const COMPACTION = {
   /** The input of one task of OPTIMIZE, and so about the largest file that it writes. Files below half of it are small. */
@@ -17,6 +18,8 @@ const COMPACTION = {
   surplusFiles: 16,
   /** Up to this size a file costs more to open than to read, so auto compaction always merges it. */
   tinyBytes: 128 * 2 ** 10,
+  /** A file with a larger share of deleted rows is rewritten, whatever its size. It is Delta's default. */
+  deletedShare: 0.05,
 } as const
 
 /** The ids of the tables that each connection has been advised of. */
@@ -24,14 +27,39 @@ const advised = new WeakMap<FileResolver, Set<string>>()
 
 /** The input of each task of OPTIMIZE, which writes one file for each partition in it. */
 export function compactionBatches(snapshot: Snapshot): DataFile[][] {
-  return batchesOf(snapshot, smallFilesOf(snapshot))
+  return batchesOf(snapshot, binsOf(byPartition(snapshot, file => isSmall(file) || hasManyDeleted(file))))
 }
 
 /** The same for auto compaction. Empty until enough files have gathered. */
 export function autoCompactionBatches(snapshot: Snapshot): DataFile[][] {
-  const partitions = smallFilesOf(snapshot).map(lowestTier)
+  const partitions = byPartition(snapshot, isSmall).map(lowestTier)
   const surplus = partitions.reduce((sum, { length }) => sum + Math.max(0, length - 2), 0)
-  return surplus < COMPACTION.surplusFiles ? [] : batchesOf(snapshot, partitions)
+  const hasGathered = surplus >= COMPACTION.surplusFiles
+  const merged = new Set(hasGathered ? partitions.flat() : [])
+  // A tiny file waits for the next merge, or else a few changed rows would cost a compaction each time.
+  const isDue = (file: DataFile): boolean =>
+    merged.has(file) || (hasManyDeleted(file) && (hasGathered || file.add.size > COMPACTION.tinyBytes))
+  return batchesOf(snapshot, binsOf(byPartition(snapshot, isDue)))
+}
+
+/** The same for REORG, which rewrites each file that has a deleted row. */
+export function purgeBatches(snapshot: Snapshot): DataFile[][] {
+  const partitions = byPartition(snapshot, ({ add }) => add.deletionVector !== undefined)
+  return batchesOf(
+    snapshot,
+    partitions.flatMap(files => packed(files, weightOf)),
+  )
+}
+
+function isSmall({ add }: DataFile): boolean {
+  return add.size < COMPACTION.batchBytes / 2
+}
+
+function hasManyDeleted({ add }: DataFile): boolean {
+  return (
+    add.deletionVector !== undefined &&
+    add.deletionVector.cardinality > COMPACTION.deletedShare * (rowCountOf(add) ?? 0)
+  )
 }
 
 /**
@@ -48,11 +76,11 @@ function lowestTier(files: readonly DataFile[]): DataFile[] {
   return files.filter(({ add }) => add.size <= limitBytes)
 }
 
-/** The small files of each partition. They keep the order of writing, so that statistics still skip files. */
-function smallFilesOf(snapshot: Snapshot): DataFile[][] {
+/** Some files of each partition. They keep the order of writing, so that statistics still skip files. */
+function byPartition(snapshot: Snapshot, isChosen: (file: DataFile) => boolean): DataFile[][] {
   const timeForms = timeFormsOf(snapshot)
-  const small = dataFilesOf(snapshot).filter(({ add }) => add.size < COMPACTION.batchBytes / 2)
-  return [...Map.groupBy(small, file => JSON.stringify(file.values) + timeForms(file)).values()]
+  const chosen = dataFilesOf(snapshot).filter(isChosen)
+  return [...Map.groupBy(chosen, file => JSON.stringify(file.values) + timeForms(file)).values()]
 }
 
 /** Partition times with and without an offset are merged separately: to their writer, they may be different instants. */
@@ -63,12 +91,14 @@ function timeFormsOf(snapshot: Snapshot): (file: DataFile) => string {
 
 /** The groups of files that become one file each. */
 function binsOf(partitions: readonly DataFile[][]): DataFile[][] {
-  return partitions.flatMap(files => packed(files, weightOf)).filter(bin => bin.length > 1)
+  return partitions
+    .flatMap(files => packed(files, weightOf))
+    .filter(bin => bin.length > 1 || bin.some(hasManyDeleted))
 }
 
-function batchesOf(snapshot: Snapshot, partitions: readonly DataFile[][]): DataFile[][] {
+function batchesOf(snapshot: Snapshot, all: readonly DataFile[][]): DataFile[][] {
   const timeForms = timeFormsOf(snapshot)
-  return [...Map.groupBy(binsOf(partitions), bin => timeForms(bin[0]!)).values()]
+  return [...Map.groupBy(all, bin => timeForms(bin[0]!)).values()]
     .flatMap(bins => packed(bins, bin => bin.reduce((sum, file) => sum + weightOf(file), 0)))
     .map(bins => bins.flat())
 }
@@ -78,7 +108,10 @@ export function adviseCompaction(files: FileResolver, table: Snapshot, warn: (te
   const { path, metadata } = table
   const ids = advised.get(files) ?? new Set()
   if (table.files.size <= COMPACTION.advisedFiles || !path.startsWith('/') || ids.has(metadata.id)) return
-  if (binsOf(smallFilesOf(table)).reduce((sum, bin) => sum + bin.length - 1, 0) < COMPACTION.advisedFiles)
+  if (
+    binsOf(byPartition(table, isSmall)).reduce((sum, bin) => sum + bin.length - 1, 0) <
+    COMPACTION.advisedFiles
+  )
     return
   advised.set(files, ids.add(metadata.id))
   warn(`${path} has very many small files, which slow its queries: merge them with OPTIMIZE ${literal(path)}`)

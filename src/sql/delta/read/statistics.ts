@@ -60,6 +60,16 @@ export function rowCountOf({ stats = '' }: Add): number | undefined {
   return digits === undefined ? undefined : Number(digits)
 }
 
+/** The rows that its deletion vector leaves. */
+export function liveRowCountOf(add: Add): number | undefined {
+  const rows = rowCountOf(add)
+  return rows === undefined ? undefined : rows - (add.deletionVector?.cardinality ?? 0)
+}
+
+export function hasValidStatistics({ stats }: Add): boolean {
+  return member(parsed(stats), 'numRecords') !== undefined
+}
+
 function columnStatistics(field: Field, { stats }: Add): ColumnStatistics {
   const { metadata, physicalName: name = field.name } = field
   const read = scalarOf(field.type)

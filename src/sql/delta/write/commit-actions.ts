@@ -8,6 +8,7 @@ import type { ReadSet } from '../commit/conflicts.ts'
 import { localTimesIn, partitionKey } from './partition-values.ts'
 import { schemaOf, type TableSchema } from './table-layout.ts'
 import { checkProperties, columnNeedingNtz, protocolFor } from './writer-features.ts'
+import { isEnabled, VECTORS_CHOSEN, withProperties } from '../log/properties.ts'
 
 /** What a commit does besides adding the files that were written for it. */
 export interface Change extends Omit<ReadSet, 'snapshot'> {
@@ -15,7 +16,7 @@ export interface Change extends Omit<ReadSet, 'snapshot'> {
   operation: string
   parameters?: Record<string, string>
   metrics?: Record<string, number>
-  /** Files of earlier versions that it adds again. */
+  /** Files of earlier versions that it adds again, perhaps with other deletion vectors. */
   restores?: readonly Add[]
   /** False if it only moves rows between files. @default true */
   dataChange?: boolean
@@ -139,9 +140,13 @@ function metadataActions(
     metaData = { ...(base?.metadata ?? newTable(nowMs)), schemaString, partitionColumns }
   }
   if (base !== undefined && properties !== undefined) checkProperties(base, properties)
-  metaData &&= { ...metaData, configuration: { ...metaData.configuration, ...properties } }
+  metaData &&= { ...metaData, configuration: withProperties(metaData.configuration, properties ?? {}) }
   if (metaData === undefined || isDeepStrictEqual(metaData, base?.metadata)) return []
-  const protocol = protocolFor(fieldsOf(base?.path ?? '', metaData.schemaString), base?.protocol)
+  const protocol = protocolFor(
+    fieldsOf(base?.path ?? '', metaData.schemaString),
+    base?.protocol,
+    isEnabled(metaData, VECTORS_CHOSEN),
+  )
   return protocol === undefined ? [{ metaData }] : [{ protocol }, { metaData }]
 }
 

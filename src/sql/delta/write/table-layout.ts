@@ -21,6 +21,7 @@ import { codeWarning } from './text-warnings.ts'
 import { alterStatement, type NewType } from './type-paths.ts'
 import { lacksValues, UNTYPED_MARK } from './wider-types.ts'
 import { raiseWarning } from '../../duckdb/row-warnings.ts'
+import type { MarkedFile } from '../../../rdd/plan/fragment.ts'
 
 /** Maps the columns of a query to those of a table's data files. */
 
@@ -48,6 +49,12 @@ export interface TableFiles {
   localized: Set<string>
   /** Wraps a query so that it returns `columns`. */
   select(sql: string): string
+}
+
+/** The data files for which a write's tasks produce deletion vectors. */
+export interface VectorFiles {
+  format: 'vectors'
+  files: MarkedFile[]
 }
 
 export interface GivenColumn extends TypedColumn {

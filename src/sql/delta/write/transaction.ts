@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { hasCode, ignoring } from '../../../base/errors.ts'
+import { hasCode, ignoring, invariant } from '../../../base/errors.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
@@ -19,11 +19,12 @@ import {
   type GivenRows,
   type TableFiles,
   type TableSchema,
+  type VectorFiles,
 } from './table-layout.ts'
 import { booleansWarning, numbersWarning, zoneWarning } from './text-warnings.ts'
 import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
 import type { Field } from '../log/schema.ts'
-import { statisticsOf } from '../read/statistics.ts'
+import { rowCountOf, statisticsOf } from '../read/statistics.ts'
 import {
   mayBeRespelled,
   rewriteWarning,
@@ -36,6 +37,9 @@ import { withStatsColumns } from './stats-columns.ts'
 import { hasPath, withNewTypes, type NewType } from './type-paths.ts'
 import { NarrowTable } from './wider-types.ts'
 import { recordCommit } from '../read/stale-reads.ts'
+import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
+import { locateFiles } from '../read/data-files.ts'
+import { descriptorsOf, withVector } from './written-vectors.ts'
 
 export interface TableRows extends GivenRows, Disposable {
   origins: RowOrigins
@@ -44,7 +48,17 @@ export interface TableRows extends GivenRows, Disposable {
   /** The warnings for values of these texts that the files of `stored` have in another spelling. */
   compareSpellings(texts: readonly StoredText[], written: Snapshot, stored: Snapshot): Promise<string[]>
   /** Runs a job that saves the files below `prefix` in a new directory. @returns the tables that it has read */
-  save(files: TableFiles, directory: string, prefix: string): Promise<TableVersion[]>
+  save(files: TableFiles | VectorFiles, directory: string, prefix: string): Promise<TableVersion[]>
+}
+
+/** A data file with rows to update or delete. */
+export interface TouchedFile {
+  add: Add
+  /** Relative to the table. */
+  path: string
+  changed: number
+  /** Those of the changed rows that get no new version. */
+  deleted: number
 }
 
 export interface WriteContext extends AbortOptions {
@@ -60,6 +74,8 @@ export class Transaction implements Disposable {
   readonly reads: TableVersion[] = []
   /** The values that it reads as text, and that SQL may spell differently. */
   readonly keptTexts: StoredText[] = []
+  /** The files that have got a new deletion vector. */
+  readonly #marked: Add[] = []
   readonly #id = randomUUID()
   readonly #context: WriteContext
   readonly #path: string
@@ -148,7 +164,36 @@ export class Transaction implements Disposable {
     if (warning !== undefined && !this.#textWarnings.has(name)) this.#textWarnings.set(name, warning)
   }
 
-  async #save(rows: TableRows, schema: TableSchema, layout: TableFiles): Promise<number> {
+  /**
+   * Runs a job that writes new deletion vectors. The commit must remove these files, and adds them again with their vectors.
+   * @param rows The rows to delete, as `savedVectors` takes them.
+   */
+  async markDeleted(rows: TableRows, touched: readonly TouchedFile[]): Promise<void> {
+    const { files: resolver, signal } = this.#context
+    const located = await locateFiles(resolver, this.#base!, touched, { signal, isLatest: true })
+    const files = located.map(({ path, deletionVector }, at) => ({
+      path,
+      rows: rowCountOf(touched[at]!.add)!,
+      ...(deletionVector && { deletionVector }),
+    }))
+    const { folder, written } = await this.#runJob(rows, { format: 'vectors', files })
+    const descriptors = descriptorsOf(folder, written)
+    for (const [at, { add, changed }] of touched.entries()) {
+      const vector = descriptors.get(files[at]!.path)
+      const expected = (add.deletionVector?.cardinality ?? 0) + changed
+      invariant(
+        vector?.cardinality === expected,
+        'a new deletion vector has the earlier rows and the changed ones',
+      )
+      this.#marked.push(withVector(add, vector))
+    }
+  }
+
+  /** @returns the written files, and their folder relative to the table */
+  async #runJob(
+    rows: TableRows,
+    layout: TableFiles | VectorFiles,
+  ): Promise<{ folder: string; written: WrittenFile[] }> {
     const { files, signal } = this.#context
     // Each job needs an output directory of its own.
     using later = this.#jobCount++ === 0 ? undefined : new StagedWrite(files, this.#id, { signal })
@@ -157,7 +202,12 @@ export class Transaction implements Disposable {
     this.addReads(await rows.save(layout, staged.directory, staged.prefix))
     const written = await staged.writtenFiles()
     if (later !== undefined && written.length > 0) await this.#staged.adopt(later, subfolder)
-    const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
+    return { folder: later ? `${staged.folder}/${subfolder}` : staged.folder, written }
+  }
+
+  async #save(rows: TableRows, schema: TableSchema, layout: TableFiles): Promise<number> {
+    const { folder, written } = await this.#runJob(rows, layout)
+    const adds = addsOf(folder, written, schema)
     for (const add of adds) this.adds.push(add)
     for (const { field, type } of layout.given) {
       const warning =
@@ -202,7 +252,10 @@ export class Transaction implements Disposable {
     const staged = this.#staged
     const options = { signal }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
-    const actions = commitActions(change, { id, base, adds: this.adds, readsTable: this.reads.length > 0 })
+    const actions = commitActions(
+      { restores: this.#marked, ...change },
+      { id, base, adds: this.adds, readsTable: this.reads.length > 0 },
+    )
     const lines = actionLines(actions.map(action => withStatsColumns(action, change)))
     await staged.putCommit(lines, base === undefined)
     const readSet = base && { ...change, snapshot: base }
@@ -217,7 +270,7 @@ export class Transaction implements Disposable {
     await checkpointIfDue(files, base, version, staged.folder, options).catch((error: unknown) =>
       warn(`version ${version} of ${path} was written, but its checkpoint was not: ${String(error)}`),
     )
-    if (this.adds.length === 0)
+    if (this.adds.length + this.#marked.length === 0)
       await files.store.remove(`${path}/${staged.folder}`, { signal, skipTrash: true }).catch(() => undefined)
     return version
   }

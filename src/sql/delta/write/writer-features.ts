@@ -15,6 +15,7 @@ import { typesIn } from './table-schema.ts'
 const LISTING = { minReaderVersion: 3, minWriterVersion: 7 } as const
 const DEFAULT_PROTOCOL: Protocol = { minReaderVersion: 1, minWriterVersion: 2 }
 const NTZ = 'timestampNtz'
+const VECTORS = 'deletionVectors'
 
 /** The features implied by legacy writer versions, each with the first version that implies it. */
 const IMPLIED = {
@@ -33,7 +34,7 @@ const KNOWN = new Set([
   NTZ,
   'vacuumProtocolCheck',
   'allowColumnDefaults',
-  'deletionVectors',
+  VECTORS,
   'variantType',
   'variantType-preview',
 ])
@@ -71,8 +72,6 @@ export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
   const constraint = Object.keys(metadata.configuration).find(key => key.startsWith('delta.constraints.'))
   if (constraint !== undefined) throw unwritable(path, `the feature checkConstraints (${constraint})`)
   if (snapshot.mapping !== undefined) throw unwritable(path, 'the feature columnMapping')
-  if (snapshot.files.values().some(({ deletionVector }) => deletionVector !== undefined))
-    throw unwritable(path, 'the feature deletionVectors')
   if (isEnabled(metadata, 'delta.enableChangeDataFeed')) throw unwritable(path, 'the feature changeDataFeed')
   if (removesRows && isEnabled(metadata, APPEND_ONLY))
     throw sqlRefused(`${path} has the property delta.appendOnly, so its rows cannot be replaced`)
@@ -98,7 +97,11 @@ export function mayCheckpoint({ metadata: { configuration }, transactions }: Sna
 }
 
 /** The lowest protocol for these fields. Undefined if the table has it already. */
-export function protocolFor(fields: Field[], current: Protocol | undefined): Protocol | undefined {
+export function protocolFor(
+  fields: Field[],
+  current: Protocol | undefined,
+  hasVectors = false,
+): Protocol | undefined {
   const protocol = current ?? DEFAULT_PROTOCOL
   const version = protocol.minWriterVersion
   const isListing = version === LISTING.minWriterVersion
@@ -109,9 +112,13 @@ export function protocolFor(fields: Field[], current: Protocol | undefined): Pro
   const hasNotNull = fieldsByPath({ type: 'struct', fields }).some(([, { nullable }]) => !nullable)
   const lacksInvariants = hasNotNull && !written.includes('invariants')
   const writerFeatures = lacksInvariants ? [...written, 'invariants'] : written
-  if (columnNeedingNtz(fields, protocol) !== undefined) {
+  const added = [
+    ...(columnNeedingNtz(fields, protocol) === undefined ? [] : [NTZ]),
+    ...(hasVectors && !written.includes(VECTORS) ? [VECTORS] : []),
+  ]
+  if (added.length > 0) {
     const read = protocol.readerFeatures ?? written.filter(name => name === 'columnMapping')
-    return { ...LISTING, readerFeatures: [...read, NTZ], writerFeatures: [...writerFeatures, NTZ] }
+    return { ...LISTING, readerFeatures: [...read, ...added], writerFeatures: [...writerFeatures, ...added] }
   }
   if (!lacksInvariants) return current === undefined ? protocol : undefined
   return isListing ? { ...protocol, writerFeatures } : { ...protocol, minWriterVersion: IMPLIED.invariants }

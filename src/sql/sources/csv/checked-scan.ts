@@ -7,7 +7,7 @@ import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { parseCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
-import { withoutDeletedRows } from '../files/deletion-filter.ts'
+import { rowNumberIn, withoutDeletedRows } from '../files/deletion-filter.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
 import { nameOf, mismatchError, mismatchWarning, type TypeMismatch } from '../inference/type-mismatch.ts'
@@ -169,6 +169,7 @@ export class CheckedScan {
       values.length === 1 ? literal(values[0]!) : `${literalList(values)}[file_index::BIGINT + 1]`
     const constant = constants.indexOf(name)
     if (constant >= 0) return ofFile(this.files.map(({ file }) => file.constants[constant] ?? null))
+    if (name === this.#scan.rowNumber) return rowNumberIn(this.files)
     if (this.#values !== undefined) return this.#values.get(name) ?? 'NULL'
     if (!this.#reading.names.some(each => folded(each) === folded(name))) return 'NULL'
     const raw = identifier(name)

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { BIGINT, VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import {
   columnOfField,
   dataTypeOf,
@@ -50,12 +50,14 @@ interface DeltaTable {
   columns: TypedColumn[]
   /** The column with each row's file. */
   filename: string | undefined
+  /** The column with each row's number in that file. */
+  rowNumber?: string | undefined
   resolver: FileResolver
 }
 
 /** One version of a Delta table. Files are resolved at planning time, after data skipping. */
 export async function deltaSource(
-  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'isPinned' | 'resolver'>,
+  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'isPinned' | 'resolver' | 'rowNumber'>,
   options: ReadonlyMap<string, string>,
   {
     database,
@@ -81,6 +83,7 @@ export async function deltaSource(
     }
   })
   if (filename !== undefined) columns.push({ name: filename, type: VARCHAR })
+  if (given.rowNumber !== undefined) columns.push({ name: given.rowNumber, type: BIGINT })
   const table = { ...given, snapshot, columns, filename }
   const warnIfStale = staleReadCheck(snapshot, warn)
   return {
@@ -163,6 +166,7 @@ async function relationOf(
     blocks: file.blocks,
     reading: 0,
     ...(file.deletionVector && { deletionVector: file.deletionVector }),
+    ...(file.onlyRows && { onlyRows: file.onlyRows }),
     constants: filename === undefined ? live[index]!.values : [...live[index]!.values, file.path],
   }))
   return {
@@ -178,6 +182,7 @@ async function relationOf(
       paths: [path],
       table: { path, id: snapshot.metadata.id, version, isLatest: isLatest && !table.isPinned },
       ...(mapping && { mapping }),
+      ...(table.rowNumber !== undefined && { rowNumber: table.rowNumber }),
       files,
       readings: [{ names: [], options: [], headOptions: [] }],
       constants: [...partitions.map(({ name }) => name), ...(filename === undefined ? [] : [filename])],

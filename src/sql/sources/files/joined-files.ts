@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { collect } from '../../../base/body.ts'
-import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
+import { skipsRows, type Scan, type ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import { checkFreeSpace } from '../../duckdb/disk-space.ts'
 import type { Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
@@ -58,7 +58,7 @@ export interface Stager {
 /** Whether the range is in a small file of a multi-file scan. For text it must cover the whole file. */
 export function isSmall({ files, format }: Scan, file: ScannedFile, { start, end }: Extent): boolean {
   // A deletion vector numbers the rows of one file.
-  if (file.deletionVector !== undefined) return false
+  if (skipsRows(file)) return false
   const sizeBytes = sizeOf(file.blocks)
   return (
     files.length > 1 && sizeBytes <= JOINED.fileBytes && (format === 'parquet' || end - start === sizeBytes)

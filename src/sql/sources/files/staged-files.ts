@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { LRUCache } from 'lru-cache'
 import { isUnsplittable, utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import { blocksWithin, sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
-import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
+import { skipsRows, type Scan, type ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
 import type { StoredBlock } from '../../../rdd/plan/stored-file.ts'
 import { cleanText, mayHaveSpaceLine } from './clean-text.ts'
@@ -70,7 +70,7 @@ export async function stageParquet(
   const groups = footer.groupsIn(range)
   const chunks: ColumnChunk[] = []
   // The first pages may have only deleted rows.
-  const firstRows = file.deletionVector === undefined ? host.firstRows : undefined
+  const firstRows = skipsRows(file) ? undefined : host.firstRows
   for (const group of groups) {
     const all = firstRows === undefined ? group.chunks : await firstPages(source, group, firstRows)
     chunks.push(...all.filter(({ column }) => columns.has(column)))

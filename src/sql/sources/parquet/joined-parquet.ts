@@ -1,13 +1,8 @@
 import { bodyOf } from '../../../base/body.ts'
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
-import { CHUNK_METADATA, GROUP } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
-import { ParquetFooter, type RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
-import {
-  integerBytes,
-  isInteger,
-  ThriftReader,
-} from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
+import { movedGroup } from '../../../rdd/io/formats/parquet/footer/moved-group.ts'
+import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
 import { projectionOf } from './projection.ts'
 import { hasUnsupportedChunk } from '../../duckdb/parquet/unsupported-chunks.ts'
@@ -17,11 +12,6 @@ import { hasUnsupportedChunk } from '../../duckdb/parquet/unsupported-chunks.ts'
 interface ParquetPart extends Part {
   footer: ParquetFooter
 }
-
-/** The fields of parquet.thrift that hold positions in the file. */
-const POSITIONS = { group: [5], chunk: [2, 4, 6], metadata: [9, 10, 11, 14] } as const
-/** Writers use smaller offsets to mean "absent". */
-const POSITION_MIN = 4
 
 /** Whether rows may move to other files. Options such as file_row_number depend on their boundaries. */
 export function mayMoveRows({ options }: Reading): boolean {
@@ -57,31 +47,9 @@ export function parquetJoiner(
       const groups = parts.flatMap(({ content, footer }) => {
         const start = at
         at += content.length
-        return footer.groups.map(group => moved(group, start))
+        return footer.groups.map(group => movedGroup(group, old => start + old))
       })
       return [...parts.map(({ content }) => content), parts[0]!.footer.tailFor(groups)]
     },
   }
-}
-
-/** Shifts the offsets in a row group's metadata by `bytes`. */
-function moved(group: RowGroup, bytes: number): RowGroup {
-  const { encoded } = group
-  const reader = new ThriftReader(Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length))
-  const pieces: Uint8Array[] = []
-  let copied = 0
-  const struct = (positions: readonly number[], nested?: { field: number; read: () => unknown }): void =>
-    reader.struct((field, type) => {
-      if (field === nested?.field) nested.read()
-      if (!positions.includes(field) || !isInteger(type)) return
-      const start = reader.at
-      const position = reader.integer()
-      if (position < POSITION_MIN) return
-      pieces.push(encoded.subarray(copied, start), integerBytes(position + bytes))
-      copied = reader.at
-    })
-  const chunk = (): void =>
-    struct(POSITIONS.chunk, { field: CHUNK_METADATA, read: () => struct(POSITIONS.metadata) })
-  struct(POSITIONS.group, { field: GROUP.chunks, read: () => reader.list(chunk) })
-  return { ...group, encoded: Buffer.concat([...pieces, encoded.subarray(copied)]) }
 }

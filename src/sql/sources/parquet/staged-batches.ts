@@ -13,6 +13,7 @@ import type { Staged, Unstaged } from '../files/joined-files.ts'
 import type { Staging } from '../files/staged-files.ts'
 import { sizeOfGroups } from '../files/staged-size.ts'
 import type { Projection } from './projection.ts'
+import { skipsRows } from '../../../rdd/plan/fragment.ts'
 
 /** The allocator holds more than the pages, and an idle DuckDB takes the worker's usual margin. */
 const PAGE_OVERHEAD = 4 / 3
@@ -87,7 +88,7 @@ export async function stageDecoded(staging: Staging, projection: Projection): Pr
 
 function neededRows({ host, file }: Unstaged): number {
   // The first rows may all be deleted.
-  return file.deletionVector === undefined ? (host.firstRows ?? Infinity) : Infinity
+  return skipsRows(file) ? Infinity : (host.firstRows ?? Infinity)
 }
 
 async function* batchesOf(

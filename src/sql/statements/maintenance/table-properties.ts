@@ -1,6 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Metadata } from '../../delta/log/actions.ts'
-import { canonicalKey, canonicalSetting, keyFault, valueFault } from '../../delta/log/properties.ts'
+import {
+  canonicalKey,
+  canonicalSetting,
+  keyFault,
+  valueFault,
+  VECTORS_CHOSEN,
+  withProperties,
+} from '../../delta/log/properties.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { Transaction } from '../../delta/write/transaction.ts'
 import { checkProperties, checkWritable } from '../../delta/write/writer-features.ts'
@@ -29,7 +36,7 @@ export function parseAlterProperties(cursor: Cursor, target: Target): ParsedStat
       return await commitProperties(session, target, snapshot, {
         operation: 'SET TBLPROPERTIES',
         parameters: { properties: JSON.stringify(properties) },
-        configuration: { ...snapshot.metadata.configuration, ...properties },
+        configuration: withProperties(snapshot.metadata.configuration, properties),
       })
     },
   }
@@ -53,9 +60,7 @@ function parseUnset(cursor: Cursor, target: Target): ParsedStatement {
       return await commitProperties(session, target, snapshot, {
         operation: 'UNSET TBLPROPERTIES',
         parameters: { properties: JSON.stringify(keys), ifExists: String(mayLack) },
-        configuration: Object.fromEntries(
-          Object.entries(configuration).filter(([key]) => !keys.includes(key)),
-        ),
+        configuration: withProperties(configuration, Object.fromEntries(keys.map(key => [key, undefined]))),
       })
     },
   }
@@ -94,7 +99,9 @@ export function parseShowProperties(cursor: Cursor): ParsedStatement {
     run: async session => {
       const { metadata } = await target.snapshot(session)
       const all = Object.entries(metadata.configuration).map(([key, value]) => ({ key, value }))
-      const properties = JSON.stringify(all.filter(({ key }) => keys?.includes(key) ?? true))
+      const properties = JSON.stringify(
+        all.filter(({ key }) => keys?.includes(key) ?? key !== VECTORS_CHOSEN),
+      )
       return { message: '', rows: generated(PROPERTIES, target.position), values: { properties } }
     },
   }

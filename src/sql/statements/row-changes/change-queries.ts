@@ -10,6 +10,10 @@ export const TOUCHED = '__touched'
 export const SOURCE = '__source'
 /** The column of both with each row's file. */
 export const FILE = '__shoal_file'
+/** The column with each row's number in its file. */
+export const ROW = '__shoal_row'
+/** The result of `touchedQuery` with row numbers. */
+export const CHANGED = '__changed'
 
 const SHOWN_KEY_CHARACTERS_MAX = 80
 
@@ -50,21 +54,44 @@ export function joinedQuery({ prefix, alias, join }: RowChange, targetNames: rea
   return `${prefix} SELECT * EXCLUDE (${own.join(', ')}) FROM ${TARGET} AS ${alias}, ${join!.from}`
 }
 
-/** Each file with rows to update or delete: their number, the deleted ones, and the most matches of one row. */
-export function touchedQuery(change: RowChange): string {
-  const { prefix, alias, join } = change
-  const all = change.clauses.filter(({ side }) => side !== 'source')
-  const deletes = all.filter(({ action }) => action === 'delete')
-  const isDeleted = deletes.length === all.length ? 'true' : appliesTo(change, deletes)
-  // It does not matter which of several matches deletes a row.
-  const mayClash = join && all.some(({ side, action }) => side === 'matched' && action !== 'delete')
-  const matches = mayClash ? `(SELECT count(*) ${matchesOf(change, all)})` : '0'
-  const items = `${alias}.${FILE}, ${isDeleted} AS __deleted, ${matches} AS __matches`
-  const rows = `SELECT ${items} FROM ${TARGET} AS ${alias} WHERE ${appliesTo(change, all)}`
+/**
+ * Each file with rows to update or delete: their number, the deleted ones, and the most matches of one row.
+ * @param withRows Gives that for each `word` of 64 rows instead, with the changed ones as `bits`.
+ */
+export function touchedQuery(change: RowChange, withRows: boolean): string {
+  const { prefix } = change
+  const rows = changedRows(change, withRows)
   const counts =
     'count(*) AS changed, count(CASE WHEN __deleted THEN 1 END) AS deleted, max(__matches) AS matches'
-  return `${prefix} SELECT ${FILE} AS file, ${counts} FROM (${rows}) GROUP BY ${FILE}`
+  if (!withRows) return `${prefix} SELECT ${FILE} AS file, ${counts} FROM (${rows}) GROUP BY ${FILE}`
+  const bits = `bit_or(${1n << 63n}::UBIGINT >> (${ROW} & 63)::UBIGINT)`
+  return `${prefix} SELECT ${FILE} AS file, ${ROW} >> 6 AS word, ${bits} AS bits, ${counts} FROM (${rows}) GROUP BY 1, 2`
 }
+
+/** Each row to change: where it is, whether it is deleted, and how many rows of the source would change it. */
+function changedRows(change: RowChange, withRows: boolean): string {
+  const { alias, join } = change
+  const all = change.clauses.filter(({ side }) => side !== 'source')
+  const deletes = all.filter(({ action }) => action === 'delete')
+  const place = withRows ? `${alias}.${FILE}, ${alias}.${ROW}` : `${alias}.${FILE}`
+  // It does not matter which of several matches deletes a row.
+  const mayClash = join && all.some(({ side, action }) => side === 'matched' && action !== 'delete')
+  // Rows with numbers can be grouped after a join, which is several times faster than a count in a subquery.
+  if (withRows && mayClash && all.every(({ side }) => side === 'matched')) {
+    const items = `${place}, bool_or(${guardsOf(deletes, 'matched') || 'false'}) AS __deleted, count(*) AS __matches`
+    return `SELECT ${items} FROM ${TARGET} AS ${alias}, ${join.from} WHERE ${join.on} AND (${guardsOf(all, 'matched')}) GROUP BY 1, 2`
+  }
+  const isDeleted = deletes.length === all.length ? 'true' : appliesTo(change, deletes)
+  const matches = mayClash ? `(SELECT count(*) ${matchesOf(change, all)})` : '0'
+  return `SELECT ${place}, ${isDeleted} AS __deleted, ${matches} AS __matches FROM ${TARGET} AS ${alias} WHERE ${appliesTo(change, all)}`
+}
+
+/** Adds the words up to what `touchedQuery` gives without row numbers. */
+export const TOTALS_QUERY = `SELECT file, sum(changed) AS changed, sum(deleted) AS deleted, max(matches) AS matches FROM ${CHANGED} GROUP BY file`
+
+/** The words of each file in the JSON array `$files`. */
+export const VECTORS_QUERY = `SELECT file, list({'word': word, 'bits': bits}) AS words FROM ${CHANGED}
+  WHERE file IN (SELECT unnest(from_json($files, '["VARCHAR"]'))) GROUP BY file`
 
 /** One row of the table that several source rows would change: the values of these columns, and its matches. */
 export function clashQuery(change: RowChange, keys: readonly string[]): string {
@@ -115,9 +142,10 @@ export function rewriteQuery(change: RowChange): Updates & { sql: string } {
   return { updates, sql: `${prefix} ${selects.join(' UNION ALL BY NAME ')}` }
 }
 
-export function insertQuery(change: RowChange, clause: Clause, values: readonly Assignment[]): string {
+/** The rows that a clause inserts, or the new versions of those that it updates in the touched files. */
+export function newRowsQuery(change: RowChange, clause: Clause, values: readonly Assignment[]): string {
   const items = values.map(({ value }, at) => `(${value}) AS __value${at}`)
-  return `${change.prefix} SELECT ${items.join(', ')} ${rowsFor(change, clause, TARGET)}`
+  return `${change.prefix} SELECT ${items.join(', ')} ${rowsFor(change, clause, clause.side === 'source' ? TARGET : TOUCHED)}`
 }
 
 /** Gives a row if the table has one that the condition selects, or that matches the source. */

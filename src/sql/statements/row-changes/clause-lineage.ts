@@ -4,11 +4,12 @@ import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { candidatesOf } from '../../lineage/flows.ts'
 import { QueryLineage } from '../../lineage/query-lineage.ts'
-import { callQualifiers, nameParts } from '../../parser/nodes.ts'
+import { callQualifiers, conjuncts, nameParts } from '../../parser/nodes.ts'
 import { outerTables } from '../../parser/table-names.ts'
 import { tokensOf } from '../../parser/tokens.ts'
 import { expressionsIn, type Query } from '../../parser/tree.ts'
 import { SOURCE, TARGET, type RowChange } from './change-queries.ts'
+import type { JoinKey } from './key-skipping.ts'
 
 /** What the conditions and values of a row change do with the columns of its two sides. */
 
@@ -72,6 +73,30 @@ export async function onlyCompared(
   }
   const targets = await sourceTargets(storesAll, fields.map(columnOfField), fields, parse)
   return targets.filter(field => field !== undefined)
+}
+
+/** The columns that the condition of a MERGE requires to be equal. */
+export async function joinKeys(
+  { alias, join }: RowChange,
+  source: Columns,
+  fields: readonly Field[],
+  parse: Parser,
+): Promise<JoinKey[]> {
+  const tree = await parse(`SELECT 1 FROM ${join!.from}, ${TARGET} AS ${alias} WHERE ${join!.on}`)
+  if (tree?.type !== 'SELECT_NODE') return []
+  const lineage = lineageOf(tree, { [SOURCE]: source, [TARGET]: fields.map(columnOfField) })
+  return conjuncts(tree.where_clause).flatMap(test => {
+    if (test.type !== 'COMPARE_EQUAL') return []
+    const indexes = new Map<string, number>()
+    for (const operand of [test.left, test.right].filter(each => each.class === 'COLUMN_REF')) {
+      const [flow] = lineage.ofExpression(operand)
+      const isWhole = flow?.how === 'passed' && flow.from.length + flow.to.length === 0
+      if (isWhole && flow.source.kind === 'column') indexes.set(flow.source.table, flow.source.index)
+    }
+    return indexes.size < 2
+      ? []
+      : { field: fields[indexes.get(TARGET)!]!, source: source[indexes.get(SOURCE)!]! }
+  })
 }
 
 /**

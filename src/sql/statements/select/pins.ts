@@ -31,15 +31,23 @@ export class Pins {
   /** For each bound name, which of its columns of `Date` values hold only days. All files of a table share the answers. */
   readonly days = new Map<string, Map<string, boolean>>()
 
-  /** Binds a name to the files of a snapshot. @param filename Adds a column of this name with each row's file. */
-  bind(name: string, snapshot: Snapshot, filename?: string): void {
+  /**
+   * Binds a name to the files of a snapshot.
+   * @param filename Adds a column of this name with each row's file.
+   * @param rowNumber Adds one with its number in that file.
+   */
+  bind(name: string, snapshot: Snapshot, filename?: string, rowNumber?: string): void {
     const options = new Map(filename === undefined ? [] : [['filename', literal(filename)]])
     this.days.set(
       name,
       getOrInsert(this.days, snapshot.path, () => new Map()),
     )
     this.tables.set(name, lookup =>
-      deltaSource({ snapshot, isLatest: true, isPinned: true, resolver: lookup.resolver }, options, lookup),
+      deltaSource(
+        { snapshot, isLatest: true, isPinned: true, resolver: lookup.resolver, rowNumber },
+        options,
+        lookup,
+      ),
     )
   }
 }

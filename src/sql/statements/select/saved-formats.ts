@@ -12,7 +12,7 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import type { TableFiles } from '../../delta/write/table-layout.ts'
+import type { TableFiles, VectorFiles } from '../../delta/write/table-layout.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { CsvSaveOptions } from '../../../rdd/io/formats/csv/csv-text.ts'
@@ -53,7 +53,11 @@ export type SavedFormat = PartitionOptions &
   )
 
 /** Projects a step to the data columns followed by the partition columns as text, and chooses its file output. */
-export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: Step; output: FragmentOutput } {
+export function savedAs(
+  step: Step,
+  saved: SavedFormat | TableFiles | VectorFiles,
+): { step: Step; output: FragmentOutput } {
+  if (saved.format === 'vectors') return { step, output: { kind: 'vectors', files: saved.files } }
   if (saved.format === 'delta')
     return {
       step: { ...step, columns: saved.columns, sql: saved.select(step.sql) },

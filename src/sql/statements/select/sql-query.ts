@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { encodeRows } from '../../../rows/index.ts'
 import { BIGINT, isInstant, TIMESTAMP, type TypedColumn } from '../../../rows/types/data-type.ts'
-import type { TableFiles } from '../../delta/write/table-layout.ts'
+import type { TableFiles, VectorFiles } from '../../delta/write/table-layout.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
@@ -313,7 +313,11 @@ export class SqlQuery implements ComputedSource {
   }
 
   /** A lineage with the bytes of one file per partition. @param isSingle The partitions concatenate to one file. */
-  async files(saved: SavedFormat | TableFiles, isSingle: boolean, action: ActionContext): Promise<Lineage> {
+  async files(
+    saved: SavedFormat | TableFiles | VectorFiles,
+    isSingle: boolean,
+    action: ActionContext,
+  ): Promise<Lineage> {
     const { last } = await this.#plan(action)
     if (this.#storedRows !== undefined)
       this.#spec.environment.onWarning(
@@ -334,7 +338,7 @@ export class SqlQuery implements ComputedSource {
     return { op: 'union', ...origin('sql'), parents: [first, rows] }
   }
 
-  #written(rows: Step, saved: SavedFormat | TableFiles): StepLineage {
+  #written(rows: Step, saved: SavedFormat | TableFiles | VectorFiles): StepLineage {
     const { step, output } = savedAs(rows, saved)
     const lineage = fragmentOf(step, output, this.#spec.settings)
     lineage.step.gives = 'files'

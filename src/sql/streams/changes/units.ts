@@ -1,7 +1,7 @@
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import type { Commit } from '../../delta/read/commits.ts'
 import { dataFilesOf } from '../../delta/read/data-files.ts'
-import { rowCountOf } from '../../delta/read/statistics.ts'
+import { liveRowCountOf } from '../../delta/read/statistics.ts'
 import type { BatchLimits } from '../batch-loop.ts'
 import type { TablePosition } from '../checkpoint-record.ts'
 
@@ -57,5 +57,5 @@ function sizeOf({ added, removed }: Unit): number {
 
 /** NaN if a file has no row count. */
 function rowsIn(adds: Commit['added']): number {
-  return adds.reduce((sum, add) => sum + (rowCountOf(add) ?? NaN) - (add.deletionVector?.cardinality ?? 0), 0)
+  return adds.reduce((sum, add) => sum + (liveRowCountOf(add) ?? NaN), 0)
 }

@@ -33,7 +33,8 @@ export function lastStatement(script: string): string {
   return script.slice(tokens.findLast(token => isSign(token, ';') && token.end <= end)?.end ?? 0, end).trim()
 }
 
-const WRITES = 'alter copy create delete drop insert merge optimize restore truncate update vacuum'.split(' ')
+const WRITES =
+  'alter copy create delete drop insert merge optimize reorg restore truncate update vacuum'.split(' ')
 
 /** Whether a script has a statement that changes tables or files. One may also follow a WITH clause. */
 export function mayWrite(script: string): boolean {

@@ -108,7 +108,6 @@ test.for([
   ['mapping-id', 'columnMapping'],
   ['v2-checkpoint-json', 'v2Checkpoint'],
   ['widening', 'typeWidening'],
-  ['vectors', 'deletionVectors'],
 ])('writes to %s are rejected, and the error names the unsupported feature', async ([name, feature]) => {
   const mesh = start()
   const table = `'/tables/${name}'`
@@ -131,10 +130,25 @@ test.for([
   expect(mesh.files.list('/tables')).toEqual(before)
 })
 
-test('RESTORE rejects a version with deletion vectors', async () => {
-  const restore = start().execute(`restore table '/tables/vectors-purged' to version as of 2`)
-  await expect(restore).rejects.toThrow('deletionVectors')
+test('RESTORE brings back the deletion vectors of Spark', async () => {
+  const mesh = start()
+  const table = `'/tables/vectors-purged'`
+  await mesh.execute(`restore table ${table} to version as of 2`)
+  expect(await mesh.sql(`from ${table} order by all`).collect()).toEqual(
+    await mesh.sql(`from ${table} at (version => 2) order by all`).collect(),
+  )
 })
+
+test.for(['/tables/vectors', GROUPS])(
+  'a DELETE adds to the deletion vectors that Spark wrote in %s',
+  async path => {
+    const mesh = start()
+    const expected = await mesh.sql(`from '${path}' where id % 11 <> 2 order by id`).collect()
+    await mesh.execute(`delete from '${path}' where id % 11 = 2`)
+    expect(await mesh.sql(`from '${path}' order by id`).collect()).toEqual(expected)
+    expect(mesh.files.list(path)).toContainEqual(expect.stringMatching(/data-.*deletion_vector/))
+  },
+)
 
 test('a checkpoint preserves the deletion vectors of files and tombstones', async () => {
   const { files } = start()

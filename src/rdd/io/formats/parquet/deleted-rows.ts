@@ -9,11 +9,11 @@ import type { StoredFile } from '../../../plan/stored-file.ts'
 /** One bit for each of `count` rows from row `first` on, set if it is deleted. The highest bit of a byte comes first. */
 export type DeletedRows = (first: number, count: number) => Buffer
 
-const MAGIC = 1_681_511_377
-const COOKIE = { withoutRuns: 12_346, withRuns: 12_347 } as const
-const CONTAINER_ROWS = 2 ** 16
+export const MAGIC = 1_681_511_377
+export const COOKIE = { withoutRuns: 12_346, withRuns: 12_347 } as const
+export const CONTAINER_ROWS = 2 ** 16
 /** A container with more values is a bitmap, unless it has runs. */
-const ARRAY_VALUES_MAX = 4_096
+export const ARRAY_VALUES_MAX = 4_096
 /** A bitmap with runs has a table of offsets from this many containers on. */
 const OFFSETS_FROM = 4
 
@@ -69,6 +69,21 @@ export async function readDeletedRows(
 
 export function withoutDeleted<Row>(rows: readonly Row[], mask: Buffer, firstRow: number): Row[] {
   return rows.filter((_, at) => (mask[(firstRow + at) >>> 3]! & (0x80 >> ((firstRow + at) & 7))) === 0)
+}
+
+/** The numbers of the rows whose bits are set, in ascending order. */
+export function maskedRows(mask: Buffer): number[] {
+  const rows: number[] = []
+  for (let at = 0; at < mask.length; at++)
+    for (let bits = mask[at]!, row = 8 * at; bits !== 0; bits = (bits << 1) & 0xff, row++)
+      if (bits >= 0x80) rows.push(row)
+  return rows
+}
+
+export function maskedCount(mask: Buffer): number {
+  let count = 0
+  for (let at = 0; at < mask.length; at++) for (let bits = mask[at]!; bits !== 0; bits &= bits - 1) count++
+  return count
 }
 
 function containersOf(bytes: Buffer, damaged: (reason: string) => Error): Container[] {

@@ -1,0 +1,66 @@
+import { humanBytes } from '../../../base/units.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { TouchedFile } from '../../delta/write/transaction.ts'
+import { DELETION_VECTORS, isEnabled, VECTORS_CHOSEN } from '../../delta/log/properties.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
+import { hasValidStatistics, liveRowCountOf, rowCountOf } from '../../delta/read/statistics.ts'
+import { literal } from '../../duckdb/sql-text.ts'
+import type { Session } from '../session.ts'
+
+/** Decides whether a change marks the old rows of a file in a deletion vector, or rewrites the file. */
+
+/** A file that has lost more of its rows is rewritten. */
+const DELETED_SHARE_MAX = 0.5
+/** A task holds one bit for each row of a file. */
+const FILE_ROWS_MAX = 2 ** 29
+/** A statement advises vectors if it rewrites more bytes, to change a smaller share of their rows. */
+const ADVISED = { bytes: 64 * 2 ** 20, changedShare: 0.01 } as const
+
+/** The ids of the tables that each connection has been advised of. */
+const advised = new WeakMap<FileResolver, Set<string>>()
+
+export async function writesVectors({ files, signal }: Session, table: Snapshot): Promise<boolean> {
+  return hasChosenVectors(table) && (await files.supportsVectors({ signal }))
+}
+
+/** Some writers enable vectors in every table, whose other readers may work only as long as there is none. */
+function hasChosenVectors({ metadata, protocol, files, tombstones }: Snapshot): boolean {
+  if (!isEnabled(metadata, DELETION_VECTORS) || !protocol.writerFeatures?.includes('deletionVectors'))
+    return false
+  return (
+    isEnabled(metadata, VECTORS_CHOSEN) ||
+    [...files.values(), ...tombstones.values()].some(file => file.deletionVector !== undefined)
+  )
+}
+
+export function takesVector({ add, changed }: TouchedFile): boolean {
+  // The protocol requires the row count of a file with a vector.
+  const rows = rowCountOf(add)
+  if (rows === undefined || rows > FILE_ROWS_MAX || !hasValidStatistics(add)) return false
+  return (add.deletionVector?.cardinality ?? 0) + changed <= DELETED_SHARE_MAX * rows
+}
+
+/** Warns once for each table in which a few changed rows have cost a large rewrite, unless vectors are turned off. */
+export function adviseVectors(
+  { files, warn }: Pick<Session, 'files' | 'warn'>,
+  table: Snapshot,
+  rewritten: readonly TouchedFile[],
+): void {
+  const total = (valueOf: (file: TouchedFile) => number): number =>
+    rewritten.reduce((sum, file) => sum + valueOf(file), 0)
+  const bytes = total(({ add }) => add.size)
+  const changed = total(file => file.changed)
+  if (
+    bytes <= ADVISED.bytes ||
+    changed >= ADVISED.changedShare * total(({ add }) => liveRowCountOf(add) ?? 0)
+  )
+    return
+  const { id, configuration } = table.metadata
+  const ids = advised.get(files) ?? new Set()
+  if (ids.has(id) || hasChosenVectors(table) || configuration[DELETION_VECTORS] === 'false') return
+  advised.set(files, ids.add(id))
+  warn(
+    `${humanBytes(bytes)} of ${table.path} were rewritten to change ${changed.toLocaleString('en-US')} of their rows. If its other readers support deletion vectors, ` +
+      `ALTER TABLE ${literal(table.path)} SET TBLPROPERTIES (${DELETION_VECTORS} = true) avoids that; false turns this warning off`,
+  )
+}
