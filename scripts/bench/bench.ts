@@ -10,6 +10,7 @@ import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { stopAll } from './bench-mesh.ts'
 import { http, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
+import { CHANGE_PARTS, changes, type ChangesOptions } from './changes/changes.ts'
 import { Figures } from './figures.ts'
 import { files } from './files.ts'
 import { heavy, HEAVY_CASES, HEAVY_PARTS, type HeavyOptions } from './heavy/heavy.ts'
@@ -62,6 +63,7 @@ import { mainThread } from './scale/main-thread.ts'
 import { scale, type ScaleOptions } from './scale/scale.ts'
 
 type BenchOptions = HeavyOptions &
+  ChangesOptions &
   MemoryOptions &
   PeersOptions &
   RecordsOptions &
@@ -87,6 +89,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'frame-plans': framePlans,
   'frame-types': frameTypes,
   functions,
+  changes,
   heavy,
   'hot-paths': hotPaths,
   http,
@@ -219,8 +222,15 @@ const program = new Command('npm run bench --')
     60,
   )
   .addOption(names('--parts', 'of heavy', HEAVY_PARTS))
+  .addOption(names('--change-parts', 'of changes', CHANGE_PARTS))
+  .option('--merges <count>', 'in the part aging of changes', wholeNumber('--merges', 20, 10_000), 500)
   .addOption(names('--cases', 'of heavy', HEAVY_CASES))
-  .option('--scale <factor>', 'of the number of rows in heavy', numberFrom('--scale', 0.005, 10), 1)
+  .option(
+    '--scale <factor>',
+    'of the number of rows in heavy and changes',
+    numberFrom('--scale', 0.005, 10),
+    1,
+  )
   .option(
     '--cache <folder>',
     'keeps the input files of heavy for the next time',
