@@ -252,10 +252,12 @@ export class Transaction implements Disposable {
     const staged = this.#staged
     const options = { signal }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
-    const actions = commitActions(
-      { restores: this.#marked, ...change },
-      { id, base, adds: this.adds, readsTable: this.reads.length > 0 },
-    )
+    const actions = commitActions(this.#withVectors(change), {
+      id,
+      base,
+      adds: this.adds,
+      readsTable: this.reads.length > 0,
+    })
     const lines = actionLines(actions.map(action => withStatsColumns(action, change)))
     await staged.putCommit(lines, base === undefined)
     const readSet = base && { ...change, snapshot: base }
@@ -273,6 +275,12 @@ export class Transaction implements Disposable {
     if (this.adds.length + this.#marked.length === 0)
       await files.store.remove(`${path}/${staged.folder}`, { signal, skipTrash: true }).catch(() => undefined)
     return version
+  }
+
+  #withVectors(change: Change): Change {
+    const restores = this.#marked
+    if (restores.length === 0) return change
+    return { ...change, restores, metrics: { ...change.metrics, numDeletionVectorsAdded: restores.length } }
   }
 
   [Symbol.dispose](): void {

@@ -196,7 +196,7 @@ export class ChangeRun {
       if (!isDeterministic)
         throw sqlRefused(
           'the condition is evaluated twice, and may select other rows each time, as with random(), LIMIT, row_number() or a sum of ' +
-            'DOUBLE values: move that query into the source of a MERGE, which is computed once',
+            'DOUBLE values: move that query into the source of a MERGE, which is computed once. In place of COLLATE, compare lower(a) with lower(b)',
         )
       this.#transaction.addReads(reads)
       if (!withRows) return await query.rows()

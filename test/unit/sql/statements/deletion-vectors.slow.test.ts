@@ -46,6 +46,9 @@ test('changes mark the old rows, append the new ones, and keep the data file', a
     [2, 'old', 'update_preimage'],
     [2, 'old!', 'update_postimage'],
   ])
+  expect((await rows('describe history t limit 1'))[0]).toContainEqual(
+    expect.objectContaining({ numDeletionVectorsAdded: '1' }),
+  )
   expect(await rows('show tblproperties t')).toEqual([['delta.enableDeletionVectors', 'true']])
   expect((await mesh.execute('truncate t')).rowCount).toBe(10)
   expect(warnings).toEqual([])
@@ -225,4 +228,38 @@ from deltalake import DeltaTable, QueryBuilder
 found = pa.table(QueryBuilder().register('t', DeltaTable(sys.argv[1])).execute('select id from t').read_all())['id'].to_pylist()
 print([[len(found), sum(found)]])`
   expect(JSON.parse(await python(script, folder.path))).toEqual(await rows('select count(*), sum(id) from t'))
+})
+
+test('COLLATE is named where a MERGE cannot apply it', async () => {
+  await create(1)
+  const merge = (value, on) =>
+    mesh.execute(`merge into t using (select ${value} as v) s on ${on} when matched then delete`)
+  await expect(merge(`'OLD'`, 't.v = s.v collate nocase')).rejects.toThrow('lower(a)')
+  await merge(`'OLD' collate nocase`, 't.v = s.v')
+  expect((await merge(`'OLD'`, 'lower(t.v) = lower(s.v)')).rowCount).toBe(1)
+  expect(warnings).toEqual([expect.stringContaining('lower(a)')])
+})
+
+test('a MERGE that rewrites a large file keeps, updates and deletes its rows', async () => {
+  await mesh.execute(`create table t as select i as id, sha256(i::text) as v, 0 as n from range(300000) r(i);
+    merge into t using (values (1), (2), (3), (-1)) s(id) using (id)
+    when matched and s.id = 1 then delete when matched and s.id = 2 then update set n = 5 when not matched then insert (id) values (s.id)`)
+  expect(await rows('select id, n, v = sha256(id::text) from t where id < 4 order by id')).toEqual([
+    [-1, null, null],
+    [0, 0, true],
+    [2, 5, true],
+    [3, 0, true],
+  ])
+  expect([await mesh.table('t').count(), (await latest()).files.size > 2]).toEqual([300_000, true])
+})
+
+test('a join reads only the columns that follow the alias of each table', async () => {
+  await create()
+  expect(
+    await mesh
+      .sql('select a.v from t a join t b on a.id = b.id', {
+        tuning: { wholeBytes: 0, broadcastBytes: 0, parts: 2, ranges: false },
+      })
+      .explain(),
+  ).toContain('1 of 2 columns')
 })
