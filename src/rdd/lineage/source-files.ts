@@ -8,7 +8,7 @@ import type { FileResolver } from '../plan/job-runner.ts'
 import type { TextSplit } from '../plan/plan.ts'
 import { shownPath } from '../plan/remote-access.ts'
 import type { Lineage } from './lineage.ts'
-import { warningOfSkipped } from '../plan/inputs/skipped-files.ts'
+import { SkippedFiles, warningOfSkipped } from '../plan/inputs/skipped-files.ts'
 
 /**
  * Resolves the paths of a source when `freeze` first meets it. The result stays in the RDD's marks, so all its actions
@@ -50,13 +50,16 @@ export async function resolvedFiles(
   if (marks.files !== undefined) return marks.files
   const cut = layout.by === 'block' ? layout.cuts[0] : undefined
   const how = { signal, undividedBlocks: undividedBlocks(layout), ...(cut && { cut }) }
+  const skipped = new SkippedFiles(environment.onWarning)
   const resolve = (): Promise<FoundFile[]> =>
-    warningOfSkipped(
-      skip => environment.files.resolveFiles(paths, { ...how, ...skip }),
-      environment.onWarning,
-    ).catch(adviseOnCommas(source))
+    skipped
+      .search(skip => environment.files.resolveFiles(paths, { ...how, ...skip }))
+      .catch(adviseOnCommas(source))
   const found = (await source.find?.(resolve, { signal })) ?? { files: await resolve() }
-  if (found.table === undefined) warnOfFolderColumns(source, found.files, environment)
+  if (found.table === undefined) {
+    skipped.warn()
+    warnOfFolderColumns(source, found.files, environment)
+  }
   if (marks.files === undefined) Object.assign(marks, found)
   return marks.files ?? found.files
 }

@@ -34,7 +34,7 @@ import {
   valuesFrom,
   type ColumnOrigins,
 } from '../duckdb/file-values.ts'
-import { warningOfSkipped } from '../../rdd/plan/inputs/skipped-files.ts'
+import { SkippedFiles } from '../../rdd/plan/inputs/skipped-files.ts'
 
 /** Files as a query names them. */
 export interface NamedFiles {
@@ -85,12 +85,10 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
   const expected = format ?? formatByName(shownPath(paths[0] ?? ''))
   const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
   let directories: Lister | undefined
+  const skipped = new SkippedFiles(lookup.warn)
   const resolve = (): Promise<FoundFile[]> => {
     if (cut === 'binary') directories = listingAhead(paths, resolver, { signal })
-    return warningOfSkipped(
-      skip => resolver.resolveFiles(paths, { ...skip, signal, cut, isSampled: true }),
-      lookup.warn,
-    )
+    return skipped.search(skip => resolver.resolveFiles(paths, { ...skip, signal, cut, isSampled: true }))
   }
   const isLatest = version === undefined && atMs === undefined
   const mustBeTable = format === 'delta' || !isLatest
@@ -104,6 +102,7 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
     if (isLatest) adviseCompaction(resolver, found, lookup.warn)
     return await deltaSource({ snapshot: found, isLatest, resolver }, options, lookup)
   }
+  skipped.warn()
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
   const table = await storedTable(found, plain, directories, lookup)
   const source = sourceOf(table)

@@ -24,6 +24,31 @@ export async function warningOfSkipped<File extends { path?: string }>(
   }
 }
 
+/** Holds the warning of a successful search back, because the directory may be a table, whose log names its files. */
+export class SkippedFiles {
+  readonly #warn: (text: string) => void
+  readonly #held: string[] = []
+
+  constructor(warn: (text: string) => void) {
+    this.#warn = warn
+  }
+
+  async search<File extends { path?: string }>(
+    search: (options: SkipOptions) => Promise<File[]>,
+  ): Promise<File[]> {
+    try {
+      return await warningOfSkipped(search, text => void this.#held.push(text))
+    } catch (error) {
+      this.warn()
+      throw error
+    }
+  }
+
+  warn(): void {
+    for (const text of this.#held.splice(0)) this.#warn(text)
+  }
+}
+
 function deleteWithParents(paths: Set<string>, path: string): void {
   for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) paths.delete(path.slice(0, end))
 }
