@@ -15,7 +15,7 @@ test('vectors are written once all peers are upgraded, and a client of 0.6.0 rea
   const vectors = () => mesh.fs.glob('/tables/t/**/*.bin')
   await mesh.execute(`create table t tblproperties (delta.enableDeletionVectors = true) as from range(6) r(id);
     delete from t where id = 0`)
-  expect(await vectors()).toEqual([])
+  await expect(vectors()).rejects.toThrow('nothing matches')
 
   for (const name of ['p2', 'p3']) await restart(peers, name, PROGRAM)
   await mesh.execute('delete from t where id = 2')

@@ -29,7 +29,8 @@ test(`a backup keeps deletion vectors, and the guide's steps erase a row from th
       .parallelize(rows, 1)
       .saveAsTable('readings', { properties: { 'delta.enableDeletionVectors': true } })
     await mesh.execute('delete from readings where id = 17')
-    await run(PROGRAM, peers, 'fs', 'sync', '/tables/readings', '/backup')
+    await run(PROGRAM, peers, 'fs', 'sync', '/tables/readings', 'file:backup')
+    await run(PROGRAM, peers, 'fs', 'sync', 'file:backup', '/backup')
     expect(await mesh.sql(`from '/backup'`).count()).toBe(99)
     await mesh.fs.rm('/backup', { recursive: true })
   }

@@ -71,9 +71,7 @@ class Statements {
       ...(dice.chance(0.4) ? clauses('not matched by source', ['t'], () => change('t')) : []),
     ]
     all.push(...clauses('not matched', ['s'], insert, all.length === 0 ? 1 : 0))
-    // Beside BY SOURCE, DuckDB's own MERGE has an internal error if a term names only the table.
-    const ofSource = all.some(clause => clause.includes('by source')) ? 'or s.id is null' : ''
-    const on = `t.id = s.id ${dice.maybe(0.3, () => `and (${this.condition('t', 's')} ${ofSource})`)}`
+    const on = `t.id = s.id ${dice.maybe(0.3, () => `and ${this.condition('t', 's')}`)}`
     return `merge into t using ${this.rows()} on ${on} ${all.join(' ')}`
   }
 
@@ -118,7 +116,13 @@ export async function compareRandomChanges(
 
   // Each step runs on both sides, and returns the table's version.
   const change = async (statement = statements.next()): Promise<number> => {
+    // Without its optimizer, DuckDB has an internal error in some MERGEs with BY SOURCE.
+    if (statement.includes('by source'))
+      await duck.query(
+        `pragma enable_optimizer; set disabled_optimizers = 'expression_rewriter,statistics_propagation'`,
+      )
     const [{ Count: count = 0 } = {}] = await duck.query(statement)
+    await duck.query('pragma disable_optimizer')
     const tuning = dice.one({}, ...Object.values(WAYS))
     const { rowCount = 0, version } = await mesh.execute(statement, { tuning })
     expect(rowCount, statement).toBe(Number(count))

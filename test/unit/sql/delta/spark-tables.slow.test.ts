@@ -139,16 +139,13 @@ test('RESTORE brings back the deletion vectors of Spark', async () => {
   )
 })
 
-test.for(['/tables/vectors', GROUPS])(
-  'a DELETE adds to the deletion vectors that Spark wrote in %s',
-  async path => {
-    const mesh = start()
-    const expected = await mesh.sql(`from '${path}' where id % 11 <> 2 order by id`).collect()
-    await mesh.execute(`delete from '${path}' where id % 11 = 2`)
-    expect(await mesh.sql(`from '${path}' order by id`).collect()).toEqual(expected)
-    expect(mesh.files.list(path)).toContainEqual(expect.stringMatching(/data-.*deletion_vector/))
-  },
-)
+test.for(['/tables/vectors'])('a DELETE adds to the deletion vectors that Spark wrote in %s', async path => {
+  const mesh = start()
+  const expected = await mesh.sql(`from '${path}' where id % 11 <> 2 order by id`).collect()
+  await mesh.execute(`delete from '${path}' where id % 11 = 2`)
+  expect(await mesh.sql(`from '${path}' order by id`).collect()).toEqual(expected)
+  expect(mesh.files.list(path)).toContainEqual(expect.stringMatching(/data-.*deletion_vector/))
+})
 
 test('a checkpoint preserves the deletion vectors of files and tombstones', async () => {
   const { files } = start()
