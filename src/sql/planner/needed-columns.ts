@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/maps.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { ValueCheck } from '../../rdd/plan/fragment.ts'
@@ -6,6 +7,7 @@ import { allOf, type Input } from './steps/step.ts'
 import { callQualifiers, isOrderByAll, isPlainStar, nameParts } from '../parser/nodes.ts'
 import {
   copied,
+  fromsIn,
   isExpression,
   isFrom,
   ownExpressions,
@@ -22,11 +24,14 @@ import type { QueryCatalog } from './planner-context.ts'
 import { usedPaths } from './used-paths.ts'
 
 /**
- * Column pruning: a table keeps every column whose name appears anywhere in the query. This over-approximates, but
- * cannot change how a name resolves.
+ * Column pruning: a table keeps every column whose name appears anywhere in the query, except after the alias of
+ * another table. This over-approximates, but cannot change how a name resolves.
  */
 export class NeededColumns {
   readonly #names = new Set<string>()
+  /** The names that follow the alias of a table, by the name of that table. */
+  readonly #qualified = new Map<string, Set<string>>()
+  readonly #byAlias: ReadonlyMap<string, From[]>
   /** Unqualified names, which may refer to a whole row: `SELECT t FROM t`. */
   readonly #bare = new Set<string>()
   /** Each mention, as its names: ['t', 'item', 'price']. */
@@ -42,6 +47,7 @@ export class NeededColumns {
   /** @param without Predicates to ignore, because they will be removed. */
   constructor(query: Query, without: readonly Expression[] = []) {
     this.#query = query
+    this.#byAlias = Map.groupBy(fromsIn(query), ({ alias }) => folded(alias))
     walk(query, node => {
       if (isFrom(node) && node.type === 'JOIN')
         for (const name of node.using_columns) this.#mention([folded(name)])
@@ -59,13 +65,21 @@ export class NeededColumns {
   }
 
   includes(table: BaseTable, column: string): boolean {
-    return this.#entire.has(table) || this.#names.has(folded(column))
+    const name = folded(column)
+    return (
+      this.#entire.has(table) ||
+      this.#names.has(name) ||
+      (this.#qualified.get(table.table_name)?.has(name) ?? false)
+    )
   }
 
   /** Returns at least one column, to preserve the row count. */
   of(table: BaseTable, relation: Relation): TypedColumn[] {
     const { columns } = relation
-    const needed = columns.filter(({ name }) => this.includes(table, name))
+    // With ignore_errors, the columns that are read decide which records are dropped, so aliases must not matter.
+    const isLenient = relation.kind === 'stored' && relation.scan.readings.some(reading => reading.isLenient)
+    const mentioned = new Set(isLenient ? this.#paths.flat() : [])
+    const needed = columns.filter(({ name }) => this.includes(table, name) || mentioned.has(folded(name)))
     if (needed.length > 0) return needed
     const fractionOf = ({ name }: TypedColumn): number =>
       relation.kind === 'stored' ? (relation.columnFractions?.get(folded(name)) ?? 0) : 0
@@ -102,8 +116,19 @@ export class NeededColumns {
   }
 
   #mention(names: string[]): void {
-    for (const name of names) this.#names.add(name)
-    if (names.length > 0) this.#paths.push(names)
+    const [first, second] = names
+    if (first === undefined) return
+    this.#paths.push(names)
+    const owners = this.#byAlias.get(first)
+    // A derived table may pass the columns of any other on.
+    if (second === undefined || !owners?.every(owner => owner.type === 'BASE_TABLE')) {
+      for (const name of names) this.#names.add(name)
+      return
+    }
+    // It may also be a struct.
+    this.#names.add(first)
+    for (const { table_name: table } of owners)
+      getOrInsert(this.#qualified, table, () => new Set()).add(second)
   }
 
   #visitSelect(query: Select): void {

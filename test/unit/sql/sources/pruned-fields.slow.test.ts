@@ -38,7 +38,10 @@ afterAll(async () => {
   await mesh[Symbol.asyncDispose]()
 })
 
-/** The names of the leaves, other than `id`, of the files that tasks stage during an action. */
+/**
+ * The names of the leaves, other than `id`, of the files that tasks stage during an action. Each scan must use `p`: an
+ * unused column is not fetched, but stays whole in the footer.
+ */
 async function fetchedBy(action: () => Promise<unknown>): Promise<string> {
   using tailFor = vi.spyOn(ParquetFooter.prototype, 'tailFor')
   await action()
@@ -77,7 +80,7 @@ test.for([
     'age sha',
   ],
   ['select p.size, p_1.ref from (from t a join t b on a.id = b.id + 1)', 'Size ref'],
-  ['select id from t a where exists (from t b where b.p.size = a.id)', 'Size'],
+  ['select a.p.size from t a where exists (from t b where b.p.size = a.id)', 'Size'],
   ['select sum(p.size) over (partition by id % 7 order by id) as s from t', 'Size'],
   ['select a.*, b.p.size from t a join t b using (id)', ALL],
   ['select p.size, to_json(p) from t', ALL],

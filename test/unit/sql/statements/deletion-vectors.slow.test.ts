@@ -252,3 +252,14 @@ test('a MERGE that rewrites a large file keeps, updates and deletes its rows', a
   ])
   expect([await mesh.table('t').count(), (await latest()).files.size > 2]).toEqual([300_000, true])
 })
+
+test('a join reads only the columns that follow the alias of each table', async () => {
+  await create()
+  expect(
+    await mesh
+      .sql('select a.v from t a join t b on a.id = b.id', {
+        tuning: { wholeBytes: 0, broadcastBytes: 0, parts: 2, ranges: false },
+      })
+      .explain(),
+  ).toContain('1 of 2 columns')
+})
