@@ -169,14 +169,20 @@ export class Binder {
   }
 
   #unchecked(node: Query): Promise<string> {
-    return this.#text(
-      `json_deserialize_sql(${literal(JSON.stringify({ error: false, statements: [{ node }] }))})`,
-    )
+    const json = JSON.stringify({ error: false, statements: [{ node }] })
+    return this.#text(`json_deserialize_sql(${literal(withQuotedStars(json))})`)
   }
 
   async #text(expression: string): Promise<string> {
     return (await this.database.rows<[string]>(`SELECT ${expression}`))[0]![0]
   }
+}
+
+/** DuckDB prints the table of `"a-b".*` without its quotes. A replacer would slow the serialization of every tree. */
+function withQuotedStars(json: string): string {
+  return json.replaceAll(/(?<=[{,]"relation_name":)"(?:[^"\\]|\\.)+"/g, name =>
+    JSON.stringify(identifier(JSON.parse(name))),
+  )
 }
 
 /** Matches all numbers that JSON.parse may change. Without a reviver, it is several times faster. */

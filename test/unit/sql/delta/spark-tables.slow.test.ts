@@ -139,12 +139,15 @@ test('RESTORE brings back the deletion vectors of Spark', async () => {
   )
 })
 
-test.for(['/tables/vectors'])('a DELETE adds to the deletion vectors that Spark wrote in %s', async path => {
+test.for([
+  ['adds to the deletion vectors that Spark wrote', '/tables/vectors', true],
+  ['rewrites a file of which Spark has deleted most rows', GROUPS, false],
+] as const)('a DELETE %s', async ([, path, writesVector]) => {
   const mesh = start()
   const expected = await mesh.sql(`from '${path}' where id % 11 <> 2 order by id`).collect()
   await mesh.execute(`delete from '${path}' where id % 11 = 2`)
   expect(await mesh.sql(`from '${path}' order by id`).collect()).toEqual(expected)
-  expect(mesh.files.list(path)).toContainEqual(expect.stringMatching(/data-.*deletion_vector/))
+  expect(mesh.files.list(path).some(file => /data-.*deletion_vector/.test(file))).toBe(writesVector)
 })
 
 test('a checkpoint preserves the deletion vectors of files and tombstones', async () => {
