@@ -93,7 +93,8 @@ interface PartSink extends Pick<Sink, 'name' | 'suffix'> {
 }
 
 export function textSink(options: CompressionOptions & ModeOptions = {}): Sink {
-  const { codec, mode } = options
+  const { mode } = options
+  const codec = textCodec(options)
   const sink = laidOut(
     {
       name: 'saveAsTextFile',
@@ -107,7 +108,9 @@ export function textSink(options: CompressionOptions & ModeOptions = {}): Sink {
   return codec === undefined && !sink.isNamed ? { ...sink, action: 'saveText' } : sink
 }
 
-export function objectSink({ codec, mode }: CompressionOptions & ModeOptions = {}): Sink {
+export function objectSink(options: CompressionOptions & ModeOptions = {}): Sink {
+  const { mode } = options
+  const codec = textCodec(options)
   const writer = builtin('objectBytes', [], [codec ?? null])
   const layout: OutputLayout = { format: 'plain', partitionBy: [] }
   return laidOut(
@@ -127,7 +130,8 @@ export function binarySink(): Sink {
 }
 
 export function jsonLinesSink(options: CompressionOptions & ModeOptions & PartitionOptions = {}): Sink {
-  const { codec, mode } = options
+  const { mode } = options
+  const codec = textCodec(options)
   const name = 'saveAsJsonLines'
   const partitionBy = partitionColumns(name, options)
   return laidOut(
@@ -146,7 +150,8 @@ export function jsonLinesSink(options: CompressionOptions & ModeOptions & Partit
 export function csvSink(
   options: CompressionOptions & ModeOptions & PartitionOptions & CsvSaveOptions = {},
 ): Sink {
-  const { codec, mode, header, columns, delimiter, quote, escapeFormulas } = options
+  const { mode, header, columns, delimiter, quote, escapeFormulas } = options
+  const codec = textCodec(options)
   const name = 'saveAsCsv'
   const partitionBy = partitionColumns(name, options)
   const csv: CsvSaveOptions = {
@@ -350,6 +355,11 @@ function parquetCodec(given: unknown): NonNullable<ParquetEncoding['codec']> {
   const codec = codecs.find(each => each === String(given).toUpperCase())
   if (codec !== undefined) return codec
   throw invalid(`saveAsParquet: codec must be one of ${codecs.join(', ')}, not ${String(given)}`)
+}
+
+/** Parquet's codecs are spelled in capitals, so any case is accepted. */
+function textCodec({ codec }: CompressionOptions): SaveCodec | undefined {
+  return /^gzip$/i.test(codec ?? '') ? 'gzip' : codec
 }
 
 function ending(format: string, codec: SaveCodec | undefined): string {

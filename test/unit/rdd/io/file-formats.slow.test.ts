@@ -281,3 +281,19 @@ describe('sinks', () => {
     ).toEqual(['29999'])
   }, 60_000)
 })
+
+test.for(['saveAsTextFile', 'saveAsObjectFile', 'saveAsJsonLines', 'saveAsCsv'])(
+  '%s takes a codec in capitals, and warns of an unknown one',
+  async method => {
+    const warnings = []
+    await using local = createLocal({ onWarning: text => warnings.push(text) })
+    const rows = local.parallelize([method === 'saveAsTextFile' ? 'a' : { id: 1 }], 1)
+    await rows[method]('/gzip', { codec: 'GZIP' })
+    const part = local.files.list('/gzip').find(path => path.endsWith('.gz'))
+    expect([...local.files.read(part).subarray(0, 2), ...warnings]).toEqual([0x1f, 0x8b])
+    await rows[method]('/other', { codec: 'snappy' })
+    expect(warnings).toEqual([
+      expect.stringContaining(`the codec 'snappy' is unknown, so the files end in .zst`),
+    ])
+  },
+)
