@@ -12,13 +12,13 @@ import { takePieces } from './written-files.ts'
 
 /** A word's number takes 4 bytes, and its bits 8. */
 const WORD_BYTES = 12
-/** The words that are fetched from DuckDB at once, unless one file has more. */
+/** The words that are fetched from DuckDB at once. */
 const FETCHED_WORDS = 100_000
 
 /**
  * Writes one file with the new deletion vectors of a task's data files, and yields its content.
- * @param sql Gives each data file's path, and the rows to delete as a list of `{ word, bits }`. A word has 64 rows, of
- * which the first is its highest bit.
+ * @param sql Gives each data file's index in `files`, and the rows to delete as a list of `{ word, bits }`. A word has 64
+ * rows, of which the first is its highest bit.
  */
 export async function* savedVectors(
   database: Database,
@@ -26,15 +26,15 @@ export async function* savedVectors(
   files: readonly MarkedFile[],
   host: FragmentHost,
 ): AsyncGenerator<readonly [Uint8Array | FolderStart], void> {
-  const byPath = new Map(files.map(file => [file.path, file]))
   const written: WrittenVectors = { id: randomUUID(), vectors: [] }
   const local = database.newPath()
   writeFileSync(local, Uint8Array.of(VECTOR_FILE_VERSION), { flag: 'wx' })
   let offset = 1
-  for await (const [path, words] of wordsByFile(database, sql)) {
-    const { stored, sizeBytes, cardinality } = encodeVector(await maskOf(byPath.get(path)!, words, host))
+  for await (const [index, words] of wordsByFile(database, sql)) {
+    const file = files[index]!
+    const { stored, sizeBytes, cardinality } = encodeVector(await maskOf(file, words, host))
     appendFileSync(local, stored)
-    written.vectors.push({ path, offset, sizeBytes, cardinality })
+    written.vectors.push({ path: file.path, offset, sizeBytes, cardinality })
     offset += stored.length
   }
   if (written.vectors.length === 0) return
@@ -44,24 +44,31 @@ export async function* savedVectors(
   for (const piece of takePieces(local)) yield [piece]
 }
 
-/** A table can spill, so the task holds the words of only a few files. */
+/** A table can spill, so the task holds the words of only one file. */
 async function* wordsByFile(
   database: Database,
   sql: string,
-): AsyncGenerator<[path: string, words: Buffer], void> {
-  const hex = `array_to_string(list_transform(words, lambda w: printf('%08x', w.word) || lpad(hex(w.bits), 16, '0')), '')`
+): AsyncGenerator<[index: number, words: Buffer], void> {
   await database.run(
-    `CREATE OR REPLACE TEMP TABLE __words AS SELECT file, len(words) AS count, ${hex} AS hex FROM (${sql}) AS __q(file, words)`,
+    `CREATE OR REPLACE TEMP TABLE __words AS SELECT file::INTEGER AS file, unnest(words, recursive := true)
+      FROM (${sql}) AS __q(file, words) ORDER BY file`,
   )
-  const batches = await database.rows<[bigint, bigint]>(
-    `SELECT min(id), max(id) FROM (SELECT rowid AS id, sum(count) OVER (ORDER BY rowid) AS total FROM __words) GROUP BY total // ${FETCHED_WORDS}`,
-  )
-  for (const [first, last] of batches) {
-    const rows = await database.rows<[string, string]>(
-      `SELECT file, hex FROM __words WHERE rowid BETWEEN ${first} AND ${last}`,
+  let current: { index: number; pieces: Buffer[] } | undefined
+  for (let first = 0; ; first += FETCHED_WORDS) {
+    const rows = await database.rows<[number, string]>(
+      `SELECT file, string_agg(printf('%08x%016x', word, bits), '') FROM __words
+        WHERE rowid >= ${first} AND rowid < ${first + FETCHED_WORDS} GROUP BY file ORDER BY file`,
     )
-    for (const [path, words] of rows) yield [path, Buffer.from(words, 'hex')]
+    if (rows.length === 0) break
+    for (const [index, hex] of rows) {
+      if (current?.index !== index) {
+        if (current !== undefined) yield [current.index, Buffer.concat(current.pieces)]
+        current = { index, pieces: [] }
+      }
+      current.pieces.push(Buffer.from(hex, 'hex'))
+    }
   }
+  if (current !== undefined) yield [current.index, Buffer.concat(current.pieces)]
 }
 
 /** The rows that were deleted before, and the new ones. @throws BAD_CONTENT */

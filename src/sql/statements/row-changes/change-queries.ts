@@ -89,9 +89,10 @@ function changedRows(change: RowChange, withRows: boolean): string {
 /** Adds the words up to what `touchedQuery` gives without row numbers. */
 export const TOTALS_QUERY = `SELECT file, sum(changed) AS changed, sum(deleted) AS deleted, max(matches) AS matches FROM ${CHANGED} GROUP BY file`
 
-/** The words of each file in the JSON array `$files`. */
-export const VECTORS_QUERY = `SELECT file, list({'word': word, 'bits': bits}) AS words FROM ${CHANGED}
-  WHERE file IN (SELECT unnest(from_json($files, '["VARCHAR"]'))) GROUP BY file`
+/** The words of each file in the JSON array `$files`, by its index there. */
+export const VECTORS_QUERY = `SELECT position, list({'word': word::INTEGER, 'bits': bits}) AS words FROM ${CHANGED}
+  JOIN (SELECT unnest(paths) AS file, unnest(range(len(paths))) AS position FROM (SELECT from_json($files, '["VARCHAR"]') AS paths))
+  USING (file) GROUP BY position`
 
 /** One row of the table that several source rows would change: the values of these columns, and its matches. */
 export function clashQuery(change: RowChange, keys: readonly string[]): string {

@@ -11,8 +11,8 @@ import type { Session } from '../session.ts'
 
 /** A file that has lost more of its rows is rewritten. */
 const DELETED_SHARE_MAX = 0.5
-/** A task holds one bit for each row of a file. */
-const FILE_ROWS_MAX = 2 ** 29
+/** A task needs about one byte of memory for each row of a file. */
+const FILE_ROWS_MAX = 2 ** 27
 /** A statement advises vectors if it rewrites more bytes, to change a smaller share of their rows. */
 const ADVISED = { bytes: 64 * 2 ** 20, changedShare: 0.01 } as const
 

@@ -4,6 +4,7 @@ import { copyOut, hasDeltalake, python } from '../../../support/sql/deltalake.ts
 import { T, useLocalTable } from '../../../support/sql/local-table.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const { mesh, rows, latest, commit, atPublish, warnings } = useLocalTable()
 const { files } = mesh
@@ -262,4 +263,12 @@ test('a join reads only the columns that follow the alias of each table', async 
       })
       .explain(),
   ).toContain('1 of 2 columns')
+})
+
+test('a task with little memory marks rows all over a file of very many', async () => {
+  await using small = createLocal({ memoryLimitBytes: 96 * 2 ** 20 })
+  await small.execute(`create table t ${ENABLED} as select i % 64 = 0 as doomed from range(48000000) r(i)`)
+  expect(await small.execute('delete from t where doomed')).toMatchObject({ rowCount: 750_000 })
+  expect(small.files.list(T)).toContainEqual(expect.stringContaining('deletion_vector'))
+  expect(await small.sql('from t where doomed').count()).toBe(0)
 })
