@@ -11,7 +11,7 @@ import { measured } from '../peers/engine.ts'
 import { hasModule, PYTHON } from '../peers/other-engine.ts'
 import { CHANGED_ROWS, newest, orders, scattered } from './orders.ts'
 
-export const CHANGE_PARTS = ['vectors', 'rewrite', 'growth', 'aging'] as const
+export const CHANGE_PARTS = ['vectors', 'rewrite', 'growth', 'aging', 'scans'] as const
 
 export interface ChangesOptions {
   changeParts: (typeof CHANGE_PARTS)[number][]
@@ -121,24 +121,15 @@ class ChangesRun {
     const { mesh } = this.#bench
     await this.#create('aged', this.#rows, `${VECTORS}, delta.autoOptimize.autoCompact = true`)
     const merges: number[] = []
-    const scans: number[] = []
-    // Another literal keeps each scan from reusing an earlier result.
-    const scan = (from: string, round: number): Promise<number> =>
-      this.#seconds(() => mesh.sql(`select status, sum(total) + ${round} from ${from} group by 1`).collect())
     for (let round = 0; round < this.#options.merges; round++)
       merges.push(await this.#seconds(() => this.#merge('aged', scattered(this.#rows, round))))
-    const fresh: number[] = []
-    for (let round = 0; round <= this.#options.rounds; round++) {
-      scans.push(await scan('aged', round))
-      fresh.push(await scan('aged at (version => 0)', round))
-    }
     this.#report(
       `the last ten of ${merges.length} MERGEs / around the tenth`,
       merges.slice(-10),
       median(merges.slice(7, 12)),
       1.5,
     )
-    this.#report('a scan then / of the fresh table', scans, median(fresh.slice(1)), 3)
+    await this.#compareScans('aged', 'a scan then')
     const mean = merges.reduce((sum, each) => sum + each) / merges.length
     this.#figures.add({ name: 'mean MERGE, with compaction', value: `${mean.toFixed(2)} s` })
     const compacted = await mesh
@@ -147,6 +138,27 @@ class ChangesRun {
       .first()
     const { bytes } = z.object({ bytes: z.number() }).parse(compacted)
     this.#figures.add({ name: 'written by compaction', value: `${(bytes / 1e6).toFixed(0)} MB` })
+  }
+
+  /** The most deleted rows that auto compaction leaves. */
+  async scans(): Promise<void> {
+    await this.#create('thinned', this.#rows, VECTORS)
+    await this.#bench.mesh.execute('delete from thinned where hash(id) % 1000 < 49')
+    await this.#compareScans('thinned', 'a scan with 4.9 % deleted rows')
+  }
+
+  async #compareScans(table: string, name: string): Promise<void> {
+    const { mesh } = this.#bench
+    // Another literal inside the aggregate keeps each scan from reusing earlier partial sums.
+    const scan = (from: string, round: number): Promise<number> =>
+      this.#seconds(() => mesh.sql(`select status, sum(total + ${round}) from ${from} group by 1`).collect())
+    const latest: number[] = []
+    const fresh: number[] = []
+    for (let round = 0; round <= this.#options.rounds; round++) {
+      latest.push(await scan(table, round))
+      fresh.push(await scan(`${table} at (version => 0)`, round))
+    }
+    this.#report(`${name} / of the fresh table`, latest, median(fresh.slice(1)), 3)
   }
 
   #create(table: string, rows: number, properties: string): Promise<number> {
