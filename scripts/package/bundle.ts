@@ -23,7 +23,7 @@ const NODE_ENTRIES = [
   'node/watch-thread',
   'postgres/catalog/catalog-main',
   'postgres/mesh/answer',
-  'web/sql/query-main',
+  'queries/query-main',
 ]
 const PAGE_ENTRIES = ['web/page/main', 'web/page/sql/sql-view']
 

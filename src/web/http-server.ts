@@ -21,11 +21,11 @@ import { previewRoutes } from './preview-routes.ts'
 import { RequestHandler } from './request-handler.ts'
 import type { Route, RouteParts } from './route.ts'
 import { Router } from './router.ts'
-import { QueryPool } from './sql/query-pool.ts'
-import { sqlRoutes } from './sql/sql-routes.ts'
+import { QueryPool } from '../queries/query-pool.ts'
+import { sqlRoutes } from './sql-routes.ts'
 import { StreamCache } from './stream-cache.ts'
 import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
-import type { SqlParts } from './sql/start-query.ts'
+import type { SqlParts } from '../queries/start-query.ts'
 
 export interface HttpServerOptions extends Pick<SqlParts, 'readers'> {
   /** Shared with the peer's other servers, which must stop first. @default its own */

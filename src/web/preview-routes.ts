@@ -6,8 +6,8 @@ import { fileHead } from './api/file-browser.ts'
 import { formatOf } from './api/table-format.ts'
 import { PREVIEW } from './config.ts'
 import type { Reply, Route, RouteParts, RequestContext } from './route.ts'
-import { jsonAnswer } from './sql/sql-routes.ts'
-import type { SqlParts } from './sql/start-query.ts'
+import { jsonAnswer } from './sql-routes.ts'
+import type { SqlParts } from '../queries/start-query.ts'
 
 /** The first rows of a file or directory. As a POST it needs a token, so anonymous readers start no query process. */
 export function previewRoutes(parts: RouteParts & SqlParts): Route[] {

@@ -14,8 +14,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { cli: 'main' },
     { postgres: 'config listener login scram' },
     {
-      web: 'access-token hadoop-token http-address http-server sql/query-pool sql/query-scope sql/start-query',
+      web: 'access-token hadoop-token http-address http-server',
     },
+    { queries: 'config formats messages query-pool query-process query-scope start-query stored-tables' },
     {
       chaos: 'index',
       node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local readers run-config shoal-context shorten-error submit files/*',
@@ -310,7 +311,6 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       api: 'api-routes api-types file-browser page-routes table-format',
       metrics: 'metrics-routes',
-      sql: 'query-pool query-scope sql-routes start-query stored-tables',
       webhdfs: 'webhdfs-routes',
     },
   ],

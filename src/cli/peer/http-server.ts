@@ -5,7 +5,7 @@ import { ShoalError, toWire, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
 import type { HttpServer, HttpServerOptions } from '../../web/http-server.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
-import type { QueryPool } from '../../web/sql/query-pool.ts'
+import type { QueryPool } from '../../queries/query-pool.ts'
 
 /** The HTTP options of `shoal peer`. */
 export interface HttpSettings {

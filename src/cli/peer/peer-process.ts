@@ -26,7 +26,7 @@ import { print } from '../terminal/terminal.ts'
 import { prepareHttpServer, type HttpSettings } from './http-server.ts'
 import { checkPeerName } from './peer-name.ts'
 import type { StartRecord } from './start-record.ts'
-import { QueryPool } from '../../web/sql/query-pool.ts'
+import { QueryPool } from '../../queries/query-pool.ts'
 
 export interface PeerProcessOptions extends HttpSettings, Partial<Omit<StartRecord, 'listen'>> {
   data?: string

@@ -6,7 +6,7 @@ import { DATABASE } from '../../postgres/config.ts'
 import { PostgresListener, type ListenerOptions } from '../../postgres/listener.ts'
 import { isLoopbackHost } from '../../postgres/login.ts'
 import { hostAndPort, parseHttpAddress, type HttpAddress } from '../../web/http-address.ts'
-import type { QueryPool } from '../../web/sql/query-pool.ts'
+import type { QueryPool } from '../../queries/query-pool.ts'
 import { hostOf, readCertificate, type HttpSettings } from './http-server.ts'
 import type { StartRecord } from './start-record.ts'
 

@@ -1,6 +1,6 @@
 import { ignoring, inParallel } from '../../base/index.ts'
 import { requiredColumns, resultShape } from '../../sql/serving.ts'
-import type { QueryScope } from '../../web/sql/query-scope.ts'
+import type { QueryScope } from '../../queries/query-scope.ts'
 import { errorFields } from '../errors.ts'
 import { ANSWER, type CatalogTable, type MeshQuestion } from '../request.ts'
 import { parseScript } from '../statements/parse-script.ts'

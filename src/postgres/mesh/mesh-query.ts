@@ -13,7 +13,7 @@ import {
   withoutLine,
   type EditedText,
 } from '../../sql/serving.ts'
-import type { QueryScope } from '../../web/sql/query-scope.ts'
+import type { QueryScope } from '../../queries/query-scope.ts'
 import { errorFields, failure, PostgresError, type ErrorFields } from '../errors.ts'
 import { ANSWER, formatAt, type Description, type QueryRequest } from '../request.ts'
 import { characters } from '../statements/query-text.ts'

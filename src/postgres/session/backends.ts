@@ -1,6 +1,6 @@
 import { moduleBeside, raceAbort } from '../../base/index.ts'
 import type { Reader } from '../../node/readers.ts'
-import { startQuery, type SqlParts } from '../../web/sql/start-query.ts'
+import { startQuery, type SqlParts } from '../../queries/start-query.ts'
 import type { CatalogPool } from '../catalog/catalog-pool.ts'
 import { POSTGRES } from '../config.ts'
 import { failure } from '../errors.ts'

@@ -7,7 +7,7 @@ import { PostgresListener } from '../../../src/postgres/listener.ts'
 import { verifierOf } from '../../../src/postgres/scram.ts'
 import { accessToken } from '../../../src/web/access-token.ts'
 import { startHttpServer } from '../../../src/web/http-server.ts'
-import { QueryPool } from '../../../src/web/sql/query-pool.ts'
+import { QueryPool } from '../../../src/queries/query-pool.ts'
 import { InProcessMesh } from '../cluster/in-process-mesh.ts'
 
 /** A peer in this process with both of its servers, for all tests of a file. */

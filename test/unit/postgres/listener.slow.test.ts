@@ -4,7 +4,7 @@ import { text as textOf } from 'node:stream/consumers'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { POSTGRES } from '../../../src/postgres/config.ts'
 import { accessToken } from '../../../src/web/access-token.ts'
-import { SQL_API } from '../../../src/web/config.ts'
+import { SQL_API } from '../../../src/queries/config.ts'
 import { connectTo, useListener } from '../../support/postgres/use-listener.ts'
 
 const server = useListener()

@@ -12,7 +12,7 @@ import {
   placeholder,
   type DecorationSet,
 } from '@codemirror/view'
-import type { ListedTable } from '../../sql/stored-tables.ts'
+import type { ListedTable } from '../../../queries/stored-tables.ts'
 import { faultRange, RESERVED, suggestions } from '../model/sql-text.ts'
 import { EDITOR_THEME } from './editor-theme.ts'
 

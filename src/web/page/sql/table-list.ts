@@ -1,4 +1,4 @@
-import type { ListedTable } from '../../sql/stored-tables.ts'
+import type { ListedTable } from '../../../queries/stored-tables.ts'
 import { sqlName } from '../model/sql-text.ts'
 import { shorten } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'

@@ -1,4 +1,4 @@
-import type { ListedTable } from '../../sql/stored-tables.ts'
+import type { ListedTable } from '../../../queries/stored-tables.ts'
 import { currentAddress, setQueryParam } from '../data/address.ts'
 import { send } from '../data/api-client.ts'
 import { mayWrite } from '../model/sql-text.ts'

@@ -2,7 +2,8 @@ import { request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { HTTP_SERVER, SQL_API } from '../../../../src/web/config.ts'
+import { SQL_API } from '../../../../src/queries/config.ts'
+import { HTTP_SERVER } from '../../../../src/web/config.ts'
 import { loginTicket, accessToken, type Grant } from '../../../../src/web/access-token.ts'
 import {
   allRoutes,
@@ -10,7 +11,7 @@ import {
   type HttpServer,
   type HttpServerOptions,
 } from '../../../../src/web/http-server.ts'
-import { QueryPool } from '../../../../src/web/sql/query-pool.ts'
+import { QueryPool } from '../../../../src/queries/query-pool.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { lower } from '../../../support/web/use-http-server.ts'
 import { waitFor } from '../../../support/wait-for.ts'

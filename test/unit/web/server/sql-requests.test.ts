@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { acceptedFormat } from '../../../../src/web/sql/formats.ts'
-import { parseRequest } from '../../../../src/web/sql/query-request.ts'
+import { acceptedFormat } from '../../../../src/queries/formats.ts'
+import { parseRequest } from '../../../../src/queries/query-request.ts'
 
 test.each([
   [undefined, 'json'],

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { silentLogger } from '../../../../src/base/index.ts'
 import { JOB_CLIENT } from '../../../../src/node/config.ts'
 import type { Peer } from '../../../../src/node/index.ts'
-import { SQL_API } from '../../../../src/web/config.ts'
+import { SQL_API } from '../../../../src/queries/config.ts'
 import { accessToken } from '../../../../src/web/access-token.ts'
 import { startHttpServer, type HttpServer } from '../../../../src/web/http-server.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'

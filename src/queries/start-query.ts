@@ -1,5 +1,5 @@
-import { ShoalError, type Logger } from '../../base/index.ts'
-import type { Reader, ReaderDirectory } from '../../node/readers.ts'
+import { ShoalError, type Logger } from '../base/index.ts'
+import type { Reader, ReaderDirectory } from '../node/readers.ts'
 import type { Query, Question } from './messages.ts'
 import type { QueryPool } from './query-pool.ts'
 import type { RunningQuery } from './query-process.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ShoalError, toWire } from '../../base/index.ts'
+import { ShoalError, toWire } from '../base/index.ts'
 
 type Value = null | boolean | number | bigint | string | Value[]
 

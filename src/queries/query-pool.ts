@@ -1,5 +1,5 @@
-import { hasCode, raceAbort, ShoalError, withDeadline } from '../../base/index.ts'
-import { SQL_API } from '../config.ts'
+import { hasCode, raceAbort, ShoalError, withDeadline } from '../base/index.ts'
+import { SQL_API } from './config.ts'
 import type { Query } from './messages.ts'
 import { QueryProcess, type RunningQuery } from './query-process.ts'
 

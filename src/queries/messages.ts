@@ -1,6 +1,6 @@
-import type { WireError } from '../../base/index.ts'
+import type { WireError } from '../base/index.ts'
 import type { ResultFormat } from './formats.ts'
-import type { ListedReader } from '../../node/readers.ts'
+import type { ListedReader } from '../node/readers.ts'
 
 /** What a peer and its query process send each other. The process runs one query at a time. */
 

@@ -1,6 +1,6 @@
-import { toWire } from '../../base/index.ts'
-import type { Mesh } from '../../node/index.ts'
-import { shortenedText } from '../../node/shorten-error.ts'
+import { toWire } from '../base/index.ts'
+import type { Mesh } from '../node/index.ts'
+import { shortenedText } from '../node/shorten-error.ts'
 
 export interface ListedTable {
   name: string

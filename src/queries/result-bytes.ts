@@ -1,6 +1,6 @@
-import { strictJsonLines } from '../../base/content/json-rows.ts'
-import { toWire } from '../../base/index.ts'
-import type { Mesh } from '../../node/index.ts'
+import { strictJsonLines } from '../base/content/json-rows.ts'
+import { toWire } from '../base/index.ts'
+import type { Mesh } from '../node/index.ts'
 import type { ResultFormat } from './formats.ts'
 import type { QueryScope } from './query-scope.ts'
 

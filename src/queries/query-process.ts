@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { Socket } from 'node:net'
 import { fileURLToPath } from 'node:url'
-import { fromWire, moduleBeside, raceAbort, ShoalError } from '../../base/index.ts'
-import { childEnvironment, QUICK_IMPORTS_FLAG, WATCH_DESCRIPTOR } from '../../node/child-processes.ts'
-import { SQL_API } from '../config.ts'
+import { fromWire, moduleBeside, raceAbort, ShoalError } from '../base/index.ts'
+import { childEnvironment, QUICK_IMPORTS_FLAG, WATCH_DESCRIPTOR } from '../node/child-processes.ts'
+import { SQL_API } from './config.ts'
 import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
 
 /** Characters of a process's last output that explain its death. */

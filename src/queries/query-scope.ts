@@ -1,9 +1,9 @@
-import { ShoalError, toWire, type ErrorCode } from '../../base/index.ts'
-import { attach, type Mesh } from '../../node/index.ts'
-import { shortenedText } from '../../node/shorten-error.ts'
-import type { SqlOptions, StatementResult } from '../../sql/client.ts'
-import { isWord, restrictToTables, tokensOf } from '../../sql/serving.ts'
-import { SQL_API } from '../config.ts'
+import { ShoalError, toWire, type ErrorCode } from '../base/index.ts'
+import { attach, type Mesh } from '../node/index.ts'
+import { shortenedText } from '../node/shorten-error.ts'
+import type { SqlOptions, StatementResult } from '../sql/client.ts'
+import { isWord, restrictToTables, tokensOf } from '../sql/serving.ts'
+import { SQL_API } from './config.ts'
 import type { FromQueryProcess, Query } from './messages.ts'
 
 /** The errors that are about a reader's own query. Others may name the files behind a view. */

@@ -7,14 +7,14 @@ import {
   untilAborted,
   withDeadline,
   type Logger,
-} from '../../base/index.ts'
-import { SQL_API } from '../config.ts'
-import type { Reply, Route, RequestContext } from '../route.ts'
-import { errorReply } from '../send-reply.ts'
-import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from './formats.ts'
-import type { Question } from './messages.ts'
-import type { RunningQuery } from './query-process.ts'
-import { startQuery, type Requester, type SqlParts } from './start-query.ts'
+} from '../base/index.ts'
+import { SQL_API } from '../queries/config.ts'
+import type { Reply, Route, RequestContext } from './route.ts'
+import { errorReply } from './send-reply.ts'
+import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from '../queries/formats.ts'
+import type { Question } from '../queries/messages.ts'
+import type { RunningQuery } from '../queries/query-process.ts'
+import { startQuery, type Requester, type SqlParts } from '../queries/start-query.ts'
 
 const PATH = '/api/v1/sql'
 const RETRY_AFTER_S = '5'

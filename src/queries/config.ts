@@ -1,0 +1,34 @@
+/** Limits of SQL over HTTP and PostgreSQL's protocol, for each peer. */
+export const SQL_API = {
+  /** Bytes of the body of a request; more get status 413. */
+  bodyBytes: 4 * 2 ** 20,
+  /** How long that body may take to arrive once the query has a slot; then the request gets status 408. */
+  uploadMs: 60_000,
+  /** Queries that one peer runs at a time, each in a process of its own. */
+  runningMax: 4,
+  /** Queries that wait for a slot. Another one gets status 429. */
+  waitingMax: 60,
+  /** How long a query waits for a slot; then it gets status 429. */
+  waitMs: 60_000,
+  /** Resident memory of a query process. Above it the process is killed, and the request gets status 422. */
+  memoryBytes: 2 ** 30,
+  /** How long a query process has to cancel its jobs and disconnect; then it is killed. */
+  cancelMs: 3_000,
+  /** How long an idle query process waits for the next query. */
+  idleMs: 300_000,
+  /** A query process with more resident memory after its query is not reused. */
+  idleBytesMax: 400 * 2 ** 20,
+  /**
+   * Bytes of a result that are buffered before the response starts. A query that fails within them gets an error
+   * status.
+   */
+  heldBytes: 256 * 1024,
+  /** Bytes of a result that a query process sends before it waits for the peer to take them. */
+  pieceBytes: 256 * 1024,
+  /** Size of the response of `POST /api/v1/tables`; a larger one gets status 413. */
+  tableListBytes: 16 * 2 ** 20,
+  /** Warnings of one request; further ones are dropped. */
+  warningsMax: 20,
+  /** Size of the header `Shoal-Warnings`. Proxies often allow only 4 KiB for all headers. */
+  warningHeaderBytes: 3 * 1024,
+} as const
