@@ -15,6 +15,12 @@ import { DropTracker } from './drop-tracker.ts'
 /** A plan with its job's labels, which are not part of the encoded plan. */
 export type LabelledPlan = Plan & { labels: JobLabels }
 
+/** What a server imposes on the jobs that it runs for others. */
+export interface JobLimits {
+  /** The jobs of a pool are scheduled as one program, whichever sessions run them. */
+  pool?: string | undefined
+}
+
 type JobDefaults = Required<Pick<JobLabels, 'speculation' | 'optimize'>>
 
 export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
@@ -28,6 +34,7 @@ export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
  */
 export class JobGroups implements JobRunner {
   readonly drops: DropTracker
+  limits: JobLimits = {}
   readonly #runner: JobRunner
   readonly #variables: SharedVariables
   readonly #running = new Map<AbortController, JobLabels>()
@@ -95,7 +102,10 @@ export class JobGroups implements JobRunner {
     })
     for (const [id, { fingerprint }] of (optimized?.nodes ?? []).entries())
       this.#variables.countAs(fingerprint, plan.nodes[id]!.fingerprint)
-    yield* this.#runner.run(optimized ?? plan, { ...options, shuffleOwners: shuffleOwners(plan) })
+    const { pool } = this.limits
+    const chosen = optimized ?? plan
+    const pooled = pool === undefined ? chosen : { ...chosen, pool }
+    yield* this.#runner.run(pooled, { ...options, shuffleOwners: shuffleOwners(plan) })
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {

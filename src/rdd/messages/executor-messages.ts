@@ -36,6 +36,8 @@ export const runTasks = message({
         kept: z.object({ suffix: z.string().max(SUFFIX_MAX) }).exactOptional(),
       })
       .exactOptional(),
+    /** As in the plan. */
+    pool: z.string().exactOptional(),
     /** Per task. */
     timeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
     /** Name of the map outputs that the tasks make: `<session>/<fingerprint>`. */

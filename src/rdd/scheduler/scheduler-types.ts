@@ -14,6 +14,8 @@ export interface JobSpec {
   name: string
   /** Owner of shuffle outputs and cached partitions: the client. */
   session: string
+  /** The jobs of a pool are scheduled as one program. @default the session */
+  pool?: string
   requester: Requester
   stages: Stage[]
   /** Shuffle node → name of its map outputs in the mesh: `<session>/<fingerprint>`. */

@@ -8,7 +8,7 @@ import { TaskBatches } from './task-batches.ts'
 import { depthMaxFor, queueDepths, type QueueDepths } from './queue-depths.ts'
 import { loadOf } from './state/load-order.ts'
 
-/** The attempts that a session has at executors, and its tasks that may go to any of them. */
+/** The attempts that a pool or session has at executors, and its tasks that may go to any of them. */
 interface Program {
   running: number
   waiting: number
@@ -60,8 +60,8 @@ export class TaskAssigner {
     let runningMax = 0
     for (const job of jobs.values()) {
       if (job.finished) continue
-      const program = programs.get(job.spec.session) ?? { running: 0, waiting: 0, jobs: [] }
-      programs.set(job.spec.session, program)
+      const program = programs.get(programOf(job)) ?? { running: 0, waiting: 0, jobs: [] }
+      programs.set(programOf(job), program)
       program.running += job.running
       runningMax = Math.max(runningMax, program.running)
       const waiting = job.pendingEstimate(outputs, ({ resources }) => executors.hasFree(resources))
@@ -73,14 +73,16 @@ export class TaskAssigner {
         spread.push(job)
       } else leaderLocal.push(job)
     }
-    const behind = [...programs].filter(([, { running }]) => running < runningMax)
+    const behind = [...programs.values()].filter(
+      ({ running, waiting }) => waiting > 0 && running < runningMax,
+    )
     const round = { programs, batches: new TaskBatches(this.#ports), nowMs }
     if (leaderLocal.length > 0 && self !== undefined) {
       const depth = SCHEDULER.unknownDepthMax
       this.#drain(leaderLocal, { ...round, depth, cachedDepth: depth, recalledDepth: depth, only: self })
     }
     if (waitingTotal > 0) this.#drain(spread, { ...round, ...queueDepths(this.#ports, spread, waitingTotal) })
-    for (const [session, program] of behind) this.#overbook(session, program, round)
+    for (const program of behind) this.#overbook(program, round)
     return round.batches.effects
   }
 
@@ -88,13 +90,9 @@ export class TaskAssigner {
    * A program that has fewer attempts than another does not wait for that one's queues to shorten. Its tasks go to
    * executors at once, which share their workers between programs.
    */
-  #overbook(
-    session: string,
-    { running, waiting, jobs }: Program,
-    round: Omit<Round, keyof QueueDepths>,
-  ): void {
+  #overbook({ running, waiting, jobs }: Program, round: Omit<Round, keyof QueueDepths>): void {
     const { executors, sessions } = this.#ports
-    const depthMax = depthMaxFor(sessions.taskMs(session))
+    const depthMax = depthMaxFor(sessions.taskMs(jobs[0]!.spec.session))
     const tasksMax = Math.min(waiting, executors.workers * depthMax - running)
     // With an idle worker, these tasks wait for something else, such as their cached input.
     if (tasksMax <= 0 || executors.hasCapacity(1)) return
@@ -107,7 +105,7 @@ export class TaskAssigner {
     // Jobs that wait for a single GPU all run zero tasks, so the tie is broken round-robin.
     let open = jobs
       .toSorted((a, b) => a.resourceTurn - b.resourceTurn)
-      .map((job): Queue => ({ job, program: round.programs.get(job.spec.session)!, nonLocal: [] }))
+      .map((job): Queue => ({ job, program: round.programs.get(programOf(job))!, nonLocal: [] }))
     let left = round.tasksMax ?? Infinity
     while (open.length > 0 && left > 0 && this.#hasCapacity(round)) {
       const queue = open.reduce((least, other) => (goesBefore(other, least) ? other : least))
@@ -194,6 +192,10 @@ export class TaskAssigner {
     const cachedAt = job.spec.cachedAt[stage.id]?.[task.partition]
     return cachedAt ?? job.cachedAt(task).filter(slowPeerFilter(this.#ports, { job, stage, nowMs }))
   }
+}
+
+function programOf({ spec }: JobState): string {
+  return spec.pool ?? spec.session
 }
 
 function goesBefore(a: Queue, b: Queue): boolean {

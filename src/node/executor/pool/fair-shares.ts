@@ -26,7 +26,7 @@ interface Usage {
  */
 export class FairShares<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
-  /** By the program's session. */
+  /** By the program's pool or session. */
   readonly #usage = new Map<string, Usage>()
   /** The duration of all ended tasks, per slot. */
   #workedMs = 0
@@ -104,7 +104,7 @@ function decay(ms: number): number {
 }
 
 function programOf({ task }: PoolTask): string {
-  return sessionOf(task.jobId)
+  return task.pool ?? sessionOf(task.jobId)
 }
 
 /** In the order of their first tasks. */

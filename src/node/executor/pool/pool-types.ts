@@ -6,6 +6,7 @@ import type { Place } from './task-host.ts'
 export interface PoolTask {
   task: {
     jobId: string
+    pool?: string
     input: Pick<TaskInput, 'holders'>
     environment?: Environment | undefined
     resources?: Resources

@@ -7,6 +7,8 @@ import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
 /** One run of a task on this peer. A retry is a new object. */
 export interface RunningTask {
   jobId: string
+  /** The tasks of a pool share the workers as one program. @default the job's session */
+  pool?: string
   input: TaskInput
   /** Where the map outputs of `input.shuffles` are. The worker never sees this, because the peer fetches for it. */
   locations?: readonly ShuffleLocations[]

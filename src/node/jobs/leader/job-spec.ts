@@ -59,6 +59,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
     jobId,
     name,
     session,
+    ...(plan.pool !== undefined && { pool: plan.pool }),
     requester,
     stages,
     shuffles,

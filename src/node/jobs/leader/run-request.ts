@@ -45,6 +45,7 @@ export function runRequest(
     ...(plan.broadcasts === undefined ? {} : { broadcasts: plan.broadcasts }),
     ...(stage.sink.kind === 'result' ? saveOptions(job) : {}),
     ...(output === undefined ? {} : { output }),
+    ...(plan.pool === undefined ? {} : { pool: plan.pool }),
     ...(plan.taskTimeoutMs === undefined ? {} : { timeoutMs: plan.taskTimeoutMs }),
   }
 }

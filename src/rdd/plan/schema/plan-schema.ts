@@ -368,6 +368,8 @@ export const plan = z.object({
   only: z.array(count).exactOptional(),
   /** @default no limit */
   taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
+  /** The jobs of a pool are scheduled as one program. Peers of 0.6.0 ignore it. @default the session */
+  pool: text.exactOptional(),
   /** False disables speculative attempts. */
   speculation: z.boolean().exactOptional(),
   /** Broadcasts that the closures refer to. They belong to the requester's session. */
