@@ -12,6 +12,7 @@ import {
 export {
   PATTERNS_MAX,
   READER_NAME,
+  TIMEOUT_MAX_MS,
   type ListedReader,
   type Reader,
   type Verifier,
@@ -20,7 +21,7 @@ export type { ReaderDirectory } from './peer/reader-service.ts'
 
 export interface ReaderAdmin extends AsyncDisposable {
   list(): Promise<ListedReader[]>
-  /** @throws ALREADY_EXISTS, NO_QUORUM */
+  /** @throws ALREADY_EXISTS, NO_QUORUM, TOO_OLD */
   change(command: ReadersCommand): Promise<void>
 }
 

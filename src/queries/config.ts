@@ -4,10 +4,12 @@ export const SQL_API = {
   bodyBytes: 4 * 2 ** 20,
   /** How long that body may take to arrive once the query has a slot; then the request gets status 408. */
   uploadMs: 60_000,
-  /** Queries that one peer runs at a time, each in a process of its own. */
+  /** Queries that one peer runs at a time, each in a process of its own. The last free slot is not for a reader that has one. */
   runningMax: 4,
-  /** Queries that wait for a slot. Another one gets status 429. */
+  /** Queries of one reader, or of all holders of a token, that wait for a slot. Another one gets status 429. */
   waitingMax: 60,
+  /** The same for all users together. */
+  allWaitingMax: 180,
   /** How long a query waits for a slot; then it gets status 429. */
   waitMs: 60_000,
   /** Resident memory of a query process. Above it the process is killed, and the request gets status 422. */

@@ -1,12 +1,13 @@
-import { hasCode, raceAbort, ShoalError, withDeadline } from '../base/index.ts'
+import type { ListedReader } from '../node/readers.ts'
 import { SQL_API } from './config.ts'
 import type { Query } from './messages.ts'
 import { QueryProcess, type RunningQuery } from './query-process.ts'
+import { QuerySlots } from './query-slots.ts'
+import { withReaderTimeout } from './reader-timeout.ts'
 
-/** Limits how many queries run at a time, queues the others in order of arrival, and reuses their processes. */
+/** Runs each query in a process once it has a slot, and reuses the processes. */
 export class QueryPool implements AsyncDisposable {
-  #running = 0
-  readonly #waiting = new Set<() => void>()
+  readonly #slots = new QuerySlots()
   readonly #processes = new Set<QueryProcess>()
   /** Idle processes with their expiry timers. Reuse is LIFO, so that surplus ones expire. */
   readonly #idle = new Map<QueryProcess, NodeJS.Timeout>()
@@ -17,54 +18,29 @@ export class QueryPool implements AsyncDisposable {
    * @param read Called only then, so that waiting requests hold no bodies in memory.
    * @param signal Cancels the query. It must abort when the response is over, or an unread result would hold its slot.
    * @param onNote Gets lines for the log.
+   * @param reader Whose share of the slots and whose timeout apply.
    * @throws BUSY, and what `read` does
    */
   async run(
     read: () => Promise<Query>,
     signal: AbortSignal,
     onNote?: (text: string) => void,
+    reader?: ListedReader,
   ): Promise<RunningQuery> {
-    await this.#acquire(signal)
+    const release = await this.#slots.acquire(reader?.name, signal)
     try {
       const query = await read()
       signal.throwIfAborted()
       const process = this.#take()
-      const running = process.run(query, signal, onNote)
+      const running = withReaderTimeout(reader, signal, limited => process.run(query, limited, onNote))
       void running.finished.then(() => {
         this.#giveBack(process)
-        this.#release()
+        release()
       })
       return running
     } catch (error) {
-      this.#release()
+      release()
       throw error
-    }
-  }
-
-  async #acquire(signal: AbortSignal): Promise<void> {
-    if (this.#running < SQL_API.runningMax) {
-      this.#running++
-      return
-    }
-    if (this.#waiting.size >= SQL_API.waitingMax) throw busy(`${this.#waiting.size} more wait`)
-    const { promise, resolve } = Promise.withResolvers<void>()
-    this.#waiting.add(resolve)
-    using deadline = withDeadline('a slot for the query', SQL_API.waitMs, signal)
-    try {
-      await raceAbort(promise, deadline)
-    } catch (error) {
-      // It may have been given the slot at the same moment.
-      if (!this.#waiting.delete(resolve)) this.#release()
-      throw hasCode(error, 'TIMEOUT') ? busy(`none of them ended in ${SQL_API.waitMs / 1000} s`) : error
-    }
-  }
-
-  #release(): void {
-    const [next] = this.#waiting
-    if (next === undefined) this.#running--
-    else {
-      this.#waiting.delete(next)
-      next()
     }
   }
 
@@ -100,12 +76,4 @@ export class QueryPool implements AsyncDisposable {
     for (const process of this.#idle.keys()) process.kill()
     await Promise.all(Array.from(this.#processes, ({ exited }) => exited))
   }
-}
-
-function busy(reason: string): ShoalError<'BUSY'> {
-  return new ShoalError(
-    'BUSY',
-    { what: 'queries over HTTP', limit: SQL_API.runningMax },
-    `this peer runs ${SQL_API.runningMax} queries at a time, and ${reason}; try again later, or ask another peer`,
-  )
 }

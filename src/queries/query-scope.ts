@@ -2,7 +2,7 @@ import { ShoalError, toWire, type ErrorCode } from '../base/index.ts'
 import { attach, type Mesh } from '../node/index.ts'
 import { shortenedText } from '../node/shorten-error.ts'
 import type { SqlOptions, StatementResult } from '../sql/client.ts'
-import { isWord, restrictToTables, tokensOf } from '../sql/serving.ts'
+import { hasUsedView, isWord, limitJobs, restrictToTables, tokensOf } from '../sql/serving.ts'
 import { SQL_API } from './config.ts'
 import type { FromQueryProcess, Query } from './messages.ts'
 
@@ -49,6 +49,7 @@ export class QueryScope {
       onWarning,
     })
     this.#mesh.setJobGroup(reader ? `reader ${reader.name}` : jobGroup)
+    limitJobs(this.#mesh, { pool: reader && `reader ${reader.name}` })
     if (reader) restrictToTables(this.#mesh, reader.tables)
     return this.#mesh
   }
@@ -81,8 +82,9 @@ export class QueryScope {
     this.note(`${code}: ${message}`)
     for (let inner = error; inner instanceof Error && inner.cause instanceof Error; inner = inner.cause)
       this.note(inner.cause.message)
-    if (error instanceof ShoalError && SHOWN_TO_READERS.includes(code))
-      return new ShoalError(code, error.details, message)
+    // The advice names columns and functions, which may be those of a view.
+    const isOwn = code === 'TASK_MEMORY' ? !hasUsedView(this.#mesh) : SHOWN_TO_READERS.includes(code)
+    if (error instanceof ShoalError && isOwn) return new ShoalError(code, error.details, message)
     const reason = `the query has failed with ${code}; the peer's log has the cause`
     return new ShoalError(code, { reason }, reason)
   }

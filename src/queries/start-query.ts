@@ -54,7 +54,7 @@ export async function startQuery(
     return ready
   }
   const onNote = (text: string): void => log.info({ reader: reader.name, text }, "a reader's query")
-  const running = await queries.run(checked, AbortSignal.any([signal, removed.signal]), onNote)
+  const running = await queries.run(checked, AbortSignal.any([signal, removed.signal]), onNote, reader)
   const timer = setInterval(recheck, RECHECK_MS)
   void running.finished.then(() => clearInterval(timer))
   return running

@@ -47,10 +47,18 @@ export function readerCommand(): Command {
       '--tables <names>',
       'the tables and views that it may query, with commas between; * and ? are wildcards',
     )
+    .option(
+      '--timeout <time>',
+      'cancel each of its queries after this long, such as 30s or 5m (default: no limit)',
+      duration('--timeout'),
+    )
     .option('--all-peers', ALL_PEERS)
-    .examples(`shoal reader add finance --tables 'revenue,report_*'`)
+    .examples(
+      `shoal reader add finance --tables 'revenue,report_*'`,
+      'shoal reader add dashboards --tables revenue --timeout 30s',
+    )
     .runs(async () => (await import('../mesh/readers.ts')).addReader)
-  const list = command('list', 'List the readers with their tables.')
+  const list = command('list', 'List the readers with their tables and timeouts.')
     .examples('shoal reader list')
     .runs(async () => (await import('../mesh/readers.ts')).showReaders)
   const remove = command('remove', 'Remove a reader, and end its connections on all peers.')

@@ -1,7 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { invalidOption, ShoalError } from '../../base/index.ts'
+import { hasCode, invalidOption, ShoalError } from '../../base/index.ts'
 import { findMesh } from '../../node/control.ts'
-import { connectReaderAdmin, PATTERNS_MAX, READER_NAME, type ReaderAdmin } from '../../node/readers.ts'
+import {
+  connectReaderAdmin,
+  PATTERNS_MAX,
+  READER_NAME,
+  TIMEOUT_MAX_MS,
+  type Reader,
+  type ReaderAdmin,
+} from '../../node/readers.ts'
 import { userOf } from '../../postgres/login.ts'
 import { verifierOf } from '../../postgres/scram.ts'
 import { accessToken, type Grant } from '../../web/access-token.ts'
@@ -35,7 +42,7 @@ export async function showPostgresUrl(
 /** `shoal reader add` */
 export async function addReader(
   name: string,
-  options: UrlOptions & { tables: string },
+  options: UrlOptions & { tables: string; timeout?: number },
   settings: Settings,
 ): Promise<void> {
   if (!READER_NAME.test(name))
@@ -44,14 +51,36 @@ export async function addReader(
       'the name of a reader has up to 63 lower-case letters, digits, _ and -, and begins with a letter',
     )
   const tables = patternsOf(options.tables)
+  const { timeout: timeoutMs } = options
+  if (timeoutMs !== undefined && timeoutMs > TIMEOUT_MAX_MS)
+    throw invalidOption('--timeout', 'it is at most 24d')
   const password = randomBytes(16).toString('hex')
-  const reader = { name, tables, verifier: await verifierOf(password) }
+  const reader = {
+    name,
+    tables,
+    verifier: await verifierOf(password),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+  }
   const url = await urlFor(name, password, options, settings)
-  await withAdmin(settings, admin => admin.change({ type: 'add-reader', reader }))
-  if (settings.json) return printJson({ name, tables, password, url })
+  await withAdmin(settings, admin => add(admin, reader))
+  if (settings.json) return printJson({ name, tables, timeoutMs, password, url })
   print(url ?? `${name}:${password}`)
   note('The password is shown only this once.')
   if (url === undefined) note(`It works for SQL over HTTP, but ${NO_LISTENER}`)
+}
+
+async function add(admin: ReaderAdmin, reader: Reader): Promise<void> {
+  if (reader.timeoutMs === undefined) return await admin.change({ type: 'add-reader', reader })
+  try {
+    await admin.change({ type: 'add-reader-with-timeout', reader })
+  } catch (error) {
+    // To a peer of 0.6.0, the command is malformed.
+    if (!hasCode(error, 'BAD_MESSAGE') && !hasCode(error, 'TOO_OLD')) throw error
+    throw invalidOption(
+      '--timeout',
+      'peers of 0.6.0 cannot enforce it: upgrade all peers first (`shoal report` shows their versions)',
+    )
+  }
 }
 
 /** `shoal reader list` */
@@ -64,6 +93,7 @@ export async function showReaders(settings: Settings): Promise<void> {
       table(readers, [
         ['NAME', ({ name }) => name],
         ['TABLES', ({ tables }) => tables.join(',')],
+        ['TIMEOUT', ({ timeoutMs }) => (timeoutMs === undefined ? '' : `${timeoutMs / 1000}s`)],
       ]),
     )
 }

@@ -11,7 +11,7 @@ export const MESH_VERSION = 6
 export const MESH_VERSION_MIN = 5
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
+const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'readers.add-reader-with-timeout': 6 }
 
 export interface VersionCommand {
   type: 'raise-version'

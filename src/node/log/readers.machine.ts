@@ -12,7 +12,7 @@ export class Readers implements SubMachine<ReadersCommand, ReadersResult> {
   #readers = new Map<string, Reader>()
 
   apply(command: ReadersCommand): ReadersResult {
-    if (command.type === 'add-reader') return this.#add(command.reader)
+    if (command.type !== 'remove-reader') return this.#add(command.reader)
     this.#readers.delete(command.name)
     return { ok: true }
   }

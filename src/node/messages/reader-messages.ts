@@ -4,6 +4,8 @@ import { message } from '../../base/index.ts'
 /** Without a dot, which the user names of tokens have. PostgreSQL's names have at most 63 bytes. */
 export const READER_NAME = /^[a-z][a-z\d_-]{0,62}$/
 export const PATTERNS_MAX = 200
+/** 24 days, about the longest delay of a timer. */
+export const TIMEOUT_MAX_MS = 24 * 86_400_000
 
 const digest = z.base64().length(44)
 
@@ -20,6 +22,8 @@ const listedReader = z.object({
   name: z.string().regex(READER_NAME),
   /** The names of its tables and views, with `*` and `?`. */
   tables: z.array(z.string().min(1).max(200)).max(PATTERNS_MAX),
+  /** How long one of its queries may hold a slot. @default no limit */
+  timeoutMs: z.int().min(1).max(TIMEOUT_MAX_MS).exactOptional(),
 })
 export type ListedReader = z.infer<typeof listedReader>
 
@@ -27,9 +31,11 @@ export const readerSchema = listedReader.extend({ verifier })
 /** Somebody who may query some tables, and do nothing else. */
 export type Reader = z.infer<typeof readerSchema>
 
-/** Both are idempotent. */
+/** All are idempotent. */
 export const readersCommand = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('add-reader'), reader: readerSchema }),
+  z.object({ type: z.literal('add-reader'), reader: readerSchema.omit({ timeoutMs: true }) }),
+  // A type of its own, because peers of 0.6.0 would drop the timeout from the other.
+  z.object({ type: z.literal('add-reader-with-timeout'), reader: readerSchema }),
   z.object({ type: z.literal('remove-reader'), name: z.string().max(63) }),
 ])
 export type ReadersCommand = z.infer<typeof readersCommand>

@@ -35,6 +35,6 @@ export function serveReaders(transport: Transport, meshLog: MeshLog, log: Logger
   transport.handle(listReaders, async ({ head: { after }, signal }) => {
     await meshLog.readBarrier({ signal })
     const later = meshLog.state.readers.all().filter(({ name }) => name > after)
-    return { readers: later.slice(0, PAGE_READERS).map(({ name, tables }) => ({ name, tables })) }
+    return { readers: later.slice(0, PAGE_READERS).map(({ verifier: _verifier, ...listed }) => listed) }
   })
 }

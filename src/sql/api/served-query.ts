@@ -1,10 +1,11 @@
 import { toWire } from '../../base/errors.ts'
 import { environmentOf } from '../../rdd/dataset/context.ts'
+import type { JobLimits } from '../../rdd/dataset/job-groups.ts'
 import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { inferParameterTypes } from '../parser/parameter-types.ts'
 import type { Query } from '../parser/tree.ts'
-import { grantTables } from '../sources/catalog/table-grant.ts'
+import { grantTables, viewUsers } from '../sources/catalog/table-grant.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
 import type { SqlContext } from './sql-context.ts'
 import { queryOf, type Table } from './table.ts'
@@ -21,6 +22,16 @@ export interface ResultShape {
 /** Makes all queries of a context those of a reader. It does not restrict statements or RDDs. */
 export function restrictToTables(context: SqlContext, patterns: readonly string[]): void {
   grantTables(environmentOf(context).files, patterns)
+}
+
+/** Whether a query has named a view since `restrictToTables`. */
+export function hasUsedView(context: SqlContext): boolean {
+  return viewUsers.has(environmentOf(context).files)
+}
+
+/** Applies to all later jobs of a context. */
+export function limitJobs(context: SqlContext, limits: JobLimits): void {
+  environmentOf(context).runner.limits = limits
 }
 
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {

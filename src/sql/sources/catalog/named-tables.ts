@@ -21,7 +21,7 @@ import {
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
 import { View } from './views.ts'
-import { checkReaderQuery, grantOf, type TableGrant } from './table-grant.ts'
+import { checkReaderQuery, grantOf, viewUsers, type TableGrant } from './table-grant.ts'
 
 /** Paths of the mesh, datasets and other queries, by folded name. */
 export type TableNames = ReadonlyMap<string, string | TableSource>
@@ -186,6 +186,7 @@ export class NamedTables {
       return isTable
         ? await this.#files({ paths: [tablePath(name)], format: 'delta', ...at }, lookup)
         : undefined
+    viewUsers.add(lookup.resolver)
     const expanded = this.#views.length === 0 ? { count: 0 } : this.#expanded
     if (views.length > VIEWS.depthMax || ++expanded.count > VIEWS.countMax)
       throw sqlRefused(

@@ -14,12 +14,16 @@ export type TableGrant = (name: string) => boolean
 
 const grants = new WeakMap<FileResolver, TableGrant>()
 
+/** The resolvers of the contexts whose queries have named a stored view. */
+export const viewUsers = new WeakSet<FileResolver>()
+
 /** These show the text or the inputs of a task, which may come from a view. */
 const INTROSPECTION = /^(?:current_query|json_serialize_plan|stats|write_log|pg_get_\w+)$/
 
 /** From now on, all queries of the context with this resolver are a reader's. @param patterns Names, with `*` and `?`. */
 export function grantTables(resolver: FileResolver, patterns: readonly string[]): void {
   const matchers = patterns.map(pattern => nameMatcher(folded(pattern)))
+  viewUsers.delete(resolver)
   grants.set(resolver, name => matchers.some(matches => matches(folded(name))))
 }
 
