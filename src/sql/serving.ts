@@ -1,7 +1,12 @@
 /** The entry point for the processes that answer other people's queries. */
-export { parameterTypes, requiredColumns, restrictToTables, resultShape } from './api/served-query.ts'
+export {
+  parameterTypes,
+  requiredColumns,
+  restrictToTables,
+  resultShape,
+  startRows,
+} from './api/served-query.ts'
 export { hasUsedView, limitJobs } from './api/served-query.ts'
-export { textRows } from './api/table.ts'
 export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'
 export { untypedParameter } from './parser/parameter-types.ts'

@@ -1,5 +1,5 @@
 import { ignoring, ShoalError } from '../../base/index.ts'
-import { VARCHAR } from '../../rows/types/data-type.ts'
+import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Table } from '../../sql/client.ts'
 import { identifier } from '../../sql/duckdb/sql-text.ts'
 import { isWord, tokensOf, type Token } from '../../sql/parser/tokens.ts'
@@ -8,7 +8,7 @@ import {
   errorPosition,
   parameterTypes,
   resultShape,
-  textRows,
+  startRows,
   untypedParameter,
   withoutLine,
   type EditedText,
@@ -65,17 +65,18 @@ export class MeshQuery {
         )
       : undefined
     const table = await this.#table(parameters)
-    const shape = usual ?? (await resultShape(table, query.sql, signal))
+    const started = binding && (await startRows(table, query.sql, textOf, signal))
+    const shape = usual ?? started?.shape ?? (await resultShape(table, query.sql, signal))
     const columns = withPostgresNames(shape.columns, shape.written, this.#tokens)
     if (columns.length > COUNT_MAX) throw failure('limitExceeded', `a result may have ${COUNT_MAX} columns`)
     const fields = columns.map(fieldOf)
     yield jsonMessage(ANSWER.head, { parameters, fields } satisfies Description)
-    if (binding === undefined) return
+    if (binding === undefined || started === undefined) return
     const output = columns.map(({ name, type }, at) => ({
       name,
       encode: formatAt(binding.formats, at) === 'binary' ? binaryEncoder(postgresType(type)) : undefined,
     }))
-    const rows = dataRows(table, output, signal)
+    const rows = dataRows(started.csv, output)
     yield* copy === undefined ? rows : copyData(rows, fields, copy)
   }
 
@@ -126,13 +127,15 @@ export class MeshQuery {
   }
 }
 
+function textOf({ name, type }: TypedColumn): string {
+  return postgresText(identifier(name), type)
+}
+
 async function* dataRows(
-  table: Table,
+  chunks: AsyncIterable<Uint8Array>,
   columns: OutputColumn[],
-  signal: AbortSignal,
 ): AsyncGenerator<Buffer, void> {
   const writer = new DataRowWriter(columns)
-  for await (const csv of textRows(table, ({ name, type }) => postgresText(identifier(name), type), signal))
-    yield writer.write(csv)
+  for await (const csv of chunks) yield writer.write(csv)
   writer.end()
 }

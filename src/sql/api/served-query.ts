@@ -8,9 +8,9 @@ import type { Query } from '../parser/tree.ts'
 import { grantTables, viewUsers } from '../sources/catalog/table-grant.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
 import type { SqlContext } from './sql-context.ts'
-import { queryOf, type Table } from './table.ts'
+import { queryOf, textRows, type Table } from './table.ts'
 
-/** What a server needs to know about a query beyond the public API. None of it runs a job, except for a dynamic PIVOT. */
+/** What a server needs to know about a query beyond the public API. Only `startRows` and a dynamic PIVOT run jobs. */
 
 export interface ResultShape {
   /** Unlike in `Table.columns`, equal names stay equal. */
@@ -35,14 +35,37 @@ export function limitJobs(context: SqlContext, limits: JobLimits): void {
 }
 
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {
-  return await inspect(table, signal, async ({ columns, tree, binder }) => {
-    const named = tree === undefined ? columns : await binder.describe(tree)
-    const written = await binder.parse(text).catch((error: unknown) => {
-      if (toWire(error).code !== 'SQL_INVALID') throw error
-      return undefined
-    })
-    return { columns: columns.map(({ type }, at) => ({ name: named[at]!.name, type })), written }
+  return await inspect(table, signal, query => shapeOf(query, text))
+}
+
+/** Starts a query, and resolves once it is bound. The signal must abort unless all rows are read. */
+export async function startRows(
+  table: Table,
+  text: string,
+  textOf: Parameters<typeof textRows>[1],
+  signal: AbortSignal,
+): Promise<{ shape: ResultShape; csv: AsyncIterable<Uint8Array> }> {
+  const shape = Promise.withResolvers<ResultShape>()
+  const chunks = textRows(table, textOf, async query => shape.resolve(await shapeOf(query, text)), signal)
+  const first = chunks.next()
+  first.catch(shape.reject)
+  async function* csv(): AsyncGenerator<Uint8Array, void> {
+    try {
+      for (let next = await first; next.done !== true; next = await chunks.next()) yield next.value
+    } finally {
+      await chunks.return()
+    }
+  }
+  return { shape: await shape.promise, csv: csv() }
+}
+
+async function shapeOf({ columns, tree, binder }: BoundQuery, text: string): Promise<ResultShape> {
+  const named = tree === undefined ? columns : await binder.describe(tree)
+  const written = await binder.parse(text).catch((error: unknown) => {
+    if (toWire(error).code !== 'SQL_INVALID') throw error
+    return undefined
   })
+  return { columns: columns.map(({ type }, at) => ({ name: named[at]!.name, type })), written }
 }
 
 /** The types of the query's `untypedParameter`s, by number. */

@@ -59,8 +59,9 @@ export let rowsOf: (table: Table<object>) => RowsOpener
 export let textRows: (
   table: Table<object>,
   textOf: NonNullable<SavedFormat['textOf']>,
+  onBound: Parameters<SqlQuery['inspectAndPlan']>[1],
   signal: AbortSignal,
-) => AsyncIterable<Uint8Array>
+) => AsyncGenerator<Uint8Array, void>
 
 /**
  * The lazy result of a query: an RDD of row objects with a known schema. An action runs the query as a series of jobs,
@@ -107,10 +108,11 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
     }
-    textRows = (table, textOf, signal) =>
-      table.#derive<Uint8Array>((query, action) =>
-        query.files({ format: 'csv', header: false, textOf }, true, action),
-      ).toLocalIterator({ name: 'sql', signal })
+    textRows = (table, textOf, onBound, signal) =>
+      table.#derive<Uint8Array>(async (query, action) => {
+        await query.inspectAndPlan(action, onBound)
+        return await query.files({ format: 'csv', header: false, textOf }, true, action)
+      }).toLocalIterator({ name: 'sql', signal })
     queryOf = (table, options) => table.#query.get(options)
     rowsOf = table => queryRows(action => table.#preparedQuery(action))
   }

@@ -181,6 +181,12 @@ export class SqlQuery implements ComputedSource {
     return this.#bound(action, use)
   }
 
+  /** Like `inspect`, but then plans the query from the same binding. */
+  async inspectAndPlan(action: ActionContext, use: (query: BoundQuery) => Promise<void>): Promise<void> {
+    const planned = await this.#bound(action, query => use(query).then(() => query.plan()))
+    if (action.runsJobs) this.#planned ??= planned
+  }
+
   /** The origins of its columns, for a write of its own rows. */
   async ownOrigins(action: ActionContext): Promise<ColumnOrigins> {
     await this.columns(action)
