@@ -14,7 +14,7 @@ export const SQL_API = {
   waitMs: 60_000,
   /** Resident memory of a query process. Above it the process is killed, and the request gets status 422. */
   memoryBytes: 2 ** 30,
-  /** How long a query process has to cancel its jobs and disconnect; then it is killed. */
+  /** How long a query process has to cancel its jobs; then it is killed. */
   cancelMs: 3_000,
   /** How long an idle query process waits for the next query. */
   idleMs: 300_000,

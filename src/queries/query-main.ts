@@ -12,7 +12,7 @@ import { QueryScope } from './query-scope.ts'
 
 /**
  * Entry of a query process: a client of the mesh that parses and plans the queries of a peer's servers. Its argument is its memory
- * limit in bytes. Each request gets a new connection, so nothing of one request is visible to the next.
+ * limit in bytes. Each request gets a new session, so nothing of one request is visible to the next.
  */
 
 class QueryRun {
@@ -43,13 +43,14 @@ class QueryRun {
       // It may quote a value of any size, which the peer would have to hold and encode.
       error = shortened(toWire(this.#scope.shown(thrown)))
     }
+    // After a cancellation DuckDB may still be busy in a thread.
+    const isSpent = this.#cancelled.signal.aborted || process.memoryUsage.rss() > SQL_API.idleBytesMax
+    // The connection stays open, so nothing else would end the calls that the request has left behind.
+    this.cancel()
     const isClosed = await this.#close()
     // Node writes the cache only on a normal exit, and this process is killed.
     flushCompileCache()
-    // After a cancellation DuckDB may still be busy in a thread.
-    const isSpent =
-      !isClosed || this.#cancelled.signal.aborted || process.memoryUsage.rss() > SQL_API.idleBytesMax
-    send({ type: 'end', error, isSpent })
+    send({ type: 'end', error, isSpent: isSpent || !isClosed })
   }
 
   /** The body of the response. */
@@ -88,10 +89,10 @@ class QueryRun {
     }
   }
 
-  /** Never rejects: the statement has taken effect, or failed, either way. @returns whether the connection closed in time */
+  /** Never rejects: the statement has taken effect, or failed, either way. @returns whether the session closed in time */
   async #close(): Promise<boolean> {
     try {
-      using deadline = withDeadline('closing the connection of a query', SQL_API.cancelMs)
+      using deadline = withDeadline('closing the session of a query', SQL_API.cancelMs)
       await raceAbort(this.#scope.close(), deadline)
       return true
     } catch {

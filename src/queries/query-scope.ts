@@ -1,5 +1,5 @@
 import { ShoalError, toWire, type ErrorCode } from '../base/index.ts'
-import { attach, type Mesh } from '../node/index.ts'
+import { KeptConnection, type Mesh } from '../node/index.ts'
 import { shortenedText } from '../node/shorten-error.ts'
 import type { SqlOptions, StatementResult } from '../sql/client.ts'
 import { hasUsedView, isWord, limitJobs, restrictToTables, tokensOf } from '../sql/serving.ts'
@@ -14,6 +14,9 @@ const SHOWN_TO_READERS: readonly ErrorCode[] = [
   'ACCESS_DENIED',
   'CANCELLED',
 ]
+
+/** The requests of this process run one at a time. */
+const connection = new KeptConnection()
 
 /** The mesh as one request may use and see it. */
 export class QueryScope {
@@ -40,7 +43,7 @@ export class QueryScope {
     if (this.#mesh !== undefined) return this.#mesh
     const { peers, meshKey, isRestricted, reader } = this.#query
     const onWarning = (text: string): void => (reader ? this.note(text) : this.#warn(shortenedText(text)))
-    this.#mesh = await attach({
+    this.#mesh = await connection.attach({
       peers,
       meshKey,
       isRestricted,

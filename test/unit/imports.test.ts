@@ -105,7 +105,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },
     {
       client:
-        'accept-invitation attach client-access connect file-search find-mesh invite leader-retry mesh mesh-control option-names rotate-key',
+        'accept-invitation attach client-access connect file-search find-mesh invite kept-connection leader-retry mesh mesh-control option-names rotate-key',
     },
     { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
     {

@@ -7,10 +7,9 @@ export interface AttachOptions extends ClientOptions, MeshOptions {}
 
 /**
  * Attaches to a mesh as a client with the full API.
- * @param options.isRestricted Datasets and queries cannot read internal paths.
  * @throws UNREACHABLE, NOT_ADMITTED
  */
-export async function attach(options: AttachOptions & { isRestricted?: boolean }): Promise<Mesh> {
+export async function attach(options: AttachOptions): Promise<Mesh> {
   // Validate before connecting, so that an error leaks no connection.
   checkedRuntimeEnv(options.runtimeEnv)
   checkOptimize(options.optimize)

@@ -35,7 +35,7 @@ import type { HistoryOptions } from './mesh-history.ts'
 import { meshWorkers } from './mesh-workers.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { withLeaderRetry } from './leader-retry.ts'
-import { SqlContext } from '../../sql/client.ts'
+import { SqlContext, type WorkersOf } from '../../sql/client.ts'
 import { isLoopback } from '../../net/client.ts'
 
 /** The options of {@link connect} that configure the client's jobs and callbacks. */
@@ -60,6 +60,15 @@ export interface MeshOptions extends ControlOptions {
   onProfile?: ProfileListener
 }
 
+/** What only Shoal's own code passes to a `Mesh`. @internal */
+export interface InternalMeshOptions extends MeshOptions {
+  onClose?: () => Promise<void>
+  /** Datasets and queries cannot read internal paths. */
+  isRestricted?: boolean
+  /** A lookup that it shares with other clients. */
+  workers?: WorkersOf
+}
+
 /**
  * A client of a mesh: the entry point to datasets, SQL, files and administration. {@link connect} returns one, and it
  * is the `mesh` of the REPL and of an embedded {@link Peer}. It talks to one peer, the *attached* peer, and fails over
@@ -79,11 +88,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   readonly #collectProfiles: () => Promise<void> | undefined
 
   /** @internal */
-  constructor(
-    given: MeshAccess,
-    log: Logger,
-    options: MeshOptions & { onClose?: () => Promise<void>; isRestricted?: boolean } = {},
-  ) {
+  constructor(given: MeshAccess, log: Logger, options: InternalMeshOptions = {}) {
     const closable = new ClosableAccess(withLeaderRetry(given, options))
     const { access } = closable
     const { onStale, onTaskOutput, onProfile } = options
@@ -112,7 +117,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       runner: client,
       files,
       detacher: detached,
-      workers: meshWorkers(control),
+      workers: options.workers ?? meshWorkers(control),
       onWarning,
       runtimeEnv,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),

@@ -1,0 +1,51 @@
+import { isDeepStrictEqual } from 'node:util'
+import { silentLogger } from '../../base/index.ts'
+import type { WorkersOf } from '../../sql/client.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
+import { openAccess, type ClientOptions } from './client-access.ts'
+import { withLeaderRetry } from './leader-retry.ts'
+import { MeshControl } from './mesh-control.ts'
+import { meshWorkers } from './mesh-workers.ts'
+import { Mesh, type InternalMeshOptions } from './mesh.ts'
+
+interface OpenConnection {
+  target: Pick<ClientOptions, 'peers' | 'meshKey'>
+  access: MeshAccess
+  workers: WorkersOf
+  close: () => Promise<void>
+}
+
+/**
+ * One connection for a series of clients. Each is a new `Mesh` with its own session, names and warnings, and closing it
+ * leaves the connection open. Only the latest one receives results, so the jobs of the others must be over.
+ */
+export class KeptConnection {
+  #open: OpenConnection | undefined
+
+  /** @throws UNREACHABLE, NOT_ADMITTED */
+  async attach(options: ClientOptions & InternalMeshOptions): Promise<Mesh> {
+    const { access, workers } = await this.#connect(options)
+    const mesh = new Mesh(access, silentLogger, { ...options, workers })
+    mesh.start()
+    return mesh
+  }
+
+  /** Connects anew after a key rotation, and after a failover, in order to return to the given peers. */
+  async #connect(options: ClientOptions): Promise<OpenConnection> {
+    const target = { peers: options.peers, meshKey: options.meshKey }
+    const before = this.#open
+    if (before?.access.requester().epoch === 0 && isDeepStrictEqual(before.target, target)) return before
+    this.#open = undefined
+    void before?.close()
+    const { access, close } = await openAccess(options)
+    let latest: (() => void) | undefined
+    access.onReattached(() => latest?.())
+    this.#open = {
+      target,
+      access: { ...access, onReattached: listener => void (latest = listener) },
+      workers: meshWorkers(new MeshControl(withLeaderRetry(access), {})),
+      close,
+    }
+    return this.#open
+  }
+}
