@@ -27,6 +27,8 @@ export const SQL_API = {
   heldBytes: 256 * 1024,
   /** Bytes of a result that a query process sends before it waits for the peer to take them. */
   pieceBytes: 256 * 1024,
+  /** Bytes of a result that its tasks write ahead of the client, in equal shares. A task with more waits for the client. */
+  unfetchedBytes: 512 * 2 ** 20,
   /** Size of the response of `POST /api/v1/tables`; a larger one gets status 413. */
   tableListBytes: 16 * 2 ** 20,
   /** Warnings of one request; further ones are dropped. */

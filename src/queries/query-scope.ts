@@ -52,7 +52,7 @@ export class QueryScope {
       onWarning,
     })
     this.#mesh.setJobGroup(reader ? `reader ${reader.name}` : jobGroup)
-    limitJobs(this.#mesh, { pool: reader && `reader ${reader.name}` })
+    limitJobs(this.#mesh, { pool: reader && `reader ${reader.name}`, unfetchedBytes: SQL_API.unfetchedBytes })
     if (reader) restrictToTables(this.#mesh, reader.tables)
     return this.#mesh
   }

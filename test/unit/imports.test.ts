@@ -146,7 +146,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions appending context dataset environment inferred-columns lazy muted-warnings option-names rdd row-types run save-check saved-columns saving table-sink watched-write',
+        'actions/element-actions actions/file-bytes appending context dataset environment inferred-columns job-groups lazy muted-warnings option-names rdd row-types run save-check saved-columns saving table-sink watched-write',
     },
     { optimizer: '*' },
     {

@@ -9,6 +9,7 @@ import { WorkerProcesses } from './pool/worker-processes.ts'
 import type { WorkerServices } from './pool/worker-services.ts'
 import { WorkerThreads } from './pool/worker-threads.ts'
 import type { ProfileStore } from './profile-store.ts'
+import { sendFilePiece } from './results/send-file-piece.ts'
 import type { TaskOutputSink } from './results/task-output-sender.ts'
 import type { TaskParts } from './results/task-parts.ts'
 import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
@@ -79,6 +80,8 @@ function workerServices(
     taskOver: task => cache.release(task),
     openDrafts: task => parts.openDrafts(task),
     writeOutput: (task, piece) => parts.write(task, piece),
+    sendFilePiece: ({ jobId }, piece, signal) =>
+      sendFilePiece(ports.deliver, jobs.get(jobId), { jobId, ...piece }, signal),
     onPrinted: (task, lines) => {
       const job = jobs.get(task.jobId)
       if (job !== undefined) output.add(job, task.jobId, task.shownAs ?? task.input.id, lines)

@@ -16,6 +16,7 @@ import {
   dropBroadcast,
   detachJob,
   fetchResult,
+  filePiece,
   jobEvents,
   JOBS,
   jobUpdate,
@@ -66,7 +67,7 @@ const TO_PEER = table(
   fetchProfiles,
 )
 /** The messages that peers may send to a client. */
-const TO_CLIENT = table(jobUpdate, resultReady, accumulatorUpdates, taskOutput, wantBroadcast)
+const TO_CLIENT = table(jobUpdate, resultReady, filePiece, accumulatorUpdates, taskOutput, wantBroadcast)
 
 function table(...types: { name: string }[]): ReadonlyMap<string, MessageType<unknown, unknown>> {
   return new Map(types.map(type => [type.name, type as MessageType<unknown, unknown>]))

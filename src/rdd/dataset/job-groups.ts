@@ -19,6 +19,8 @@ export type LabelledPlan = Plan & { labels: JobLabels }
 export interface JobLimits {
   /** The jobs of a pool are scheduled as one program, whichever sessions run them. */
   pool?: string | undefined
+  /** How much of a query's result its tasks may write ahead of the consumer. See `fileBytes`. */
+  unfetchedBytes?: number
 }
 
 type JobDefaults = Required<Pick<JobLabels, 'speculation' | 'optimize'>>

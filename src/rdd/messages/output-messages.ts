@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
-import { count } from '../plan/schema/fields.ts'
+import { bytes, count } from '../plan/schema/fields.ts'
 import { counts, nothing, resultOffer } from './message-fields.ts'
 
 /**
@@ -77,6 +77,14 @@ export const resultReady = message({
   }),
   /** For each offer, whether the executor may drop it. */
   reply: z.object({ taken: z.array(z.boolean()).max(JOBS.offersMax) }),
+})
+
+/** Executor → requester, only for a plan that asks for it: a `FilePiece`. It is sent again until it is taken. */
+export const filePiece = message({
+  name: 'rdd.result.piece',
+  from: 'peers',
+  request: z.object({ jobId: z.string(), at: count, checksum: count, bytes }),
+  reply: z.object({ isTaken: z.boolean() }),
 })
 
 /** Requester → executor. The body of the reply is a sealed result. */

@@ -38,6 +38,9 @@ export const SLICES_MAX = 256
 /** The largest piece in which a task emits a file. */
 export const PIECE_BYTES = 1 << 20
 
+/** The only element of a task whose file exceeds the limit in the plan's `resultFiles`. */
+export const OVERSIZED_FILE = 'oversized'
+
 /** In the SQL of a fragment, the number of the task's partition. */
 export const PART_NUMBER = `getvariable('__part')`
 

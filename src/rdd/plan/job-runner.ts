@@ -8,6 +8,7 @@ import type { DropBroadcast, SharedAtRequester } from '../shared/shared-variable
 import type { Plan, StoredFile, TextSplit } from './plan.ts'
 import type { QueryTrace, TracedStep } from './query-trace.ts'
 import type { StepProfile } from './schema/step-profile.ts'
+import type { FilePiece } from './task.ts'
 
 /**
  * The ports through which the requester (the program that called an action) runs jobs and finds files. `src/node`
@@ -49,6 +50,8 @@ export interface RunOptions extends AbortOptions {
   step?: TracedStep
   /** Gets the profile of that step after the last result. The job then also waits for the reports of its tasks. */
   onProfile?: ((profile: StepProfile) => void) | undefined
+  /** Gets the pieces of a plan whose `resultFiles` are streamed. @returns false, after a wait, if it has no room */
+  onFilePiece?: (piece: FilePiece) => Promise<boolean>
   /** By shuffle node: its map outputs may be dropped once these objects are garbage-collected. */
   shuffleOwners?: ReadonlyMap<number, readonly object[]>
 }

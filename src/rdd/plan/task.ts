@@ -9,6 +9,15 @@ import type { CacheLevel } from './storage-level.ts'
  * each execution of a task is an attempt. An output is *sealed* once it is complete and can no longer change.
  */
 
+/** A part of the file that a task streams to its requester. One without bytes marks the end. */
+export interface FilePiece {
+  /** Its offset in the file. */
+  at: number
+  /** The CRC-32 of all bytes before it. */
+  checksum: number
+  bytes: Uint8Array
+}
+
 export type Stage = z.infer<typeof schema.stage>
 export type TaskId = z.infer<typeof schema.taskId>
 export type TaskMetrics = z.infer<typeof schema.metrics>
@@ -155,6 +164,8 @@ export interface TaskPorts {
   fileBytesMin?: number
   /** Results of this size go to a file as they grow. @default none do */
   resultFileBytesMin?: number
+  /** Resolves when the requester has taken the piece. @default files are returned whole */
+  sendFilePiece?: (piece: FilePiece) => Promise<void>
   /** @default settings for a process outside a mesh */
   native?: NativePorts
 }

@@ -21,6 +21,7 @@ import { printColumns } from '../../rows/types/duckdb-types.ts'
 import type { ActionContext, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
 import { queryRows, saveAsTable, type RowsOpener } from './table-saving.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import { fileBytes } from '../../rdd/dataset/actions/file-bytes.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import type { HeldSource } from './named-result.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
@@ -108,11 +109,13 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
     }
-    textRows = (table, textOf, onBound, signal) =>
-      table.#derive<Uint8Array>(async (query, action) => {
+    textRows = (table, textOf, onBound, signal) => {
+      const files = table.#derive<Uint8Array>(async (query, action) => {
         await query.inspectAndPlan(action, onBound)
         return await query.files({ format: 'csv', header: false, textOf }, true, action)
-      }).toLocalIterator({ name: 'sql', signal })
+      })
+      return fileBytes(insideOf(files), { name: 'sql', signal })
+    }
     queryOf = (table, options) => table.#query.get(options)
     rowsOf = table => queryRows(action => table.#preparedQuery(action))
   }
@@ -292,7 +295,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       throw invalid(`bytes() writes 'csv', 'json' or 'parquet', not ${JSON.stringify(format)}`)
     const saved = format === 'csv' ? { ...options, format, partitionBy: [] } : { format }
     const files = this.#derive<Uint8Array>((query, action) => query.files(saved, true, action))
-    const chunks = files.toLocalIterator({ name: 'sql', ...options })
+    const chunks = fileBytes(insideOf(files), { name: 'sql', ...options })
     yield* format === 'csv' ? withFirstHeld(chunks) : chunks
   }
 

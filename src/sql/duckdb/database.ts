@@ -188,6 +188,33 @@ export class Database implements AsyncDisposable {
     return rows
   }
 
+  /** Like `run`, but on this thread alone, so that DuckDB rests while `afterStep` does. It cannot call functions. */
+  async runInSteps(sql: string, afterStep: () => Promise<void>): Promise<number> {
+    invariant(this.#instance.slots === undefined, 'a statement that runs in steps calls no JavaScript')
+    await this.set('threads', '1')
+    const pending = await this.#enqueue(() => this.#connection.start(sql))
+    const { RESULT_READY } = this.library.DuckDBPendingResultState
+    try {
+      while ((await this.#enqueue(async () => guardSyncCall(() => pending.runTask()))) !== RESULT_READY) {
+        await afterStep()
+        await setImmediate()
+      }
+    } catch (error) {
+      // Otherwise DuckDB would finish the statement when its connection closes.
+      this.interrupt()
+      await guardCall(() => pending.getResult()).catch(() => {})
+      throw error
+    }
+    const rows = await this.#enqueue(async () => (await pending.getResult()).rowsChanged)
+    this.onStatementEnd?.()
+    return rows
+  }
+
+  /** Makes the running statement fail. */
+  interrupt(): void {
+    guardSyncCall(() => this.#connection.interrupt())
+  }
+
   /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
   async isExpanded(sql: string): Promise<boolean> {
     if (!/pivot/i.test(sql)) return false

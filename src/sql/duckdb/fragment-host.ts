@@ -1,6 +1,6 @@
 import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import type { StoredFile } from '../../rdd/plan/stored-file.ts'
-import type { MapRange, NativePorts } from '../../rdd/plan/task.ts'
+import type { FilePiece, MapRange, NativePorts } from '../../rdd/plan/task.ts'
 import type { ByteSource } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { temporaryPrefix } from './temporary-folders.ts'
 import type { FieldSelection } from '../../rows/selection.ts'
@@ -45,6 +45,10 @@ export interface FragmentHost {
   countRead(bytes: number): void
   /** Records the number of rows in the task's output files. */
   countSaved?(rows: number): void
+  /** The task gives up its output file at this size. */
+  fileBytesMax?: number | undefined
+  /** Takes the output file while it is written, which is then not among the task's elements. */
+  sendFilePiece?: ((piece: FilePiece) => Promise<void>) | undefined
   /** Records where the fragment spent its time. */
   addProfile?(profile: StepProfile): void
 }

@@ -75,6 +75,8 @@ export function fragmentSource(
       if (node.fragment.output.kind !== 'rows')
         held.forceGrow(Math.min(totalBytes, CHARGED_FRACTION_MAX * held.limitBytes) - held.bytes)
     },
+    fileBytesMax: plan.resultFiles === 'streamed' ? undefined : plan.resultFiles?.bytesMax,
+    sendFilePiece: plan.resultFiles === 'streamed' ? ports.sendFilePiece : undefined,
     free: bytes => ports.free?.(bytes),
     warn: (topic, text) => task.warn(topic, text),
     countRead: bytes => void (metrics.bytesRead += bytes),

@@ -1,4 +1,4 @@
-import type { Fragment } from '../../rdd/plan/fragment.ts'
+import { OVERSIZED_FILE, type Fragment } from '../../rdd/plan/fragment.ts'
 import { printColumns } from '../../rows/types/duckdb-types.ts'
 import { Database } from '../duckdb/database.ts'
 import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-space.ts'
@@ -7,6 +7,7 @@ import { parseFragment, type TypedFragment } from '../duckdb/typed-plan.ts'
 import { avoidFaults } from '../parser/faults/avoid-faults.ts'
 import { InputViews } from './input-views.ts'
 import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
+import { OversizedFile } from './result-copies.ts'
 import { rowsOf } from './row-values.ts'
 import { savedFiles } from './saved-files.ts'
 import { DuckError, LONE_SURROGATE, sqlFailed, SURROGATE_ADVICE } from '../duckdb/sql-errors.ts'
@@ -72,6 +73,7 @@ export async function* runFragment(
     await views.warn()
     await reportWarnings(warnings, database, host)
   } catch (error) {
+    if (error instanceof OversizedFile) return yield [OVERSIZED_FILE]
     if (
       error instanceof Error &&
       /^ENOSPC|IO Error.*No space left|max_temp_directory_size/s.test(error.message)
@@ -108,13 +110,7 @@ async function* outputOf(
       yield printColumns(await database.describe(`FROM (${sql})`))
       return
     case 'file': {
-      const rows = yield* savedFiles(
-        database,
-        sql,
-        columns,
-        { ...output, partition: host.partition },
-        buffers,
-      )
+      const rows = yield* savedFiles(database, sql, columns, output, host, buffers)
       return host.countSaved?.(rows)
     }
     case 'vectors':

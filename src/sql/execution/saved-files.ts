@@ -2,6 +2,9 @@ import { rmSync } from 'node:fs'
 import type { FolderStart, FragmentOutput } from '../../rdd/plan/fragment.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
+import { negativeZeroOptions } from '../duckdb/exchange-types.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { limitedCopy, streamedCopy } from './result-copies.ts'
 import { withNegativeZeros } from './negative-zeros.ts'
 import { fileStatistics } from '../duckdb/parquet/file-statistics.ts'
 import { renamed } from '../duckdb/sql-text.ts'
@@ -22,17 +25,20 @@ export async function* savedFiles(
   database: Database,
   sql: string,
   columns: readonly TypedColumn[],
-  {
-    options,
-    partitionBy = [],
-    statistics = false,
-    partition,
-  }: Extract<FragmentOutput, { kind: 'file' }> & { partition: number },
+  { options, partitionBy = [], statistics = false }: Extract<FragmentOutput, { kind: 'file' }>,
+  { partition, fileBytesMax, sendFilePiece }: FragmentHost,
   buffers: WriteBuffers | undefined,
 ): AsyncGenerator<readonly [Uint8Array | FolderStart], number> {
   const stored = columns.slice(0, columns.length - partitionBy.length)
+  const limited = fileBytesMax === undefined ? undefined : limitedCopy(database, fileBytesMax)
+  const copy = sendFilePiece === undefined ? limited : streamedCopy(database, sendFilePiece)
   const write = (query: string, more: readonly string[]): ReturnType<typeof writeSaved> =>
-    writeSaved(database, query, [...options, ...more], buffers)
+    writeSaved(database, query, [...options, ...more], buffers, copy)
+  // A file that is being sent cannot start over at its first negative zero.
+  const writeParquet = (query: string): ReturnType<typeof writeSaved> =>
+    sendFilePiece === undefined
+      ? withNegativeZeros(query, stored, write)
+      : write(query, negativeZeroOptions(stored))
   const files =
     partitionBy.length === 0
       ? [{ sql: `FROM ${renamed(sql, columns)}`, values: [] }]
@@ -40,7 +46,7 @@ export async function* savedFiles(
   let total = 0
   for (const { sql: query, values } of files) {
     const { path, rows } = await (options.includes(`format 'parquet'`)
-      ? withNegativeZeros(query, stored, write)
+      ? writeParquet(query)
       : write(query, []))
     total += rows
     if (statistics) {

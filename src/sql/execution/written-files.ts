@@ -12,6 +12,7 @@ import { negativeZeroOptions, encodedColumn } from '../duckdb/exchange-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
+import type { Copy } from './result-copies.ts'
 
 /** Writes a fragment's output: exchange buckets and saved files. */
 
@@ -57,6 +58,7 @@ export async function writeFile(
   sql: string,
   options: readonly string[],
   groupBytes: number | undefined,
+  copy: Copy = statement => database.run(statement),
 ): Promise<{ path: string; rows: number }> {
   const path = database.newPath()
   const all =
@@ -67,7 +69,7 @@ export async function writeFile(
   try {
     // row_group_size_bytes requires this setting to be off. A single thread preserves the order anyway.
     if (groupBytes !== undefined) await database.set('preserve_insertion_order', 'false')
-    return { path, rows: await database.run(`COPY (${query}) TO ${literal(path)} (${all.join(', ')})`) }
+    return { path, rows: await copy(`COPY (${query}) TO ${literal(path)} (${all.join(', ')})`, path) }
   } catch (error) {
     rmSync(path, { recursive: true, force: true })
     throw error
@@ -80,11 +82,12 @@ export async function writeSaved(
   sql: string,
   options: readonly string[],
   buffers: WriteBuffers | undefined,
+  copy?: Copy,
 ): Promise<{ path: string; rows: number }> {
   if (buffers === undefined || !options.includes(`format 'parquet'`))
-    return await writeFile(database, sql, options, undefined)
+    return await writeFile(database, sql, options, undefined, copy)
   const all = buffers.hasLongRows ? [...options, LONG_ROWS_DICTIONARY] : options
-  return await writeFile(database, sql, all, namesGroupRows(options) ? undefined : buffers.savedBytes)
+  return await writeFile(database, sql, all, namesGroupRows(options) ? undefined : buffers.savedBytes, copy)
 }
 
 export function namesGroupRows(options: readonly string[]): boolean {

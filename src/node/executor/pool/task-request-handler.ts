@@ -1,5 +1,5 @@
 import { invariant, pack, ShoalError, toWire } from '../../../base/index.ts'
-import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
+import type { FilePiece, PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
 import { TaskStreams } from './task-streams.ts'
 import { bytesOfChunk, type FromWorker, type PartChunk, type ToWorker } from '../worker/worker-protocol.ts'
@@ -89,6 +89,9 @@ export class TaskRequestHandler {
         void this.#streams.feed(stream, signal => plain(services.fetchCached(key, holders, signal)))
         break
       }
+      case 'file-piece':
+        void this.#streams.feed(message.stream, signal => this.#receipt(message, signal))
+        break
       case 'credit':
         this.#streams.credit(message.stream, message.bytes)
         break
@@ -128,6 +131,14 @@ export class TaskRequestHandler {
     const blocks = await this.#services.readSmallBlocks(blockIds, signal, peer => (this.#readFrom = peer))
     // Copied, because the buffer of a chunk is transferred.
     yield { bytes: new Uint8Array(pack(blocks)) }
+  }
+
+  async *#receipt(
+    { at, checksum, bytes }: FilePiece,
+    signal: AbortSignal,
+  ): AsyncGenerator<{ bytes: Uint8Array }> {
+    await this.#services.sendFilePiece(this.task, { at, checksum, bytes }, signal)
+    yield { bytes: new Uint8Array() }
   }
 
   /** The reservation belongs to the task, so it is released if the worker dies. */

@@ -2,6 +2,7 @@ import type { DraftPlace } from '../../../dht/index.ts'
 import type {
   CacheContent,
   CacheKey,
+  FilePiece,
   MapRange,
   PrintedLine,
   ShuffleLocations,
@@ -45,6 +46,8 @@ export interface WorkerServices {
   openDrafts(task: RunningTask): Promise<DraftPlace | undefined>
   /** The next bytes of the file that the task saves. */
   writeOutput(task: RunningTask, chunk: PartChunk): Promise<void>
+  /** Resolves when the requester has taken this piece of a streamed result. */
+  sendFilePiece(task: RunningTask, piece: FilePiece, signal: AbortSignal): Promise<void>
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
   /** An uncaught error that belongs to a finished attempt, or to none. */

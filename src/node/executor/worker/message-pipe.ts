@@ -178,6 +178,7 @@ function bodiesOf(message: Message): readonly Uint8Array[] {
     case 'broadcast':
     case 'chunk':
     case 'output':
+    case 'file-piece':
       return [message.bytes]
     case 'ended':
       return 'bytes' in message.outcome ? [message.outcome.bytes] : []
@@ -197,6 +198,7 @@ function withBodies<Any extends Message>(message: Any, bodies: readonly Uint8Arr
     case 'broadcast':
     case 'chunk':
     case 'output':
+    case 'file-piece':
       return { ...message, bytes }
     case 'ended':
       return 'bytes' in message.outcome ? { ...message, outcome: { ...message.outcome, bytes } } : message

@@ -136,6 +136,11 @@ const ports: TaskPorts = {
     },
   },
   writeOutput: (chunk, isNamed = false) => (part ??= openPart(isNamed)).write(chunk),
+  async sendFilePiece(piece) {
+    const stream = inbox.open()
+    post({ type: 'file-piece', stream, ...piece })
+    await Array.fromAsync(inbox.read(stream))
+  },
   broadcast(id) {
     const known = broadcasts.get(id)
     // Sent before the task began: it can only have been destroyed since.

@@ -5,6 +5,7 @@ import {
   attemptKey,
   type CacheContent,
   type CacheKey,
+  type FilePiece,
   type MapRange,
   type PrintedLine,
   type TaskInput,
@@ -155,6 +156,8 @@ export type FromWorker =
   | { type: 'read-block'; stream: number; blockId: string; start: number; end: number; holders: string[] }
   /** The stream has one chunk: the encoded result of `readSmallBlocks`. */
   | { type: 'read-small'; stream: number; blockIds: string[] }
+  /** The stream has one empty chunk, once the requester has taken the piece. */
+  | ({ type: 'file-piece'; stream: number } & FilePiece)
   | { type: 'fetch-buckets'; stream: number; node: number; reduce: number; maps?: MapRange }
   | { type: 'credit'; stream: number; bytes: number }
   /** The reader stopped before the end. */

@@ -12,6 +12,7 @@ import {
 import {
   asJobEvent,
   encodePlan,
+  filePiece,
   JOB_EVENT_VERSION,
   jobUpdate,
   listCached,
@@ -124,6 +125,11 @@ export class JobClient implements JobRunner {
       if (job === undefined) return { taken: head.results.map(() => true) }
       return { taken: takeResults(job, head) }
     })
+    this.#access.handle(filePiece, async ({ head }) => {
+      const take = this.#jobs.get(head.jobId)?.onFilePiece
+      if (take === undefined) throw new ShoalError('JOB_UNKNOWN', { job: head.jobId })
+      return { isTaken: await take(head) }
+    })
     this.#access.handle(jobUpdate, ({ head }) => {
       const job = this.#jobs.get(head.jobId)
       if (job === undefined || head.term < job.term) return {}
@@ -172,6 +178,7 @@ export class JobClient implements JobRunner {
       partitions: partitions.length,
       isOrdered: options.ordered,
       results: new ResultQueue(partitions, options.ordered),
+      onFilePiece: options.onFilePiece,
       failed: new AbortController(),
       ended: new AbortController(),
       progress: undefined,

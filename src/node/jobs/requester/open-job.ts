@@ -7,6 +7,7 @@ import {
   type ResultOffer,
   type Plan,
   type QueryReport,
+  type RunOptions,
 } from '../../../rdd/client.ts'
 import type { CoalescingRunner } from './coalescing-runner.ts'
 import type { ResultQueue } from './result-queue.ts'
@@ -25,6 +26,7 @@ export interface OpenJob {
   partitions: number
   isOrdered: boolean
   results: ResultQueue
+  onFilePiece: RunOptions['onFilePiece']
   failed: AbortController
   /** Aborts when the job ends, so that no later message about it reaches the leader or an executor. */
   ended: AbortController

@@ -6,7 +6,7 @@ import { AS_KEYS, steps, VALUES } from '../../lineage/builders.ts'
 import { mapPartitions } from '../../lineage/operators/elements.ts'
 import { builtin, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
-import { foldInOrder, resultPartitions } from '../../lineage/requester.ts'
+import { foldInOrder, resultPartitions, type PartialRows } from '../../lineage/requester.ts'
 import { chosenSeed } from '../../lineage/operators/sampling.ts'
 import { mergedAsTree } from '../../lineage/operators/trees.ts'
 import { KeyedMap } from '../../../rows/values/keyed-map.ts'
@@ -32,13 +32,22 @@ export async function* toLocalIterator<T>(
   dataset: Dataset,
   options: ActionOptions = {},
 ): AsyncGenerator<T, void, undefined> {
-  const name = 'toLocalIterator'
   const plan = await frozen(dataset, { kind: 'collect' }, options)
+  for await (const { rows } of orderedPartials(dataset, plan, options)) yield* rows as T[]
+}
+
+/** Yields the partitions in order, up to the first that fails. */
+export async function* orderedPartials(
+  dataset: Dataset,
+  plan: LabelledPlan,
+  options: ActionOptions,
+): AsyncGenerator<PartialRows, void, undefined> {
+  const name = 'toLocalIterator'
   const left = [...resultPartitions(plan)]
   using _warning = dataset.environment.runner.drops.warnAtEnd(plan.labels)
   try {
     for await (const { partition, rows } of partialRows(dataset, plan, name, options, true)) {
-      yield* rows as T[]
+      yield { partition, rows }
       // No failure of the job comes between the pieces of one partition. A spooled one without rows has no pieces.
       while (left.length > 0 && left[0]! <= partition) left.shift()
     }
@@ -48,8 +57,7 @@ export async function* toLocalIterator<T>(
     if (left.length < 2 || !FAILURES_OF_DATA.some(code => hasCode(error, code))) throw error
   }
   for (const partition of left)
-    for await (const { rows } of partialRows(dataset, { ...plan, only: [partition] }, name, options, true))
-      yield* rows as T[]
+    yield* partialRows(dataset, { ...plan, only: [partition] }, name, options, true)
 }
 
 /** Errors caused by the data of one partition, or by a function applied to it. */

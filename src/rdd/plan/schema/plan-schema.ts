@@ -370,6 +370,11 @@ export const plan = z.object({
   taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
   /** The jobs of a pool are scheduled as one program. Peers of 0.6.0 ignore it. @default the session */
   pool: text.exactOptional(),
+  /**
+   * For fragments that write a file as their result: each stops at a size, or sends its file while it writes it. Peers of
+   * 0.6.0 ignore this, and return the whole file.
+   */
+  resultFiles: z.object({ bytesMax: count }).or(z.literal('streamed')).exactOptional(),
   /** False disables speculative attempts. */
   speculation: z.boolean().exactOptional(),
   /** Broadcasts that the closures refer to. They belong to the requester's session. */

@@ -1,0 +1,38 @@
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { crc32 } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { IncomingFile } from '../../../src/rdd/dataset/actions/incoming-file.ts'
+
+/** @param attempts The pieces of each, between bars. A bar at the end marks the end of the file. */
+async function received(attempts: string[], result: string[] = []): Promise<string> {
+  const file = new IncomingFile()
+  const all = text(file.bytes).catch(String)
+  for (const attempt of attempts) {
+    let before = ''
+    for (const piece of attempt.split('|')) {
+      await file.offer({ at: before.length, checksum: crc32(before), bytes: Buffer.from(piece) })
+      before += piece
+    }
+  }
+  await file.complete(Readable.from(result.map(piece => Buffer.from(piece))))
+  return await all
+}
+
+test.each(['ab|cd|ef|', 'a|bcde|f|', 'abcdef|'])('the attempt %s continues an earlier one', async again => {
+  expect(await received(['ab|cd', again])).toBe('abcdef')
+})
+
+test.each(['xb|cd|ef|', 'abcxef|', 'abc|'])('the attempt %s contradicts an earlier one', async again => {
+  expect(await received(['ab|cd', again])).toMatch('gave other rows')
+})
+
+test('a file that is complete stays as it is', async () => {
+  expect(await received(['ab|', 'xyz|'])).toBe('ab')
+})
+
+test('the whole file from an older peer counts as an attempt', async () => {
+  expect(await received([], ['abc', 'd'])).toBe('abcd')
+  expect(await received(['ab'], ['abc', 'd'])).toBe('abcd')
+  expect(await received(['ab'], ['a'])).toMatch('gave other rows')
+})
