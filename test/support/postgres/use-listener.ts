@@ -1,7 +1,7 @@
 import { Client } from 'pg'
 import { afterAll, beforeAll, onTestFinished } from 'vitest'
 import { silentLogger } from '../../../src/base/index.ts'
-import type { Peer } from '../../../src/node/index.ts'
+import type { Peer, PeerOptions } from '../../../src/node/index.ts'
 import { connectReaderAdmin } from '../../../src/node/readers.ts'
 import { PostgresListener } from '../../../src/postgres/listener.ts'
 import { verifierOf } from '../../../src/postgres/scram.ts'
@@ -11,7 +11,7 @@ import { QueryPool } from '../../../src/queries/query-pool.ts'
 import { InProcessMesh } from '../cluster/in-process-mesh.ts'
 
 /** A peer in this process with both of its servers, for all tests of a file. */
-export function useListener() {
+export function useListener(options: Pick<PeerOptions, 'memoryBytes'> = {}) {
   const stack = new AsyncDisposableStack()
   let peer: Peer
   let keyFile: string
@@ -35,7 +35,7 @@ export function useListener() {
     admin: () => connectReaderAdmin({ peer: peer.addresses()[0]!, keyFile }),
   }
   beforeAll(async () => {
-    const mesh = stack.use(await InProcessMesh.start(1))
+    const mesh = stack.use(await InProcessMesh.start(1, options))
     peer = mesh.peers[0]!
     const directory = mesh.dataDirectory(peer)
     keyFile = `${directory}/mesh.key`
