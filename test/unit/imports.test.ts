@@ -280,6 +280,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       aggregates: 'aggregation grouping merge-formulas moments sketches',
       keys: 'hash-keys key-ranges key-types row-bytes shuffle-by-keys',
+      skipping: 'leading-zones zone zone-filter',
     },
     { steps: '*' },
   ],

@@ -1,5 +1,6 @@
 import type { Binder } from './binder.ts'
 import {
+  expressionsIn,
   ownExpressions,
   type Expression,
   type FunctionCall,
@@ -21,6 +22,7 @@ export class Functions {
   readonly #listed: readonly Listed[]
   readonly #aggregates: ReadonlySet<string>
   readonly #volatile: ReadonlySet<string>
+  readonly #unnesting: ReadonlySet<string>
 
   private constructor(listed: readonly Listed[]) {
     this.#listed = listed
@@ -33,6 +35,7 @@ export class Functions {
       named(([, , stability]) => stability !== null && stability !== 'CONSISTENT').add('current_timestamp'),
       macros,
     )
+    this.#unnesting = withCallers(new Set(['unnest', 'unlist']), macros)
     this.#aggregates = withCallers(
       named(([, type]) => type === 'aggregate'),
       macros.filter(([, , , definition]) => definition?.includes('SELECT') === false),
@@ -52,6 +55,13 @@ export class Functions {
     return added.length === 0 ? known : new Functions([...known.#listed, ...added])
   }
 
+  /** Classifies the calls of this tree only. Operators and parameters need no list. */
+  static async calledIn(tree: Query, binder: Binder): Promise<Functions> {
+    const isPlain = (each: Expression): boolean =>
+      each.class !== 'FUNCTION' || each.is_operator || each.function_name === 'getvariable'
+    return expressionsIn(tree).every(isPlain) ? new Functions([]) : await Functions.of(binder)
+  }
+
   has(name: string): boolean {
     return this.#listed.some(([listed]) => listed === name)
   }
@@ -64,6 +74,11 @@ export class Functions {
   isVolatile(expression: Expression): boolean {
     const name = calledName(expression)
     return this.#volatile.has(name) || (name === 'age' && argumentsOf(expression).length !== 2)
+  }
+
+  /** Whether the call may turn a row into several, or none. */
+  isUnnesting(expression: Expression): boolean {
+    return this.#unnesting.has(calledName(expression))
   }
 
   aggregatesIn(tree: unknown): FunctionCall[] {

@@ -1,4 +1,5 @@
 import { withUniqueNames } from '../duckdb/sql-text.ts'
+import { hasLongRows } from './steps/relation.ts'
 import { allOf, reading, type Step } from './steps/step.ts'
 import { resultsOf, windowsOf } from '../parser/functions.ts'
 import { tablesIn, type Select, type WindowCall } from '../parser/tree.ts'
@@ -94,7 +95,7 @@ async function placeWindows(
   return await placer.byHash(driving, texts)
 }
 
-/** Answers `FROM t LIMIT 10` from the first split of the table. Undefined when that has too few rows. */
+/** Answers `FROM t LIMIT 10` in one task, from the beginning of the table. Undefined when that has too few rows. */
 async function fromFirstSplit(
   { query, occurrences, rows }: QueryAnalysis,
   { limit, columns }: ResultModifiers,
@@ -108,11 +109,20 @@ async function fromFirstSplit(
     occurrences.length > 1
   )
     return undefined
-  const inputs = [allOf(only, { ...only.relation, splits: only.relation.splits.slice(0, 1) })]
-  const what = `the first rows of ${titleOf(only)}`
-  const found = await runner.exchange(
-    { how: 'in place', what, purpose: 'probe', parts: 1, sql: await binder.print(query), columns, inputs },
-    { by: 'nothing' },
-  )
+  const { splits } = only.relation
+  const rowsBeforeLast = splits.slice(0, -1).reduce((sum, split) => sum + (split.rows ?? Infinity), 0)
+  // Data skipping has often left only the splits that the LIMIT needs.
+  const readsAll = splits.length <= 1 || (rowsBeforeLast < limit && !hasLongRows(only))
+  const step: Step = {
+    how: 'in place',
+    what: `the first rows of ${titleOf(only)}`,
+    purpose: 'probe',
+    parts: 1,
+    sql: await binder.print(query),
+    columns,
+    inputs: [allOf(only, { ...only.relation, splits: readsAll ? splits : splits.slice(0, 1) })],
+  }
+  if (readsAll) return step
+  const found = await runner.exchange(step, { by: 'nothing' })
   return found.rows < limit ? undefined : { ...reading(found, 'LIMIT'), purpose: 'limit' }
 }

@@ -75,10 +75,16 @@ export async function resultModifiersOf(query: Query, binder: Binder): Promise<R
   return modifiers
 }
 
-export function directionOf({ type, null_order: nulls }: Order): string {
-  return (
-    (type.startsWith('DESC') ? 'DESC' : 'ASC') + (nulls.endsWith('FIRST') ? ' NULLS FIRST' : ' NULLS LAST')
-  )
+export function sortOrderOf({ type, null_order: nulls }: Order): {
+  isDescending: boolean
+  hasNullsFirst: boolean
+} {
+  return { isDescending: type.startsWith('DESC'), hasNullsFirst: nulls.endsWith('FIRST') }
+}
+
+export function directionOf(order: Order): string {
+  const { isDescending, hasNullsFirst } = sortOrderOf(order)
+  return `${isDescending ? 'DESC' : 'ASC'} NULLS ${hasNullsFirst ? 'FIRST' : 'LAST'}`
 }
 
 /**
@@ -113,7 +119,8 @@ function placeOf(
   return named.length + hidden.push({ ...expression, alias: `__o${hidden.length}` }) - 1
 }
 
-async function amountOf(amount: Expression | null, binder: Binder): Promise<bigint | undefined> {
+/** The value of a LIMIT or OFFSET. @throws NotDistributable */
+export async function amountOf(amount: Expression | null, binder: Binder): Promise<bigint | undefined> {
   if (amount === null) return undefined
   const position = positionOf(amount)
   if (position !== undefined) return BigInt(position + 1)

@@ -1,8 +1,7 @@
 import type { TypedColumn } from '../../rows/types/data-type.ts'
-import { sqlName } from '../../rows/types/duckdb-types.ts'
-import { ignoreDuckError } from '../duckdb/sql-errors.ts'
-import { identifier, literalList, nameList } from '../duckdb/sql-text.ts'
+import { identifier, nameList } from '../duckdb/sql-text.ts'
 import type { Cut } from '../../rdd/plan/fragment.ts'
+import { ZoneFilter } from './skipping/zone-filter.ts'
 import { peersHolding } from './steps/locality.ts'
 import { bytesOf, weightOfAll, type Exchange, type ReadTable } from './steps/relation.ts'
 import type { ScanAssignment } from './steps/scan-assignment.ts'
@@ -59,7 +58,7 @@ export class ScanPlanner {
     for (const occurrence of this.#analysis.occurrences) {
       const { relation } = occurrence
       if (relation.kind !== 'stored') continue
-      const { constants, files } = relation.scan
+      const { constants } = relation.scan
       const conditions = occurrence.conditions.filter(
         ({ own }) =>
           !this.#planning.binder.callsUdf(own) &&
@@ -68,17 +67,11 @@ export class ScanPlanner {
           ),
       )
       if (conditions.length === 0) continue
-      const items = constants.map((name, at) => {
-        const { type } = relation.columns.find(each => each.name === name)!
-        return `unnest(${literalList(files.map(file => file.constants[at] ?? null))})::${sqlName(type)} AS ${identifier(name)}`
-      })
-      const all = `SELECT unnest(range(${files.length}))::INTEGER AS __file, ${items.join(', ')}`
-      const sql = `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`
-      // The query will raise the error itself if it reads a row of that file.
-      const rows = await this.#planning.binder.database.rows<[number]>(sql).catch(ignoreDuckError)
-      if (rows === undefined) continue
-      const matching = new Set(rows.flat())
-      occurrence.relation = { ...relation, splits: relation.splits.filter(({ file }) => matching.has(file)) }
+      const filter = new ZoneFilter(
+        conditions.map(({ own }) => own),
+        this.#planning.binder,
+      )
+      occurrence.relation = await filter.narrowed(relation)
     }
   }
 

@@ -15,7 +15,7 @@ import type { Scan } from '../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { listingAhead, warnOfTableFormats, type Lister } from '../../rdd/plan/table-formats.ts'
-import type { StoredTable } from '../planner/steps/relation.ts'
+import { bytesOfSplits, type StoredTable } from '../planner/steps/relation.ts'
 import { withoutWorkbooks } from './workbook/workbook-files.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
@@ -25,7 +25,7 @@ import { inspectedFiles, type InspectionContext, type InspectionResult } from '.
 import { jsonTable } from './json/json-table.ts'
 import { parquetTable } from './parquet/parquet-table.ts'
 import { checkOptionsFor, readerOptions } from './files/reader-options.ts'
-import type { TableSource } from './table-source.ts'
+import { SKIPPING_BYTES_MIN, type TableSource } from './table-source.ts'
 import { headOf } from './files/text-sample.ts'
 import {
   columnWithText,
@@ -142,6 +142,9 @@ function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
       })
     },
   }
+  const { scan, splits } = relation
+  if (scan.format === 'parquet' && splits.length > 1 && bytesOfSplits(splits) >= SKIPPING_BYTES_MIN)
+    source.skipping = filter => filter.narrowed(relation)
   return source
 }
 

@@ -2,8 +2,7 @@ import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Relation } from '../planner/steps/relation.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
-import type { Binder } from '../parser/binder.ts'
-import type { Expression } from '../parser/tree.ts'
+import type { ZoneFilter } from '../planner/skipping/zone-filter.ts'
 import type { Database } from '../duckdb/database.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 
@@ -31,8 +30,11 @@ export interface TableSource {
   withText?(texts: readonly FileValue[], action: ActionContext): Promise<TableSource>
   /** The same versions of files, read with `union_by_name`. Present if it may have left out columns of some. */
   withAllColumns?(database: Database, action: ActionContext): Promise<TableSource>
-  /**
-   * Data skipping: the table without the files that cannot match all conditions, which use unqualified column names.
-   */
-  skipping?(conditions: readonly Expression[], binder: Binder, action: ActionContext): Promise<Relation>
+  /** Data skipping: the table with only the files and row groups that pass the filter. */
+  skipping?: (filter: ZoneFilter, action: ActionContext) => Promise<Relation>
+  /** It is at most one small file, of which a LIMIT would save nothing. */
+  isTiny?: boolean
 }
+
+/** Reading fewer bytes than this costs less than choosing among their row groups. */
+export const SKIPPING_BYTES_MIN = 256 * 1024

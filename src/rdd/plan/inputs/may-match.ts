@@ -27,6 +27,20 @@ const COMPARE: Record<Comparison, (left: unknown, right: unknown) => boolean> = 
   '!=': (left, right) => left != right,
 }
 
+/** Compares with `<` as the values do: a number, the milliseconds of a date or timestamp, or the `textKey` of a string. */
+export type Key = number | string
+
+/** The stored values of a column in a file or row group. An absent bound is unknown. */
+export interface ColumnStatistics {
+  min?: Key | undefined
+  /** For floats this may ignore NaN, which SQL orders above all other values. */
+  max?: Key | undefined
+  /** Includes deleted rows. */
+  nulls?: number
+  hasNoNulls: boolean
+  hasOnlyNulls: boolean
+}
+
 /** Stored strings are ordered by their UTF-8 bytes, and those of JavaScript by UTF-16. */
 export function textKey(text: string): string {
   return Buffer.from(text).toString('latin1')

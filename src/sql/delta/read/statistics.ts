@@ -1,7 +1,12 @@
 import { getOrInsert } from '../../../base/maps.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import type { RowOptions } from '../../../rdd/plan/fragment.ts'
-import { textKey, type FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
+import {
+  textKey,
+  type ColumnStatistics,
+  type FieldStatistics,
+  type Key,
+} from '../../../rdd/plan/inputs/may-match.ts'
 import { INSTANT, isDateOrTimestamp, isNumeric } from '../../../rows/types/data-type.ts'
 import type { DeltaScalar } from '../../../rows/types/delta-types.ts'
 import type { Add } from '../log/actions.ts'
@@ -9,18 +14,6 @@ import { INSTANT_MARK, scalarOf, typeChangesOf, type Field } from '../log/schema
 import { dateMs } from './partition-values.ts'
 
 /** Per-file min/max statistics for data skipping. Writers round and truncate them, so the bounds are widened. */
-
-/** Compares with `<` as the values do: a number, the milliseconds of a date or timestamp, or the `textKey` of a string. */
-export type Key = number | string
-
-/** An absent bound is unknown. */
-export interface ColumnStatistics {
-  min?: Key | undefined
-  /** For floats this may ignore NaN, which SQL orders above all other values. */
-  max?: Key | undefined
-  hasNoNulls: boolean
-  hasOnlyNulls: boolean
-}
 
 type Side = -1 | 1
 

@@ -12,7 +12,7 @@ import type {
   ScannedRange,
   ValueCheck,
 } from '../../../rdd/plan/fragment.ts'
-import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
+import type { ColumnStatistics, FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import type { FileRange } from '../../../rdd/plan/stored-file.ts'
 
@@ -34,6 +34,8 @@ export interface InputSplit extends FileRange {
   where?: string
   /** Min/max statistics by folded name, for integer and date columns without NULLs in this split. */
   bounds?: ReadonlyMap<string, { min: bigint; max: bigint }>
+  /** For a row group: the statistics by which it is skipped. Unlike `bounds`, they may be rounded outwards. */
+  statistics?: { of(column: TypedColumn): ColumnStatistics | undefined }
 }
 
 /** Types whose footer statistics can be used without conversion. */

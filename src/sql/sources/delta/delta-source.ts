@@ -23,11 +23,11 @@ import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
-import { filesMatching } from './file-skipping.ts'
+import { fileZones } from './file-zones.ts'
 import { readerOptions } from '../files/reader-options.ts'
 import { DAY_MS } from '../../duckdb/instants.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
-import type { TableSource } from '../table-source.ts'
+import { SKIPPING_BYTES_MIN, type TableSource } from '../table-source.ts'
 import { FRAME_ARGUMENTS } from '../../duckdb/reader-syntax.ts'
 import { staleReadCheck } from '../../delta/read/stale-reads.ts'
 
@@ -64,7 +64,7 @@ export async function deltaSource(
     isZoned = false,
     warn,
   }: { database: Database; isZoned?: boolean; warn: (text: string) => void },
-): Promise<Required<Pick<TableSource, 'columns' | 'relation' | 'skipping'>>> {
+): Promise<Required<Pick<TableSource, 'columns' | 'relation' | 'skipping' | 'isTiny'>>> {
   const snapshot = isZoned ? withZonedInstants(given.snapshot) : given.snapshot
   const { path, fields } = snapshot
   const odd = options.keys().find(name => !OPTIONS.includes(name))
@@ -95,8 +95,12 @@ export async function deltaSource(
       relation: await relationOf(table, dataFilesOf(snapshot), { signal }),
       steps: [],
     }),
-    skipping: async (conditions, binder, { options: { signal } }) =>
-      await relationOf(table, await filesMatching(snapshot, conditions, binder), { signal }),
+    async skipping(filter, { options: { signal } }) {
+      const files = (await filter.needed(fileZones(snapshot))).map(({ dataFile }) => dataFile)
+      return await filter.narrowed(await relationOf(table, files, { signal }))
+    },
+    isTiny:
+      snapshot.files.size <= 1 && snapshot.files.values().every(({ size }) => size < SKIPPING_BYTES_MIN),
   }
 }
 
@@ -153,7 +157,7 @@ async function relationOf(
     const read = await footersOf(placed, resolver, options)
     return placed.map(file => read.get(file))
   })
-  const groups = new RowGroups(mapping)
+  const groups = new RowGroups({ mapping })
   const splits: InputSplit[] = []
   for (const [index, file] of found.entries()) {
     const footer = opened[index]

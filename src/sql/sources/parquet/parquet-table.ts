@@ -35,7 +35,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       hasRows: boolean
     }
   >()
-  const groups = new RowGroups()
+  const groups = new RowGroups({ outlivesFooters: true })
   const nanoseconds = new LostNanoseconds()
   const splits: InputSplit[][] = []
   const readingOf = files.map(() => -1)

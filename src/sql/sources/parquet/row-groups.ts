@@ -1,3 +1,5 @@
+import { getOrInsert } from '../../../base/maps.ts'
+import { schemaColumns, type SchemaNode } from '../../../rdd/io/formats/parquet/footer/schema-tree.ts'
 import type { ColumnMapping } from '../../../rdd/plan/fragment.ts'
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { ParquetFooter, RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
@@ -10,6 +12,7 @@ import {
   type StoredTable,
 } from '../../planner/steps/relation.ts'
 import { blockSplits, splitAcross } from '../files/file-inspection.ts'
+import { GroupBounds } from './group-bounds.ts'
 import { LeafSizes } from './leaf-sizes.ts'
 
 /** The footer bytes per table that a plan may embed. It equals the size of a task's own first footer read. */
@@ -19,8 +22,18 @@ const PLANNED_FOOTER_BYTES_MAX = 64 * 1024
 export class RowGroups {
   readonly #leafSizes: LeafSizes
   readonly #footers = new Map<number, Uint8Array>()
+  readonly #nodesBySchema = new Map<string, SchemaNode[]>()
+  readonly #outlivesFooters: boolean
 
-  constructor(mapping?: ColumnMapping) {
+  /** @param outlivesFooters The splits will be cached, and the footers will not. */
+  constructor({
+    mapping,
+    outlivesFooters = false,
+  }: {
+    mapping?: ColumnMapping | undefined
+    outlivesFooters?: boolean
+  }) {
+    this.#outlivesFooters = outlivesFooters
     this.#leafSizes = new LeafSizes(mapping)
   }
 
@@ -37,7 +50,11 @@ export class RowGroups {
     const isByGroup =
       isSplittable && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
     const blocks = blockSplits(file, index, isByGroup)
-    const splits = isByGroup ? groupSplits(groups, blocks, columns) : blocks
+    const nodes = getOrInsert(this.#nodesBySchema, footer.schema, () => schemaColumns(footer.elements()))
+    const statistics = groups.map(
+      group => new GroupBounds(group, footer, { columns, nodes }, this.#outlivesFooters),
+    )
+    const splits = isByGroup ? groupSplits(groups, blocks, columns, statistics) : blocks
     this.#leafSizes.add(file.path, footer, columns, bytesOfSplits(splits))
     return splits
   }
@@ -65,6 +82,7 @@ function groupSplits(
   groups: readonly RowGroup[],
   blocks: readonly InputSplit[],
   columns: readonly TypedColumn[],
+  statistics: readonly GroupBounds[],
 ): InputSplit[] {
   let block = 0
   return groups.map(({ start, end, rows, chunks }, at) => {
@@ -83,6 +101,7 @@ function groupSplits(
       rows,
       isRowGroup: true,
       bounds: new Map(known),
+      statistics: statistics[at]!,
     }
   })
 }

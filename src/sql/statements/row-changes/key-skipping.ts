@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { textKey } from '../../../rdd/plan/inputs/may-match.ts'
+import { textKey, type ColumnStatistics, type Key } from '../../../rdd/plan/inputs/may-match.ts'
 import {
   FLOAT,
   isInstant,
@@ -12,7 +12,7 @@ import { columnOfField, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { dataFilesOf, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
 import { dateMs } from '../../delta/read/partition-values.ts'
-import { statisticsOf, type ColumnStatistics, type Key } from '../../delta/read/statistics.ts'
+import { statisticsOf } from '../../delta/read/statistics.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import { SOURCE } from './change-queries.ts'
 

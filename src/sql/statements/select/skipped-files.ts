@@ -1,15 +1,17 @@
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableSource } from '../../sources/table-source.ts'
+import { ZoneFilter } from '../../planner/skipping/zone-filter.ts'
 import { emptyTable, type Relation } from '../../planner/steps/relation.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import { fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
+import { mayLimitScan, scanLimitOf } from './scan-limits.ts'
 
 /**
- * Applies data skipping to a query's tables, so that excluded files are not even resolved.
- * @param sources Keyed by their unique names in the tree. The result has only those that support skipping.
+ * Applies data skipping to a query's tables, so that it is planned from the row groups that it needs.
+ * @param sources Keyed by their unique names in the tree. The result has only those to which skipping applies.
  */
 export async function withoutSkippedFiles(
   tree: Query,
@@ -18,18 +20,24 @@ export async function withoutSkippedFiles(
   action: ActionContext,
 ): Promise<Map<string, Relation>> {
   const relations = new Map<string, Relation>()
-  // The list of functions costs a tenth of a second.
-  if (sources.values().every(source => source.skipping === undefined) || !hasConditions(tree))
-    return relations
+  const isFiltered = hasConditions(tree)
+  const limited = queriesIn(tree).filter(mayLimitScan)
+  const mayGain = ({ skipping, isTiny }: TableSource): boolean =>
+    skipping !== undefined && (isFiltered || (limited.length > 0 && !isTiny))
+  if (!sources.values().some(mayGain)) return relations
   const catalog = new QueryCatalog(binder)
   for (const [name, source] of sources) catalog.relations.set(name, emptyTable(await source.columns(action)))
-  const analysis = new QueryAnalysis(tree, { catalog, functions: await Functions.of(binder) })
+  const functions = await Functions.calledIn(tree, binder)
+  const analysis = new QueryAnalysis(tree, { catalog, functions })
   for (const [name, [only, other]] of Map.groupBy(analysis.occurrences, occurrence => occurrence.name)) {
-    const all = other === undefined ? only!.conditions.map(({ own }) => own) : []
-    const conditions = all.filter(condition => !binder.callsUdf(condition))
-    const relation =
-      conditions.length > 0 && (await sources.get(name)!.skipping?.(conditions, binder, action))
-    if (relation) relations.set(name, relation)
+    const source = sources.get(name)!
+    if (only === undefined || other !== undefined || source.skipping === undefined) continue
+    const conditions = only.conditions.map(({ own }) => own).filter(own => !binder.callsUdf(own))
+    const limit = source.isTiny
+      ? undefined
+      : await scanLimitOf(only, limited, { analysis, functions, binder })
+    if (conditions.length > 0 || limit !== undefined)
+      relations.set(name, await source.skipping(new ZoneFilter(conditions, binder, limit), action))
   }
   return relations
 }

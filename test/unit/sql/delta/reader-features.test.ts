@@ -3,14 +3,13 @@ import { afterAll, expect, test } from 'vitest'
 import type { DeltaType, Field } from '../../../../src/sql/delta/log/schema.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { metaData, PROTOCOL, WrittenLog } from '../../../support/sql/delta-logs.ts'
+import { bitmapOf, inline } from '../../../support/sql/deletion-vectors.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 
 /** Deletion vectors and column mapping in forms that the tables of Spark lack. */
 
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())
-
-const Z85 = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#'
 
 function start() {
   const mesh = createLocal({ onWarning: text => expect.fail(text) })
@@ -27,29 +26,6 @@ function start() {
       })
   }
   return { mesh, log, expectRows, expectFault }
-}
-
-/** A vector of one array container. */
-function bitmapOf(...rows: number[]): Buffer {
-  const words = Uint32Array.of(1_681_511_377, 1, 0, 0, 12_346, 1, (rows.length - 1) << 16, 16)
-  return Buffer.concat([words, Uint16Array.from(rows)].map(({ buffer }) => Buffer.from(buffer)))
-}
-
-function inline(...rows: number[]): object {
-  const bitmap = bitmapOf(...rows)
-  const padded = Buffer.concat([bitmap], 4 * Math.ceil(bitmap.length / 4))
-  let text = ''
-  for (let at = 0; at < padded.length; at += 4)
-    for (let place = 4; place >= 0; place--)
-      text += Z85[Math.floor(padded.readUInt32BE(at) / 85 ** place) % 85]
-  return {
-    deletionVector: {
-      storageType: 'i',
-      pathOrInlineDv: text,
-      sizeInBytes: bitmap.length,
-      cardinality: rows.length,
-    },
-  }
 }
 
 test.for(['n', 'file_row_number', 'file_index'])(

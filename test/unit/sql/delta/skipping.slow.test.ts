@@ -101,7 +101,7 @@ test('each reference to a table skips files separately, and only where the resul
     await filesRead('select a.n from t a left join t b on a.n = b.n and a.n = 1 and b.n = 4 order by 1'),
   ).toBe('1401234')
   expect(await filesRead('select n from (select n as k, big as n from t) where k = 4')).toBe('14')
-  expect(await filesRead('select n from (from t order by n limit 2) where n > 3')).toBe('01234')
+  expect(await filesRead('select n from (from t order by n limit 2) where n > 3')).toBe('04')
 })
 
 test('files are skipped for conditions with bound parameters', async () => {

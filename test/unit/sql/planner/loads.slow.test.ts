@@ -39,7 +39,7 @@ const stepsOf = (sql: string, tuning = {}) =>
   mesh.sql(sql, { tuning: { ...TUNING, ...tuning } }).steps({ analyze: true })
 
 const STAR = 'select town, max(note) from events join shops using (shop) group by town'
-const UNEQUAL = 'select count(*) from events, visits where note < page and events.id < 10'
+const UNEQUAL = 'select count(*) from events, visits where note < page and events.id % 2048 = 0'
 const SKEWED = 'select hot, list(note) from events group by hot'
 
 describe('the largest task of a step (fullestTask)', () => {

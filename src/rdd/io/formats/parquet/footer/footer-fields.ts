@@ -1,7 +1,15 @@
 /** The ids of the fields of a footer's structs, from parquet.thrift. */
 
 export const FILE = { schema: 2, rows: 3, rowGroups: 4, metadata: 5, columnOrders: 7 } as const
-export const ELEMENT = { type: 1, name: 4, children: 5, convertedType: 6, id: 9, logicalType: 10 } as const
+export const ELEMENT = {
+  type: 1,
+  name: 4,
+  children: 5,
+  convertedType: 6,
+  scale: 7,
+  id: 9,
+  logicalType: 10,
+} as const
 export const GROUP = { chunks: 1, rows: 3 } as const
 export const CHUNK_METADATA = 3
 export const METADATA = {

@@ -40,6 +40,8 @@ const UTF8 = 0
 const TIMESTAMP_MILLIS = 9
 /** The ids of the logical type, of its fields, and of one of its units. */
 const TIMESTAMP = { id: 8, isAdjustedToUtc: 1, unit: 2, nanoseconds: 3 } as const
+/** By the id of a unit. */
+const TICKS_PER_MS: Record<number, number> = { 1: 1, 2: 1e3, 3: 1e6 }
 
 /** The locations of the row groups and column chunks of a Parquet file. */
 export class ParquetFooter {
@@ -180,10 +182,14 @@ export class ParquetFooter {
         else if (field === ELEMENT.type) element.physicalType = reader.integer()
         else if (field === ELEMENT.children) element.children = reader.integer()
         else if (field === ELEMENT.convertedType) element.convertedType = reader.integer()
+        else if (field === ELEMENT.scale) element.scale = reader.integer()
         else if (field === ELEMENT.id) element.field_id = reader.integer()
         else if (field === ELEMENT.logicalType) {
           element.hasLogicalType = true
-          element.isZonedNanoseconds = reader.field(TIMESTAMP.id, () => isZonedNanoseconds(reader)) ?? false
+          Object.assign(
+            element,
+            reader.field(TIMESTAMP.id, () => timestampType(reader)),
+          )
         }
       })
       return element
@@ -216,15 +222,14 @@ function isProbedCorrectly({ physicalType = -1, convertedType }: Partial<SchemaE
 }
 
 /** Consumes a TimestampType. */
-function isZonedNanoseconds(reader: ThriftReader): boolean {
+function timestampType(reader: ThriftReader): Pick<SchemaElement, 'isZonedNanoseconds' | 'ticksPerMs'> {
   let isZoned = false
-  let isNanoseconds = false
+  let unit = 0
   reader.struct((field, type) => {
     if (field === TIMESTAMP.isAdjustedToUtc) isZoned = type === TYPE.true
-    else if (field === TIMESTAMP.unit)
-      isNanoseconds = reader.field(TIMESTAMP.nanoseconds, () => true) ?? false
+    else if (field === TIMESTAMP.unit) reader.struct(member => void (unit = member))
   })
-  return isZoned && isNanoseconds
+  return { isZonedNanoseconds: isZoned && unit === TIMESTAMP.nanoseconds, ticksPerMs: TICKS_PER_MS[unit] }
 }
 
 function markedColumn(reader: ThriftReader): string[] {

@@ -5,6 +5,10 @@ export interface SchemaElement {
   physicalType?: number
   convertedType?: number
   hasLogicalType?: boolean
+  /** Of a decimal. */
+  scale?: number
+  /** The unit of a timestamp with a logical type. */
+  ticksPerMs?: number | undefined
   /** A timestamp in nanoseconds with `isAdjustedToUTC`. */
   isZonedNanoseconds?: boolean
   field_id?: number
