@@ -94,11 +94,17 @@ export class RangeStager {
       return { ...staging, size: sizeOfText(staging.path, scan.format) }
     }
     const { footer, columns } = await projected(file, scan, wanted)
-    if (hasUnsupportedChunk(footer.groupsIn(file.range), columns)) {
+    const keepsFooter = !hasUnsupportedChunk(footer.groupsIn(file.range), columns)
+    if (!keepsFooter) {
       const { stageDecoded } = await import('../sources/parquet/staged-batches.ts')
       await stageDecoded(staging, { footer, columns })
     } else await stageParquet(staging, footer, columns)
-    return { ...staging, footer, size: sizeOfGroups(footer, footer.groupsIn(file.range), columns) }
+    return {
+      ...staging,
+      footer,
+      keepsFooter,
+      size: sizeOfGroups(footer, footer.groupsIn(file.range), columns),
+    }
   }
 
   async #inLineBatches(files: readonly Staged[]): Promise<Staged[]> {

@@ -1,4 +1,5 @@
 import { badContent } from '../../../base/content/bad-content.ts'
+import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { storedNames, type StoredName } from '../../../rdd/io/formats/parquet/stored-names.ts'
 import type { ColumnMapping } from '../../../rdd/plan/fragment.ts'
 import { containsKind, DOUBLE, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
@@ -20,6 +21,9 @@ export interface AdaptedFile {
   /** SQL for each table column, by name. Absent if the file lacks the column. */
   values: ReadonlyMap<string, string>
 }
+
+/** How DuckDB reads the files whose footers the worker has cached. */
+const rowTypes = new WeakMap<ParquetFooter, DataType>()
 
 export class SchemaAdapter {
   readonly #database: Database
@@ -46,11 +50,7 @@ export class SchemaAdapter {
     const values = new Map<string, string>()
     const names = staged.footer?.names() ?? []
     if (this.#columns.length === 0) return { kind: staged.footer?.schema ?? '', names, values }
-    const stored = await this.#database
-      .typeOf(`SELECT struct_pack(*COLUMNS(*)) FROM ${reader('parquet', [staged.path], [])} LIMIT 0`)
-      .catch(async (error: unknown) => {
-        throw (error instanceof DuckError ? await fileError(error, [staged]) : undefined) ?? error
-      })
+    const stored = await this.#rowTypeOf(staged)
     const { path } = staged.file
     const storedName = storedNames(path, staged.footer?.elements() ?? [], this.#mapping)
     const fieldAt = fieldFinder(stored)
@@ -60,6 +60,19 @@ export class SchemaAdapter {
       if (own !== undefined) values.set(name, adaptedValue(identifier(own.name), own.type, type, place))
     }
     return { kind: [sqlName(stored), ...values].join(), names, values }
+  }
+
+  async #rowTypeOf(staged: Staged): Promise<DataType> {
+    const footer = staged.keepsFooter === true ? staged.footer : undefined
+    const known = footer && rowTypes.get(footer)
+    if (known !== undefined) return known
+    const stored = await this.#database
+      .typeOf(`SELECT struct_pack(*COLUMNS(*)) FROM ${reader('parquet', [staged.path], [])} LIMIT 0`)
+      .catch(async (error: unknown) => {
+        throw (error instanceof DuckError ? await fileError(error, [staged]) : undefined) ?? error
+      })
+    if (footer !== undefined) rowTypes.set(footer, stored)
+    return stored
   }
 }
 

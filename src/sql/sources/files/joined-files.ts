@@ -21,6 +21,8 @@ const CHECKED_BYTES = 4 * 2 ** 20
 export interface Staged extends Staging {
   /** Only for Parquet. Combined files have the schema of the first. */
   footer?: ParquetFooter | undefined
+  /** The file has the whole schema and metadata of `footer`, whichever columns are read. */
+  keepsFooter?: boolean
   /** Set for a file that was rewritten in batches: its rows, numbered from the start of the original. */
   rows?: Extent
   /** Absent for small files. */
