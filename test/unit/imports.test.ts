@@ -110,7 +110,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
     {
       executor: 'cache/replica-targets executor executor-options results/store-part',
-      jobs: 'version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',
+      jobs: 'flush-history version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',
     },
     {
       broadcast: 'index messages',
@@ -240,7 +240,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { commit: 'commit conflicts log-markers staged-write' },
     {
-      read: 'commits data-files delta-path parquet-source partition-values small-files stale-reads statistics vacuumed-files',
+      read: 'commits data-files delta-path known-table parquet-source partition-values small-files stale-reads statistics vacuumed-files',
     },
     {
       log: 'actions ancestry deletion-vectors history log-files properties retention schema snapshot table-files table-log widening',

@@ -1,4 +1,5 @@
 import type { BlockId, FileId, PeerId, Revision } from '../../base/index.ts'
+import { MISSING_REVISION } from '../../base/revision.ts'
 import { appendLeaseOf, parseBlockId, unleasedIndexOf } from '../block-id.ts'
 import { FILE_DEFAULTS } from '../config.ts'
 import { pageOf } from './tree/sorted-name-cache.ts'
@@ -62,7 +63,7 @@ export class NamespaceView {
     if (names.includes(SNAPSHOT_NAME)) return { id: `${this.exists(path)} ${this.#state.snapshots.lastSeq}` }
     const node = this.#state.tree.tryFind(names)
     const directory = node?.kind === 'file' ? node.parent : node
-    if (directory === undefined) return { id: 'missing' }
+    if (directory === undefined) return { id: MISSING_REVISION }
     // A listing finds nothing while an ancestor is moved away, so its return is a change too.
     const linkedAt = ancestors(directory).reduce((last, above) => Math.max(last, above.linkedAt), 0)
     const { id, paths } = (directory.changes ??= { id: newId(), paths: [] })

@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
-import { collect, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
+import { collect, ignoring, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
+import { MISSING_REVISION } from '../../base/revision.ts'
 import { namespaceWatch, type FileClient } from '../../dht/client.ts'
 import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -71,6 +72,13 @@ export class MeshStore implements FileStore {
       const reply = await withFailover(poll, { signal, triesMax: Infinity, alsoRetryOn })
       if (reply.head.id !== since?.id) return reply.head
     }
+  }
+
+  async revisionOf(path: string, { signal }: AbortOptions = {}): Promise<string | undefined> {
+    const ask = () =>
+      this.#access.callAttached(namespaceWatch, { path }, { signal, timeoutMs: WATCH_TIMEOUT_MS })
+    const reply = await withFailover(ask, { signal }).catch(ignoring('UNKNOWN_MESSAGE'))
+    return reply?.head.id === MISSING_REVISION ? undefined : reply?.head.id
   }
 
   async hasSessionEnded(path: string, { signal }: AbortOptions = {}): Promise<boolean> {

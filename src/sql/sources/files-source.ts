@@ -6,6 +6,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { tableOrFiles } from '../delta/read/delta-path.ts'
+import type { KnownTable } from '../delta/read/known-table.ts'
 import { adviseCompaction } from '../delta/read/small-files.ts'
 import type { Database } from '../duckdb/database.ts'
 import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
@@ -45,6 +46,8 @@ export interface NamedFiles {
   version?: number | undefined
   /** Chooses the version by time instead. */
   atMs?: number | undefined
+  /** The Delta table at the path, if the caller has just revalidated it. */
+  known?: KnownTable
   /** Reader options, as SQL. */
   options?: ReadonlyMap<string, string>
   /** Makes the source of a Delta table, in place of its rows. */
@@ -94,13 +97,15 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
   const mustBeTable = format === 'delta' || !isLatest
   const choice = { version, atMs, mustBeTable, signal, invalid: sqlInvalid }
   const found =
-    mustBeTable || (cut === 'binary' && format !== 'xlsx')
+    named.known?.snapshot ??
+    (mustBeTable || (cut === 'binary' && format !== 'xlsx')
       ? await tableOrFiles(resolver, paths, choice, resolve)
-      : await resolve()
+      : await resolve())
   if (!Array.isArray(found)) {
     if (named.sourceOf !== undefined) return await named.sourceOf(found)
     if (isLatest) adviseCompaction(resolver, found, lookup.warn)
-    return await deltaSource({ snapshot: found, isLatest, resolver }, options, lookup)
+    const checked = named.known && signal && { revision: named.known.revision, signal }
+    return await deltaSource({ snapshot: found, isLatest, resolver, checked }, options, lookup)
   }
   skipped.warn()
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }

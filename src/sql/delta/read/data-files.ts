@@ -24,13 +24,16 @@ export interface DataFile {
 
 type LocatedFile = FoundFile & { deletionVector?: DeletionVector; onlyRows?: DeletionVector }
 
-/** Up to this many files are resolved for every query. That costs one request and detects a lost file immediately. */
+/**
+ * Up to this many files are resolved for every query, unless the table's directory is known to be unchanged. That costs one
+ * request and detects a lost file immediately.
+ */
 const UNCACHED_FILES_MAX = 64
 /** Data files never change, but their holders do, which decide where tasks run. */
 const CACHED_MS = 600_000
 
 const listed = new WeakMap<Snapshot['files'], readonly DataFile[]>()
-const located = new WeakMap<Add, { file: LocatedFile; untilMs: number }>()
+const located = new WeakMap<Add, { file: LocatedFile; untilMs: number; revision: string | undefined }>()
 
 export function partitionFields({ fields, metadata }: Snapshot): Field[] {
   return metadata.partitionColumns.map(name => fieldNamed(fields, name)!)
@@ -74,14 +77,15 @@ export async function locateFiles(
   resolver: FileResolver,
   snapshot: Snapshot,
   files: readonly Pick<DataFile, 'path' | 'add'>[],
-  options: VersionOptions,
+  { revision, ...options }: VersionOptions & { revision?: string | undefined },
 ): Promise<LocatedFile[]> {
   const nowMs = performance.now()
   // Uploaded copies of local files expire with their session.
   const usesCache = files.length > UNCACHED_FILES_MAX && !/^file:/i.test(snapshot.path)
   const known = files.map(({ add }) => {
-    const entry = usesCache ? located.get(add) : undefined
-    return entry !== undefined && entry.untilMs > nowMs ? entry.file : undefined
+    const entry = located.get(add)
+    if (entry === undefined || entry.untilMs <= nowMs) return undefined
+    return usesCache || (revision !== undefined && entry.revision === revision) ? entry.file : undefined
   })
   const unknown = files.filter((_, index) => known[index] === undefined)
   const paths = [
@@ -115,7 +119,7 @@ export async function locateFiles(
     const sizeBytes = sizeOf(file.blocks)
     if (sizeBytes !== add.size)
       throw badContent(file.path, `it has ${sizeBytes} bytes, but the Delta log says ${add.size}`)
-    if (usesCache) located.set(add, { file, untilMs: nowMs + CACHED_MS })
+    if (usesCache || revision !== undefined) located.set(add, { file, untilMs: nowMs + CACHED_MS, revision })
     return file
   })
 }

@@ -50,6 +50,10 @@ function faultOf(name: string): string | undefined {
   return undefined
 }
 
+export function isValidName(name: string): boolean {
+  return faultOf(name) === undefined
+}
+
 /** @throws SQL_INVALID */
 export function checkName(name: string): void {
   const fault = faultOf(name)
@@ -93,7 +97,7 @@ export async function findStored(
   name: string,
   options: AbortOptions,
 ): Promise<StoredName> {
-  if (faultOf(name) !== undefined) return { view: undefined, isTable: false }
+  if (!isValidName(name)) return { view: undefined, isTable: false }
   const [view, isTable] = await Promise.all([
     files.store.read(viewPath(name), options),
     isDeltaTable(files, tablePath(name), options),
@@ -105,7 +109,7 @@ export async function findStored(
 /** Sorted directory names. Use `findStored` to check that one is a table or view. */
 export async function candidateNames(files: FileResolver, options: AbortOptions): Promise<string[]> {
   return (await files.store.list(TABLES, options))
-    .filter(({ name, isDirectory }) => isDirectory && name === folded(name) && faultOf(name) === undefined)
+    .filter(({ name, isDirectory }) => isDirectory && name === folded(name) && isValidName(name))
     .map(({ name }) => name)
     .sort()
 }

@@ -1,8 +1,9 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { knownTable } from '../../delta/read/known-table.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remote-access.ts'
-import { findStored, tablePath, viewSql } from './catalog.ts'
+import { findStored, isValidName, tablePath, viewSql } from './catalog.ts'
 import { listingSql, storedNames, visibleNames, type ListedName } from './listing.ts'
 import { changesSince, changesSource, checkedKeys, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
@@ -181,6 +182,12 @@ export class NamedTables {
     const views = [...this.#views, folded(name)]
     if (this.#views.includes(folded(name)))
       throw sqlInvalid(`a view cannot read itself: ${views.join(' → ')}`)
+    const known =
+      at === undefined && isValidName(name)
+        ? await knownTable(lookup.resolver, tablePath(name), lookup)
+        : undefined
+    if (known !== undefined)
+      return await this.#files({ paths: [tablePath(name)], format: 'delta', known }, lookup)
     const { view, isTable } = await findStored(lookup.resolver, name, { signal: lookup.signal })
     if (view === undefined)
       return isTable

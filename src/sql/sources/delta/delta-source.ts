@@ -53,11 +53,13 @@ interface DeltaTable {
   /** The column with each row's number in that file. */
   rowNumber?: string | undefined
   resolver: FileResolver
+  /** The revision of its directory, and the signal of the binding that has read it. A later one cannot rely on it. */
+  checked?: { revision: string; signal: AbortSignal } | undefined
 }
 
 /** One version of a Delta table. Files are resolved at planning time, after data skipping. */
 export async function deltaSource(
-  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'isPinned' | 'resolver' | 'rowNumber'>,
+  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'isPinned' | 'resolver' | 'rowNumber' | 'checked'>,
   options: ReadonlyMap<string, string>,
   {
     database,
@@ -135,7 +137,8 @@ async function relationOf(
       `${path}/${withNul.path}`,
       'SQL cannot read its partition value, which has a NUL character',
     )
-  const found = await locateFiles(resolver, snapshot, live, { ...options, isLatest })
+  const revision = table.checked?.signal.aborted === false ? table.checked.revision : undefined
+  const found = await locateFiles(resolver, snapshot, live, { ...options, isLatest, revision })
   const partitions = partitionFields(snapshot)
   const stored = snapshot.fields.filter(field => !partitions.includes(field))
   const columnsOf = (file: FoundFile, footer: ParquetFooter): TypedColumn[] => {
