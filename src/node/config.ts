@@ -112,6 +112,12 @@ export const JOB_LEADER = {
   inventoryBytesMax: 64 * 1024 * 1024,
   /** How long job starts, job ends and commands to forget jobs are batched. */
   lingerMs: 250,
+  /** A query that succeeds within this time causes no log entry of its own. */
+  shortQueryMs: 1_000,
+  /** How long the records of such queries wait for an entry to share. */
+  shortQueriesLingerMs: 5_000,
+  /** How long a peer that lists the jobs, or stops, waits for these records. */
+  flushTimeoutMs: 500,
   /** The timeout of an executor's package check. If it expires, the executor checks again with its first tasks. */
   packagesTimeoutMs: 2_000,
   /**

@@ -307,6 +307,14 @@ export const listJobs = message({
 /** An entry of `mesh.jobs`: a job, or a run of a submitted program. */
 export type JobListing = z.infer<typeof jobRecord>
 
+/** Asks the leader to write the starts and ends of jobs that it holds back. */
+export const recordJobs = message({
+  name: 'node.jobs.record',
+  from: 'peers',
+  request: z.object({}),
+  reply: z.object({ hasWritten: z.boolean() }),
+})
+
 /** Notifies an attached client of a new leader. */
 export const leaderChanged = message({
   name: 'node.leader.changed',

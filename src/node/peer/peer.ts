@@ -19,6 +19,7 @@ import { serveFindFiles } from '../client/file-search.ts'
 import { serveInvitations } from './invitation-service.ts'
 import type { Executor } from '../executor/executor.ts'
 import { filePorts } from './file-ports.ts'
+import { flushHistory } from '../jobs/flush-history.ts'
 import { serveDetachedStatus } from '../jobs/detached/detached-service.ts'
 import { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobService } from '../jobs/leader/job-service.ts'
@@ -366,7 +367,9 @@ class RunningPeer implements Peer {
     await Promise.all([
       this.#programs.stop(),
       this.#plannedStop.releaseClients(),
-      this.#meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
+      flushHistory(this.#transport, this.#meshLog).then(() =>
+        this.#meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
+      ),
     ])
     // Announce the stop, so that the new leader need not wait for this peer to time out.
     this.#membership.gossip.stop()

@@ -2,6 +2,7 @@ import { hasLabels, type Clock, type Resources, type Transport, withDeadline } f
 import type { FileServicePorts, ReplicaCounts, StoreHealth } from '../../dht/index.ts'
 import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
+import { flushHistory } from '../jobs/flush-history.ts'
 import { serveRuns, withRuns } from '../jobs/runs/run-service.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
@@ -34,7 +35,7 @@ export interface StatusParts {
 export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, async () => {
-    await catchUp(parts.meshLog)
+    await Promise.all([flushHistory(parts.transport, parts.meshLog), catchUp(parts.meshLog)])
     const { jobs, runs } = parts.meshLog.state
     const listed = jobs
       .list()

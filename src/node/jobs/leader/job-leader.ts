@@ -9,7 +9,6 @@ import {
   SCHEDULER,
   Scheduler,
   type Inventory,
-  type JobChange,
   type JobEvent,
   type JobProgress,
   type JobSpec,
@@ -60,6 +59,7 @@ export class JobLeader {
   readonly executors: ExecutorRegistry
   readonly backend: SchedulerBackend
   readonly detached: DetachedDriver | undefined
+  readonly recorder: JobRecorder
   readonly #ports: JobLeaderPorts
   readonly #scheduler: Scheduler
   /** Jobs that were running when this term began, until their plans arrive or they end. */
@@ -67,12 +67,11 @@ export class JobLeader {
   readonly #cancelledQueries = new CancelledQueries()
   readonly #events: JobEvents
   readonly #history = new RunHistory()
-  readonly #recorder: JobRecorder
   readonly #packages: PackageCheck
   readonly #timers: LeaderTimers
   readonly #beganMs: number
   readonly #renewedMs = new Map<string, number>()
-  /** Runs until the next batch of log entries and of commands to executors is sent. */
+  /** Runs until the next batch of commands to executors is sent. */
   #batchTimer: NodeJS.Timeout | undefined
   #stopped = false
 
@@ -86,7 +85,7 @@ export class JobLeader {
     })
     this.#beganMs = this.#timers.nowMs()
     this.#orphans = new Set(ports.listedAsRunning())
-    this.#recorder = new JobRecorder(ports)
+    this.recorder = new JobRecorder(ports)
     this.#packages = new PackageCheck(ports)
     this.executors = new ExecutorRegistry({
       ...ports,
@@ -94,7 +93,7 @@ export class JobLeader {
       onGone: peer => this.#onExecutorGone(peer),
     })
     const { executors, cache } = this
-    this.jobs = new ActiveJobs({ ...ports, cache, record: change => this.#record(change) })
+    this.jobs = new ActiveJobs({ ...ports, cache, record: change => this.recorder.add(change) })
     const events: JobEventsPorts['events'] = {
       append: traced => ports.events.append(this.#history.joined(traced)),
       releaseJobs: () => ports.events.releaseJobs(),
@@ -134,6 +133,7 @@ export class JobLeader {
 
   stop(): void {
     this.#flush()
+    void this.recorder.flush()
     this.#stopped = true
     this.detached?.stop()
     this.#ports.answers.releaseAll()
@@ -166,7 +166,7 @@ export class JobLeader {
       const name = submission.name.slice(0, NAME_MAX)
       const { client, relay } = requester
       this.#events.announce(job, isResumed, earlier)
-      this.#record({
+      this.recorder.add({
         type: 'job-start',
         jobId,
         name,
@@ -210,7 +210,7 @@ export class JobLeader {
   }
 
   #endQuery(queryId: string, reason: string, hasFailed: boolean): void {
-    this.#record({ type: 'job-end', jobId: queryId, status: hasFailed ? 'failed' : 'cancelled', reason })
+    this.recorder.add({ type: 'job-end', jobId: queryId, status: hasFailed ? 'failed' : 'cancelled', reason })
     if (hasFailed) return
     this.#cancelledQueries.add(queryId, reason)
     const jobIds = [...this.jobs].filter(({ query }) => query?.id === queryId).map(({ spec }) => spec.jobId)
@@ -232,7 +232,7 @@ export class JobLeader {
 
   /** Records the end of a job that the scheduler does not have, and has executors drop its data. */
   #endUnknown(jobId: string, end: { status: 'done' | 'cancelled'; reason?: string }): void {
-    this.#record({ type: 'job-end', jobId, ...end })
+    this.recorder.add({ type: 'job-end', jobId, ...end })
     if (this.#orphans.delete(jobId)) this.#events.orphanEnded(jobId, end.status)
     if (!this.#scheduler.hasEnded(jobId)) this.#forget(this.executors, jobId)
   }
@@ -297,9 +297,9 @@ export class JobLeader {
       this.backend.send(dropCached, { term: this.term, fingerprints: [], shuffles })
     }
     // When a requester crashed together with an earlier leader, nobody else records the end of its jobs.
-    for (const jobId of this.#recorder.unclaimed(id => this.#scheduler.hasJob(id), this.#timers.nowMs()))
+    for (const jobId of this.recorder.unclaimed(id => this.#scheduler.hasJob(id), this.#timers.nowMs()))
       this.#endUnknown(jobId, { status: 'cancelled', reason: 'its requester is gone' })
-    const isIdle = [this.#scheduler, this.#recorder, this.#events, this.detached].every(
+    const isIdle = [this.#scheduler, this.recorder, this.#events, this.detached].every(
       part => part?.isIdle ?? true,
     )
     if (isIdle && awaited.names.length === 0) this.#timers.stopTicking()
@@ -381,11 +381,6 @@ export class JobLeader {
     }
   }
 
-  #record(change: JobChange): void {
-    this.#recorder.add(change)
-    this.#flushSoon()
-  }
-
   #forget(peers: Iterable<string>, jobId: string): void {
     for (const peer of peers) {
       this.backend.forget(peer, jobId)
@@ -401,7 +396,6 @@ export class JobLeader {
     clearTimeout(this.#batchTimer)
     this.#batchTimer = undefined
     this.backend.flush()
-    void this.#recorder.write()
   }
 }
 

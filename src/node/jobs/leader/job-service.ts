@@ -32,6 +32,7 @@ import {
   tasksEnded,
   unpersist,
 } from '../../../rdd/index.ts'
+import { recordJobs } from '../../messages/log-messages.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { JobLeader } from './job-leader.ts'
 
@@ -123,6 +124,7 @@ export class JobService {
       const events = await this.#required().close(head.jobId)
       return events.length === 0 ? {} : { events }
     })
+    transport.handle(recordJobs, async () => ({ hasWritten: await this.#required().recorder.flush() }))
     transport.handle(resultLost, ({ head: { jobId, partition, executor } }) => {
       this.#required().step({ type: 'result-lost', jobId, partition, peer: executor })
       return {}

@@ -1,0 +1,82 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { silentLogger } from '../../../../src/base/index.ts'
+import { JOB_LEADER } from '../../../../src/node/config.ts'
+import { JobRecorder } from '../../../../src/node/jobs/leader/job-recorder.ts'
+import { JOBS } from '../../../../src/rdd/index.ts'
+
+const QUERY = { id: 's/q1', text: 'select 1', leadMs: 0, tasks: 1 }
+
+/** The job ids of each entry's changes. */
+let entries: string[][]
+let recorder: JobRecorder
+
+beforeEach(() => {
+  vi.useFakeTimers()
+  entries = []
+  recorder = new JobRecorder({
+    record: async ({ changes }) => entries.push(changes.map(({ jobId }) => jobId)),
+    listedAsRunning: () => ['resumed'],
+    clock: { nowMs: () => Date.now() },
+    log: silentLogger,
+  })
+})
+
+afterEach(() => void vi.useRealTimers())
+
+function start(jobId: string, more: { query?: typeof QUERY } = { query: QUERY }): void {
+  recorder.add({
+    type: 'job-start',
+    jobId,
+    name: '',
+    requester: '',
+    relay: '',
+    planHash: '',
+    agoMs: 0,
+    ...more,
+  })
+}
+
+function end(jobId: string, status: 'done' | 'failed' = 'done'): void {
+  recorder.add({ type: 'job-end', jobId, status })
+}
+
+test('a series of short queries takes only full entries, and one for the rest', async () => {
+  for (let index = 0; index < 100; index++) {
+    start(`s/${index}`)
+    await vi.advanceTimersByTimeAsync(40)
+    end(`s/${index}`)
+  }
+  expect(entries.map(({ length }) => length)).toEqual(Array(3).fill(JOBS.changesMax))
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.shortQueriesLingerMs + JOB_LEADER.lingerMs)
+  expect([entries.length, entries.flat().length, vi.getTimerCount()]).toEqual([4, 200, 0])
+})
+
+test.each([
+  ['failed', { query: QUERY }, 'failed'],
+  ['plain', {}, 'done'],
+  ['resumed', { query: QUERY }, 'done'],
+  ['late', { query: { ...QUERY, leadMs: JOB_LEADER.shortQueryMs } }, 'done'],
+] as const)('a %s job does not wait, and takes the finished queries along', async (jobId, more, status) => {
+  start('short')
+  end('short')
+  start(jobId, more)
+  end(jobId, status)
+  start('running')
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
+  expect(entries).toEqual([['short', 'short', jobId, jobId]])
+})
+
+test('a longer query is recorded while it runs, and when it ends', async () => {
+  start('long')
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.shortQueryMs)
+  end('long')
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
+  expect(entries).toEqual([['long'], ['long']])
+})
+
+test('concurrent flushes write everything once', async () => {
+  for (let index = 0; index <= JOBS.changesMax; index++) start(`s/${index}`)
+  expect(await Promise.all([recorder.flush(), recorder.flush()])).toEqual([true, true])
+  expect(await recorder.flush()).toBe(false)
+  expect(entries.map(({ length }) => length)).toEqual([JOBS.changesMax, 1])
+})
