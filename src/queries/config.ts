@@ -2,7 +2,7 @@
 export const SQL_API = {
   /** Bytes of the body of a request; more get status 413. */
   bodyBytes: 4 * 2 ** 20,
-  /** How long that body may take to arrive once the query has a slot; then the request gets status 408. */
+  /** How long that body may take to arrive, not counting the wait for a slot; then the request gets status 408. */
   uploadMs: 60_000,
   /** Queries that one peer runs at a time, each in a process of its own. The last free slot is not for a reader that has one. */
   runningMax: 4,
@@ -29,6 +29,16 @@ export const SQL_API = {
   pieceBytes: 256 * 1024,
   /** Bytes of a result that its tasks write ahead of the client, in equal shares. A task with more waits for the client. */
   unfetchedBytes: 512 * 2 ** 20,
+  /** Size of the result cache. The least recently used results leave first. */
+  cacheBytes: 32 * 2 ** 20,
+  /** A larger result is neither cached nor shared. */
+  cachedResultBytes: 2 * 2 ** 20,
+  /** An HTTP request with a larger body, or without `Content-Length`, bypasses the cache. */
+  cachedBodyBytes: 64 * 1024,
+  /** Requests that wait for the result of one run. Another one starts a new run. */
+  sharingMax: 200,
+  /** How long the peer may take to catch up with the leader; then the request bypasses the cache. */
+  validationMs: 2_000,
   /** Size of the response of `POST /api/v1/tables`; a larger one gets status 413. */
   tableListBytes: 16 * 2 ** 20,
   /** Warnings of one request; further ones are dropped. */

@@ -1,6 +1,7 @@
 import type { WireError } from '../base/index.ts'
 import type { ResultFormat } from './formats.ts'
 import type { ListedReader } from '../node/readers.ts'
+import type { QueryInput } from '../sql/serving.ts'
 
 /** What a peer and its query process send each other. The process runs one query at a time. */
 
@@ -20,6 +21,8 @@ export interface Query {
   isRestricted: boolean
   /** Also limits it to queries of some tables. */
   reader: ListedReader | undefined
+  /** Set if its result may be cached. */
+  reportsInputs: boolean
   /** Multiaddrs of the peer. */
   peers: string[]
   /** In a message, because other users can read arguments, and children inherit the environment. */
@@ -30,6 +33,8 @@ export type ToQueryProcess =
   | { type: 'query'; query: Query }
   /** Flow control: the last piece was consumed, so the next may be sent. */
   | { type: 'more' }
+  /** The peer has recorded the version of the oldest unanswered `input`, which may now be read. */
+  | { type: 'recorded' }
   | { type: 'cancel' }
 
 export type FromQueryProcess =
@@ -37,5 +42,6 @@ export type FromQueryProcess =
   | { type: 'warning'; text: string }
   /** For the peer's log. */
   | { type: 'note'; text: string }
+  | { type: 'input'; input: QueryInput }
   /** The last message of a query. `isSpent`: the process must not be reused. */
   | { type: 'end'; error: WireError | undefined; isSpent: boolean }

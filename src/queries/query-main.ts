@@ -21,14 +21,22 @@ class QueryRun {
   readonly #scope: QueryScope
   /** Settles when the peer has taken the last piece. */
   #taken: PromiseWithResolvers<void> | undefined
+  #hasEnded = false
 
   constructor(query: Query) {
     this.#question = query.question
-    this.#scope = new QueryScope(query, this.#cancelled.signal, send)
+    this.#scope = new QueryScope(query, this.#cancelled.signal, message => {
+      // The peer would take a late message for one of the next query.
+      if (!this.#hasEnded) send(message)
+    })
   }
 
   onMore(): void {
     this.#taken?.resolve()
+  }
+
+  onRecorded(): void {
+    this.#scope.onRecorded()
   }
 
   cancel(): void {
@@ -50,6 +58,7 @@ class QueryRun {
     const isClosed = await this.#close()
     // Node writes the cache only on a normal exit, and this process is killed.
     flushCompileCache()
+    this.#hasEnded = true
     send({ type: 'end', error, isSpent: isSpent || !isClosed })
   }
 
@@ -110,6 +119,7 @@ watchThisProcess(Number(process.argv[2]))
 let current: QueryRun | undefined
 process.on('message', (message: ToQueryProcess) => {
   if (message.type === 'more') current?.onMore()
+  else if (message.type === 'recorded') current?.onRecorded()
   else if (message.type === 'cancel') current?.cancel()
   else {
     current = new QueryRun(message.query)

@@ -1,7 +1,7 @@
 import type { ListedReader } from '../node/readers.ts'
 import { SQL_API } from './config.ts'
 import type { Query } from './messages.ts'
-import { QueryProcess, type RunningQuery } from './query-process.ts'
+import { QueryProcess, type QueryListener, type RunningQuery } from './query-process.ts'
 import { QuerySlots } from './query-slots.ts'
 import { withReaderTimeout } from './reader-timeout.ts'
 
@@ -17,14 +17,13 @@ export class QueryPool implements AsyncDisposable {
    * Waits for a slot, and starts the query.
    * @param read Called only then, so that waiting requests hold no bodies in memory.
    * @param signal Cancels the query. It must abort when the response is over, or an unread result would hold its slot.
-   * @param onNote Gets lines for the log.
    * @param reader Whose share of the slots and whose timeout apply.
    * @throws BUSY, and what `read` does
    */
   async run(
     read: () => Promise<Query>,
     signal: AbortSignal,
-    onNote?: (text: string) => void,
+    listener?: QueryListener,
     reader?: ListedReader,
   ): Promise<RunningQuery> {
     const release = await this.#slots.acquire(reader?.name, signal)
@@ -32,7 +31,7 @@ export class QueryPool implements AsyncDisposable {
       const query = await read()
       signal.throwIfAborted()
       const process = this.#take()
-      const running = withReaderTimeout(reader, signal, limited => process.run(query, limited, onNote))
+      const running = withReaderTimeout(reader, signal, limited => process.run(query, limited, listener))
       void running.finished.then(() => {
         this.#giveBack(process)
         release()

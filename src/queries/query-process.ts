@@ -3,6 +3,7 @@ import { Socket } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { fromWire, moduleBeside, raceAbort, ShoalError } from '../base/index.ts'
 import { childEnvironment, QUICK_IMPORTS_FLAG, WATCH_DESCRIPTOR } from '../node/child-processes.ts'
+import type { QueryInput } from '../sql/serving.ts'
 import { SQL_API } from './config.ts'
 import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
 
@@ -10,11 +11,21 @@ import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
 const STDERR_TAIL = 1_000
 const MAY_HAVE_COMMITTED = 'a statement that writes may or may not have taken effect'
 
-export interface RunningQuery {
+export interface QueryListener {
+  /** Gets lines for the log. */
+  onNote?: (text: string) => void
+  /** With `reportsInputs`, it is called before the query reads each input. */
+  onInput?: (input: QueryInput) => void
+}
+
+export interface Answer {
   /** The body of the response. @throws the query's error, after the pieces before it */
   readonly pieces: AsyncGenerator<Uint8Array, void>
   /** Those that have arrived so far. */
   readonly warnings: readonly string[]
+}
+
+export interface RunningQuery extends Answer {
   /** Resolves when the process has finished the query, or is gone. That does not depend on anybody reading the pieces. */
   readonly finished: Promise<void>
 }
@@ -26,7 +37,7 @@ interface Inbox {
   end: { error: Error | undefined } | undefined
   changed: PromiseWithResolvers<void>
   onEnd: () => void
-  onNote: ((text: string) => void) | undefined
+  listener: QueryListener
 }
 
 /** The peer's end of a process that runs one query at a time (query-main.ts). */
@@ -79,7 +90,7 @@ export class QueryProcess {
   }
 
   /** The signal cancels the query. A process that does not stop in time is killed. */
-  run(query: Query, signal: AbortSignal, onNote?: (text: string) => void): RunningQuery {
+  run(query: Query, signal: AbortSignal, listener: QueryListener = {}): RunningQuery {
     const finished = Promise.withResolvers<void>()
     let killing: NodeJS.Timeout | undefined
     const cancel = (): void => {
@@ -91,7 +102,7 @@ export class QueryProcess {
       warnings: [],
       end: undefined,
       changed: Promise.withResolvers(),
-      onNote,
+      listener,
       onEnd: () => {
         signal.removeEventListener('abort', cancel)
         clearTimeout(killing)
@@ -135,8 +146,11 @@ export class QueryProcess {
       if (message.isSpent) this.kill()
       this.#end(message.error && fromWire(message.error))
     } else if (message.type === 'warning') this.#inbox?.warnings.push(message.text)
-    else if (message.type === 'note') this.#inbox?.onNote?.(message.text)
-    else {
+    else if (message.type === 'note') this.#inbox?.listener.onNote?.(message.text)
+    else if (message.type === 'input') {
+      this.#inbox?.listener.onInput?.(message.input)
+      this.#send({ type: 'recorded' })
+    } else {
       this.#inbox?.pieces.push(message.bytes)
       this.#inbox?.changed.resolve()
     }

@@ -1,8 +1,16 @@
-import { ShoalError, toWire, type ErrorCode } from '../base/index.ts'
+import { getOrInsert, raceAbort, ShoalError, toWire, type ErrorCode } from '../base/index.ts'
 import { KeptConnection, type Mesh } from '../node/index.ts'
 import { shortenedText } from '../node/shorten-error.ts'
 import type { SqlOptions, StatementResult } from '../sql/client.ts'
-import { hasUsedView, isWord, limitJobs, restrictToTables, tokensOf } from '../sql/serving.ts'
+import {
+  hasUsedView,
+  isWord,
+  limitJobs,
+  restrictToTables,
+  tokensOf,
+  watchInputs,
+  type QueryInput,
+} from '../sql/serving.ts'
 import { SQL_API } from './config.ts'
 import type { FromQueryProcess, Query } from './messages.ts'
 
@@ -26,6 +34,9 @@ export class QueryScope {
   readonly #query: Query
   readonly #send: (message: FromQueryProcess) => void
   readonly #notes = new Set<string>()
+  /** Each resolves when the peer has recorded that input's version. */
+  readonly #inputs = new Map<string, Promise<void>>()
+  readonly #unrecorded: (() => void)[] = []
   #mesh: Mesh | undefined
 
   constructor(query: Query, signal: AbortSignal, send: (message: FromQueryProcess) => void) {
@@ -54,6 +65,8 @@ export class QueryScope {
     this.#mesh.setJobGroup(reader ? `reader ${reader.name}` : jobGroup)
     limitJobs(this.#mesh, { pool: reader && `reader ${reader.name}`, unfetchedBytes: SQL_API.unfetchedBytes })
     if (reader) restrictToTables(this.#mesh, reader.tables)
+    if (this.#query.reportsInputs)
+      watchInputs(this.#mesh, input => raceAbort(this.#report(input), this.signal))
     return this.#mesh
   }
 
@@ -65,9 +78,21 @@ export class QueryScope {
     if (this.isReader) return { command: 'SELECT', message: '', table: mesh.sql(sql, options) }
     return await mesh.execute(sql, {
       ...options,
-      ...(this.#query.isRestricted && { onStart: refuseChanges }),
+      onStart: commands => {
+        if (!isOneQuery(sql, commands)) this.forbidCaching()
+        if (this.#query.isRestricted) refuseChanges(commands)
+      },
       signal: this.signal,
     })
+  }
+
+  /** Keeps the peer from giving this answer to another request. */
+  forbidCaching(): void {
+    if (this.#query.reportsInputs) void this.#report({ kind: 'untracked' })
+  }
+
+  onRecorded(): void {
+    this.#unrecorded.shift()?.()
   }
 
   /** Adds a line about a reader's query to the peer's log. */
@@ -96,11 +121,25 @@ export class QueryScope {
     await this.#mesh?.close()
   }
 
+  #report(input: QueryInput): Promise<void> {
+    return getOrInsert(this.#inputs, JSON.stringify(input), () => {
+      this.#send({ type: 'input', input })
+      return new Promise<void>(resolve => void this.#unrecorded.push(resolve))
+    })
+  }
+
   #warn(text: string): void {
     if (this.warnings.length === SQL_API.warningsMax || this.warnings.includes(text)) return
     this.warnings.push(text)
     this.#send({ type: 'warning', text })
   }
+}
+
+/** SHOW and DESCRIBE count as SELECT, but some of their forms read a table's log without a query. */
+function isOneQuery(sql: string, commands: readonly string[]): boolean {
+  if (commands.length !== 1 || commands[0] !== 'SELECT') return false
+  const first = tokensOf(sql).find(({ kind }) => kind === 'word')
+  return !isWord(first, 'show', 'describe', 'desc')
 }
 
 /** EXPLAIN of a write runs only its query. */

@@ -1,14 +1,24 @@
+import { hash } from 'node:crypto'
+import { serialize } from 'node:v8'
 import { ShoalError, type Logger } from '../base/index.ts'
 import type { Reader, ReaderDirectory } from '../node/readers.ts'
 import type { Query, Question } from './messages.ts'
 import type { QueryPool } from './query-pool.ts'
-import type { RunningQuery } from './query-process.ts'
+import type { Answer, QueryListener, RunningQuery } from './query-process.ts'
+import type { ResultCache } from './result-cache.ts'
 
 /** How often the running query of a reader checks that the reader still exists. */
 const RECHECK_MS = 1_000
+const LOG_MESSAGE = "a reader's query"
 
-export interface SqlParts {
+/** What the servers of a peer share. */
+export interface QueryService {
   queries: QueryPool
+  /** @default every request runs */
+  results?: ResultCache | undefined
+}
+
+export interface SqlParts extends QueryService {
   /** Multiaddrs at which a process of this machine can attach to the peer. */
   addresses: () => string[]
   meshKey: () => Uint8Array
@@ -25,11 +35,34 @@ export interface Requester {
   signal: AbortSignal
 }
 
+/** Like `startQuery`, but takes the result of an equal request if that is still valid. That needs no slot. */
+export async function startCachedQuery(
+  parts: SqlParts,
+  requester: Requester,
+  question: Question,
+): Promise<Answer> {
+  const { results, readers, log } = parts
+  const { isRestricted, reader, signal } = requester
+  const read = async (): Promise<Question> => question
+  if (results === undefined) return await startQuery(parts, requester, read)
+  return await results.answer({
+    key: hash('sha256', serialize([question, isRestricted, reader])),
+    signal,
+    start: (stop, listener) => startQuery(parts, { isRestricted, reader, signal: stop }, read, listener),
+    onHit: notes => {
+      if (reader === undefined) return
+      if (readers?.has(reader) !== true) throw removedReader(reader)
+      for (const text of notes) log.info({ reader: reader.name, text, cached: true }, LOG_MESSAGE)
+    },
+  })
+}
+
 /** Waits for a query process, and starts the query that `read` gives then. @throws BUSY, ACCESS_DENIED */
 export async function startQuery(
   parts: SqlParts,
   requester: Requester,
   read: () => Promise<Question>,
+  listener?: QueryListener,
 ): Promise<RunningQuery> {
   const { queries, addresses, meshKey, readers, log } = parts
   const { isRestricted, reader, signal } = requester
@@ -37,14 +70,14 @@ export async function startQuery(
     question: await read(),
     isRestricted,
     reader: reader && { name: reader.name, tables: reader.tables },
+    reportsInputs: listener?.onInput !== undefined,
     peers: addresses(),
     meshKey: meshKey(),
   })
-  if (reader === undefined) return await queries.run(query, signal)
+  if (reader === undefined) return await queries.run(query, signal, listener)
   const removed = new AbortController()
   const recheck = (): void => {
-    const reason = `the reader ${reader.name} has been removed`
-    if (readers?.has(reader) !== true) removed.abort(new ShoalError('ACCESS_DENIED', { reason }, reason))
+    if (readers?.has(reader) !== true) removed.abort(removedReader(reader))
   }
   const checked = async (): Promise<Query> => {
     const ready = await query()
@@ -53,9 +86,22 @@ export async function startQuery(
     recheck()
     return ready
   }
-  const onNote = (text: string): void => log.info({ reader: reader.name, text }, "a reader's query")
-  const running = await queries.run(checked, AbortSignal.any([signal, removed.signal]), onNote, reader)
+  const onNote = (text: string): void => {
+    log.info({ reader: reader.name, text }, LOG_MESSAGE)
+    listener?.onNote?.(text)
+  }
+  const running = await queries.run(
+    checked,
+    AbortSignal.any([signal, removed.signal]),
+    { ...listener, onNote },
+    reader,
+  )
   const timer = setInterval(recheck, RECHECK_MS)
   void running.finished.then(() => clearInterval(timer))
   return running
+}
+
+function removedReader({ name }: Reader): ShoalError {
+  const reason = `the reader ${name} has been removed`
+  return new ShoalError('ACCESS_DENIED', { reason }, reason)
 }

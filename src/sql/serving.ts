@@ -1,15 +1,18 @@
 /** The entry point for the processes that answer other people's queries. */
 export {
+  hasUsedView,
+  limitJobs,
   parameterTypes,
   requiredColumns,
   restrictToTables,
   resultShape,
   startRows,
+  watchInputs,
 } from './api/served-query.ts'
-export { hasUsedView, limitJobs } from './api/served-query.ts'
 export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'
 export { untypedParameter } from './parser/parameter-types.ts'
 export { edited, errorPosition, withoutLine, type EditedText } from './parser/source-text.ts'
 export { isWord, tokensOf } from './parser/tokens.ts'
 export { ownExpressions, type Expression, type Query } from './parser/tree.ts'
+export type { QueryInput } from './sources/catalog/query-inputs.ts'

@@ -27,7 +27,7 @@ import { StreamCache } from './stream-cache.ts'
 import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
 import type { SqlParts } from '../queries/start-query.ts'
 
-export interface HttpServerOptions extends Pick<SqlParts, 'readers'> {
+export interface HttpServerOptions extends Pick<SqlParts, 'readers' | 'results'> {
   /** Shared with the peer's other servers, which must stop first. @default its own */
   queries?: QueryPool
   mesh: Mesh
@@ -127,9 +127,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 }
 
 function createHandler(options: HttpServerOptions, queries: QueryPool): RequestHandler {
-  const { mesh, meshId, meshKey, addresses, open, hosts = [], tls, readers, log } = options
+  const { mesh, meshId, meshKey, addresses, open, hosts = [], tls, readers, results, log } = options
   const ticket = (grant: Grant): string => loginTicket(meshKey(), Date.now(), grant)
-  const router = new Router(allRoutes({ mesh, ticket, queries, addresses, meshKey, readers, log }))
+  const router = new Router(allRoutes({ mesh, ticket, queries, results, addresses, meshKey, readers, log }))
   const access = new AccessControl({
     meshKey,
     meshId,

@@ -13,8 +13,8 @@ import type { Reply, Route, RequestContext } from './route.ts'
 import { errorReply } from './send-reply.ts'
 import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from '../queries/formats.ts'
 import type { Question } from '../queries/messages.ts'
-import type { RunningQuery } from '../queries/query-process.ts'
-import { startQuery, type Requester, type SqlParts } from '../queries/start-query.ts'
+import type { Answer } from '../queries/query-process.ts'
+import { startCachedQuery, startQuery, type Requester, type SqlParts } from '../queries/start-query.ts'
 
 const PATH = '/api/v1/sql'
 const RETRY_AFTER_S = '5'
@@ -63,11 +63,12 @@ async function handleQuery(parts: SqlParts, context: RequestContext): Promise<Re
   if (format === undefined) return refusal(`Accept must allow one of ${OFFERED_TYPES.join(', ')}`, 406)
   const announcedBytes = Number(request.headers['content-length'])
   if (announcedBytes > SQL_API.bodyBytes) throw tooLarge(announcedBytes)
-  const query = await startQuery(parts, context, async () => ({
-    kind: 'sql',
-    body: await bodyOf(context),
-    format,
-  }))
+  const read = async (): Promise<Question> => ({ kind: 'sql', body: await bodyOf(context), format })
+  // A body that may be large is read only once it has a slot.
+  const query =
+    announcedBytes <= SQL_API.cachedBodyBytes
+      ? await startCachedQuery(parts, context, await read())
+      : await startQuery(parts, context, read)
   const { bytes, isWhole } = await bufferHead(query)
   const headers = { 'content-type': contentTypeOf(format), ...warningsHeader(query.warnings) }
   if (isWhole) return { headers, body: bytes }
@@ -89,7 +90,7 @@ async function bodyOf({ body, signal }: RequestContext): Promise<Uint8Array> {
 }
 
 /** Buffers the start of a result, so that a query that fails early gets an error status. */
-async function bufferHead({ pieces }: RunningQuery): Promise<{ bytes: Uint8Array; isWhole: boolean }> {
+async function bufferHead({ pieces }: Answer): Promise<{ bytes: Uint8Array; isWhole: boolean }> {
   const held: Uint8Array[] = []
   for (let heldBytes = 0; heldBytes <= SQL_API.heldBytes;) {
     const next = await pieces.next()
@@ -102,7 +103,7 @@ async function bufferHead({ pieces }: RunningQuery): Promise<{ bytes: Uint8Array
 
 async function* streamed(
   beginning: Uint8Array,
-  { pieces }: RunningQuery,
+  { pieces }: Answer,
   log: Logger,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void> {

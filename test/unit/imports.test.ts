@@ -16,7 +16,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       web: 'access-token hadoop-token http-address http-server',
     },
-    { queries: 'config formats messages query-pool query-process query-scope start-query stored-tables' },
+    {
+      queries:
+        'config formats messages query-pool query-process query-scope result-cache start-query stored-tables',
+    },
     {
       chaos: 'index',
       node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local readers run-config shoal-context shorten-error submit files/*',
@@ -292,7 +295,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       workbook: 'workbook-files',
     },
     {
-      catalog: 'catalog listing named-tables table-grant views',
+      catalog: 'catalog listing named-tables query-inputs table-grant views',
       files: '*',
       inference:
         'common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',

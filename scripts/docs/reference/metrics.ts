@@ -42,6 +42,11 @@ export async function metricsPage(): Promise<string> {
       names: namesIn(requests),
     },
     {
+      heading: 'Result cache',
+      intro: "Each peer caches the results of its own queries over HTTP and PostgreSQL's protocol.",
+      names: Object.keys(COLLECTED_SERIES.results),
+    },
+    {
       heading: 'Jobs and tasks',
       intro: 'The leader counts jobs, and each peer counts the tasks that it runs. Sum these over all peers.',
       names: [...namesIn(jobs), ...Object.keys(COLLECTED_SERIES.executor)],

@@ -5,7 +5,7 @@ import { command, type CommandBuilder } from './command-builder.ts'
 
 const ALL_PEERS = 'name every listening peer in the URL, for clients that fail over'
 
-/** Adds the options of the PostgreSQL listener to a command that starts peers. */
+/** Adds the options of the PostgreSQL listener and the result cache to a command that starts peers. */
 export function withPostgresOptions<Args extends unknown[], Options>(builder: CommandBuilder<Args, Options>) {
   return builder
     .optionWithPreset(
@@ -19,6 +19,8 @@ export function withPostgresOptions<Args extends unknown[], Options>(builder: Co
       file => resolve(file),
     )
     .option('--postgres-key <file>', 'its private key (PEM)', file => resolve(file))
+    .option('--result-cache', 'cache the results of HTTP and PostgreSQL clients (the default)')
+    .option('--no-result-cache', 'run each of their queries, even a repeated one')
 }
 
 export function postgresCommand(): Command {

@@ -5,7 +5,7 @@ import { ShoalError, toWire, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
 import type { HttpServer, HttpServerOptions } from '../../web/http-server.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
-import type { QueryPool } from '../../queries/query-pool.ts'
+import type { QueryService } from '../../queries/start-query.ts'
 
 /** The HTTP options of `shoal peer`. */
 export interface HttpSettings {
@@ -59,11 +59,11 @@ class PeerHttpServer {
   async open(
     peer: Peer,
     data: string,
-    queries: QueryPool,
+    service: QueryService,
     log: Logger,
     onOpen: (url: string) => Promise<void>,
   ): Promise<void> {
-    this.#opening = this.#open(peer, data, queries, log)
+    this.#opening = this.#open(peer, data, service, log)
     try {
       const server = await this.#opening
       peer.beforeStop(deadline => server.drain(deadline))
@@ -74,7 +74,7 @@ class PeerHttpServer {
     }
   }
 
-  async #open(peer: Peer, data: string, queries: QueryPool, log: Logger): Promise<HttpServer> {
+  async #open(peer: Peer, data: string, service: QueryService, log: Logger): Promise<HttpServer> {
     // Loaded lazily, so that it does not delay the peer's start.
     const { startHttpServer } = await import('../../web/http-server.ts')
     const file = join(data, PORT_FILE)
@@ -83,7 +83,7 @@ class PeerHttpServer {
       ...this.#options,
       hosts: [...this.#options.hosts, ...peer.addresses().map(hostOf)],
       mesh: peer.mesh,
-      queries,
+      ...service,
       readers: peer.readers,
       meshId: peer.meshId,
       meshKey: () => peer.meshKey(),

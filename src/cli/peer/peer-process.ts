@@ -27,6 +27,7 @@ import { prepareHttpServer, type HttpSettings } from './http-server.ts'
 import { checkPeerName } from './peer-name.ts'
 import type { StartRecord } from './start-record.ts'
 import { QueryPool } from '../../queries/query-pool.ts'
+import { ResultCache } from '../../queries/result-cache.ts'
 
 export interface PeerProcessOptions extends HttpSettings, Partial<Omit<StartRecord, 'listen'>> {
   data?: string
@@ -111,11 +112,12 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     ...(options.packagesDisk === undefined ? {} : { packagesDiskBytes: options.packagesDisk }),
     ...(packages === undefined ? {} : { packages: resolve(packages) }),
   })
+  const results = options.resultCache === false ? undefined : new ResultCache(peer.revisions)
   try {
-    await openPostgres?.(peer, home.data, queries, log)
+    await openPostgres?.(peer, home.data, { queries, results }, log)
     await register(peer, home)
     printAddresses(peer, home, settings)
-    void server?.open(peer, home.data, queries, log, async http => {
+    void server?.open(peer, home.data, { queries, results }, log, async http => {
       // A stopping peer has unregistered.
       if (stop.signal.aborted) return
       await register(peer, home, http)

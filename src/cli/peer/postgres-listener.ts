@@ -6,14 +6,14 @@ import { DATABASE } from '../../postgres/config.ts'
 import { PostgresListener, type ListenerOptions } from '../../postgres/listener.ts'
 import { isLoopbackHost } from '../../postgres/login.ts'
 import { hostAndPort, parseHttpAddress, type HttpAddress } from '../../web/http-address.ts'
-import type { QueryPool } from '../../queries/query-pool.ts'
+import type { QueryService } from '../../queries/start-query.ts'
 import { hostOf, readCertificate, type HttpSettings } from './http-server.ts'
 import type { StartRecord } from './start-record.ts'
 
 /** File in the data directory with the last port used. Reusing the port keeps the URLs of dashboards valid. */
 const PORT_FILE = 'postgres-port'
 
-export type OpenListener = (peer: Peer, data: string, queries: QueryPool, log: Logger) => Promise<void>
+export type OpenListener = (peer: Peer, data: string, service: QueryService, log: Logger) => Promise<void>
 
 /** Validates the settings before the peer starts. The listener stops with its peer. @throws CONFIG_INVALID, LOCAL_FILE */
 export async function preparePostgres(
@@ -26,9 +26,9 @@ export async function preparePostgres(
     settings.postgresCert ?? settings.httpCert,
     settings.postgresKey ?? settings.httpKey,
   )
-  return async (peer, data, queries, log) => {
+  return async (peer, data, service, log) => {
     const listener = new PostgresListener({
-      queries,
+      ...service,
       tls,
       directory: data,
       readers: peer.readers,

@@ -30,6 +30,8 @@ const record = z.object({
   /** Absolute paths of PEM files. */
   postgresCert: z.string().exactOptional(),
   postgresKey: z.string().exactOptional(),
+  /** Caches the results of queries over HTTP and PostgreSQL's protocol. @default true */
+  resultCache: z.boolean().exactOptional(),
   /** Accepts fault injection by `shoal chaos`. */
   allowChaos: z.boolean().exactOptional(),
 })
@@ -50,13 +52,21 @@ export async function renewStartRecord(
 }
 
 /** The flags that make `shoal peer` run with these options. */
-export function flagsOf({ announce = [], resources, http, allowChaos, ...values }: StartRecord): string[] {
+export function flagsOf({
+  announce = [],
+  resources,
+  http,
+  resultCache,
+  allowChaos,
+  ...values
+}: StartRecord): string[] {
   const flags = announce.flatMap(address => ['--announce', address])
   for (const [name, value] of Object.entries(values))
     flags.push(`--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`, String(value))
   if (resources !== undefined) flags.push('--resources', resourcesText(resources))
   if (http === false) flags.push('--no-http')
   else if (http !== undefined) flags.push('--http', http)
+  if (resultCache === false) flags.push('--no-result-cache')
   if (allowChaos === true) flags.push('--allow-chaos')
   return flags
 }

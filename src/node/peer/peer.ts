@@ -36,6 +36,7 @@ import { serveOutputCommits } from '../log/output-commits.ts'
 import { BundleSweeper } from '../packages/bundle-sweeper.ts'
 import { releaseExpiredSnapshots } from '../files/leased-snapshot.ts'
 import { SessionSweeper } from '../leader/session-sweeper.ts'
+import { directoryRevisions, type DirectoryRevisions } from './directory-revisions.ts'
 import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { PeerReporter } from '../status/peer-reporter.ts'
@@ -74,6 +75,8 @@ export interface Peer extends AsyncDisposable {
   tellPostgres(url: string): void
   /** @internal */
   readonly readers: ReaderDirectory
+  /** @internal */
+  readonly revisions: DirectoryRevisions
   /** Makes `stop` and `leave` first await `drain`, while `mesh` still works. It must resolve once `deadline` aborts. */
   beforeStop(drain: (deadline: AbortSignal) => Promise<void>): void
   /** Resolves when the peer is a member, a leader is known, and the mesh has its target number of voters. */
@@ -323,6 +326,10 @@ class RunningPeer implements Peer {
 
   tellPostgres(url: string): void {
     this.#servers.postgres = url
+  }
+
+  get revisions(): DirectoryRevisions {
+    return directoryRevisions(this.#meshLog)
   }
 
   get readers(): ReaderDirectory {

@@ -21,6 +21,8 @@ export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncG
       yield* query.answer()
     }
   } catch (error) {
+    // To the peer, this answer looks like any other.
+    scope.forbidCaching()
     yield jsonMessage(ANSWER.error, query?.fieldsOf(error) ?? errorFields(scope.shown(error)))
   }
 }
@@ -28,6 +30,7 @@ export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncG
 /** One that is damaged is listed without columns, and does not hide the others. */
 async function catalogTables(scope: QueryScope): Promise<CatalogTable[]> {
   const { signal } = scope
+  scope.forbidCaching()
   const mesh = await scope.attach()
   const columnsOf = async (table: string, path: string | null): Promise<CatalogTable['columns']> => {
     const { columns } = await resultShape(mesh.table(table, { meshOnly: true }), '', signal)

@@ -1,6 +1,6 @@
 import { moduleBeside, raceAbort } from '../../base/index.ts'
 import type { Reader } from '../../node/readers.ts'
-import { startQuery, type SqlParts } from '../../queries/start-query.ts'
+import { startCachedQuery, type SqlParts } from '../../queries/start-query.ts'
 import type { CatalogPool } from '../catalog/catalog-pool.ts'
 import { POSTGRES } from '../config.ts'
 import { failure } from '../errors.ts'
@@ -70,11 +70,7 @@ export class Backends {
   async #askMesh(request: MeshQuestion, signal: AbortSignal): Promise<AnswerStream> {
     const stop = new AbortController()
     const requester = { isRestricted: true, reader: this.#reader, signal: stop.signal }
-    const starting = startQuery(this.#parts, requester, async () => ({
-      kind: 'module',
-      url: ANSWER_MODULE,
-      request,
-    }))
+    const starting = startCachedQuery(this.#parts, requester, { kind: 'module', url: ANSWER_MODULE, request })
     const { pieces, warnings } = await raceAbort(starting, signal).catch((error: unknown) => {
       stop.abort(error)
       throw error

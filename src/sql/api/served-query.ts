@@ -5,6 +5,7 @@ import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { inferParameterTypes } from '../parser/parameter-types.ts'
 import type { Query } from '../parser/tree.ts'
+import { inputListeners, type InputListener } from '../sources/catalog/query-inputs.ts'
 import { grantTables, viewUsers } from '../sources/catalog/table-grant.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
 import type { SqlContext } from './sql-context.ts'
@@ -32,6 +33,11 @@ export function hasUsedView(context: SqlContext): boolean {
 /** Applies to all later jobs of a context. */
 export function limitJobs(context: SqlContext, limits: JobLimits): void {
   environmentOf(context).runner.limits = limits
+}
+
+/** Reports the inputs of a context's queries and of their views. Other statements may read more. */
+export function watchInputs(context: SqlContext, listener: InputListener): void {
+  inputListeners.set(environmentOf(context).files, listener)
 }
 
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {

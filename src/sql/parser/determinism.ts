@@ -13,6 +13,7 @@ import {
   type WindowCall,
 } from './tree.ts'
 import { calledName } from './nodes.ts'
+import { clockName } from './pinned-values.ts'
 
 /** Aggregates that do not depend on the order of their rows. */
 const ORDER_FREE = new Set([
@@ -54,6 +55,28 @@ export async function isDeterministic(query: Query, binder: Binder): Promise<boo
     if (calls.some(each => functions.isVolatile(each) || functions.isAggregate(each))) return false
   }
   return !expressions.some(each => SUMS.has(calledName(each))) || (await sumsAreExact(query, binder))
+}
+
+/**
+ * How often the right answer to a query changes while its tables stay the same. Unlike `isDeterministic`, it ignores the
+ * choices that SQL leaves open, such as the rows of a LIMIT. `pinCurrentTime` must not have run.
+ */
+export async function volatilityOf(
+  query: Query,
+  binder: Binder,
+): Promise<'immutable' | 'daily' | 'volatile'> {
+  const hasSample = [...queriesIn(query), ...fromsIn(query)].some(
+    each => 'sample' in each && each.sample !== null,
+  )
+  const all = expressionsIn(query)
+  const others = all.filter(each => !['current_date', 'today'].includes(clockName(each) ?? ''))
+  if (hasSample || others.some(each => clockName(each) !== undefined)) return 'volatile'
+  const calls = others.filter(each => each.class === 'FUNCTION' && !each.is_operator && !isOrderFree(each))
+  if (calls.length > 0) {
+    const functions = await Functions.of(binder)
+    if (calls.some(each => functions.isVolatile(each))) return 'volatile'
+  }
+  return others.length < all.length ? 'daily' : 'immutable'
 }
 
 function isOrderFree({ function_name: name }: FunctionCall | WindowCall): boolean {

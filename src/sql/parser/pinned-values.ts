@@ -78,6 +78,13 @@ export async function pinCurrentTime(
   }
 }
 
+/** The function or keyword by which an expression may read the clock. A column of such a name counts too. */
+export function clockName(expression: Expression): string | undefined {
+  const isColumn = expression.class === 'COLUMN_REF'
+  const name = folded(isColumn ? expression.column_names.at(-1)! : calledName(expression))
+  return (isColumn ? CLOCK_WORDS : CLOCK_FUNCTIONS).has(name) ? name : undefined
+}
+
 function clockText(expression: Expression): string | undefined {
   const name = calledName(expression)
   if (CLOCK_FUNCTIONS.has(name) && argumentsOf(expression).length === 0) return `${name}()`

@@ -1,7 +1,8 @@
 import { statusOf } from '../../node/control.ts'
 import type { MeterReading, PeerStatus, StreamStatus } from '../../node/index.ts'
+import type { QueryService } from '../../queries/start-query.ts'
 
-export type Reading = MeterReading & { streams: readonly StreamStatus[] }
+export type Reading = MeterReading & Pick<QueryService, 'results'> & { streams: readonly StreamStatus[] }
 
 /** A metric that is collected at scrape time. It is a counter if its name ends in `_total`, and otherwise a gauge. */
 export type CollectedSeries = { help: string } & (
@@ -226,7 +227,23 @@ const EXECUTOR = {
   ),
 }
 
-export const COLLECTED_SERIES = { peer: PEER, mesh: MESH, runs: RUNS, streams: STREAMS, executor: EXECUTOR }
+const RESULTS = {
+  shoal_result_cache_requests_total: by(
+    'outcome',
+    'Requests that got the cached or shared result of another (`hit`), and those that ran (`miss`).',
+    ({ results }) => results?.counts ?? { hit: 0, miss: 0 },
+  ),
+  shoal_result_cache_bytes: one('Size of the cached results.', ({ results }) => results?.sizeBytes ?? 0),
+}
+
+export const COLLECTED_SERIES = {
+  peer: PEER,
+  mesh: MESH,
+  runs: RUNS,
+  streams: STREAMS,
+  executor: EXECUTOR,
+  results: RESULTS,
+}
 
 /** Uses gossip's liveness too, which detects a failure even while no leader can commit it. */
 function membersByState({ members }: PeerStatus): Record<string, number> {

@@ -1,5 +1,6 @@
 import { Counter, Gauge, Registry } from 'prom-client'
 import { METERS } from '../../node/index.ts'
+import type { QueryService } from '../../queries/start-query.ts'
 import { text, type Route, type RouteParts } from '../route.ts'
 import type { StreamCache } from '../stream-cache.ts'
 import { countJobs, countRequests } from './counted-series.ts'
@@ -9,7 +10,10 @@ import { COLLECTED_SERIES, type Reading } from './collected-series.ts'
  * `/metrics`, for Prometheus. It reports only local state, so it also works while other peers hang or there is no
  * leader.
  */
-export function metricsRoutes({ mesh }: RouteParts, cache: StreamCache): Route[] {
+export function metricsRoutes(
+  { mesh, results }: RouteParts & Pick<QueryService, 'results'>,
+  cache: StreamCache,
+): Route[] {
   const meter = METERS.get(mesh)
   const counted = new Registry()
   meter?.watch(countRequests(counted), countJobs(counted))
@@ -26,7 +30,7 @@ export function metricsRoutes({ mesh }: RouteParts, cache: StreamCache): Route[]
         // A scrape gets the result of an earlier refresh, so that it never waits for one.
         if (isLeader) void cache.read(mesh)
         const all = Registry.merge([
-          registryOf({ ...reading, streams: isLeader ? cache.latest : [] }),
+          registryOf({ ...reading, streams: isLeader ? cache.latest : [], results }),
           counted,
         ])
         return { headers: { 'content-type': all.contentType }, body: await all.metrics() }

@@ -72,6 +72,19 @@ test('after a key rotation, the old token is rejected and the new one runs queri
   expect((await post(`from '${SALES}'`)).status).toBe(200)
 })
 
+test('a peer caches results, unless it is started with --no-result-cache', async () => {
+  const hitsOfRepeat = async (): Promise<string | undefined> => {
+    for (const _ of [1, 2]) expect((await post('select 42')).status).toBe(200)
+    const metrics = await (await fetch(`${url}metrics?token=${token}`)).text()
+    return /outcome="hit"} (\d+)/.exec(metrics)?.[1]
+  }
+  expect(await hitsOfRepeat()).toBe('1')
+  await mesh.run('down')
+  await mesh.up('--peers', '1', '--http', '127.0.0.1:0', '--no-result-cache')
+  url = (await mesh.json<{ url: string }>('open')).url
+  expect(await hitsOfRepeat()).toBe('0')
+})
+
 test('the query process ends when its peer is killed', async () => {
   await post('select 1')
   const [[name, pid]] = [...mesh.pids()] as [[string, number]]

@@ -8,16 +8,22 @@ import { verifierOf } from '../../../src/postgres/scram.ts'
 import { accessToken } from '../../../src/web/access-token.ts'
 import { startHttpServer } from '../../../src/web/http-server.ts'
 import { QueryPool } from '../../../src/queries/query-pool.ts'
+import { ResultCache } from '../../../src/queries/result-cache.ts'
 import { InProcessMesh } from '../cluster/in-process-mesh.ts'
 
+type Setup = Pick<PeerOptions, 'memoryBytes'> & { peers?: number; cachesResults?: boolean }
+
 /** A peer in this process with both of its servers, for all tests of a file. */
-export function useListener(options: Pick<PeerOptions, 'memoryBytes'> = {}) {
+export function useListener({ peers = 1, cachesResults = false, ...options }: Setup = {}) {
   const stack = new AsyncDisposableStack()
   let peer: Peer
   let keyFile: string
   const server = {
     port: 0,
     httpUrl: '',
+    /** That of a second HTTP server, which has no result cache. */
+    uncachedUrl: '',
+    others: [] as Peer[],
     /** The lines of the log, as JSON. */
     logged: [] as string[],
     get peer() {
@@ -35,12 +41,14 @@ export function useListener(options: Pick<PeerOptions, 'memoryBytes'> = {}) {
     admin: () => connectReaderAdmin({ peer: peer.addresses()[0]!, keyFile }),
   }
   beforeAll(async () => {
-    const mesh = stack.use(await InProcessMesh.start(1, options))
-    peer = mesh.peers[0]!
+    const mesh = stack.use(await InProcessMesh.start(peers, { ...options, allowChaos: true }))
+    peer = mesh.peers.at(-1)!
+    server.others = mesh.peers.slice(0, -1)
     const directory = mesh.dataDirectory(peer)
     keyFile = `${directory}/mesh.key`
     const parts = {
       queries: stack.use(new QueryPool()),
+      results: cachesResults ? new ResultCache(peer.revisions) : undefined,
       readers: peer.readers,
       meshKey: () => peer.meshKey(),
       addresses: () => peer.listening(),
@@ -48,9 +56,9 @@ export function useListener(options: Pick<PeerOptions, 'memoryBytes'> = {}) {
     }
     const at = { host: '127.0.0.1', port: 0 }
     const { signal } = new AbortController()
-    server.httpUrl = stack.use(
-      await startHttpServer({ ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal }),
-    ).url
+    const http = { ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal }
+    server.uncachedUrl = stack.use(await startHttpServer({ ...http, results: undefined })).url
+    server.httpUrl = stack.use(await startHttpServer(http)).url
     server.port = await stack.use(new PostgresListener({ ...parts, directory })).listen(at)
   })
   afterAll(() => stack.disposeAsync())

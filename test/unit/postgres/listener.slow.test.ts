@@ -7,7 +7,7 @@ import { accessToken } from '../../../src/web/access-token.ts'
 import { SQL_API } from '../../../src/queries/config.ts'
 import { connectTo, useListener } from '../../support/postgres/use-listener.ts'
 
-const server = useListener()
+const server = useListener({ cachesResults: true })
 const LARGE = `select i, repeat('x', 1000) from range(3000) t(i)`
 
 function override(limits, values) {
@@ -99,7 +99,7 @@ describe('a connection', () => {
     const { values, sqlstate } = await connectTo(server.url())
     await values(`declare c cursor with hold for ${LARGE}`)
     await values('fetch c')
-    expect(await values('from revenue')).toEqual(['5'])
+    expect(await values('from revenue as after_stall')).toEqual(['5'])
     expect([await sqlstate('fetch all c'), await sqlstate('fetch all c')]).toEqual(['57014', '34000'])
   })
 
@@ -109,7 +109,7 @@ describe('a connection', () => {
     expect(await sqlstate('select sum(hash(range)) from range(1e12::bigint)')).toBe('57014')
     await values('reset statement_timeout')
     // The peer has one worker.
-    expect(await values('from revenue')).toEqual(['5'])
+    expect(await values('from revenue as after_timeout')).toEqual(['5'])
   })
 })
 

@@ -21,6 +21,7 @@ import {
 } from '../../parser/table-names.ts'
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
+import { reportInputs } from './query-inputs.ts'
 import { View } from './views.ts'
 import { checkReaderQuery, grantOf, viewUsers, type TableGrant } from './table-grant.ts'
 
@@ -99,6 +100,7 @@ export class NamedTables {
         ? await this.#candidateNames(statement, lookup)
         : outerTables(copied(tree)).map(nameOf)
     if (this.grantFor(lookup) !== undefined) checkReaderQuery(statement, names)
+    await reportInputs(statement, names, this.grantFor(lookup), lookup)
     const rethrowAt = (name: string) => (error: unknown) => {
       throw isAboutTable(error)
         ? withPosition(error, statement.origin(namePosition(statement.sql, name)))

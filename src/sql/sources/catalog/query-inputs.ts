@@ -1,0 +1,40 @@
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { Binder } from '../../parser/binder.ts'
+import { volatilityOf } from '../../parser/determinism.ts'
+import { LISTINGS, type Statement } from '../../parser/statement.ts'
+import { isValidName, tablePath } from './catalog.ts'
+import type { TableGrant } from './table-grant.ts'
+
+/** Something besides its text and options that decides a query's result. */
+export type QueryInput =
+  /** The directory of a stored table or view. */
+  | { kind: 'directory'; path: string }
+  | { kind: 'date' }
+  /** Anything whose changes go unnoticed, such as plain files, the time or random values. */
+  | { kind: 'untracked' }
+
+/** The query reads the input only after this has resolved. */
+export type InputListener = (input: QueryInput) => Promise<void>
+
+/** By the resolver of the context whose queries they observe. */
+export const inputListeners = new WeakMap<FileResolver, InputListener>()
+
+/** Reports the inputs of a query or view. @param names Its tables, which must not have been looked up yet. */
+export async function reportInputs(
+  { tree, readers, versions }: Statement,
+  names: readonly string[],
+  grant: TableGrant | undefined,
+  { resolver, database }: { resolver: FileResolver; database: Database },
+): Promise<void> {
+  const listener = inputListeners.get(resolver)
+  if (listener === undefined) return
+  const mayBeStored = (name: string): boolean =>
+    isValidName(name) && !LISTINGS.has(name) && grant?.(name) !== false
+  // The arguments of readers and of AT clauses are not in the tree.
+  const hasOnlyNames = readers.size === 0 && versions.size === 0 && names.every(mayBeStored)
+  const volatility = tree && hasOnlyNames ? await volatilityOf(tree, new Binder(database)) : 'volatile'
+  if (volatility === 'volatile') return await listener({ kind: 'untracked' })
+  if (volatility === 'daily') await listener({ kind: 'date' })
+  for (const name of names) await listener({ kind: 'directory', path: tablePath(name) })
+}
