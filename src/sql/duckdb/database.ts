@@ -210,6 +210,15 @@ export class Database implements AsyncDisposable {
     return rows
   }
 
+  get isParallel(): boolean {
+    return (this.#instance.settings.get('threads') ?? '1') !== '1'
+  }
+
+  /** It exists once DuckDB has spilled. */
+  get spillDirectory(): string {
+    return join(this.#instance.directory, SPILL)
+  }
+
   /** Makes the running statement fail. */
   interrupt(): void {
     guardSyncCall(() => this.#connection.interrupt())

@@ -1,4 +1,5 @@
-import { closeSync, ftruncateSync, openSync, readSync, statSync } from 'node:fs'
+import { closeSync, existsSync, ftruncateSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { invariant } from '../../base/errors.ts'
 import type { FilePiece } from '../../rdd/plan/task.ts'
@@ -7,6 +8,8 @@ import type { Database } from '../duckdb/database.ts'
 /** Two ways to write a result without filling the disk: up to a limit, or at the pace of its requester. */
 
 const SIZE_CHECK_MS = 20
+/** Any query may take this much memory, so it is no sign of a large result. */
+const HELD_BYTES_MIN = 64 * 2 ** 20
 /** A piece must fit into the head of a message. */
 const SENT_BYTES = 512 * 1024
 
@@ -15,13 +18,18 @@ export type Copy = (statement: string, path: string) => Promise<number>
 
 export class OversizedFile extends Error {}
 
-/** The copy throws `OversizedFile` soon after its file exceeds the limit. */
+/**
+ * The copy throws `OversizedFile` soon after its file exceeds the limit. With several threads, DuckDB holds back all rows
+ * that stem from one row group, so its memory and spills count too. If a large join causes those, only time is lost.
+ */
 export function limitedCopy(database: Database, bytesMax: number): Copy {
   return async (statement, path) => {
     let hasExceeded = false
     // DuckDB removes the file of a failed statement.
     const isOversized = (): boolean => (hasExceeded ||= sizeOf(path) > bytesMax)
+    const heldBytesMax = heldBytes(database) + Math.max(bytesMax, HELD_BYTES_MIN)
     const timer = setInterval(() => {
+      hasExceeded ||= database.isParallel && heldBytes(database) > heldBytesMax
       if (isOversized()) database.interrupt()
     }, SIZE_CHECK_MS)
     try {
@@ -67,6 +75,11 @@ export function streamedCopy(database: Database, send: (piece: FilePiece) => Pro
     await send({ at, checksum, bytes: new Uint8Array() })
     return rows
   }
+}
+
+function heldBytes({ spillDirectory }: Database): number {
+  const names = existsSync(spillDirectory) ? readdirSync(spillDirectory) : []
+  return names.reduce((sum, name) => sum + sizeOf(join(spillDirectory, name)), process.memoryUsage.rss())
 }
 
 function sizeOf(path: string): number {

@@ -16,7 +16,9 @@ describe.each(['threads', 'processes'] as const)('with tasks in %s, a result abo
   let directory: string
 
   beforeAll(async () => {
-    const cluster = stack.use(await InProcessMesh.start(1, { tasks }))
+    const cluster = stack.use(
+      await InProcessMesh.start(1, { tasks, workers: tasks === 'threads' ? 1 : 2, memoryBytes: 4096 * MIB }),
+    )
     const peer = cluster.peers[0]!
     directory = cluster.dataDirectory(peer)
     unlimited = peer.mesh
@@ -34,8 +36,9 @@ describe.each(['threads', 'processes'] as const)('with tasks in %s, a result abo
   }
 
   test('begins at once, pauses with its consumer, and frees the worker when it is dropped', async () => {
+    await unlimited.execute('create table ids as from range(100000) t(n)')
     const signal = AbortSignal.timeout(90_000)
-    const chunks = limited.sql('from range(100000) a(a), range(100000) b(b)').bytes('csv', { signal })
+    const chunks = limited.sql('from ids a, ids b').bytes('csv', { signal })
     for (let round = 0; round < 2; round++) {
       for (let bytes = 0; bytes < 10 * MIB;) bytes += (await chunks.next()).value!.length
       // Long enough for a piece to be declined.
