@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { Argument, Command, Option } from 'commander'
 import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
+import { analytics, type AnalyticsOptions } from './analytics/analytics.ts'
 import { stopAll } from './bench-mesh.ts'
 import { http, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
@@ -63,6 +64,7 @@ import { mainThread } from './scale/main-thread.ts'
 import { scale, type ScaleOptions } from './scale/scale.ts'
 
 type BenchOptions = HeavyOptions &
+  AnalyticsOptions &
   ChangesOptions &
   MemoryOptions &
   PeersOptions &
@@ -77,6 +79,7 @@ type BenchOptions = HeavyOptions &
 
 const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promise<void>> = {
   idle,
+  analytics,
   appends,
   latency,
   postgres,
@@ -188,7 +191,7 @@ const program = new Command('npm run bench --')
   )
   .option(
     '--match <regex>',
-    'selects jobs of regressions by name, such as nested/ or sql-sort',
+    'selects jobs of regressions and queries of analytics by name, such as nested/ or sql-sort',
     text => new RegExp(text),
   )
   .option(
@@ -227,7 +230,7 @@ const program = new Command('npm run bench --')
   .addOption(names('--cases', 'of heavy', HEAVY_CASES))
   .option(
     '--scale <factor>',
-    'of the number of rows in heavy and changes',
+    'of the number of rows in heavy, changes and analytics',
     numberFrom('--scale', 0.005, 10),
     1,
   )

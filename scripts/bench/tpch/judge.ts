@@ -46,12 +46,13 @@ export class Judge implements Disposable {
     return read.getRows().map(row => row.map(cellOf))
   }
 
-  async answer(sql: string): Promise<Answer> {
+  async columns(sql: string): Promise<Answer['columns']> {
     const described = await this.rows(`describe from (${sql})`)
-    return {
-      columns: described.map(([name, type]) => ({ name: name!, type: type! })),
-      rows: await this.rows(sql),
-    }
+    return described.map(([name, type]) => ({ name: name!, type: type! }))
+  }
+
+  async answer(sql: string): Promise<Answer> {
+    return { columns: await this.columns(sql), rows: await this.rows(sql) }
   }
 
   [Symbol.dispose](): void {
