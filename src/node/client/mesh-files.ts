@@ -38,7 +38,7 @@ import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshF
 import { MeshStore } from './mesh-store.ts'
 import { meshVersions } from './mesh-versions.ts'
 import type { SkipOptions } from '../../base/hidden-files.ts'
-import { VECTORS_SINCE, VersionGate } from '../jobs/version-gate.ts'
+import { FEATURES_SINCE, VersionGate } from '../jobs/version-gate.ts'
 
 const DISCARDED_IDS_MAX = 10_000
 
@@ -54,8 +54,8 @@ export class MeshFiles implements FileResolver {
   readonly versionsOf = async (path: string) =>
     isLocalPath(path) ? localVersions : meshVersions(this.#files)
   readonly hold: FileResolver['hold'] = (...given) => this.#holds.hold(...given)
-  readonly supportsVectors: FileResolver['supportsVectors'] = options =>
-    this.#gate.allows(VECTORS_SINCE, options)
+  readonly supports: FileResolver['supports'] = (feature, options) =>
+    this.#gate.allows(FEATURES_SINCE[feature], options)
   readonly #gate: VersionGate
   readonly #files: FileClient
   readonly #access: MeshAccess

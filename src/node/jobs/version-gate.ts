@@ -6,15 +6,20 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.6.0, so they need 5. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 5, 3: 5 }
-/** From this mesh version on, tasks write deletion vectors, and read the difference of two. */
-export const VECTORS_SINCE = 6
+/** The mesh version from which tasks have each feature. */
+export const FEATURES_SINCE = {
+  /** They write deletion vectors, and read the difference of two. */
+  vectors: 6,
+  /** They honour `isAggregation` in the cut of an exchange. */
+  aggregationWriter: 6,
+} as const
 
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
  * older clients must be able to decode a stored plan to resume its job.
  */
 export function meshVersionFor({ version, nodes }: Plan): number {
-  return nodes.some(usesVectors) ? VECTORS_SINCE : PLANS_SINCE[version]
+  return nodes.some(usesVectors) ? FEATURES_SINCE.vectors : PLANS_SINCE[version]
 }
 
 function usesVectors(node: Plan['nodes'][number]): boolean {

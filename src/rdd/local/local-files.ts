@@ -133,7 +133,7 @@ export class LocalFiles implements FileResolver {
     return found!
   }
 
-  async supportsVectors(): Promise<boolean> {
+  async supports(): Promise<boolean> {
     return true
   }
 

@@ -65,6 +65,11 @@ export function fitsTable(type: DataType): boolean {
   return !containsType(type, isUnnamedStruct)
 }
 
+/** Whether the values of a column can be arbitrarily large. */
+export function hasVariableSize({ type }: TypedColumn): boolean {
+  return containsKind(type, 'text', 'json', 'blob', 'bit', 'bignum', 'list', 'map')
+}
+
 /** The select item that encodes a column for Parquet. */
 export function encodedColumn({ name, type }: TypedColumn): string {
   const it = identifier(name)

@@ -8,7 +8,7 @@ import {
   type ExchangeSizes,
 } from '../../rdd/plan/fragment.ts'
 import { containsKind, containsType, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
-import { negativeZeroOptions, encodedColumn } from '../duckdb/exchange-types.ts'
+import { negativeZeroOptions, encodedColumn, hasVariableSize } from '../duckdb/exchange-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
@@ -22,6 +22,11 @@ const BUFFERED_ROWS = { all: 500_000, min: 8_192, max: 122_880 } as const
 
 /** By default, DuckDB copies up to 1 GB of values into a dictionary. */
 const LONG_ROWS_DICTIONARY = `string_dictionary_page_size_limit ${2 ** 20}`
+
+/** DuckDB fills a dictionary for each row group before it gives up. A large one saves little space for numbers. */
+const NUMBERS_DICTIONARY = 'dictionary_size_limit 2048'
+/** A partitioned COPY costs more for each row than this many filtered scans of a table. */
+const BUCKET_SCANS_MAX = 8
 
 /** A row group size at which a partitioned COPY keeps the order of rows. Otherwise it writes small remainders late. */
 export const UNBUFFERED = 1
@@ -104,7 +109,8 @@ export async function writeExchange(
   buffers: WriteBuffers | undefined,
 ): Promise<WrittenExchange> {
   const items = columns.map(encodedColumn).join(', ')
-  const format = exchangeFormat(columns, buffers)
+  const isAggregation = cut.by === 'hash' && cut.isAggregation === true
+  const format = exchangeFormat(columns, buffers, isAggregation)
   const singleBucket = async (source: string, bucket: number): Promise<WrittenExchange> => {
     const { path, rows } = await writeFile(
       database,
@@ -117,14 +123,20 @@ export async function writeExchange(
       : { rows, files: [{ bucket, path }], filled: [bucket] }
   }
   if (cut.by === 'nothing' || cut.by === 'part') return singleBucket(from, cut.by === 'part' ? partition : 0)
-  let source = from
+  const buckets = cut.by === 'hash' ? cut.buckets : cut.bounds.length + 1
+  const number = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
+  const bucketItem = `(${number})::INTEGER AS __bucket`
+  let source = cut.by === 'range' ? `(SELECT *, ${cut.key} AS __sort_key FROM ${from})` : from
+  let scansEachBucket = false
   let mayFill: number[] | undefined
   if (cut.by === 'hash' && cut.rowsMin > 0) {
     const isSliced = buffers?.isSliced === true
     // A table would merge small vectors.
     if (!isSliced && buffers?.hasLongRows !== true) {
       source = '__counted'
-      await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
+      scansEachBucket = isAggregation && buckets <= BUCKET_SCANS_MAX
+      const stored = scansEachBucket ? `*, ${bucketItem}` : '*'
+      await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS SELECT ${stored} FROM ${from}`)
     }
     const unpartitionedRows = await database.rows<BucketRows[number]>(
       `SELECT (${cut.hash} % ${cut.buckets})::INTEGER, count(*)::DOUBLE ` +
@@ -139,37 +151,84 @@ export async function writeExchange(
       return { ...written, filled: mayFill ?? written.filled, unpartitionedRows }
     }
   }
-  const buckets = cut.by === 'hash' ? cut.buckets : cut.bounds.length + 1
-  const bucket = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
-  if (cut.by === 'range') source = `(SELECT *, ${cut.key} AS __sort_key FROM ${source})`
-  await database.set('partitioned_write_flush_threshold', String(buffers?.flushRows ?? FLUSH_ROWS))
   const groupRows = Math.min(
     BUFFERED_ROWS.max,
     Math.max(BUFFERED_ROWS.min, Math.floor(BUFFERED_ROWS.all / buckets)),
   )
   const groupBytes = buffers && buffers.exchangeBytes / Math.max(SINGLE_BUCKET_GROUPS, buckets)
-  const { path, rows } = await writeFile(
-    database,
-    `SELECT (${bucket})::INTEGER AS __bucket, ${items} FROM ${source}`,
-    [...format, 'partition_by (__bucket)', `row_group_size ${groupRows}`],
-    buffers?.hasLongRows ? UNBUFFERED : groupBytes,
-  )
-  const files = Array.from({ length: buckets }, (_, number) => {
-    const folder = join(path, `__bucket=${number}`)
-    const names = existsSync(folder) ? readdirSync(folder).sort() : []
-    return names.map(name => ({ bucket: number, path: join(folder, name) }))
-  }).flat()
+  const layout: BucketLayout = {
+    buckets,
+    options: [...format, `row_group_size ${groupRows}`],
+    groupBytes: buffers?.hasLongRows ? UNBUFFERED : groupBytes,
+    flushRows: buffers?.flushRows ?? FLUSH_ROWS,
+  }
+  const { rows, files } = scansEachBucket
+    ? await writeEachBucket(database, `SELECT ${items} FROM ${source}`, layout)
+    : await writePartitioned(database, `SELECT ${bucketItem}, ${items} FROM ${source}`, layout)
   return { rows, files, filled: mayFill ?? files.map(file => file.bucket) }
 }
 
+interface BucketLayout {
+  buckets: number
+  options: readonly string[]
+  groupBytes: number | undefined
+  flushRows: number
+}
+
+type BucketFiles = Pick<WrittenExchange, 'rows' | 'files'>
+
+/** @param select Returns the column `__bucket`. */
+async function writePartitioned(
+  database: Database,
+  select: string,
+  { buckets, options, groupBytes, flushRows }: BucketLayout,
+): Promise<BucketFiles> {
+  await database.set('partitioned_write_flush_threshold', String(flushRows))
+  const { path, rows } = await writeFile(
+    database,
+    select,
+    [...options, 'partition_by (__bucket)'],
+    groupBytes,
+  )
+  const files = Array.from({ length: buckets }, (_, bucket) => {
+    const folder = join(path, `__bucket=${bucket}`)
+    const names = existsSync(folder) ? readdirSync(folder).sort() : []
+    return names.map(name => ({ bucket, path: join(folder, name) }))
+  }).flat()
+  return { rows, files }
+}
+
+/** @param select Ends with a table that has the column `__bucket`. */
+async function writeEachBucket(
+  database: Database,
+  select: string,
+  { buckets, options, groupBytes }: BucketLayout,
+): Promise<BucketFiles> {
+  const written: BucketFiles = { rows: 0, files: [] }
+  for (let bucket = 0; bucket < buckets; bucket++) {
+    const { path, rows } = await writeFile(
+      database,
+      `${select} WHERE __bucket = ${bucket}`,
+      options,
+      groupBytes,
+    )
+    written.rows += rows
+    if (rows > 0) written.files.push({ bucket, path })
+  }
+  return written
+}
+
 /** The options of COPY for columns that `encodedColumn` has encoded. */
-export function exchangeFormat(columns: readonly TypedColumn[], buffers: WriteBuffers | undefined): string[] {
-  return [
-    ...EXCHANGE_FORMAT,
-    `parquet_version ${encodingVersion(columns)}`,
-    // The next step is planned from the size of the files, which a dictionary of long values would hide.
-    ...(buffers?.hasLongRows ? ['dictionary_size_limit 0'] : negativeZeroOptions(columns)),
-  ]
+export function exchangeFormat(
+  columns: readonly TypedColumn[],
+  buffers: WriteBuffers | undefined,
+  isAggregation = false,
+): string[] {
+  // The next step is planned from the size of the files, which a dictionary of long values would hide.
+  const dictionary = buffers?.hasLongRows ? ['dictionary_size_limit 0'] : negativeZeroOptions(columns)
+  if (dictionary.length === 0 && isAggregation && !columns.some(hasVariableSize))
+    dictionary.push(NUMBERS_DICTIONARY)
+  return [...EXCHANGE_FORMAT, `parquet_version ${encodingVersion(columns)}`, ...dictionary]
 }
 
 /** A binary search, as an expression. @param first The number of the range below these bounds. */

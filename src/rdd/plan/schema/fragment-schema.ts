@@ -192,7 +192,14 @@ export const cut = z.discriminatedUnion('by', [
    * By the expression `hash` modulo `buckets`. A task with fewer than `rowsMin` rows writes them to one extra bucket, which
    * all readers filter: thousands of tiny files would cost more.
    */
-  z.object({ by: z.literal('hash'), hash: text, buckets: count.min(1), rowsMin: count }),
+  z.object({
+    by: z.literal('hash'),
+    hash: text,
+    buckets: count.min(1),
+    rowsMin: count,
+    /** Tunes the writer for many narrow rows. Since mesh version 6. */
+    isAggregation: z.literal(true).exactOptional(),
+  }),
   /** By how many of the ascending hexadecimal `bounds` are at most `key`, a BLOB expression. */
   z.object({ by: z.literal('range'), key: text, bounds: z.array(text.regex(/^[\dA-F]*$/)) }),
 ])

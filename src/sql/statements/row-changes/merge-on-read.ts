@@ -20,7 +20,7 @@ const ADVISED = { bytes: 64 * 2 ** 20, changedShare: 0.01 } as const
 const advised = new WeakMap<FileResolver, Set<string>>()
 
 export async function writesVectors({ files, signal }: Session, table: Snapshot): Promise<boolean> {
-  return hasChosenVectors(table) && (await files.supportsVectors({ signal }))
+  return hasChosenVectors(table) && (await files.supports('vectors', { signal }))
 }
 
 /** Some writers enable vectors in every table, whose other readers may work only as long as there is none. */
