@@ -1,5 +1,7 @@
+import type { Cut } from '../../../rdd/plan/fragment.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
+import { hasVariableSize } from '../../duckdb/exchange-types.ts'
 import { weightOfAll } from '../steps/relation.ts'
 import { checkExchangeable } from '../steps/step-runner.ts'
 import { allOf, isPartitioned, type Step } from '../steps/step.ts'
@@ -8,6 +10,7 @@ import { table } from '../../parser/nodes.ts'
 import { tablesIn, type Query, type Select } from '../../parser/tree.ts'
 import { ifDistributable, NotDistributable, withFallback } from '../../parser/not-distributable.ts'
 import { Grouping } from './grouping.ts'
+import { hasUniqueKeys, scanToSample } from './key-sample.ts'
 import { phasesOf, type PartialMode, type AggregationPhases } from './phases.ts'
 import type { Placement } from '../placement.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge, type PlannerContext } from '../planner-context.ts'
@@ -34,7 +37,26 @@ export async function planAggregation(aggregation: Aggregation, planning: Planne
     () => bindPhases(aggregation, 'groups', planning),
     () => bindPhases(aggregation, 'rows', planning),
   )
-  return await planMerge(aggregation, phases, planning)
+  const skipped = await ifDistributable(() => withoutPartialGroups(aggregation, phases, planning))
+  return await planMerge(aggregation, skipped ?? phases, planning)
+}
+
+/** Phases that shuffle plain rows, if nearly each is a group of its own. @throws NotDistributable */
+async function withoutPartialGroups(
+  aggregation: Aggregation,
+  { mode, first, second, view }: BoundPhases,
+  planning: PlannerContext,
+): Promise<BoundPhases | undefined> {
+  const { grouping, placement, prelude } = aggregation
+  const isHashedByKeys = grouping.sets.length === 1 && windowsOf(second).length === 0
+  if (mode === 'rows' || !isHashedByKeys || prelude !== undefined) return undefined
+  const scan = scanToSample(placement, grouping.keys)
+  if (scan === undefined || planning.binder.callsUdf(first)) return undefined
+  const plain = await bindPhases(aggregation, 'rows', planning)
+  // Even for one row, the state of `count(text)` is smaller than its argument.
+  const isWider =
+    plain.view.columns.filter(hasVariableSize).length > view.columns.filter(hasVariableSize).length
+  return !isWider && (await hasUniqueKeys(scan, plain, planning)) ? plain : undefined
 }
 
 /** Checks that the final phase binds over the partial results alone, and returns the query's types. */
@@ -94,15 +116,11 @@ async function planMerge(
     : windowsOf(second).length > 0
       ? []
       : phases.commonKeys
-  const cut =
+  const buckets = bucketsFor(placement.parts, weightOfAll(placement.inputs), planning)
+  const cut: Cut =
     keys.length === 0
-      ? ({ by: 'nothing' } as const)
-      : hashCut(
-          keys,
-          bucketsFor(placement.parts, weightOfAll(placement.inputs), planning),
-          planning,
-          mode !== 'rows',
-        )
+      ? { by: 'nothing' }
+      : await runner.forAggregation(hashCut(keys, buckets, planning, mode !== 'rows'))
   const what = `${mode === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
   const sql = await binder.print(first)
   const parts = await runner.exchange(

@@ -20,7 +20,7 @@ const SKEW = { times: 4, fraction: 3 / 4 } as const
 /** Finds large inputs that are broadcast, read by a single task, or skewed. The preceding steps must have run. */
 export function bottlenecksOf(step: Step, tuning: SqlTuning): Bottleneck[] {
   const { how, what, parts, inputs = [], fullestTask } = reportOf(step, true)
-  // The LIMIT probe stops early, so its input size does not matter.
+  // A probe stops early, so its input size does not matter.
   if (fullestTask === undefined || step.purpose === 'probe') return []
   const floorBytes = tuning.parts === undefined ? PART_BYTES.min : LARGE_BYTES_MIN
   const isLarge = ({ bytes }: Load): boolean =>

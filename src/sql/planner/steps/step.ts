@@ -80,7 +80,7 @@ export type Input = View & {
 export interface Step extends Pick<SqlStep, 'how' | 'parts' | 'operations'> {
   /** Prose for `descriptionOf`. Nothing is decided by it. */
   what: string
-  /** `probe`: tries to fill a LIMIT in one task. `limit`, `sort`: merges rows for a LIMIT, or only for ORDER BY. */
+  /** `probe`: reads only the first rows of its splits. `limit`, `sort`: merges rows for a LIMIT, or only for ORDER BY. */
   purpose?: 'probe' | 'limit' | 'sort'
   /** The optimizer rules that led to it, in the order of their use. */
   rules?: string[]

@@ -1,0 +1,40 @@
+import { expect, test, vi } from 'vitest'
+import { BIGINT } from '../../../../src/rows/types/data-type.ts'
+import { Database } from '../../../../src/sql/duckdb/database.ts'
+import { writeExchange } from '../../../../src/sql/execution/written-files.ts'
+import { measurements } from '../../../support/sql/measurements.ts'
+
+const { mesh, checked } = measurements()
+
+test.for([5, 5_000])(
+  'both writers put %i rows into the same buckets, and leave out empty ones',
+  async count => {
+    await using database = await Database.open({})
+    const write = async (writer: { isAggregation?: true }) => {
+      const cut = { by: 'hash', hash: '(id % 3)', buckets: 4, rowsMin: 10, ...writer } as const
+      const columns = [{ name: 'id', type: BIGINT }]
+      const { files, ...sizes } = await writeExchange(
+        database,
+        `range(${count}) r(id)`,
+        columns,
+        cut,
+        0,
+        undefined,
+      )
+      const read = files.map(
+        ({ bucket, path }) => `select ${bucket}, * from read_parquet('${path}', hive_partitioning = false)`,
+      )
+      return { sizes, rows: await database.rows(`${read.join(' union all ')} order by all`) }
+    }
+    const written = await write({ isAggregation: true })
+    expect(written.rows).toHaveLength(count)
+    expect(written).toEqual(await write({}))
+  },
+)
+
+test.for([true, false])('partial groups avoid a partitioned COPY if all peers can: %s', async isSupported => {
+  using _supports = vi.spyOn(mesh.files, 'supports').mockResolvedValue(isSupported)
+  using run = vi.spyOn(Database.prototype, 'run')
+  await checked('select n, sum(id) from m group by n', { parts: 3, wholeBytes: 0, mergeRows: 30 })
+  expect(run.mock.calls.some(([sql]) => sql.includes('partition_by'))).toBe(!isSupported)
+})
