@@ -49,7 +49,8 @@ export class JobRecorder {
   }
 
   #checkSoon(): void {
-    this.#timer ??= setTimeout(() => void this.#writeDue(), JOB_LEADER.lingerMs).unref()
+    if (this.#timer !== undefined) return
+    this.#timer = setTimeout(() => void this.#writeDue(), JOB_LEADER.lingerMs).unref()
   }
 
   async #writeDue(): Promise<void> {
