@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test, vi } from 'vitest'
+import { collectGarbage } from '../../../src/base/process/garbage.ts'
 import { ClientTransport } from '../../../src/net/client.ts'
 import { KeptConnection } from '../../../src/node/index.ts'
 import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
@@ -14,10 +15,13 @@ test('clients share a connection and nothing else, until it is lost or the key c
     expect(mesh.tables()).toEqual([])
     mesh.registerTable('own', '/own.csv')
     expect(await mesh.range(3).count()).toBe(3)
+    return new WeakRef(mesh)
   }
-  await request()
+  const first = await request()
   await request()
   expect(dial).toHaveBeenCalledTimes(1)
+  collectGarbage('all')
+  expect(first.deref() === undefined).toBe(true)
 
   dial.mock.contexts[0].disconnect(peer.id)
   await expect.poll(() => dial.mock.settledResults[1]?.type).toBe('fulfilled')
