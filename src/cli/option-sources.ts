@@ -54,7 +54,7 @@ function readSettings(file: string, own: readonly Option[]): Record<string, stri
 function valueOf(option: Option, text: string, place: string): unknown {
   if (option.isBoolean() || option.negate || option.optional) {
     if (/^(1|true|yes|on)$/i.test(text)) return option.presetArg ?? !option.negate
-    if (/^(0|false|no|off)$/i.test(text)) return undefined
+    if (/^(0|false|no|off)$/i.test(text)) return option.isBoolean() ? false : undefined
     if (!option.optional) throw invalidOption(place, `it is true or false, not ${JSON.stringify(text)}`)
   }
   const { parseArg } = option

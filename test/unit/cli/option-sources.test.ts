@@ -74,6 +74,14 @@ test.each(['examples/service/peer.conf', 'docs/reference/configuration.md'])(
   },
 )
 
+test.for([
+  ['SHOAL_NO_RESULT_CACHE', 'true'],
+  ['SHOAL_RESULT_CACHE', 'false'],
+])('%s=%s turns the result cache off', ([name, value]) => {
+  vi.stubEnv(name, value)
+  expect(givenOptions(new Command(), ownOptions, undefined)).toMatchObject({ resultCache: false })
+})
+
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0
 
 test.runIf(hasSystemd).each(['shoal.service', 'shoal@.service'])(
