@@ -65,6 +65,7 @@ export class BenchMesh implements AsyncDisposable {
     tasks?: TaskIsolation
     http?: boolean
     postgres?: boolean
+    resultCache?: boolean
     build?: Build
     onWarning?: (text: string) => void
   }): Promise<BenchMesh> {
@@ -77,6 +78,7 @@ export class BenchMesh implements AsyncDisposable {
       if (memory !== undefined) up.push('--memory', memory)
       if (options.http === false) up.push('--no-http')
       if (options.postgres === true) up.push('--postgres')
+      if (options.resultCache === false) up.push('--no-result-cache')
       const formedMs = await timeMs(() => shoal(up, build))
       const local = new MeshDirectory(join(directory, MESH_DIRECTORY))
       const peers = await local.peers()

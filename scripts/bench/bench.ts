@@ -28,7 +28,7 @@ import { roundTrips } from './network/round-trips.ts'
 import { notebook } from './notebook.ts'
 import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
-import { postgres } from './postgres.ts'
+import { postgres, POSTGRES_PARTS, type PostgresOptions } from './postgres/postgres.ts'
 import { VARIANTS } from './records/engines.ts'
 import { EVERYDAY_PROGRAMS } from './records/everyday-programs.ts'
 import { RECORD_JOB_NAMES } from './records/jobs.ts'
@@ -68,6 +68,7 @@ type BenchOptions = HeavyOptions &
   ChangesOptions &
   MemoryOptions &
   PeersOptions &
+  PostgresOptions &
   RecordsOptions &
   RegressionsOptions &
   ScaleOptions &
@@ -225,6 +226,8 @@ const program = new Command('npm run bench --')
     60,
   )
   .addOption(names('--parts', 'of heavy', HEAVY_PARTS))
+  .addOption(names('--postgres-parts', 'of postgres', POSTGRES_PARTS))
+  .option('--query-count <count>', 'in the part memory of postgres', wholeNumber('--queries', 100, 1e6), 20_000)
   .addOption(names('--change-parts', 'of changes', CHANGE_PARTS))
   .option('--merges <count>', 'in the part aging of changes', wholeNumber('--merges', 20, 10_000), 500)
   .addOption(names('--cases', 'of heavy', HEAVY_CASES))

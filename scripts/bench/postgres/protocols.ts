@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { Client, Query } from 'pg'
-import { humanBytes } from '../../src/base/units.ts'
-import { BenchMesh, residentBytes } from './bench-mesh.ts'
-import { median, type Figures } from './figures.ts'
-import { treeSeconds } from './peers/engine.ts'
+import { humanBytes } from '../../../src/base/units.ts'
+import { BenchMesh, residentBytes } from '../bench-mesh.ts'
+import { median, type Figures } from '../figures.ts'
+import { treeSeconds } from '../peers/engine.ts'
+import { connect } from './connection.ts'
 
 const SALES = `create table sales as select i as id, 'shop ' || i % 50 as shop, (i % 9999 / 100)::decimal(9, 2) as price,
   i / 7 as ratio, i % 3 = 0 as paid, date '2025-01-01' + (i % 365)::int as day from range(1000000) r(i)`
@@ -15,8 +15,8 @@ const CASES = [
 const DASHBOARDS = { count: 20, charts: 4 } as const
 
 /** Compares the PostgreSQL listener with SQL over HTTP, by the processor time of the peers and their child processes. */
-export async function postgres(figures: Figures, { rounds }: { rounds: number }): Promise<void> {
-  await using bench = await BenchMesh.start({ peers: 3, workers: 1, postgres: true })
+export async function protocols(figures: Figures, { rounds }: { rounds: number }): Promise<void> {
+  await using bench = await BenchMesh.start({ peers: 3, workers: 1, postgres: true, resultCache: false })
   await bench.mesh.execute(SALES)
   const peers = await bench.localPeers()
   const { name: peer, http, pid } = peers[0]!
@@ -70,22 +70,6 @@ async function dashboards(figures: Figures, url: string): Promise<void> {
   await Promise.all(Array.from({ length: DASHBOARDS.count }, (_, shop) => load(shop)))
   const value = `all answered in ${((performance.now() - startMs) / 1000).toFixed(1)} s`
   figures.add({ name: `${DASHBOARDS.count} dashboards of ${DASHBOARDS.charts} charts at once`, value })
-}
-
-async function connect(connectionString: string) {
-  const client = new Client({ connectionString, types: { getTypeParser: () => String } })
-  await client.connect()
-  /** With a listener for rows, the driver does not retain them. */
-  const count = (sql: string, values: unknown[] = []): Promise<number> =>
-    new Promise((resolve, reject) => {
-      let rows = 0
-      client
-        .query(new Query(sql, values))
-        .on('row', () => rows++)
-        .on('end', () => resolve(rows))
-        .on('error', reject)
-    })
-  return { count, [Symbol.asyncDispose]: () => client.end() }
 }
 
 /** JSON is the default format. It has a line for each row, and two around them. */
