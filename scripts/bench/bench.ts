@@ -227,7 +227,12 @@ const program = new Command('npm run bench --')
   )
   .addOption(names('--parts', 'of heavy', HEAVY_PARTS))
   .addOption(names('--postgres-parts', 'of postgres', POSTGRES_PARTS))
-  .option('--query-count <count>', 'in the part memory of postgres', wholeNumber('--queries', 100, 1e6), 20_000)
+  .option(
+    '--query-count <count>',
+    'in the part memory of postgres',
+    wholeNumber('--queries', 100, 1e6),
+    20_000,
+  )
   .addOption(names('--change-parts', 'of changes', CHANGE_PARTS))
   .option('--merges <count>', 'in the part aging of changes', wholeNumber('--merges', 20, 10_000), 500)
   .addOption(names('--cases', 'of heavy', HEAVY_CASES))

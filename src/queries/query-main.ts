@@ -55,11 +55,13 @@ class QueryRun {
     const isSpent = this.#cancelled.signal.aborted || process.memoryUsage.rss() > SQL_API.idleBytesMax
     // The connection stays open, so nothing else would end the calls that the request has left behind.
     this.cancel()
-    const isClosed = await this.#close()
+    const closing = this.#close()
+    // A complete answer does not wait for the leader to hear of it, unless this process is about to be killed.
+    const isStuck = (error !== undefined || isSpent) && !(await closing)
+    this.#hasEnded = true
+    send({ type: 'end', error, isSpent: isSpent || isStuck })
     // Node writes the cache only on a normal exit, and this process is killed.
     flushCompileCache()
-    this.#hasEnded = true
-    send({ type: 'end', error, isSpent: isSpent || !isClosed })
   }
 
   /** The body of the response. */
