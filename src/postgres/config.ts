@@ -26,6 +26,8 @@ export const POSTGRES = {
   sessionBytes: 4 * 2 ** 20,
   /** Savepoints of one transaction. */
   savepointsMax: 1_000,
+  /** How long after its first query a reader's REPEATABLE READ transaction can start another. */
+  readerTransactionMs: 900_000,
   /** Bytes of one row of a result. */
   rowBytes: 64 * 2 ** 20,
   /** Unfetched rows of one cursor that move to a temporary file, so that its query can end. */

@@ -1,3 +1,5 @@
+import type { FixedVersion } from '../sql/serving.ts'
+
 /** What a session asks of a query process or a catalog process, and what they answer. */
 
 /** A column of a result. */
@@ -12,6 +14,14 @@ export interface Description {
   /** The OID of each parameter. */
   parameters: number[]
   fields: Field[]
+}
+
+export type TableVersions = [directory: string, version: FixedVersion][]
+
+/** What precedes the rows of a query. */
+export interface QueryHead extends Description {
+  /** If the request has versions: those, and the ones that the query has added. */
+  versions?: TableVersions | undefined
 }
 
 export type Format = 'text' | 'binary'
@@ -53,6 +63,8 @@ export interface QueryRequest {
   /** Without it, the query is only described. */
   binding: Binding | undefined
   copy: CopyOptions | undefined
+  /** Those that a REPEATABLE READ transaction has read so far. */
+  versions: TableVersions | undefined
 }
 
 /** A stored table or view, as the catalog shows it. */
@@ -72,7 +84,7 @@ export function formatAt(formats: readonly Format[], index: number): Format {
   return formats[formats.length === 1 ? 0 : index] ?? 'text'
 }
 
-/** The head of each answer has the statements, the tables, or the query's `Description`. */
+/** The head of each answer has the statements, the tables, or a `QueryHead`. */
 export type MeshQuestion =
   | { kind: 'parse'; text: string }
   | { kind: 'tables' }

@@ -1,5 +1,6 @@
 /** The entry point for the processes that answer other people's queries. */
 export {
+  fixVersions,
   hasUsedView,
   limitJobs,
   parameterTypes,
@@ -15,4 +16,5 @@ export { untypedParameter } from './parser/parameter-types.ts'
 export { edited, errorPosition, withoutLine, type EditedText } from './parser/source-text.ts'
 export { isWord, tokensOf } from './parser/tokens.ts'
 export { ownExpressions, type Expression, type Query } from './parser/tree.ts'
+export type { FixedVersion } from './sources/catalog/fixed-versions.ts'
 export type { QueryInput } from './sources/catalog/query-inputs.ts'

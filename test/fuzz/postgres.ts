@@ -13,6 +13,7 @@ import type { FuzzTarget } from './target.ts'
 
 const STATEMENTS = [
   'begin read only',
+  'set transaction isolation level repeatable read',
   'savepoint a',
   'rollback to a',
   'release a',
@@ -51,6 +52,7 @@ function playScript(random: Random): void {
   const state = new SessionState([])
   for (const statement of parseScript(Buffer.from(damaged(random, Buffer.from(script))).toString())) {
     if (statement.kind === 'refused') state.onError()
+    else if ('query' in statement) state.onQuery()
     else if (changesState(statement)) refusesOrAccepts(() => state.apply(statement))
     state.assertInvariants()
   }

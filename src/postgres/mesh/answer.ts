@@ -1,12 +1,19 @@
 import { ignoring, inParallel } from '../../base/index.ts'
-import { requiredColumns, resultShape } from '../../sql/serving.ts'
+import { fixVersions, requiredColumns, resultShape } from '../../sql/serving.ts'
 import type { QueryScope } from '../../queries/query-scope.ts'
 import { errorFields } from '../errors.ts'
-import { ANSWER, type CatalogTable, type MeshQuestion } from '../request.ts'
+import {
+  ANSWER,
+  type CatalogTable,
+  type MeshQuestion,
+  type QueryHead,
+  type QueryRequest,
+} from '../request.ts'
 import { parseScript } from '../statements/parse-script.ts'
 import { declaredName } from '../values/types.ts'
 import { jsonMessage } from '../wire/encoding.ts'
 import { MeshQuery } from './mesh-query.ts'
+import { resultRows } from './result-rows.ts'
 
 const LOOKUPS_AT_ONCE = 2
 
@@ -18,13 +25,27 @@ export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncG
     else if (question.kind === 'tables') yield jsonMessage(ANSWER.head, await catalogTables(scope))
     else {
       query = new MeshQuery(question.request, scope)
-      yield* query.answer()
+      yield* answerQuery(query, question.request, scope)
     }
   } catch (error) {
     // To the peer, this answer looks like any other.
     scope.forbidCaching()
     yield jsonMessage(ANSWER.error, query?.fieldsOf(error) ?? errorFields(scope.shown(error)))
   }
+}
+
+async function* answerQuery(
+  query: MeshQuery,
+  request: QueryRequest,
+  scope: QueryScope,
+): AsyncGenerator<Buffer, void> {
+  if (request.binding !== undefined) scope.note(request.query.sql)
+  const versions = request.versions && new Map(request.versions)
+  if (versions !== undefined) fixVersions(await scope.attach(), versions)
+  const started = await query.start()
+  const head: QueryHead = { ...started.description, versions: versions && [...versions] }
+  yield jsonMessage(ANSWER.head, head)
+  yield* resultRows(started, request)
 }
 
 /** One that is damaged is listed without columns, and does not hide the others. */

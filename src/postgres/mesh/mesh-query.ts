@@ -15,16 +15,13 @@ import {
 } from '../../sql/serving.ts'
 import type { QueryScope } from '../../queries/query-scope.ts'
 import { errorFields, failure, PostgresError, type ErrorFields } from '../errors.ts'
-import { ANSWER, formatAt, type Description, type QueryRequest } from '../request.ts'
+import type { QueryRequest } from '../request.ts'
 import { characters } from '../statements/query-text.ts'
-import { binaryEncoder } from '../values/binary.ts'
-import { copyData } from '../values/copy-rows.ts'
-import { DataRowWriter, type OutputColumn } from '../values/data-rows.ts'
 import { parameterOf, type Parameter } from '../values/parameters.ts'
 import { postgresText } from '../values/text-sql.ts'
 import { fieldOf, oidOf, postgresType } from '../values/types.ts'
-import { jsonMessage } from '../wire/encoding.ts'
 import { withPostgresNames } from './column-names.ts'
+import type { StartedQuery } from './result-rows.ts'
 
 /** Some drivers declare this type instead of none. */
 const UNKNOWN_OID = 705
@@ -52,10 +49,9 @@ export class MeshQuery {
     }))
   }
 
-  async *answer(): AsyncGenerator<Buffer, void> {
-    const { query, binding, copy } = this.#request
+  async start(): Promise<StartedQuery> {
+    const { query, binding } = this.#request
     const { signal } = this.#scope
-    if (binding !== undefined) this.#scope.note(query.sql)
     const parameters = await this.#parameterOids()
     // DuckDB forgets the type of `name || NULL`, so with NULL a column could have another type than with other values.
     const hasNull = parameters.some((_, at) => binding?.values[at]?.bytes == null)
@@ -69,15 +65,7 @@ export class MeshQuery {
     const shape = usual ?? started?.shape ?? (await resultShape(table, query.sql, signal))
     const columns = withPostgresNames(shape.columns, shape.written, this.#tokens)
     if (columns.length > COUNT_MAX) throw failure('limitExceeded', `a result may have ${COUNT_MAX} columns`)
-    const fields = columns.map(fieldOf)
-    yield jsonMessage(ANSWER.head, { parameters, fields } satisfies Description)
-    if (binding === undefined || started === undefined) return
-    const output = columns.map(({ name, type }, at) => ({
-      name,
-      encode: formatAt(binding.formats, at) === 'binary' ? binaryEncoder(postgresType(type)) : undefined,
-    }))
-    const rows = dataRows(started.csv, output)
-    yield* copy === undefined ? rows : copyData(rows, fields, copy)
+    return { description: { parameters, fields: columns.map(fieldOf) }, csv: started?.csv }
   }
 
   /** Clients point at the position themselves, so the message loses its quoted line. */
@@ -129,13 +117,4 @@ export class MeshQuery {
 
 function textOf({ name, type }: TypedColumn): string {
   return postgresText(identifier(name), type)
-}
-
-async function* dataRows(
-  chunks: AsyncIterable<Uint8Array>,
-  columns: OutputColumn[],
-): AsyncGenerator<Buffer, void> {
-  const writer = new DataRowWriter(columns)
-  for await (const csv of chunks) yield writer.write(csv)
-  writer.end()
 }

@@ -14,6 +14,8 @@ export class AnswerStream implements Disposable {
   readonly #warnings: readonly string[]
   readonly #queue = new ByteQueue()
   #takenWarnings = 0
+  #readRows = 0
+  #isAtEnd = false
 
   /** @param warnings Grows while the query runs. */
   constructor(spool: Spool, cancel: () => void = () => {}, warnings: readonly string[] = []) {
@@ -22,17 +24,24 @@ export class AnswerStream implements Disposable {
     this.#warnings = warnings
   }
 
+  /** The rows before the one that was read last. At the end, those are all. */
+  get passedRows(): number {
+    return this.#isAtEnd ? this.#readRows : Math.max(0, this.#readRows - 1)
+  }
+
   /** The JSON of the first message, which one of the peer's own processes has written. */
   async head<Head>(signal: AbortSignal): Promise<Head> {
     const first = await this.read(1, signal)
     invariant(first !== undefined, 'an answer has a head')
+    this.#readRows = 0
     return JSON.parse(first.bytes.toString('utf8', HEADER_BYTES))
   }
 
   /** Some of the next messages, or undefined at the end. After an error, the stream must be disposed of. */
   async read(countMax: number, signal: AbortSignal): Promise<{ bytes: Buffer; count: number } | undefined> {
     signal.throwIfAborted()
-    if (!(await this.#fill(HEADER_BYTES, signal))) return undefined
+    this.#isAtEnd = !(await this.#fill(HEADER_BYTES, signal))
+    if (this.#isAtEnd) return undefined
     const firstBytes = sizeAt(this.#queue.peek(HEADER_BYTES), 0)
     await this.#fill(firstBytes, signal)
     const bytes = this.#queue.peek(firstBytes)
@@ -48,6 +57,7 @@ export class AnswerStream implements Disposable {
       if (next > bytes.length) break
       end = next
     }
+    this.#readRows += count
     return { bytes: this.#queue.take(end), count }
   }
 

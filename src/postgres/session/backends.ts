@@ -4,7 +4,7 @@ import { startCachedQuery, type SqlParts } from '../../queries/start-query.ts'
 import type { CatalogPool } from '../catalog/catalog-pool.ts'
 import { POSTGRES } from '../config.ts'
 import { failure } from '../errors.ts'
-import type { CatalogTable, Description, MeshQuestion, QueryRequest } from '../request.ts'
+import type { CatalogTable, MeshQuestion, QueryHead, QueryRequest } from '../request.ts'
 import { parseScript } from '../statements/parse-script.ts'
 import type { Statement } from '../statements/statement.ts'
 import { AnswerStream } from './answer-stream.ts'
@@ -32,12 +32,16 @@ export class Backends {
     this.#reader = reader
   }
 
+  get isOfReader(): boolean {
+    return this.#reader !== undefined
+  }
+
   async parse(text: string, signal: AbortSignal): Promise<Statement[]> {
     if (text.length <= PARSED_HERE_CHARS) return parseScript(text)
     return await onlyHead(await this.#askMesh({ kind: 'parse', text }, signal), signal)
   }
 
-  async describe(request: Omit<QueryRequest, 'binding' | 'copy'>, signal: AbortSignal): Promise<Description> {
+  async describe(request: Omit<QueryRequest, 'binding' | 'copy'>, signal: AbortSignal): Promise<QueryHead> {
     return await onlyHead(
       await this.start({ ...request, binding: undefined, copy: undefined }, signal),
       signal,

@@ -1,5 +1,5 @@
 import { failure, PostgresError, SQLSTATE } from '../errors.ts'
-import { formatAt, type Description, type Field, type Format } from '../request.ts'
+import { formatAt, type Field, type Format, type QueryHead, type QueryRequest } from '../request.ts'
 import type { Statement } from '../statements/statement.ts'
 import type { ClientSocket } from '../wire/client-socket.ts'
 import * as reply from '../wire/server-messages.ts'
@@ -7,6 +7,7 @@ import type { AnswerStream } from './answer-stream.ts'
 import type { Backends } from './backends.ts'
 import { describeLocal, localRow, type SessionFacts } from './local-select.ts'
 import type { NamedObjects, Portal, Prepared } from './named-objects.ts'
+import type { TransactionVersions } from './transaction-versions.ts'
 
 export interface ExecutorParts extends SessionFacts {
   socket: ClientSocket
@@ -36,8 +37,9 @@ export class Executor {
         : await this.describeStatement(objects.cursor(statement.name).prepared)
     if (statement.kind === 'local') remember(prepared, describeLocal(statement.items))
     if ('query' in statement && prepared.fields === undefined) {
-      const request = { query: statement.query, parameters, timeZone: state.setting('TimeZone') }
-      remember(prepared, await backends.describe(request, this.#signal))
+      const versions = state.onQuery()
+      const request = { query: statement.query, parameters, ...this.#context(versions) }
+      remember(prepared, await backends.describe(request, this.#signal), versions)
     }
     return statement.kind === 'query' || statement.kind === 'local' ? prepared.fields : undefined
   }
@@ -85,6 +87,8 @@ export class Executor {
         return await this.#declare(statement, portal)
       case 'fetch':
         return await this.#fetch(statement, portal.binding.formats, rowsMax)
+      case 'rewind':
+        return `MOVE ${rewind(objects.cursor(statement.name))}`
       case 'close': {
         const cursor = statement.name === undefined ? undefined : objects.portal(statement.name)
         objects.closePortals(each => each === (cursor ?? each))
@@ -131,6 +135,7 @@ export class Executor {
       prepared: inner,
       binding: { ...binding, formats: [isBinary ? 'binary' : 'text'] },
       isHeld,
+      versions: this.#parts.state.onQuery(),
     })
     return 'DECLARE CURSOR'
   }
@@ -178,10 +183,19 @@ export class Executor {
       return (portal.rows = backends.streamOf(localRow(statement.items, binding, this.#parts)))
     if (!('query' in statement)) throw failure('unknownCursor', 'this portal has no rows')
     const copy = statement.kind === 'copy' ? statement.options : undefined
-    const request = { query: statement.query, parameters, binding, copy, timeZone: state.setting('TimeZone') }
+    const versions = portal.versions ?? state.onQuery()
+    const request = { query: statement.query, parameters, binding, copy, ...this.#context(versions) }
     portal.rows = await backends.start(request, this.#signal)
-    remember(prepared, await portal.rows.head<Description>(this.#signal))
+    remember(prepared, await portal.rows.head<QueryHead>(this.#signal), versions)
     return portal.rows
+  }
+
+  #context(versions: TransactionVersions | undefined): Pick<QueryRequest, 'timeZone' | 'versions'> {
+    const { state, backends } = this.#parts
+    return {
+      timeZone: state.setting('TimeZone'),
+      versions: versions?.forQuery(performance.now(), backends.isOfReader),
+    }
   }
 
   /** A later FETCH must not take a failed result for a complete one. */
@@ -195,8 +209,22 @@ export class Executor {
   }
 }
 
+/** Its query runs again with the next FETCH. @returns the number of rows before its current one */
+function rewind(cursor: Portal): number {
+  if (cursor.versions === undefined)
+    throw failure('notSupported', 'only a cursor of a REPEATABLE READ transaction can move back to its start')
+  using rows = cursor.rows
+  delete cursor.rows
+  return rows?.passedRows ?? 0
+}
+
 /** @throws PostgresError if a table has changed, with the words on which drivers prepare the statement again */
-function remember(prepared: Prepared, { parameters, fields }: Description): void {
+function remember(
+  prepared: Prepared,
+  { parameters, fields, versions }: QueryHead,
+  transaction?: TransactionVersions,
+): void {
+  if (versions !== undefined) transaction?.update(versions)
   const signature = (some: Field[]): string => JSON.stringify(some.map(({ name, oid }) => [name, oid]))
   if (prepared.fields !== undefined && signature(prepared.fields) !== signature(fields)) {
     const message = 'cached plan must not change result type'

@@ -3,6 +3,7 @@ import { failure } from '../errors.ts'
 import type { Binding, Field } from '../request.ts'
 import type { Statement } from '../statements/statement.ts'
 import type { AnswerStream } from './answer-stream.ts'
+import type { TransactionVersions } from './transaction-versions.ts'
 
 export interface Prepared {
   statement: Statement
@@ -19,6 +20,8 @@ export interface Portal {
   binding: Binding
   /** It outlives its transaction. */
   isHeld: boolean
+  /** Those of the REPEATABLE READ transaction that has declared it. */
+  versions?: TransactionVersions | undefined
   /** Set once it has started. */
   rows?: AnswerStream
 }

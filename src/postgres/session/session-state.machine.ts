@@ -3,6 +3,9 @@ import { POSTGRES } from '../config.ts'
 import { failure } from '../errors.ts'
 import type { StateChange, Statement } from '../statements/statement.ts'
 import { settingName, SETTINGS, settingValue } from './settings.ts'
+import { TransactionVersions } from './transaction-versions.ts'
+
+const ISOLATION = 'transaction_isolation'
 
 type Values = Readonly<Record<string, string>>
 
@@ -20,6 +23,10 @@ export class SessionState {
   /** The start of the transaction, which has no name, and then its savepoints. */
   #marks: { name: string | undefined; settings: Settings }[] = []
   #reported: Values = {}
+  /** That of the transaction, which neither RESET ALL nor a savepoint restores. Undefined while the default applies. */
+  #isolation: string | undefined
+  #hasQueried = false
+  #versions: TransactionVersions | undefined
 
   /** @throws PostgresError for an unsupported setting */
   constructor(given: Iterable<[name: string, value: string]>) {
@@ -34,7 +41,17 @@ export class SessionState {
   }
 
   setting(name: string): string {
-    return this.#settings.current[settingName(name)]!
+    const known = settingName(name)
+    if (known === ISOLATION) return this.#isolation ?? this.setting('default_transaction_isolation')
+    return this.#settings.current[known]!
+  }
+
+  /** @returns the versions that the query must read, unless it reads the latest */
+  onQuery(): TransactionVersions | undefined {
+    this.#hasQueried = true
+    this.#isolation = this.setting(ISOLATION)
+    if (this.#isolation === 'repeatable read') this.#versions ??= new TransactionVersions()
+    return this.#versions
   }
 
   /** The settings whose new values the client has yet to learn. */
@@ -65,7 +82,7 @@ export class SessionState {
     this.checkAllowed(change)
     switch (change.kind) {
       case 'begin':
-        this.#begin()
+        this.#begin(change.isolation)
         return 'BEGIN'
       case 'commit':
       case 'rollback':
@@ -105,30 +122,47 @@ export class SessionState {
       'only the start has no name',
     )
     invariant(this.#marks.length <= POSTGRES.savepointsMax + 1, 'savepoints are bounded')
+    invariant(
+      this.#versions === undefined || this.#isolation === 'repeatable read',
+      'only REPEATABLE READ fixes versions',
+    )
   }
 
-  #begin(): void {
+  #begin(isolation = this.setting(ISOLATION)): void {
+    this.#set(ISOLATION, isolation, true)
     if (this.#status === 'idle') this.#marks.push({ name: undefined, settings: this.#settings })
     this.#status = 'open'
   }
 
   #end(isCommitted: boolean, isChained: boolean): string {
     if (isChained) this.#requireTransaction()
+    const isolation = this.#isolation
     const { lasting } = isCommitted ? this.#settings : (this.#marks[0]?.settings ?? this.#settings)
     this.#settings = { current: lasting, lasting }
     this.#marks = []
     this.#status = 'idle'
-    if (isChained) this.#begin()
+    this.#isolation = undefined
+    this.#hasQueried = false
+    this.#versions = undefined
+    if (isChained) this.#begin(isolation)
     return isCommitted ? 'COMMIT' : 'ROLLBACK'
   }
 
   #set(name: string, given: string | undefined, isLocal: boolean): void {
-    const changed = { [name]: given === undefined ? this.#atLogin[name]! : settingValue(name, given) }
+    const value = given === undefined ? this.#atLogin[name]! : settingValue(name, given)
+    if (name === ISOLATION) return this.#setIsolation(value)
+    const changed = { [name]: value }
     const { current, lasting } = this.#settings
     this.#settings = {
       current: { ...current, ...changed },
       lasting: isLocal ? lasting : { ...lasting, ...changed },
     }
+  }
+
+  #setIsolation(level: string): void {
+    if (this.#hasQueried && level !== this.#isolation)
+      throw failure('activeTransaction', 'SET TRANSACTION ISOLATION LEVEL must be called before any query')
+    this.#isolation = level
   }
 
   #indexOf(savepoint: string): number {

@@ -44,8 +44,8 @@ export const SETTINGS: Readonly<Record<string, Setting>> = {
   server_version: { initial: SERVER_VERSION.text, isReported: true },
   standard_conforming_strings: { initial: 'on', isReported: true },
   bytea_output: { initial: 'hex' },
-  default_transaction_isolation: fixed('read committed', /^read (?:un)?committed$/i),
-  transaction_isolation: fixed('read committed', /^read (?:un)?committed$/i),
+  default_transaction_isolation: { initial: 'read committed', check: isolationLevel },
+  transaction_isolation: { initial: 'read committed', check: isolationLevel },
   transaction_read_only: fixed('on', /./),
   max_identifier_length: { initial: '63' },
   server_version_num: { initial: SERVER_VERSION.number },
@@ -54,7 +54,8 @@ export const SETTINGS: Readonly<Record<string, Setting>> = {
   idle_in_transaction_session_timeout: inert('0'),
   jit: inert('off'),
   lock_timeout: inert('0'),
-  search_path: fixed('public', /\bpublic\b/i),
+  // postgres_fdw sets pg_catalog, and qualifies all of its tables.
+  search_path: fixed('public', /\bpublic\b|^pg_catalog$/i),
   work_mem: inert('4MB'),
 }
 
@@ -75,7 +76,13 @@ export function settingValue(name: string, given: string): string {
     throw failure('invalidValue', `the time zone "${given}" is unknown: use a name such as Europe/Oslo`)
   if (name === 'statement_timeout')
     throw failure('invalidValue', `${name} is a time such as 30s, not "${given}"`)
-  throw failure('notSupported', `${name} can only be "${initial}"`)
+  const other = check === isolationLevel ? ' or "repeatable read"' : ''
+  throw failure('notSupported', `${name} can only be "${initial}"${other}`)
+}
+
+function isolationLevel(given: string): string | undefined {
+  const level = given.toLowerCase().replace('uncommitted', 'committed')
+  return ['read committed', 'repeatable read'].includes(level) ? level : undefined
 }
 
 /** NaN for other text than `500`, `30s` and the like. */

@@ -81,27 +81,23 @@ function parseStatement(text: string, tokens: readonly Token[]): Statement {
 
 function parseBegin(reader: TokenReader): Statement {
   reader.acceptAny('transaction', 'work')
-  checkTransactionModes(reader)
-  return { kind: 'begin' }
+  return { kind: 'begin', isolation: parseTransactionModes(reader) }
 }
 
-/** Drivers ask for READ WRITE without meaning to write, so only the writes themselves are refused. */
-function checkTransactionModes(reader: TokenReader): void {
-  const harmless = [
-    'read committed',
-    'read uncommitted',
-    'read only',
-    'read write',
-    'deferrable',
-    'not deferrable',
-  ]
-  while (reader.acceptAny('isolation level', ',', ...harmless));
-  const level = reader.acceptAny('repeatable read', 'serializable')
-  if (level !== undefined)
-    throw failure(
-      'notSupported',
-      `the isolation level ${level.toUpperCase()} is not provided: each statement reads the latest versions, as in READ COMMITTED`,
-    )
+/**
+ * Drivers ask for READ WRITE without meaning to write, so only the writes themselves are refused.
+ * @returns the isolation level, if one is named
+ */
+function parseTransactionModes(reader: TokenReader): string | undefined {
+  let isolation: string | undefined
+  do {
+    if (reader.accept('serializable'))
+      throw failure('notSupported', 'the isolation level SERIALIZABLE is not provided: use REPEATABLE READ')
+    isolation = reader.acceptAny('read committed', 'read uncommitted', 'repeatable read') ?? isolation
+  } while (
+    reader.acceptAny('isolation level', ',', 'read only', 'read write', 'deferrable', 'not deferrable')
+  )
+  return isolation
 }
 
 function parseEnd(kind: 'commit' | 'rollback', reader: TokenReader): Statement {
@@ -116,9 +112,12 @@ function savepointName(reader: TokenReader): string {
 }
 
 function parseSet(reader: TokenReader): Statement {
-  if (reader.acceptAny('transaction', 'session characteristics as transaction')) {
-    checkTransactionModes(reader)
-    return { kind: 'ignored', tag: 'SET' }
+  const modesOf = reader.acceptAny('transaction', 'session characteristics as transaction')
+  if (modesOf !== undefined) {
+    const name = modesOf === 'transaction' ? 'transaction_isolation' : 'default_transaction_isolation'
+    const value = parseTransactionModes(reader)
+    if (value === undefined) return { kind: 'ignored', tag: 'SET' }
+    return { kind: 'set', name, value, isLocal: false, tag: 'SET' }
   }
   if (reader.acceptAny('session authorization default', 'role none')) return { kind: 'ignored', tag: 'SET' }
   const isLocal = reader.acceptAny('local', 'session') === 'local'
@@ -168,6 +167,10 @@ function parseDeclare(reader: TokenReader): Statement {
 }
 
 function parseFetch(tag: 'FETCH' | 'MOVE', reader: TokenReader): Statement {
+  if (tag === 'MOVE' && reader.accept('backward', 'all')) {
+    reader.acceptAny('from', 'in')
+    return { kind: 'rewind', name: reader.name() }
+  }
   reader.acceptAny('forward', 'next')
   if (reader.acceptAny('prior', 'first', 'last', 'absolute', 'relative', 'backward', '-', '0'))
     throw onlyForward()

@@ -12,6 +12,8 @@ export type Statement =
   | { kind: 'declare'; name: string; query: QueryText; isBinary: boolean; isHeld: boolean }
   /** Without a count, all remaining rows. */
   | { kind: 'fetch'; name: string; count: number | undefined; tag: 'FETCH' | 'MOVE' }
+  /** MOVE BACKWARD ALL, with which postgres_fdw scans a cursor again. */
+  | { kind: 'rewind'; name: string }
   /** Without a name, all of them. */
   | { kind: 'close' | 'deallocate'; name: string | undefined }
   | { kind: 'discard' }
@@ -22,7 +24,7 @@ export type Statement =
 
 /** A statement that changes only the transaction or the settings. */
 export type StateChange =
-  | { kind: 'begin' }
+  | { kind: 'begin'; isolation: string | undefined }
   | { kind: 'commit' | 'rollback'; isChained: boolean }
   | { kind: 'savepoint' | 'release' | 'rollback-to'; name: string }
   /** Without a value, the setting gets that of the login. */

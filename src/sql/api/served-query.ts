@@ -5,6 +5,7 @@ import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { inferParameterTypes } from '../parser/parameter-types.ts'
 import type { Query } from '../parser/tree.ts'
+import { fixedVersions, type FixedVersion } from '../sources/catalog/fixed-versions.ts'
 import { inputListeners, type InputListener } from '../sources/catalog/query-inputs.ts'
 import { grantTables, viewUsers } from '../sources/catalog/table-grant.ts'
 import type { BoundQuery } from '../statements/select/query-run.ts'
@@ -38,6 +39,11 @@ export function limitJobs(context: SqlContext, limits: JobLimits): void {
 /** Reports the inputs of a context's queries and of their views. Other statements may read more. */
 export function watchInputs(context: SqlContext, listener: InputListener): void {
   inputListeners.set(environmentOf(context).files, listener)
+}
+
+/** Makes a context's queries read these versions, by directory. They add those of the other tables and views that they read. */
+export function fixVersions(context: SqlContext, versions: Map<string, FixedVersion>): void {
+  fixedVersions.set(environmentOf(context).files, versions)
 }
 
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {

@@ -18,6 +18,7 @@ import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { listingAhead, warnOfTableFormats, type Lister } from '../../rdd/plan/table-formats.ts'
 import { bytesOfSplits, type StoredTable } from '../planner/steps/relation.ts'
 import { withoutWorkbooks } from './workbook/workbook-files.ts'
+import { checkNotFixed, fixedSnapshot } from './catalog/fixed-versions.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
 import { emptySave, holdsSave } from './files/empty-save.ts'
@@ -102,11 +103,13 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
       ? await tableOrFiles(resolver, paths, choice, resolve)
       : await resolve())
   if (!Array.isArray(found)) {
-    if (named.sourceOf !== undefined) return await named.sourceOf(found)
+    const snapshot = isLatest ? await fixedSnapshot(resolver, found, lookup) : found
+    if (named.sourceOf !== undefined) return await named.sourceOf(snapshot)
     if (isLatest) adviseCompaction(resolver, found, lookup.warn)
     const checked = named.known && signal && { revision: named.known.revision, signal }
-    return await deltaSource({ snapshot: found, isLatest, resolver, checked }, options, lookup)
+    return await deltaSource({ snapshot, isLatest, resolver, checked }, options, lookup)
   }
+  for (const path of paths) checkNotFixed(resolver, path)
   skipped.warn()
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
   const table = await storedTable(found, plain, directories, lookup)

@@ -65,8 +65,16 @@ export function useListener({ peers = 1, cachesResults = false, ...options }: Se
   return server
 }
 
+/** Changes some limits for one test. */
+export function override(limits: object, values: object): void {
+  const before = { ...limits }
+  Object.assign(limits, values)
+  onTestFinished(() => void Object.assign(limits, before))
+}
+
 /** A connection of node-postgres for one test. Its values are the server's text. */
-export async function connectTo(connectionString: string) {
+export async function connectTo(url: string, database?: string) {
+  const connectionString = database === undefined ? url : new URL(database, url).href
   const client = new Client({ connectionString, types: { getTypeParser: () => String } })
   const ended = new Promise<Error>(resolve => client.on('error', resolve))
   await client.connect()

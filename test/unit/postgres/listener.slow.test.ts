@@ -1,20 +1,14 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { text as textOf } from 'node:stream/consumers'
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { POSTGRES } from '../../../src/postgres/config.ts'
 import { accessToken } from '../../../src/web/access-token.ts'
 import { SQL_API } from '../../../src/queries/config.ts'
-import { connectTo, useListener } from '../../support/postgres/use-listener.ts'
+import { connectTo, override, useListener } from '../../support/postgres/use-listener.ts'
 
 const server = useListener({ cachesResults: true })
 const LARGE = `select i, repeat('x', 1000) from range(3000) t(i)`
-
-function override(limits, values) {
-  const before = { ...limits }
-  Object.assign(limits, values)
-  onTestFinished(() => void Object.assign(limits, before))
-}
 
 beforeAll(async () => {
   await server.peer.mesh.execute(`

@@ -22,7 +22,7 @@ test.each([
 
 test.each([
   'begin isolation level serializable',
-  'start transaction read only, isolation level repeatable read',
+  'start transaction read only, isolation level serializable',
   'set session characteristics as transaction isolation level serializable',
   'fetch backward 1 from c',
   'with t as (select 1) select * from public.t',
@@ -67,6 +67,22 @@ test.each([
   const state = new SessionState([])
   for (const statement of parseScript(script)) state.apply(statement)
   expect(state.setting('timezone')).toBe(zone)
+})
+
+test.each([
+  ['start transaction read only, isolation level repeatable read', true],
+  ['begin; set transaction isolation level repeatable read read only; reset all', true],
+  ['begin isolation level repeatable read; commit and chain', true],
+  ['begin isolation level repeatable read; commit; begin', false],
+  ['set session characteristics as transaction isolation level repeatable read; begin', true],
+  [`begin; set default_transaction_isolation = 'repeatable read'`, false],
+  [`set default_transaction_isolation = 'REPEATABLE READ'; begin isolation level read uncommitted`, false],
+])('after %s, versions are fixed: %s', (script, isFixed) => {
+  const state = new SessionState([])
+  for (const statement of parseScript(script)) state.apply(statement)
+  const [own, other] = isFixed ? ['repeatable read', 'read committed'] : ['read committed', 'repeatable read']
+  expect([state.setting('transaction_isolation'), state.onQuery() !== undefined]).toEqual([own, isFixed])
+  expect(() => state.apply(parsed(`set transaction isolation level ${other}`))).toThrow('before any query')
 })
 
 test('a failed transaction refuses statements, and its COMMIT rolls back', () => {

@@ -4,6 +4,7 @@ import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remote-access.ts'
 import { findStored, isValidName, tablePath, viewSql } from './catalog.ts'
+import { checkNotFixed, fixedViewSql } from './fixed-versions.ts'
 import { listingSql, storedNames, visibleNames, type ListedName } from './listing.ts'
 import { changesSince, changesSource, checkedKeys, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
@@ -191,10 +192,11 @@ export class NamedTables {
     if (known !== undefined)
       return await this.#files({ paths: [tablePath(name)], format: 'delta', known }, lookup)
     const { view, isTable } = await findStored(lookup.resolver, name, { signal: lookup.signal })
-    if (view === undefined)
-      return isTable
-        ? await this.#files({ paths: [tablePath(name)], format: 'delta', ...at }, lookup)
-        : undefined
+    if (isTable) return await this.#files({ paths: [tablePath(name)], format: 'delta', ...at }, lookup)
+    if (view === undefined) {
+      if (isValidName(name)) checkNotFixed(lookup.resolver, tablePath(name))
+      return undefined
+    }
     viewUsers.add(lookup.resolver)
     const expanded = this.#views.length === 0 ? { count: 0 } : this.#expanded
     if (views.length > VIEWS.depthMax || ++expanded.count > VIEWS.countMax)
@@ -202,7 +204,8 @@ export class NamedTables {
         `a view reads at most ${VIEWS.countMax} other views, nested at most ${VIEWS.depthMax} deep`,
       )
     const tables = new NamedTables(new Map(), this.#shared, views, expanded)
-    return this.#view(name, viewSql(name, view), tables, grantOf(lookup.resolver) !== undefined)
+    const sql = fixedViewSql(lookup.resolver, tablePath(name), viewSql(name, view))
+    return this.#view(name, sql, tables, grantOf(lookup.resolver) !== undefined)
   }
 
   #view(name: string, sql: string, tables: NamedTables, isSecret = false): View {

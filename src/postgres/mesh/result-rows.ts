@@ -1,0 +1,43 @@
+import { failure } from '../errors.ts'
+import { formatAt, type Description, type Field, type QueryRequest } from '../request.ts'
+import { binaryEncoder } from '../values/binary.ts'
+import { copyData } from '../values/copy-rows.ts'
+import { DataRowWriter, type OutputColumn } from '../values/data-rows.ts'
+import { typeOfOid } from '../values/types.ts'
+
+/** PostgreSQL's text of each value, as CSV. */
+type Csv = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+
+/** A query whose tables have all been looked up. */
+export interface StartedQuery {
+  description: Description
+  /** Undefined if it is only described. */
+  csv: Csv | undefined
+}
+
+/** The DataRow or CopyData messages of a result. */
+export async function* resultRows(
+  { description: { fields }, csv }: StartedQuery,
+  { binding, copy }: QueryRequest,
+): AsyncGenerator<Buffer, void> {
+  if (binding === undefined || csv === undefined) return
+  const columns = fields.map((field, at) => ({
+    name: field.name,
+    encode: formatAt(binding.formats, at) === 'binary' ? encoderOf(field) : undefined,
+  }))
+  const rows = dataRows(csv, columns)
+  yield* copy === undefined ? rows : copyData(rows, fields, copy)
+}
+
+function encoderOf({ name, oid }: Field): OutputColumn['encode'] {
+  const type = typeOfOid(oid)
+  if (type === undefined)
+    throw failure('notSupported', `the type of column "${name}" (OID ${oid}) is only sent in the text format`)
+  return binaryEncoder(type)
+}
+
+async function* dataRows(chunks: Csv, columns: OutputColumn[]): AsyncGenerator<Buffer, void> {
+  const writer = new DataRowWriter(columns)
+  for await (const csv of chunks) yield writer.write(csv)
+  writer.end()
+}

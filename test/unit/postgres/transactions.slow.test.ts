@@ -1,0 +1,118 @@
+import { beforeAll, describe, expect, test } from 'vitest'
+import { POSTGRES } from '../../../src/postgres/config.ts'
+import { SQL_API } from '../../../src/queries/config.ts'
+import { testsPostgres, usePostgres } from '../../support/postgres-server.ts'
+import { connectTo, override, useListener } from '../../support/postgres/use-listener.ts'
+
+const server = useListener({ cachesResults: true })
+const execute = (sql: string) => server.peer.mesh.execute(sql)
+const BEGIN = 'begin isolation level repeatable read'
+const DATABASES = ['shoal']
+
+beforeAll(async () => {
+  await execute('create table numbers as select range::int as n from range(250)')
+  await server.addReader('finance', 'right', ['numbers'])
+})
+
+describe.for(DATABASES)('REPEATABLE READ in %s', database => {
+  test('keeps the rows and columns of a table, and the definition of a view', async () => {
+    await execute(`create or replace table stock as select 1 as n; create or replace view doubled as select 2 * n as n from stock;
+      create or replace view by_path as from '/tables/stock/'`)
+    const { values } = await connectTo(server.url(), database)
+    const other = await connectTo(server.url(), database)
+    const all = 'select * from stock, doubled, by_path'
+    await values(BEGIN)
+    await values('savepoint s')
+    expect(await values('select * from doubled')).toEqual(['2'])
+    await values('rollback to s')
+    await execute(
+      `create or replace table stock as select 5 as n, 'a' as added; create or replace view doubled as select 0 as n`,
+    )
+    expect(await other.values('select * from doubled')).toEqual(['0'])
+    expect(await values('select * from doubled')).toEqual(['2'])
+    expect(await values(all)).toEqual(['1', '2', '1'])
+    await values('declare held cursor with hold for select * from stock')
+    await values('commit and chain')
+    expect(await values(all)).toEqual(['5', 'a', '0', '5', 'a'])
+    expect(await values('fetch all held')).toEqual(['1'])
+  })
+
+  test('fixes the versions of a cached result, and caches by versions', async () => {
+    await execute('create or replace table counted as select 1 as n')
+    const first = await connectTo(server.url(), database)
+    const second = await connectTo(server.url(), database)
+    for (const { values } of [first, second]) await values(BEGIN)
+    for (const _ of ['before a commit', 'after it']) {
+      override(SQL_API, { runningMax: 4 })
+      expect(await first.values('select n from counted')).toEqual(['1'])
+      override(SQL_API, { runningMax: 0, waitingMax: 0 })
+      expect(await second.values('select n from counted')).toEqual(['1'])
+      await execute('insert into counted values (2)')
+    }
+  })
+
+  test('fails for a table that is dropped or created again', async () => {
+    await execute('create table brief as select 1 as n')
+    const { values, sqlstate } = await connectTo(server.url(), database)
+    for (const sql of [BEGIN, 'savepoint s', 'select n from brief', 'select n from brief']) await values(sql)
+    for (const change of [
+      'drop table brief',
+      'create table brief as select 2 as n',
+      'insert into brief values (3)',
+      'drop table brief; create view brief as select 4 as n',
+    ]) {
+      await execute(change)
+      expect(await sqlstate('select n from brief'), change).toBe('40001')
+      await values('rollback to s')
+    }
+    await values('rollback and chain')
+    expect(await values('select n from brief')).toEqual(['4'])
+    await execute('drop view brief')
+    expect(await sqlstate('select n from brief')).toBe('40001')
+  })
+
+  test('rewinds a cursor', async () => {
+    const { values, result, sqlstate } = await connectTo(server.url(), database)
+    const declare = 'declare c cursor for select n from numbers order by n'
+    for (const sql of [BEGIN, declare, 'fetch 100 c']) await values(sql)
+    expect((await result('move backward all in c')).rowCount).toBe(99)
+    expect(await values('fetch all c')).toHaveLength(250)
+    expect((await result('move backward all in c')).rowCount).toBe(250)
+    for (const sql of ['commit', 'begin', declare]) await values(sql)
+    expect(await sqlstate('move backward all in c')).toBe('0A000')
+  })
+
+  test('has a time limit only for a reader', async () => {
+    override(POSTGRES, { readerTransactionMs: 0 })
+    const reader = await connectTo(server.url('finance', 'right'), database)
+    const token = await connectTo(server.url(), database)
+    const count = 'select count(*) from numbers'
+    expect(await token.sqlstate(`${BEGIN}; ${count}; ${count}`)).toBe('no error')
+    expect(await reader.sqlstate(`begin; ${count}; ${count}; commit`)).toBe('no error')
+    expect(await reader.sqlstate(`${BEGIN}; ${count}; ${count}`)).toBe('25P04')
+    expect(await reader.sqlstate(`rollback; ${BEGIN}; ${count}`)).toBe('no error')
+  })
+})
+
+describe.runIf(testsPostgres)('postgres_fdw', () => {
+  const postgres = usePostgres()
+
+  test.for(DATABASES)('imports, analyzes and rescans the tables of %s', async database => {
+    const { client, values } = await connectTo(postgres().url)
+    await client.query(`begin; create extension postgres_fdw;
+      create server mesh foreign data wrapper postgres_fdw options (host '127.0.0.1', port '${server.port}', dbname '${database}');
+      create user mapping for current_user server mesh options (user 'finance', password 'right');
+      import foreign schema public from server mesh into public;
+      savepoint s; analyze numbers; set enable_material = off`)
+    await execute('insert into numbers values (-1)')
+    expect(await values('select count(*) from numbers')).toEqual(['250'])
+    expect(
+      await values('select (select max(n) from numbers where n < a) from (values (5), (9)) v(a)'),
+    ).toEqual(['4', '8'])
+    expect(
+      await values('select count(*) from (values (1), (2)) v(a) left join numbers on n + random() > -a'),
+    ).toEqual(['500'])
+    await client.query('rollback')
+    await execute('delete from numbers where n < 0')
+  })
+})
