@@ -10,6 +10,8 @@ export const SQLSTATE = {
   outOfRange: '22003',
   invalidDatetime: '22007',
   datetimeOverflow: '22008',
+  divisionByZero: '22012',
+  invalidPower: '2201F',
   invalidCharacter: '22021',
   invalidValue: '22023',
   invalidText: '22P02',
@@ -51,7 +53,7 @@ export const SQLSTATE = {
   dataCorrupted: 'XX001',
 } as const
 
-type Condition = keyof typeof SQLSTATE
+export type Condition = keyof typeof SQLSTATE
 
 /** What an ErrorResponse says. */
 export interface ErrorFields {
@@ -108,13 +110,25 @@ const BY_MESSAGE: readonly (readonly [RegExp, Condition])[] = [
   [/^invalid (date|time\w*) field format/, 'invalidDatetime'],
   [/^(date|time\w*) field value out of range/, 'datetimeOverflow'],
   [/^Could not convert string/, 'invalidText'],
-  [/^Overflow in |^Type \w+ with value .* out of range|^Could not cast value/, 'outOfRange'],
+  [
+    /^Overflow in |^Type \w+ with value .* out of range|^Could not cast value|^Casting value .* out of range|^Overflow on |^\w+ is out of range/,
+    'outOfRange',
+  ],
 ]
+
+/** Begins the message of an error that a translated query raises in a task. */
+export function raisedPrefix(condition: Condition): string {
+  return `SQLSTATE ${SQLSTATE[condition]}: `
+}
+
+const RAISED = /^SQLSTATE (\w{5}): ([^]*)/
 
 export function errorFields(error: unknown): ErrorFields {
   if (error instanceof PostgresError) return error.fields
   const { code, message } = toWire(error)
   const isOfDuckDb = code === 'SQL_INVALID' || code === 'SQL_FAILED'
+  const [, sqlstate, raised] = (isOfDuckDb && RAISED.exec(message)) || []
+  if (sqlstate !== undefined && raised !== undefined) return { sqlstate, message: raised }
   const specific = isOfDuckDb ? BY_MESSAGE.find(([pattern]) => pattern.test(message))?.[1] : undefined
   return { sqlstate: SQLSTATE[specific ?? BY_CODE[code] ?? 'systemError'], message }
 }

@@ -142,6 +142,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/postgres': [
     { session: '*' },
     { catalog: 'catalog-pool', mesh: '' },
+    { dialect: 'analyzer' },
     { statements: '*', values: '*' },
     { wire: '*' },
   ],

@@ -1,0 +1,97 @@
+import { refuse } from '../refusal.ts'
+import { checkKey } from '../rules/comparisons.ts'
+import type { Aggregator } from '../rules/rule.ts'
+import { call } from '../rules/rules.ts'
+import type { Node, NodeOf } from '../tree/nodes.ts'
+import type { Value } from '../values/value.ts'
+import { groupKey, inheritedOrder, inputOrder, orderBy, sortKeys } from './keys.ts'
+import { clause, print, typeName, type Scope } from './scope.ts'
+
+/** The aggregates of DuckDB whose results depend on the order of their rows. */
+const ORDERED = new Set(['list', 'string_agg'])
+/** The `aggkind` of those without WITHIN GROUP. */
+const NORMAL = 'n'
+
+/** The bits of a window's `frameOptions`. */
+const HAS_FRAME = 0x1
+const UNITS = { RANGE: 0x2, ROWS: 0x4, GROUPS: 0x8 }
+/** Those for the end of a frame are one higher. */
+const STARTS = {
+  'UNBOUNDED PRECEDING': 0x20,
+  'UNBOUNDED FOLLOWING': 0x80,
+  'CURRENT ROW': 0x200,
+  PRECEDING: 0x800,
+  FOLLOWING: 0x2000,
+}
+const EXCLUSIONS = { 'EXCLUDE CURRENT ROW': 0x8000, 'EXCLUDE GROUP': 0x1_0000, 'EXCLUDE TIES': 0x2_0000 }
+
+export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
+  if (node.agglevelsup > 0) refuse('an aggregate of an outer query', 'compute it in a subquery after FROM')
+  const inputs = node.args.filter(({ resjunk }) => !resjunk).map(({ expr }) => expr)
+  const args = [...node.aggdirectargs, ...inputs].map(each => print(each, scope))
+  const isDistinct = node.aggdistinct.length > 0
+  if (isDistinct) for (const { shape } of args) checkKey(shape, 'grouping')
+  const order = (): string => {
+    // PostgreSQL sorts for DISTINCT, and queries rely on that.
+    const keys = node.aggorder.length > 0 ? node.aggorder : node.aggdistinct.slice(0, 1)
+    return orderBy(keys.length > 0 ? sortKeys(keys, node.args, scope) : inputOrder(scope))
+  }
+  const filter = filterClause(node.aggfilter, scope)
+  const apply: Aggregator = (callee, ...given) =>
+    node.aggkind === NORMAL
+      ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter}`
+      : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter}`
+  return call(scope.statement.functions.get(node.aggfnoid)!, args, typeName(node.aggtype, scope), apply)
+}
+
+export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
+  if (node.ignore_nulls !== 0) refuse('IGNORE NULLS or RESPECT NULLS')
+  const { windowClause, targetList } = scope.query
+  const name = scope.statement.functions.get(node.winfnoid)!
+  const window = windowClause.find(({ winref }) => winref === node.winref)!
+  const partition = clause(
+    'PARTITION BY',
+    window.partitionClause.map(key => groupKey(key.tleSortGroupRef, scope)),
+  )
+  const countsRows =
+    ['row_number', 'lag', 'lead', 'ntile'].includes(name) ||
+    ((window.frameOptions & UNITS.ROWS) !== 0 && !name.includes('rank'))
+  const order =
+    window.orderClause.length === 0 && countsRows
+      ? inheritedOrder(scope)
+      : sortKeys(window.orderClause, targetList, scope)
+  const over = `${filterClause(node.aggfilter, scope)} OVER (${partition}${orderBy(order)}${frameOf(window, scope)})`
+  const apply: Aggregator = (callee, ...given) => `${callee}(${given.join(', ')})${over}`
+  return call(
+    name,
+    node.args.map(each => print(each, scope)),
+    typeName(node.wintype, scope),
+    apply,
+  )
+}
+
+function filterClause(filter: Node | undefined, scope: Scope): string {
+  return filter ? ` FILTER (WHERE ${print(filter, scope)})` : ''
+}
+
+function frameOf(
+  { frameOptions: bits, startOffset, endOffset }: NodeOf<'WINDOWCLAUSE'>,
+  scope: Scope,
+): string {
+  if ((bits & HAS_FRAME) === 0) return ''
+  const start = `${offsetOf(startOffset, scope)} ${keywordsOf(STARTS, bits)}`
+  const end = `${offsetOf(endOffset, scope)} ${keywordsOf(STARTS, bits >> 1)}`
+  return ` ${keywordsOf(UNITS, bits)} BETWEEN ${start} AND ${end} ${keywordsOf(EXCLUSIONS, bits)}`
+}
+
+function offsetOf(node: Node | undefined, scope: Scope): string {
+  if (node === undefined) return ''
+  const { sql, type, facts } = print(node, scope)
+  if (facts.isNull || facts.constant?.startsWith('-')) refuse('a frame offset that is NULL or negative')
+  // The planner can divide a window whose frame is a plain number of rows.
+  return type === 'int8' ? (facts.constant ?? sql) : sql
+}
+
+function keywordsOf(options: Readonly<Record<string, number>>, bits: number): string {
+  return Object.keys(options).find(keywords => (options[keywords]! & bits) !== 0) ?? ''
+}

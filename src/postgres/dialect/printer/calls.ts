@@ -1,0 +1,63 @@
+import { refuse } from '../refusal.ts'
+import { call } from '../rules/rules.ts'
+import type { Node, NodeOf } from '../tree/nodes.ts'
+import { unlessNull } from '../values/checks.ts'
+import { constantValue } from '../values/constants.ts'
+import { nullOf, Value } from '../values/value.ts'
+import { print, typeName, type Scope } from './scope.ts'
+
+/** The nodes that become calls of the table's rules. */
+
+/** By PostgreSQL's `SQLValueFunctionOp`, which has a second entry for each one that takes a precision. */
+const KEYWORDS =
+  `current_date current_time current_time current_timestamp current_timestamp localtime localtime localtimestamp
+  localtimestamp current_role current_user user session_user current_catalog current_schema`.split(/\s+/)
+
+/** The rows of a set-returning function are an array. */
+export function functionCall(node: NodeOf<'FUNCEXPR'>, scope: Scope): Value {
+  const { functions, strict } = scope.statement
+  const type = typeName(node.funcresulttype, scope)
+  const args = argumentsOf(node.args, scope)
+  if (strict.has(node.funcid) && !node.funcretset && args.some(({ facts }) => facts.isNull))
+    // An aggregate among the others still makes the query a grouped one.
+    return args.every(each => each.isConstant)
+      ? nullOf(type)
+      : new Value(unlessNull(args, nullOf(type)), type)
+  if (node.funcvariadic) args.push(...(args.pop()!.facts.items ?? refuse('VARIADIC with a computed array')))
+  return call(functions.get(node.funcid)!, args, type)
+}
+
+/** An argument that a call with names leaves out has the type `default`. */
+function argumentsOf(nodes: readonly Node[], scope: Scope): Value[] {
+  const args: (Value | undefined)[] = []
+  for (const [at, node] of nodes.entries()) {
+    if (node.node === 'NAMEDARGEXPR') args[node.argnumber] = print(node.arg, scope)
+    else args[at] = print(node, scope)
+  }
+  return Array.from(args, each => each ?? new Value('NULL', 'default', { constant: '' }))
+}
+
+export function operatorCall({ opno, args, opresulttype }: NodeOf<'OPEXPR'>, scope: Scope): Value {
+  return call(
+    scope.statement.operators.get(opno)!,
+    args.map(each => print(each, scope)),
+    typeName(opresulttype, scope),
+  )
+}
+
+export function keywordCall({ op, type, typmod }: NodeOf<'SQLVALUEFUNCTION'>, scope: Scope): Value {
+  const value = call(KEYWORDS[op]!, [], typeName(type, scope))
+  return typmod < 0 ? value : call(value.type, [value, constantValue('int4', String(typmod))], value.type)
+}
+
+export function subscript(node: NodeOf<'SUBSCRIPTINGREF'>, scope: Scope): Value {
+  const { refupperindexpr: upper, reflowerindexpr: lower } = node
+  const index = (given: Node | undefined, omitted: number): Value =>
+    given ? print(given, scope) : constantValue('int4', String(omitted))
+  const args = [
+    print(node.refexpr, scope),
+    ...lower.map(each => index(each, 1)),
+    ...upper.map(each => index(each, 2 ** 31 - 1)),
+  ]
+  return call(lower.length === 0 ? '[]' : '[:]', args, typeName(node.refrestype, scope))
+}

@@ -1,0 +1,67 @@
+import { getOrInsert } from '../../../base/index.ts'
+import { checkKey } from '../rules/comparisons.ts'
+import type { Node, NodeOf } from '../tree/nodes.ts'
+import { cast, Value } from '../values/value.ts'
+import { clause, print, type Scope, type SortKey } from './scope.ts'
+
+/** The keys of GROUP BY, ORDER BY, DISTINCT and PARTITION BY. They refer to the entries of a target list. */
+
+type Targets = readonly NodeOf<'TARGETENTRY'>[]
+type KeyClause = NodeOf<'SORTGROUPCLAUSE'>
+
+export function targetIndex(reference: number, targets: Targets): number {
+  return targets.findIndex(({ ressortgroupref }) => ressortgroupref === reference)
+}
+
+export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
+  checkKey(value.shape, use)
+  // A bare number would be a position.
+  return value.isConstant ? cast(value, value.shape) : value.sql
+}
+
+/** A key of GROUP BY, without the facts that refer to the ungrouped columns in it. */
+export function groupedValue(node: Node, scope: Scope): Value {
+  return getOrInsert(scope.groupKeys, node, () => {
+    const value = print(node, scope)
+    return new Value(keySql(value, 'grouping'), value.shape)
+  })
+}
+
+export function groupKey(reference: number, scope: Scope): string {
+  const { targetList } = scope.query
+  return keySql(print(targetList[targetIndex(reference, targetList)]!.expr, scope), 'grouping')
+}
+
+export function directionOf({ reverse_sort, nulls_first }: KeyClause): string {
+  return `${reverse_sort ? 'DESC' : 'ASC'} NULLS ${nulls_first ? 'FIRST' : 'LAST'}`
+}
+
+export function sortKeys(keys: readonly KeyClause[], targets: Targets, scope: Scope): SortKey[] {
+  return keys.map(key => ({
+    sql: keySql(print(targets[targetIndex(key.tleSortGroupRef, targets)]!.expr, scope), 'sorting'),
+    direction: directionOf(key),
+  }))
+}
+
+export function orderBy(keys: readonly SortKey[]): string {
+  return clause(
+    'ORDER BY',
+    keys.map(({ sql, direction }) => `${sql} ${direction}`),
+  )
+}
+
+/**
+ * PostgreSQL reads the rows of a sorted subquery or a function in their order. SQL does not promise that, but ORMs and
+ * dashboards rely on it.
+ */
+export function inputOrder({ ranges }: Scope): SortKey[] {
+  return [...ranges.values()].flatMap(({ order }) => order)
+}
+
+/** The order that the query's rows keep from its first input. */
+export function inheritedOrder(scope: Scope): SortKey[] {
+  const { hasAggs, havingQual, groupClause, groupingSets } = scope.query
+  const isGrouped = hasAggs || havingQual !== undefined || groupClause.length + groupingSets.length > 0
+  const [first] = scope.ranges.values()
+  return isGrouped || first?.order.length === 0 ? [] : inputOrder(scope)
+}

@@ -1,0 +1,162 @@
+import { refuse } from '../refusal.ts'
+import { call } from '../rules/rules.ts'
+import type { Node, NodeOf } from '../tree/nodes.ts'
+import { columnName, Value } from '../values/value.ts'
+import { printValue } from './expressions.ts'
+import { fromItem } from './from-items.ts'
+import { directionOf, groupKey, inheritedOrder, keySql, orderBy, targetIndex } from './keys.ts'
+import {
+  clause,
+  newAlias,
+  print,
+  type QueryUse,
+  type Relation,
+  type Scope,
+  type SortKey,
+  type Statement,
+} from './scope.ts'
+import { selectList, setOperation } from './set-operations.ts'
+import { printFilter } from './subqueries.ts'
+
+/** Prints PostgreSQL's analyzed tree as Shoal's SQL. */
+
+type Query = NodeOf<'QUERY'>
+
+const SELECT_COMMAND = 1
+const WITH_TIES = 1
+const GROUPING_SETS = ['', '', 'ROLLUP', 'CUBE', 'GROUPING SETS']
+
+export interface PrintedQuery {
+  /** Its columns are named c1, c2 and so on. */
+  sql: string
+  /** For each column, the SQL that gives PostgreSQL's text of it. */
+  texts: string[]
+}
+
+/** @throws PostgresError for all that has no rule */
+export function printStatement(
+  query: Query,
+  given: Omit<Statement, 'aliasCount' | 'volatileCount'>,
+): PrintedQuery {
+  const { sql, columns } = printLevel(scopeOf(query, { ...given, aliasCount: 0, volatileCount: 0 }), 'result')
+  if (columns.length === 0) refuse('a result without columns')
+  const texts = columns.map(({ shape }, at) => call('output', [new Value(columnName(at), shape)], 'text').sql)
+  return { sql, texts }
+}
+
+function scopeOf(query: Query, statement: Statement, parent?: Scope): Scope {
+  return {
+    statement,
+    query,
+    parent,
+    ranges: new Map(),
+    ctes: new Map(),
+    groupKeys: new Map(),
+    printValue,
+    printQuery,
+  }
+}
+
+function printQuery(query: Query, parent: Scope, use: QueryUse): Relation {
+  return printLevel(scopeOf(query, parent.statement, parent), use)
+}
+
+/** @param onAnchor Gets the columns of a recursive query, before its recursive part is printed. */
+function printLevel(scope: Scope, use: QueryUse, onAnchor?: (columns: readonly Value[]) => void): Relation {
+  const { query } = scope
+  if (query.commandType !== SELECT_COMMAND || query.hasForUpdate)
+    refuse('a statement other than a plain SELECT')
+  if (query.groupDistinct) refuse('GROUP BY DISTINCT')
+  if (query.limitOption === WITH_TIES) refuse('WITH TIES', 'filter by rank() instead')
+  const ctes = clause(
+    query.hasRecursive ? 'WITH RECURSIVE' : 'WITH',
+    query.cteList.map(each => printCte(each, scope)),
+  )
+  const body = query.setOperations
+    ? sorted(setOperation(query.setOperations, scope, onAnchor), query)
+    : printSelect(scope, use)
+  const limits =
+    clause('LIMIT', [rowCount(query.limitCount, scope)]) +
+    clause('OFFSET', [rowCount(query.limitOffset, scope)])
+  const needsSort = use === 'result' || limits !== '' || query.hasDistinctOn
+  return { ...body, sql: `${ctes} ${body.sql}${needsSort ? orderBy(body.order) : ''}${limits}`.trim() }
+}
+
+function printCte({ ctename, ctequery, cterecursive }: NodeOf<'COMMONTABLEEXPR'>, scope: Scope): string {
+  const name = newAlias(scope)
+  const onAnchor = (columns: readonly Value[]): void =>
+    void scope.ctes.set(ctename, { sql: name, columns, order: [] })
+  const volatileBefore = scope.statement.volatileCount
+  const relation = printLevel(
+    scopeOf(ctequery, scope.statement, scope),
+    'table',
+    cterecursive ? onAnchor : undefined,
+  )
+  scope.ctes.set(ctename, { ...relation, sql: name })
+  return `${name} AS ${scope.statement.volatileCount > volatileBefore ? 'MATERIALIZED ' : ''}(${relation.sql})`
+}
+
+function sorted(relation: Relation, query: Query): Relation {
+  return { ...relation, order: ownOrder(query, relation.columns) }
+}
+
+/** @param targets The values of the target list, in which the result's columns come first. */
+function ownOrder({ sortClause, targetList }: Query, targets: readonly Value[]): SortKey[] {
+  return sortClause.map(key => {
+    const at = targetIndex(key.tleSortGroupRef, targetList)
+    const sql = keySql(targets[at]!, 'sorting')
+    return { sql: targetList[at]!.resjunk ? sql : columnName(at), direction: directionOf(key) }
+  })
+}
+
+function printSelect(scope: Scope, use: QueryUse): Relation {
+  const { query } = scope
+  const { fromlist, quals } = query.jointree!
+  const from = fromlist.map(node => fromItem(node, scope))
+  const targets = query.targetList.map(({ expr }) => print(expr, scope))
+  const columns = targets.filter((_, at) => !query.targetList[at]!.resjunk)
+  const inherits =
+    query.sortClause.length === 0 &&
+    !query.hasTargetSRFs &&
+    (query.distinctClause.length === 0 || query.hasDistinctOn)
+  const keys = inherits ? inheritedOrder(scope) : ownOrder(query, targets)
+  const items = columns.map(String)
+  const exposed = (key: SortKey): SortKey =>
+    columns.some((_, at) => key.sql === columnName(at))
+      ? key
+      : { ...key, sql: columnName(items.push(key.sql) - 1) }
+  const order = use === 'table' ? keys.map(exposed) : keys
+  const groups =
+    query.groupingSets.length > 0 ? query.groupingSets : query.groupClause.map(key => key.tleSortGroupRef)
+  const rest =
+    clause('WHERE', [quals && printFilter(quals, scope)]) +
+    clause(
+      'GROUP BY',
+      groups.map(each => groupingItem(each, scope)),
+    ) +
+    clause('HAVING', [query.havingQual && printFilter(query.havingQual, scope)])
+  const sql = `SELECT ${distinct(query, targets)}${selectList(items)}${clause(
+    'FROM',
+    from.map(finish => finish()),
+  )}${rest}`
+  return { sql, columns, order }
+}
+
+function distinct({ distinctClause, hasDistinctOn, targetList }: Query, targets: readonly Value[]): string {
+  const keys = distinctClause.map(key =>
+    keySql(targets[targetIndex(key.tleSortGroupRef, targetList)]!, 'grouping'),
+  )
+  if (keys.length === 0) return ''
+  return hasDistinctOn ? `DISTINCT ON (${keys.join(', ')}) ` : 'DISTINCT '
+}
+
+function groupingItem(item: Node | number, scope: Scope): string {
+  if (typeof item === 'number') return groupKey(item, scope)
+  if (item.node !== 'GROUPINGSET') refuse(`${item.node} in GROUP BY`)
+  return `${GROUPING_SETS[item.kind]!}(${item.content.map(each => groupingItem(each, scope)).join(', ')})`
+}
+
+function rowCount(node: Node | undefined, scope: Scope): string | undefined {
+  const count = node && print(node, scope)
+  return count === undefined || count.facts.isNull ? undefined : (count.facts.constant ?? count.sql)
+}

@@ -1,0 +1,3 @@
+import { rule, type Rule } from './rule.ts'
+
+export const ARRAYS: readonly Rule[] = [rule('unnest', 'array', (_, array) => array)]

@@ -1,0 +1,33 @@
+import { refuse } from '../refusal.ts'
+import { isArray, itemShape, type Shape, type Value } from '../values/value.ts'
+import { directRule, isOf, rule, type Rule } from './rule.ts'
+
+export const COMPARISON_OPERATORS = ['=', '<>', '<', '<=', '>', '>=']
+
+export const COMPARISONS: readonly Rule[] = [
+  directRule(
+    COMPARISON_OPERATORS.join(' '),
+    'sortable sortable',
+    ({ name }, a, b) => `(${comparedOperands(name, [a, b]).join(` ${name} `)})`,
+  ),
+  rule('num_nulls num_nonnulls', 'any ...', ({ name }, ...args) =>
+    args.map(each => `CAST(${each} IS ${name === 'num_nulls' ? '' : 'NOT '}NULL AS INTEGER)`).join(' + '),
+  ),
+]
+
+/** The SQL of sortable values, for comparing the first with the others. */
+export function comparedOperands(operator: string, values: readonly Value[]): string[] {
+  const isEquality = operator === '=' || operator === '<>'
+  const isTestForZero = values.length === 2 && values.some(({ facts }) => Number(facts.constant) === 0)
+  if (isEquality && !isTestForZero && values.some(({ shape }) => shape.hasRoundingError))
+    refuse(`${operator} after arithmetic on a quotient`, 'round the number first')
+  const hasOneVariable = values.filter(each => !each.isConstant).length === 1
+  return values.map(({ sql, facts }) => (hasOneVariable ? (facts.uncast ?? sql) : sql))
+}
+
+/** Refuses a key that DuckDB would sort or group differently. */
+export function checkKey(shape: Shape, use: 'sorting' | 'grouping'): void {
+  if (isArray(shape)) checkKey(itemShape(shape), use)
+  else if (shape.fields) for (const field of shape.fields) checkKey(field.shape, use)
+  else if (!isOf('sortable', shape)) refuse(`${use} by the type ${shape.type}`, 'cast it to text')
+}

@@ -1,0 +1,3 @@
+import { rule, type Rule } from './rule.ts'
+
+export const TEXT: readonly Rule[] = [rule('output', 'text', (_, a) => a.sql)]
