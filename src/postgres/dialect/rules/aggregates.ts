@@ -22,7 +22,8 @@ export const AGGREGATES: readonly Rule[] = [
   aggregateRule('sum', 'int8 | numeric', numericSum),
   aggregateRule('avg', 'float'),
   aggregateRule('avg', 'int | numeric', numericAverage),
-  aggregateRule(SPREADS, 'float'),
+  // For a single NaN, DuckDB would give 0.
+  aggregateRule(SPREADS, 'float', ({ name, apply }, a) => `(${apply(name, a)} + 0 * ${apply('avg', a)})`),
   aggregateRule(SPREADS, 'int | numeric', ({ name, apply }, a) => floating(apply(name, a))),
   aggregateRule(
     'covar_pop covar_samp regr_avgx regr_avgy regr_count regr_r2 regr_sxx regr_sxy regr_syy',
@@ -41,7 +42,8 @@ export const AGGREGATES: readonly Rule[] = [
   ),
   aggregateRule('percentile_cont', 'float8 float8 | _float8 float8', percentile),
   aggregateRule('percentile_disc', 'float8 sortable | _float8 sortable', percentile),
-  aggregateRule('mode', 'sortable', ({ apply }, a) => new Value(apply('mode'), a.shape)),
+  // DuckDB does not count NaN, so floats are left out.
+  aggregateRule('mode', 'int | numeric | text | bool | date | stamp', ({ apply }, a) => new Value(apply('mode'), a.shape)),
 ]
 
 export const WINDOWS: readonly Rule[] = [

@@ -10,7 +10,7 @@ import {
   significantDigits,
 } from '../values/numerics.ts'
 import { cast, constantOf, FLOATING, Value, type Operand } from '../values/value.ts'
-import { reusing } from '../values/variables.ts'
+import { reusing, withVariables } from '../values/variables.ts'
 import { directRule, rule, type Call, type Rule } from './rule.ts'
 
 /** Casts of numbers and booleans, among each other and from and to text. */
@@ -31,7 +31,8 @@ export const NUMBER_CASTS: readonly Rule[] = [
       isWider ? { constant: a.facts.constant, uncast: a.facts.uncast ?? a.sql } : {},
     )
   }),
-  rule('int2 int4 int8', 'float | bool', (_, a) => cast(a.type === 'bool' ? a : cast(a, 'float8'), 'int8')),
+  rule('int2 int4 int8', 'float', (_, a) => cast(cast(a, 'float8'), 'int8')),
+  rule('int4', 'bool', (_, a) => a.sql),
   directRule('int2 int4 int8', 'numeric', (_, a) => rounded(a, 'round', 0).sql),
   directRule('float4 float8', 'int | numeric', ({ type }, a) => {
     // DuckDB's own cast of a decimal is not always the nearest float.
@@ -56,7 +57,8 @@ export const NUMBER_CASTS: readonly Rule[] = [
 
   rule('output', 'int', (_, a) => cast(a, 'text')),
   rule('output', 'bool', (_, a) => `left(${cast(a, 'text')}, 1)`),
-  rule('output', 'float', (_, a) => floatText(a)),
+  rule('output', 'float8', (_, a) => floatText(a, 1e15)),
+  rule('output', 'float4', (_, a) => withVariables([shortestDouble(a)], x => floatText(x, 1e6))),
   rule('output', 'numeric', (_, a) =>
     isFloating(a) ? floatingText(a) : cast(fixed(a, a.shape.scale), 'text'),
   ),
@@ -124,14 +126,21 @@ function withPrecision(_: Call, a: Value, modifier: Value): Value {
   return new Value(`CAST(${sql} AS DECIMAL(${Math.min(precision, DECIMAL_DIGITS_MAX)}, ${scale}))`, shape)
 }
 
+/** The number with the fewest digits that reads back as this `float4`. DuckDB sometimes prints more. */
+function shortestDouble(a: Value): Value {
+  const text = (digits: number): string => `printf('%.${digits}g', ${a})`
+  const tries = [6, 7, 8].map(digits => `WHEN TRY_CAST(${text(digits)} AS FLOAT) = ${a} THEN ${text(digits)}`)
+  return new Value(cast(checked(text(9), ...tries), 'float8'), 'float8')
+}
+
 /** DuckDB has the same digits, but writes `1.0`, and uses an exponent only from 1e16 on. */
-function floatText(a: Value): string {
+function floatText(a: Value, plainBelow: number): string {
   const text = cast(a, 'text')
   const mantissa = String.raw`rtrim(rtrim(regexp_replace(replace(${text}, '.', ''), '\d', '\0.'), '0'), '.')`
   const exponent = `printf('e+%02d', strpos(ltrim(${text}, '-'), '.') - 2)`
   return checked(
     `${mantissa} || ${exponent}`,
-    `WHEN abs(${a}) < ${a.type === 'float4' ? '1e6' : '1e15'} THEN regexp_replace(${text}, '[.]0$', '')`,
+    `WHEN abs(${a}) < ${plainBelow} THEN regexp_replace(${text}, '[.]0$', '')`,
     `WHEN isnan(${a}) THEN 'NaN'`,
     `WHEN isinf(${a}) THEN if(${a} > 0, 'Infinity', '-Infinity')`,
     `WHEN contains(${text}, 'e') THEN ${text}`,

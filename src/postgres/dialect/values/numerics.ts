@@ -95,7 +95,7 @@ export function divided(a: Value, b: Value): Value {
 export function remainder(a: Value, b: Value): Value {
   const scale = Math.max(a.shape.scale, b.shape.scale)
   if (scale === FLOATING)
-    refuse('% of a numeric without a fixed scale', 'cast it to one, such as numeric(30, 6)')
+    refuse('the remainder of a numeric without a fixed scale', 'cast it to one, such as numeric(30, 6)')
   return new Value(division(fixed(a, scale), '%', fixed(b, scale)), {
     ...traitsOf(a, b),
     type: 'numeric',

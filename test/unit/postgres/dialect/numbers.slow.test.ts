@@ -54,7 +54,9 @@ const withinGroup = (name: string) => (fraction: string, a: string) =>
 testRules(twins, [...RULES['Aggregates']!, ...RULES['Windows']!], {
   'count()': { write: () => 'count(*)' },
   any_value: { write: a => `any_value(${a}) filter (where n = 0)` },
-  'sum(numeric), avg, stddev, stddev_samp, stddev_pop, variance, var_samp, var_pop': APPROXIMATE,
+  // Of larger ones, PostgreSQL gives fewer digits.
+  'stddev(int), stddev_samp(int), stddev_pop(int)': { args: { 0: SMALL } },
+  'sum(numeric), sum(float), avg, stddev, stddev_samp, stddev_pop, variance, var_samp, var_pop': APPROXIMATE,
   'covar_pop, covar_samp, corr, regr_avgx, regr_avgy, regr_r2, regr_sxx, regr_sxy, regr_syy, regr_slope, regr_intercept':
     { ...APPROXIMATE, args: { 0: FINITE, 1: FINITE } },
   string_agg: { args: { 1: [`', '`, `''`, 'NULL'] } },
