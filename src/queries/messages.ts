@@ -38,6 +38,8 @@ export type ToQueryProcess =
   | { type: 'cancel' }
 
 export type FromQueryProcess =
+  /** The process is connected, and has loaded DuckDB. */
+  | { type: 'ready' }
   | { type: 'piece'; bytes: Uint8Array }
   | { type: 'warning'; text: string }
   /** For the peer's log. */

@@ -31,7 +31,9 @@ export class QueryPool implements AsyncDisposable {
       const query = await read()
       signal.throwIfAborted()
       const process = this.#take()
-      const running = withReaderTimeout(reader, signal, limited => process.run(query, limited, listener))
+      const running = withReaderTimeout(reader, signal, (limited, onReady) =>
+        process.run(query, limited, { ...listener, onReady }),
+      )
       void running.finished.then(() => {
         this.#giveBack(process)
         release()

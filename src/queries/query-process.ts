@@ -12,6 +12,8 @@ const STDERR_TAIL = 1_000
 const MAY_HAVE_COMMITTED = 'a statement that writes may or may not have taken effect'
 
 export interface QueryListener {
+  /** For a reader's query, it is called once the process has started and is connected. */
+  onReady?: () => void
   /** Gets lines for the log. */
   onNote?: (text: string) => void
   /** With `reportsInputs`, it is called before the query reads each input. */
@@ -146,6 +148,7 @@ export class QueryProcess {
       if (message.isSpent) this.kill()
       this.#end(message.error && fromWire(message.error))
     } else if (message.type === 'warning') this.#inbox?.warnings.push(message.text)
+    else if (message.type === 'ready') this.#inbox?.listener.onReady?.()
     else if (message.type === 'note') this.#inbox?.listener.onNote?.(message.text)
     else if (message.type === 'input') {
       this.#inbox?.listener.onInput?.(message.input)

@@ -6,6 +6,7 @@ import {
   hasUsedView,
   isWord,
   limitJobs,
+  preloadSql,
   restrictToTables,
   tokensOf,
   watchInputs,
@@ -67,6 +68,10 @@ export class QueryScope {
     if (reader) restrictToTables(this.#mesh, reader.tables)
     if (this.#query.reportsInputs)
       watchInputs(this.#mesh, input => raceAbort(this.#report(input), this.signal))
+    if (reader) {
+      await preloadSql(this.signal)
+      this.#send({ type: 'ready' })
+    }
     return this.#mesh
   }
 

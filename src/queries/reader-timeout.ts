@@ -2,20 +2,27 @@ import { ShoalError } from '../base/index.ts'
 import type { ListedReader } from '../node/readers.ts'
 import type { RunningQuery } from './query-process.ts'
 
-/** Starts a query, and cancels it if it outlasts the timeout of its reader. */
+/**
+ * Starts a query, and cancels it if it outlasts the timeout of its reader. The start of its process does not count: a
+ * cancellation ends that process, so each retry would time out too.
+ */
 export function withReaderTimeout(
   reader: ListedReader | undefined,
   signal: AbortSignal,
-  start: (signal: AbortSignal) => RunningQuery,
+  start: (signal: AbortSignal, onReady: () => void) => RunningQuery,
 ): RunningQuery {
-  if (reader?.timeoutMs === undefined) return start(signal)
+  if (reader?.timeoutMs === undefined) return start(signal, () => {})
   const { name, timeoutMs } = reader
   const expired = new AbortController()
-  const running = start(AbortSignal.any([signal, expired.signal]))
-  const timer = setTimeout(() => {
+  const expire = (): void => {
     const message = `the query was cancelled after ${timeoutMs / 1000} s, the timeout of the reader ${name}`
     expired.abort(new ShoalError('CANCELLED', { what: 'the query' }, message))
-  }, timeoutMs)
+  }
+  let timer: NodeJS.Timeout | undefined
+  const running = start(
+    AbortSignal.any([signal, expired.signal]),
+    () => (timer ??= setTimeout(expire, timeoutMs)),
+  )
   void running.finished.then(() => clearTimeout(timer))
   return { ...running, pieces: untilExpired(running.pieces, expired.signal) }
 }

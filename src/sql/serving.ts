@@ -4,6 +4,7 @@ export {
   hasUsedView,
   limitJobs,
   parameterTypes,
+  preloadSql,
   requiredColumns,
   restrictToTables,
   resultShape,

@@ -3,6 +3,9 @@ import { environmentOf } from '../../rdd/dataset/context.ts'
 import type { JobLimits } from '../../rdd/dataset/job-groups.ts'
 import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
+import { Database } from '../duckdb/database.ts'
+import { Binder } from '../parser/binder.ts'
+import { Functions } from '../parser/functions.ts'
 import { inferParameterTypes } from '../parser/parameter-types.ts'
 import type { Query } from '../parser/tree.ts'
 import { fixedVersions, type FixedVersion } from '../sources/catalog/fixed-versions.ts'
@@ -19,6 +22,12 @@ export interface ResultShape {
   columns: TypedColumn[]
   /** The syntax tree of the client's own text, if DuckDB can parse that. */
   written: Query | undefined
+}
+
+/** Does the work that only the first query of a process has: loading DuckDB, and listing its functions. */
+export async function preloadSql(signal: AbortSignal): Promise<void> {
+  await using database = await Database.open({ signal })
+  await Functions.of(new Binder(database))
 }
 
 /** Makes all queries of a context those of a reader. It does not restrict statements or RDDs. */
