@@ -20,6 +20,7 @@ export interface InputVersion {
 /** Undefined if a change could go unnoticed. A missing table, for one, may be created, read and dropped again. */
 export function versionOf(input: QueryInput, present: Present): string | undefined {
   if (input.kind === 'directory') return present.revisionOf(input.path)
+  if (input.kind === 'candidate') return present.revisionOf(input.path) ?? 'missing'
   return input.kind === 'date' ? String(Math.floor(present.nowMs / QUARTER_HOUR_MS)) : undefined
 }
 

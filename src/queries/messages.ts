@@ -35,6 +35,7 @@ export type ToQueryProcess =
   | { type: 'more' }
   /** The peer has recorded the version of the oldest unanswered `input`, which may now be read. */
   | { type: 'recorded' }
+  | { type: 'reply'; bytes: Uint8Array }
   | { type: 'cancel' }
 
 export type FromQueryProcess =
@@ -45,5 +46,7 @@ export type FromQueryProcess =
   /** For the peer's log. */
   | { type: 'note'; text: string }
   | { type: 'input'; input: QueryInput }
+  /** For the server that has started the query. The next one waits for the `reply`. */
+  | { type: 'ask'; bytes: Uint8Array }
   /** The last message of a query. `isSpent`: the process must not be reused. */
   | { type: 'end'; error: WireError | undefined; isSpent: boolean }

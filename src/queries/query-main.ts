@@ -39,6 +39,10 @@ class QueryRun {
     this.#scope.onRecorded()
   }
 
+  onReply(bytes: Uint8Array): void {
+    this.#scope.onReply(bytes)
+  }
+
   cancel(): void {
     this.#cancelled.abort(new ShoalError('CANCELLED', { what: 'the query' }, 'the query was cancelled'))
   }
@@ -122,6 +126,7 @@ let current: QueryRun | undefined
 process.on('message', (message: ToQueryProcess) => {
   if (message.type === 'more') current?.onMore()
   else if (message.type === 'recorded') current?.onRecorded()
+  else if (message.type === 'reply') current?.onReply(message.bytes)
   else if (message.type === 'cancel') current?.cancel()
   else {
     current = new QueryRun(message.query)

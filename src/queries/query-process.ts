@@ -18,6 +18,8 @@ export interface QueryListener {
   onNote?: (text: string) => void
   /** With `reportsInputs`, it is called before the query reads each input. */
   onInput?: (input: QueryInput) => void
+  /** Answers `QueryScope.askPeer`, and never rejects. The signal aborts if the query ends first. */
+  onAsk?: ((bytes: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>) | undefined
 }
 
 export interface Answer {
@@ -49,6 +51,7 @@ export class QueryProcess {
   readonly #child: ChildProcess
   readonly #limitBytes: number = SQL_API.memoryBytes
   #inbox: Inbox | undefined
+  #asking: AbortController | undefined
   #isUsable = true
   #stderr = ''
   /** The resident memory at which the watch thread killed the process. */
@@ -150,6 +153,7 @@ export class QueryProcess {
     } else if (message.type === 'warning') this.#inbox?.warnings.push(message.text)
     else if (message.type === 'ready') this.#inbox?.listener.onReady?.()
     else if (message.type === 'note') this.#inbox?.listener.onNote?.(message.text)
+    else if (message.type === 'ask') void this.#reply(message.bytes)
     else if (message.type === 'input') {
       this.#inbox?.listener.onInput?.(message.input)
       this.#send({ type: 'recorded' })
@@ -159,7 +163,16 @@ export class QueryProcess {
     }
   }
 
+  async #reply(question: Uint8Array): Promise<void> {
+    this.#asking = new AbortController()
+    const { signal } = this.#asking
+    const bytes = await this.#inbox?.listener.onAsk?.(question, signal)
+    // The process would take a late reply for one to its next query.
+    if (bytes !== undefined && !signal.aborted) this.#send({ type: 'reply', bytes })
+  }
+
   #end(error: Error | undefined): void {
+    this.#asking?.abort()
     const inbox = this.#inbox
     if (inbox === undefined) return
     this.#inbox = undefined

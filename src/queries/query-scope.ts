@@ -39,6 +39,7 @@ export class QueryScope {
   readonly #inputs = new Map<string, Promise<void>>()
   readonly #unrecorded: (() => void)[] = []
   #mesh: Mesh | undefined
+  #reply: PromiseWithResolvers<Uint8Array> | undefined
 
   constructor(query: Query, signal: AbortSignal, send: (message: FromQueryProcess) => void) {
     this.#query = query
@@ -98,6 +99,17 @@ export class QueryScope {
 
   onRecorded(): void {
     this.#unrecorded.shift()?.()
+  }
+
+  /** Calls the requester's `onAsk` in the peer. Calls must not overlap. */
+  async askPeer(bytes: Uint8Array): Promise<Uint8Array> {
+    this.#reply = Promise.withResolvers()
+    this.#send({ type: 'ask', bytes })
+    return await raceAbort(this.#reply.promise, this.signal)
+  }
+
+  onReply(bytes: Uint8Array): void {
+    this.#reply?.resolve(bytes)
   }
 
   /** Adds a line about a reader's query to the peer's log. */

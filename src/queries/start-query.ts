@@ -27,7 +27,7 @@ export interface SqlParts extends QueryService {
   log: Logger
 }
 
-export interface Requester {
+export interface Requester extends Pick<QueryListener, 'onAsk'> {
   /** It may neither change anything nor see internal paths. */
   isRestricted: boolean
   reader?: Reader | undefined
@@ -48,7 +48,7 @@ export async function startCachedQuery(
   return await results.answer({
     key: hash('sha256', serialize([question, isRestricted, reader])),
     signal,
-    start: (stop, listener) => startQuery(parts, { isRestricted, reader, signal: stop }, read, listener),
+    start: (stop, listener) => startQuery(parts, { ...requester, signal: stop }, read, listener),
     onHit: notes => {
       if (reader === undefined) return
       if (readers?.has(reader) !== true) throw removedReader(reader)
@@ -65,7 +65,7 @@ export async function startQuery(
   listener?: QueryListener,
 ): Promise<RunningQuery> {
   const { queries, addresses, meshKey, readers, log } = parts
-  const { isRestricted, reader, signal } = requester
+  const { isRestricted, reader, signal, onAsk } = requester
   const query = async (): Promise<Query> => ({
     question: await read(),
     isRestricted,
@@ -74,7 +74,7 @@ export async function startQuery(
     peers: addresses(),
     meshKey: meshKey(),
   })
-  if (reader === undefined) return await queries.run(query, signal, listener)
+  if (reader === undefined) return await queries.run(query, signal, { ...listener, onAsk })
   const removed = new AbortController()
   const recheck = (): void => {
     if (readers?.has(reader) !== true) removed.abort(removedReader(reader))
@@ -93,7 +93,7 @@ export async function startQuery(
   const running = await queries.run(
     checked,
     AbortSignal.any([signal, removed.signal]),
-    { ...listener, onNote },
+    { ...listener, onNote, onAsk },
     reader,
   )
   const timer = setInterval(recheck, RECHECK_MS)

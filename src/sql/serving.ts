@@ -1,4 +1,5 @@
 /** The entry point for the processes that answer other people's queries. */
+export { resolveTables, type ResolvedTables } from './api/resolved-tables.ts'
 export {
   fixVersions,
   hasUsedView,
@@ -8,6 +9,7 @@ export {
   requiredColumns,
   restrictToTables,
   resultShape,
+  startBoundRows,
   startRows,
   watchInputs,
 } from './api/served-query.ts'

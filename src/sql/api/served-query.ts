@@ -66,8 +66,18 @@ export async function startRows(
   textOf: Parameters<typeof textRows>[1],
   signal: AbortSignal,
 ): Promise<{ shape: ResultShape; csv: AsyncIterable<Uint8Array> }> {
-  const shape = Promise.withResolvers<ResultShape>()
-  const chunks = textRows(table, textOf, async query => shape.resolve(await shapeOf(query, text)), signal)
+  return await startBoundRows(table, query => shapeOf(query, text), textOf, signal)
+}
+
+/** The same for a caller that chooses what to learn from the bound query. */
+export async function startBoundRows<Shape>(
+  table: Table,
+  describe: (query: BoundQuery) => Promise<Shape>,
+  textOf: Parameters<typeof textRows>[1],
+  signal: AbortSignal,
+): Promise<{ shape: Shape; csv: AsyncIterable<Uint8Array> }> {
+  const shape = Promise.withResolvers<Shape>()
+  const chunks = textRows(table, textOf, async query => shape.resolve(await describe(query)), signal)
   const first = chunks.next()
   first.catch(shape.reject)
   async function* csv(): AsyncGenerator<Uint8Array, void> {

@@ -22,7 +22,7 @@ import {
 } from '../../parser/table-names.ts'
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
-import { reportInputs } from './query-inputs.ts'
+import { inputListeners, reportInputs } from './query-inputs.ts'
 import { View } from './views.ts'
 import { checkReaderQuery, grantOf, viewUsers, type TableGrant } from './table-grant.ts'
 
@@ -118,6 +118,16 @@ export class NamedTables {
     // The errors of a view or a registered query have positions in its own text.
     for (const [name, source] of found) await source.columns(action).catch(rethrowAt(name))
     return new Map(found)
+  }
+
+  /** Resolves a stored name that the query may turn out to have. */
+  async findAhead(name: string, lookup: TableLookup): Promise<TableSource | undefined> {
+    if (!isValidName(name) || this.grantFor(lookup)?.(name) === false) return undefined
+    await inputListeners.get(lookup.resolver)?.({ kind: 'candidate', path: tablePath(name) })
+    const source = await this.#stored(name, undefined, lookup)
+    if (source === undefined) return undefined
+    await inputListeners.get(lookup.resolver)?.({ kind: 'directory', path: tablePath(name) })
+    return firstOf(this.#found, folded(name), source)
   }
 
   async #candidateNames(

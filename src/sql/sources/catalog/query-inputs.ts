@@ -10,6 +10,8 @@ import type { TableGrant } from './table-grant.ts'
 export type QueryInput =
   /** The directory of a stored table or view. */
   | { kind: 'directory'; path: string }
+  /** The same, but it may well be missing. If it is found, it is also reported as a directory. */
+  | { kind: 'candidate'; path: string }
   | { kind: 'date' }
   /** Anything whose changes go unnoticed, such as plain files, the time or random values. */
   | { kind: 'untracked' }

@@ -139,6 +139,10 @@ export class SqlQuery implements ComputedSource {
     this.options = options
   }
 
+  get spec(): QuerySpec {
+    return this.#spec
+  }
+
   get isStored(): boolean {
     return this.#isStored || this.#storedRows !== undefined
   }

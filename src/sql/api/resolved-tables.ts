@@ -1,0 +1,52 @@
+import { inParallel } from '../../base/index.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { Database } from '../duckdb/database.ts'
+import { withZones } from '../duckdb/instants.ts'
+import type { QueryOptions } from '../statements/select/sql-options.ts'
+import type { SqlContext } from './sql-context.ts'
+import { queryOf, Table } from './table.ts'
+
+const LOOKUPS_AT_ONCE = 8
+
+/** Stored tables and views that are looked up before their query is known. */
+export interface ResolvedTables {
+  /** By name, as a query sees them. A name that does not exist, or that a reader may not use, is missing. */
+  columns: Map<string, TypedColumn[]>
+  /** By name, for those that cannot be read. */
+  errors: Map<string, unknown>
+  /** A query that reads exactly the versions with these columns. @param shown Its text in the lists of jobs. */
+  query(sql: string, shown: string): Table
+}
+
+/** For a server that needs the columns of tables in order to write a query. Only views are bound. */
+export async function resolveTables(
+  context: SqlContext,
+  names: readonly string[],
+  options: QueryOptions,
+  signal: AbortSignal,
+): Promise<ResolvedTables> {
+  const { SqlQuery } = await import('./query-engine.ts')
+  const { spec } = await queryOf(context.sql('', options), { signal })
+  const { tables, isZoned, environment, workers, store } = spec
+  const columns = new Map<string, TypedColumn[]>()
+  const errors = new Map<string, unknown>()
+  await using database = await Database.open({ signal })
+  const lookup = { resolver: environment.files, warn: environment.onWarning, database, signal, isZoned }
+  await inParallel(names, LOOKUPS_AT_ONCE, signal, async name => {
+    try {
+      const source = await tables.findAhead(name, lookup)
+      const own = await source?.columns({ runsJobs: false, options: { signal } })
+      if (own !== undefined) columns.set(name, isZoned ? withZones(own) : own)
+    } catch (error) {
+      signal.throwIfAborted()
+      errors.set(name, error)
+    }
+  })
+  const query = (sql: string, shown: string): Table =>
+    new Table(
+      environment,
+      () => ({ text: shown }),
+      async () => new SqlQuery(sql, options, tables, { environment, workers, store }),
+    )
+  return { columns, errors, query }
+}
