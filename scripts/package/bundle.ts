@@ -21,6 +21,7 @@ const NODE_ENTRIES = [
   'node/log/snapshot-worker',
   'node/packages/unpack-worker',
   'node/watch-thread',
+  'postgres/analyzer/analyzer-main',
   'postgres/catalog/catalog-main',
   'postgres/mesh/answer',
   'queries/query-main',

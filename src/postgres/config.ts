@@ -40,20 +40,30 @@ export const POSTGRES = {
   recheckMs: 1_000,
   /** Catalog processes. Each serves one reader, or all holders of a token. */
   catalogsMax: 3,
-  /** Resident memory of a catalog process. Above it the process is killed. */
-  catalogMemoryBytes: 2 ** 30,
+  /** Resident memory of a catalog process or the analyzer. Above it the process is killed. */
+  pgliteMemoryBytes: 2 ** 30,
+  /** One that has more after a query is replaced, because PGlite never returns memory. */
+  pgliteIdleBytesMax: 640 * 2 ** 20,
   /** How long a catalog query may take, with the start of its process. */
   catalogMs: 60_000,
   /** Bytes of the result of a catalog query. */
   catalogResultBytes: 16 * 2 ** 20,
-  /** How long an idle catalog process waits for the next query. */
-  catalogIdleMs: 600_000,
+  /** How long an idle catalog process or analyzer waits for the next query. */
+  pgliteIdleMs: 600_000,
   /** How long a connection's catalog queries share one list of the tables. */
   tableListMs: 1_000,
+  /** How long the analyzer, which translates PostgreSQL's dialect, may take to start. */
+  analyzerStartMs: 60_000,
+  /** How long it may take for one query; then that query fails, and the next one starts a new analyzer. */
+  analysisMs: 10_000,
+  /** Distinct tables, views and WITH queries that a query in PostgreSQL's dialect reads. */
+  queryTablesMax: 500,
 } as const
 
-/** The only database. Clients may ask for any name. */
-export const DATABASE = 'shoal'
+/** The database of each dialect. Both have the same tables, and any other name means the first. */
+export const DATABASES = { shoal: 'shoal', postgres: 'shoal_pg' } as const
+
+export type Dialect = keyof typeof DATABASES
 
 /** That of PGlite, because clients choose their catalog queries by it. */
 export const SERVER_VERSION = { text: '19.0', number: '190000' } as const

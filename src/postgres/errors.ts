@@ -45,6 +45,7 @@ export const SQLSTATE = {
   outOfMemory: '53200',
   tooManyConnections: '53300',
   limitExceeded: '54000',
+  tooComplex: '54001',
   cancelled: '57014',
   shutdown: '57P01',
   systemError: '58000',
@@ -59,6 +60,8 @@ export type Condition = keyof typeof SQLSTATE
 export interface ErrorFields {
   sqlstate: string
   message: string
+  detail?: string | undefined
+  hint?: string | undefined
   /** In characters of the client's text, from 1. */
   position?: number
   /** Drivers recognize some errors by the function of PostgreSQL that raises them. */

@@ -1,6 +1,7 @@
 /**
  * PostgreSQL's protocol, read-only, for dashboards and drivers. The peer holds the connections (`session/`). Queries run in the
- * query processes of SQL over HTTP (`mesh/`), and PGlite answers those about tables and types (`catalog/`).
+ * query processes of SQL over HTTP (`mesh/`), and PGlite answers those about tables and types (`catalog/`). A query
+ * in PostgreSQL's dialect is first translated (`dialect/`) in a process of its own (`analyzer/`).
  *
  * Read first: `session/session.ts`, `statements/statement.ts` and `request.ts`.
  */
@@ -12,8 +13,9 @@ import { ShoalError, sleep, toWire } from '../base/index.ts'
 import type { ReaderDirectory } from '../node/readers.ts'
 import { hostAndPort, type HttpAddress } from '../web/http-address.ts'
 import type { SqlParts } from '../queries/start-query.ts'
+import { AnalyzerQueue } from './analyzer/analyzer-queue.ts'
 import { CatalogPool } from './catalog/catalog-pool.ts'
-import { POSTGRES } from './config.ts'
+import { DATABASES, POSTGRES } from './config.ts'
 import { failure } from './errors.ts'
 import { Authenticator, negotiate, startupSettings, type Account } from './login.ts'
 import { Backends, type BackendParts } from './session/backends.ts'
@@ -54,6 +56,7 @@ export class PostgresListener implements Disposable {
   constructor(options: ListenerOptions) {
     this.#parts = {
       ...options,
+      analyzer: new AnalyzerQueue(),
       catalogs: new CatalogPool(),
       spoolSpace: { directory: options.directory, usedBytes: 0 },
     }
@@ -101,6 +104,7 @@ export class PostgresListener implements Disposable {
     this.#server.close()
     for (const socket of this.#pending) socket.close(stopping())
     for (const { socket } of this.#connections.values()) socket.close(stopping())
+    this.#parts.analyzer.close()
     this.#parts.catalogs.close()
   }
 
@@ -140,6 +144,7 @@ export class PostgresListener implements Disposable {
       socket,
       state,
       user,
+      dialect: startup.parameters.get('database') === DATABASES.postgres ? 'postgres' : 'shoal',
       processId: key.readInt32BE(),
       backends: new Backends(this.#parts, reader),
     })

@@ -1,4 +1,5 @@
 import type { FixedVersion } from '../sql/serving.ts'
+import type { Dialect } from './config.ts'
 
 /** What a session asks of a query process or a catalog process, and what they answer. */
 
@@ -44,6 +45,7 @@ export interface CopyOptions {
 /** A query within a client's text. */
 export interface QueryText {
   route: 'mesh' | 'catalog'
+  dialect: Dialect
   sql: string
   /** The characters before it, for the positions of errors. */
   offset: number
@@ -86,7 +88,7 @@ export function formatAt(formats: readonly Format[], index: number): Format {
 
 /** The head of each answer has the statements, the tables, or a `QueryHead`. */
 export type MeshQuestion =
-  | { kind: 'parse'; text: string }
+  | { kind: 'parse'; text: string; dialect: Dialect }
   | { kind: 'tables' }
   | { kind: 'query'; request: QueryRequest }
 

@@ -141,9 +141,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/node/log': [{ runs: '*' }],
   'src/postgres': [
     { session: '*' },
-    { catalog: 'catalog-pool', mesh: '' },
+    { analyzer: 'analyzer-queue', catalog: 'catalog-pool', mesh: '' },
     { dialect: 'analyzer' },
-    { statements: '*', values: '*' },
+    { pglite: '*', statements: '*', values: '*' },
     { wire: '*' },
   ],
   'src/rdd': [
@@ -215,7 +215,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
     {
-      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served-query sql-context table table-registry text-table udf',
+      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine resolved-tables served-query sql-context table table-registry text-table udf',
     },
     { frame: '*', streams: '*' },
     {
@@ -296,7 +296,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       workbook: 'workbook-files',
     },
     {
-      catalog: 'catalog listing named-tables query-inputs table-grant views',
+      catalog: 'catalog fixed-versions listing named-tables query-inputs table-grant views',
       files: '*',
       inference:
         'common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { invalidOption, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
-import { DATABASE } from '../../postgres/config.ts'
+import { DATABASES } from '../../postgres/config.ts'
 import { PostgresListener, type ListenerOptions } from '../../postgres/listener.ts'
 import { isLoopbackHost } from '../../postgres/login.ts'
 import { hostAndPort, parseHttpAddress, type HttpAddress } from '../../web/http-address.ts'
@@ -43,7 +43,7 @@ export async function preparePostgres(
     await writeFile(file, `${port}\n`)
     const isWildcard = at.host === '0.0.0.0' || at.host === '::'
     const host = isWildcard ? (settings.httpHost?.[0] ?? hostOf(peer.addresses()[0] ?? '')) : at.host
-    const url = `postgresql://${hostAndPort(host, port)}/${DATABASE}${isLoopbackHost(at.host) ? '' : '?sslmode=require'}`
+    const url = `postgresql://${hostAndPort(host, port)}/${DATABASES.shoal}${isLoopbackHost(at.host) ? '' : '?sslmode=require'}`
     peer.tellPostgres(url)
     log.info({ url }, 'serves PostgreSQL clients')
   }

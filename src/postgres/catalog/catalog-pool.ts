@@ -1,9 +1,12 @@
-import { raceAbort, withDeadline } from '../../base/index.ts'
+import { moduleBeside, raceAbort, withDeadline } from '../../base/index.ts'
 import type { Reader } from '../../node/readers.ts'
 import { POSTGRES } from '../config.ts'
+import { PgliteProcess } from '../pglite/pglite-process.ts'
 import type { CatalogQuestion } from '../request.ts'
-import { CatalogProcess } from './catalog-process.ts'
 
+type CatalogProcess = PgliteProcess<CatalogQuestion>
+
+const MAIN = moduleBeside(import.meta.url, 'catalog-main')
 /** The user of all tokens in the catalog. */
 const TOKEN_USER = 'read'
 
@@ -45,7 +48,7 @@ export class CatalogPool {
       if (evicted === undefined) return undefined
       evicted.kill()
     }
-    const process = own ?? new CatalogProcess(reader?.name ?? TOKEN_USER)
+    const process = own ?? new PgliteProcess('catalog', MAIN, reader?.name ?? TOKEN_USER)
     this.#processes.delete(key)
     this.#processes.set(key, process)
     return process

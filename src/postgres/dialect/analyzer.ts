@@ -1,11 +1,14 @@
 import type { PGlite } from '@electric-sql/pglite'
 import { identifier, literal } from '../../sql/duckdb/sql-text.ts'
-import { failure, PostgresError, SQLSTATE } from '../errors.ts'
+import { DATABASES } from '../config.ts'
+import { failure } from '../errors.ts'
+import { extendedQuery, openPglite, readReply, runScript } from '../pglite/backend.ts'
 import type { BoundValue, Description } from '../request.ts'
 import { binaryItems } from '../values/arrays.ts'
 import { textOfBinary } from '../values/binary.ts'
-import { declaredName, typeOfOid } from '../values/types.ts'
-import { BodyReader, cstring, int32, list, message, messagesIn, utf8 } from '../wire/encoding.ts'
+import { typeOfOid } from '../values/types.ts'
+import { BodyReader, utf8 } from '../wire/encoding.ts'
+import { HiddenSchemas } from './hidden-schemas.ts'
 import { printStatement, type PrintedQuery } from './printer/queries.ts'
 import type { BuiltIns, DeclaredTable } from './printer/scope.ts'
 import { refuse } from './refusal.ts'
@@ -34,15 +37,20 @@ const CONSTANTS_AT_ONCE = 1_000
 export class Analyzer implements AsyncDisposable {
   readonly #database: PGlite
   readonly #builtIns: BuiltIns
+  readonly #schemas: HiddenSchemas
 
   private constructor(database: PGlite, builtIns: BuiltIns) {
     this.#database = database
     this.#builtIns = builtIns
+    this.#schemas = new HiddenSchemas(database)
   }
 
   static async open(): Promise<Analyzer> {
-    const { PGlite } = await import('@electric-sql/pglite')
-    const database = await PGlite.create()
+    const database = await openPglite("queries in PostgreSQL's dialect")
+    await database.exec(`
+      UPDATE pg_database SET datname = '${DATABASES.postgres}' WHERE datname = current_database();
+      DROP SCHEMA public;
+      SET log_min_messages = fatal; SET client_min_messages = log; SET debug_pretty_print = off`)
     return new Analyzer(database, {
       types: await namesByOid(database, 'typname FROM pg_type'),
       operators: await namesByOid(database, 'oprname FROM pg_operator'),
@@ -53,13 +61,18 @@ export class Analyzer implements AsyncDisposable {
 
   /** One at a time. @throws PostgresError */
   async translate({ sql, parameters, values, timeZone, tables }: TranslationRequest): Promise<Translation> {
-    await this.#database.exec('BEGIN')
+    // It could be the row type of another user's table, which an error would then name.
+    const foreign = parameters.find(oid => oid !== 0 && !this.#builtIns.types.has(oid))
+    if (foreign !== undefined) refuse(`a parameter of the type with OID ${foreign}`, 'send it as text')
+    const schema = await this.#schemas.of(tables)
+    const declared = new Map(schema.oids.map((oid, at) => [oid, tables[at]!]))
     try {
-      const declared = await this.#declare(tables)
-      await this.#database
-        .exec(`SET LOCAL TimeZone = ${literal(timeZone)}; SET LOCAL client_min_messages = log;
-        SET LOCAL debug_pretty_print = off; SET LOCAL debug_print_parse = on`)
-      const { tree, description } = await this.#analyze(sql, parameters)
+      await runScript(
+        this.#database,
+        `BEGIN; ALTER SCHEMA ${schema.name} RENAME TO public;
+        SET LOCAL TimeZone = ${literal(timeZone)}; SET LOCAL debug_print_parse = on`,
+      )
+      const { tree, description } = await this.#analyze(sql, parameters, 0)
       if (values === undefined) return { description }
       const constants = await this.#constants(description.parameters, values)
       return {
@@ -67,27 +80,12 @@ export class Analyzer implements AsyncDisposable {
         query: printStatement(readTree(tree), { ...this.#builtIns, tables: declared, parameters: constants }),
       }
     } finally {
-      await this.#database.exec('ROLLBACK')
+      await runScript(this.#database, 'ROLLBACK')
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#database.close()
-  }
-
-  async #declare(tables: readonly DeclaredTable[]): Promise<Map<number, DeclaredTable>> {
-    const declared = new Map<number, DeclaredTable>()
-    for (const table of tables) {
-      const name = `public.${identifier(table.name)}`
-      const columns = table.columns.map(
-        each => `NULL::${declaredName(each.type)} AS ${identifier(each.name)}`,
-      )
-      const results = await this.#database.exec(
-        `CREATE VIEW ${name} AS SELECT ${columns.join()}; SELECT ${literal(name)}::regclass::oid`,
-      )
-      declared.set(Number(results[1]!.rows[0]!['oid']), table)
-    }
-    return declared
   }
 
   /** Bind would plan the query, which evaluates constant calls. So the values are analyzed as literals. */
@@ -101,6 +99,8 @@ export class Analyzer implements AsyncDisposable {
       (oid, at) =>
         `${literal(textOf(oid, values[at]!))}::${identifier(this.#builtIns.types.get(oid) ?? 'record')}`,
     )
+    if (items.some(item => item.includes('\0')))
+      throw failure('invalidCharacter', 'invalid byte sequence for encoding "UTF8": 0x00')
     const constants: Node[] = []
     for (let at = 0; at < items.length; at += CONSTANTS_AT_ONCE) {
       const { tree } = await this.#analyze(`SELECT ${items.slice(at, at + CONSTANTS_AT_ONCE).join()}`, [])
@@ -109,40 +109,15 @@ export class Analyzer implements AsyncDisposable {
     return constants
   }
 
+  /** @param offset Without it, an error has no position. */
   async #analyze(
     sql: string,
     parameters: readonly number[],
+    offset?: number,
   ): Promise<{ tree: string; description: Description }> {
-    const unnamed = cstring('')
-    const request = [
-      message('P', unnamed, cstring(sql), list(parameters, int32)),
-      message('D', Buffer.from('S'), unnamed),
-      message('S'),
-    ]
-    const description: Description = { parameters: [], fields: [] }
-    let tree: string | undefined
-    for (const { type, body } of messagesIn(
-      Buffer.from(await this.#database.execProtocolRaw(Buffer.concat(request))),
-    )) {
-      const reader = new BodyReader(body)
-      if (type === 't') description.parameters = reader.list(() => reader.int32())
-      if (type === 'T')
-        description.fields = reader.list(() => {
-          const name = reader.cstring()
-          const numbers = reader.bytes(18)
-          return { name, oid: numbers.readInt32BE(6), modifier: numbers.readInt32BE(12) }
-        })
-      if (type !== 'E' && type !== 'N') continue
-      const fields = new Map<string, string>()
-      for (let letter = reader.letter(); letter !== '\0'; letter = reader.letter())
-        fields.set(letter, reader.cstring())
-      if (type === 'E')
-        throw new PostgresError({
-          sqlstate: fields.get('C') ?? SQLSTATE.internalError,
-          message: fields.get('M') ?? '',
-        })
-      if (fields.get('M') === 'parse tree:') tree ??= fields.get('D')
-    }
+    const reply = await this.#database.execProtocolRaw(extendedQuery(sql, parameters))
+    const { description, notices } = readReply(reply, { endsWith: 'Tn', offset })
+    const tree = notices.find(fields => fields.get('M') === 'parse tree:')?.get('D')
     return { tree: tree ?? refuse('this statement'), description }
   }
 }

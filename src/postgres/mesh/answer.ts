@@ -14,18 +14,24 @@ import { declaredName } from '../values/types.ts'
 import { jsonMessage } from '../wire/encoding.ts'
 import { MeshQuery } from './mesh-query.ts'
 import { resultRows } from './result-rows.ts'
+import { TranslatedQuery } from './translated-query.ts'
 
 const LOOKUPS_AT_ONCE = 2
 
 /** The listener's entry in a query process. */
 export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncGenerator<Buffer, void> {
-  let query: MeshQuery | undefined
+  let query: MeshQuery | TranslatedQuery | undefined
   try {
-    if (question.kind === 'parse') yield jsonMessage(ANSWER.head, parseScript(question.text))
+    if (question.kind === 'parse')
+      yield jsonMessage(ANSWER.head, parseScript(question.text, question.dialect))
     else if (question.kind === 'tables') yield jsonMessage(ANSWER.head, await catalogTables(scope))
     else {
-      query = new MeshQuery(question.request, scope)
-      yield* answerQuery(query, question.request, scope)
+      const { request } = question
+      query =
+        request.query.dialect === 'postgres'
+          ? new TranslatedQuery(request, scope)
+          : new MeshQuery(request, scope)
+      yield* answerQuery(query, request, scope)
     }
   } catch (error) {
     // To the peer, this answer looks like any other.
@@ -35,7 +41,7 @@ export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncG
 }
 
 async function* answerQuery(
-  query: MeshQuery,
+  query: MeshQuery | TranslatedQuery,
   request: QueryRequest,
   scope: QueryScope,
 ): AsyncGenerator<Buffer, void> {

@@ -28,7 +28,7 @@ const UNKNOWN_OID = 705
 /** The protocol counts parameters and columns in 16 bits. */
 const COUNT_MAX = 65_535
 
-/** Describes a client's query, and runs it on the mesh if it is bound. */
+/** Describes a query in Shoal's dialect, and runs it on the mesh if it is bound. */
 export class MeshQuery {
   readonly #request: QueryRequest
   readonly #scope: QueryScope

@@ -1,8 +1,9 @@
 import { moduleBeside, raceAbort } from '../../base/index.ts'
 import type { Reader } from '../../node/readers.ts'
-import { startCachedQuery, type SqlParts } from '../../queries/start-query.ts'
+import { startCachedQuery, type Requester, type SqlParts } from '../../queries/start-query.ts'
+import type { AnalyzerQueue } from '../analyzer/analyzer-queue.ts'
 import type { CatalogPool } from '../catalog/catalog-pool.ts'
-import { POSTGRES } from '../config.ts'
+import { POSTGRES, type Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
 import type { CatalogTable, MeshQuestion, QueryHead, QueryRequest } from '../request.ts'
 import { parseScript } from '../statements/parse-script.ts'
@@ -17,6 +18,7 @@ const PARSED_HERE_CHARS = 8_192
 const FINISH_MS = 200
 
 export interface BackendParts extends SqlParts {
+  analyzer: AnalyzerQueue
   catalogs: CatalogPool
   spoolSpace: SpoolSpace
 }
@@ -36,9 +38,9 @@ export class Backends {
     return this.#reader !== undefined
   }
 
-  async parse(text: string, signal: AbortSignal): Promise<Statement[]> {
-    if (text.length <= PARSED_HERE_CHARS) return parseScript(text)
-    return await onlyHead(await this.#askMesh({ kind: 'parse', text }, signal), signal)
+  async parse(text: string, dialect: Dialect, signal: AbortSignal): Promise<Statement[]> {
+    if (text.length <= PARSED_HERE_CHARS) return parseScript(text, dialect)
+    return await onlyHead(await this.#askMesh({ kind: 'parse', text, dialect }, signal), signal)
   }
 
   async describe(request: Omit<QueryRequest, 'binding' | 'copy'>, signal: AbortSignal): Promise<QueryHead> {
@@ -73,7 +75,12 @@ export class Backends {
 
   async #askMesh(request: MeshQuestion, signal: AbortSignal): Promise<AnswerStream> {
     const stop = new AbortController()
-    const requester = { isRestricted: true, reader: this.#reader, signal: stop.signal }
+    const requester: Requester = {
+      isRestricted: true,
+      reader: this.#reader,
+      signal: stop.signal,
+      onAsk: (question, ended) => this.#parts.analyzer.ask(this.#reader?.name, question, ended),
+    }
     const starting = startCachedQuery(this.#parts, requester, { kind: 'module', url: ANSWER_MODULE, request })
     const { pieces, warnings } = await raceAbort(starting, signal).catch((error: unknown) => {
       stop.abort(error)

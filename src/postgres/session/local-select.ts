@@ -1,4 +1,4 @@
-import { DATABASE, SERVER_VERSION } from '../config.ts'
+import { DATABASES, SERVER_VERSION, type Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
 import { formatAt, type Binding, type Description } from '../request.ts'
 import type { LocalItem } from '../statements/statement.ts'
@@ -13,6 +13,7 @@ import type { SessionState } from './session-state.machine.ts'
 export interface SessionFacts {
   state: SessionState
   user: string
+  dialect: Dialect
   /** What PostgreSQL's clients take for the server's process. */
   processId: number
 }
@@ -62,7 +63,7 @@ export function localRow(
 function evaluate(
   call: LocalItem['call'],
   args: readonly string[],
-  { state, user, processId }: SessionFacts,
+  { state, user, dialect, processId }: SessionFacts,
 ): string {
   const [first = '', value] = args
   switch (call) {
@@ -71,7 +72,7 @@ function evaluate(
     case 'version':
       return `PostgreSQL ${SERVER_VERSION.text} (Shoal)`
     case 'current_database':
-      return DATABASE
+      return DATABASES[dialect]
     case 'current_schema':
       return 'public'
     case 'current_user':

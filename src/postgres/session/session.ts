@@ -82,8 +82,8 @@ export class Session {
   }
 
   async #simpleQuery(sql: string): Promise<void> {
-    const { socket, objects, backends } = this.#parts
-    for (const statement of await backends.parse(sql, this.#signal())) {
+    const { socket, objects, backends, dialect } = this.#parts
+    for (const statement of await backends.parse(sql, dialect, this.#signal())) {
       const executor: Executor = this.#executor()
       executor.check(statement)
       const formats = statement.kind === 'fetch' ? objects.cursor(statement.name).binding.formats : []
@@ -103,9 +103,9 @@ export class Session {
 
   /** A query is not checked before it is described or run, which would take another turn in a query process. */
   async #parse({ name, sql, parameters }: ClientMessage & { type: 'parse' }): Promise<void> {
-    const { socket, objects, backends } = this.#parts
+    const { socket, objects, backends, dialect } = this.#parts
     if (name === '') objects.closeStatements(name)
-    const [statement, second] = await backends.parse(sql, this.#signal())
+    const [statement, second] = await backends.parse(sql, dialect, this.#signal())
     if (statement === undefined || second !== undefined)
       throw failure('syntaxError', 'cannot insert multiple commands into a prepared statement')
     objects.addStatement(name, { statement, parameters, sizeBytes: sql.length + 8 * parameters.length })

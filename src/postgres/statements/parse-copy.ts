@@ -11,7 +11,7 @@ const FORMATS = ['text', 'csv', 'binary'] as const
 /** What follows COPY. */
 export function parseCopy(reader: TokenReader): Statement {
   const inner = reader.parenthesized()
-  const query = inner === undefined ? tableQuery(reader) : queryText(reader.text, inner)
+  const query = inner === undefined ? tableQuery(reader) : queryText(reader.text, inner, reader.dialect)
   if (reader.accept('from')) throw readOnlyError('copy from')
   reader.expect('to')
   if (!reader.accept('stdout')) throw readOnlyError('copy to a file')
@@ -24,7 +24,7 @@ function tableQuery(reader: TokenReader): QueryText {
   const list = reader.parenthesized()
   const columns = list === undefined ? '*' : reader.text.slice(list[0]!.start, list.at(-1)!.end)
   const sql = `SELECT ${columns} FROM ${path.map(identifier).join('.')}`
-  return queryText(sql, tokensOf(sql))
+  return queryText(sql, tokensOf(sql), reader.dialect)
 }
 
 /** Reads both `(FORMAT csv, HEADER true)` and the older `CSV HEADER`. */

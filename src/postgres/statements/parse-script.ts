@@ -1,5 +1,5 @@
 import { isSign, isWord, tokensOf, type Token } from '../../sql/parser/tokens.ts'
-import { POSTGRES } from '../config.ts'
+import { POSTGRES, type Dialect } from '../config.ts'
 import { failure, PostgresError } from '../errors.ts'
 import { parseCopy } from './parse-copy.ts'
 import { parseLocalSelect } from './parse-local.ts'
@@ -42,7 +42,7 @@ const COMMANDS: Readonly<Record<string, (reader: TokenReader) => Statement>> = {
 }
 
 /** Splits a client's text into statements. There is at least one. */
-export function parseScript(text: string): Statement[] {
+export function parseScript(text: string, dialect: Dialect = 'shoal'): Statement[] {
   const parts: Token[][] = [[]]
   for (const token of tokensOf(text)) {
     if (isSign(token, ';')) parts.push([])
@@ -51,28 +51,32 @@ export function parseScript(text: string): Statement[] {
   const statements = parts.filter(({ length }) => length > 0)
   if (statements.length > POSTGRES.statementsMax)
     throw failure('limitExceeded', `a message may have ${POSTGRES.statementsMax} statements`)
-  return statements.length === 0 ? [{ kind: 'empty' }] : statements.map(tokens => parseOrRefuse(text, tokens))
+  return statements.length === 0
+    ? [{ kind: 'empty' }]
+    : statements.map(tokens => parseOrRefuse(text, tokens, dialect))
 }
 
-function parseOrRefuse(text: string, tokens: readonly Token[]): Statement {
+function parseOrRefuse(text: string, tokens: readonly Token[], dialect: Dialect): Statement {
   try {
-    return parseStatement(text, tokens)
+    return parseStatement(text, tokens, dialect)
   } catch (error) {
     if (error instanceof PostgresError) return { kind: 'refused', error: error.fields }
     throw error
   }
 }
 
-function parseStatement(text: string, tokens: readonly Token[]): Statement {
-  const reader = new TokenReader(text, tokens)
+function parseStatement(text: string, tokens: readonly Token[], dialect: Dialect): Statement {
+  const reader = new TokenReader(text, tokens, dialect)
   const showsTables =
-    isWord(tokens[0], 'show') && tokens.some(token => isWord(token, 'tables', 'tblproperties'))
+    dialect === 'shoal' &&
+    isWord(tokens[0], 'show') &&
+    tokens.some(token => isWord(token, 'tables', 'tblproperties'))
   const command = showsTables ? undefined : reader.acceptAny(...Object.keys(COMMANDS))
   if (command === undefined) {
     const items = parseLocalSelect(reader)
     return items
       ? { kind: 'local', tag: 'SELECT 1', items }
-      : { kind: 'query', query: queryText(text, tokens) }
+      : { kind: 'query', query: queryText(text, tokens, dialect) }
   }
   const statement = COMMANDS[command]!(reader)
   reader.end()
@@ -163,7 +167,13 @@ function parseDeclare(reader: TokenReader): Statement {
   reader.expect('cursor')
   const isHeld = reader.acceptAny('with hold', 'without hold') === 'with hold'
   reader.expect('for')
-  return { kind: 'declare', name, isBinary, isHeld, query: queryText(reader.text, reader.query()) }
+  return {
+    kind: 'declare',
+    name,
+    isBinary,
+    isHeld,
+    query: queryText(reader.text, reader.query(), reader.dialect),
+  }
 }
 
 function parseFetch(tag: 'FETCH' | 'MOVE', reader: TokenReader): Statement {

@@ -1,5 +1,5 @@
 import { argumentsAt, isSign, isWord, type Token } from '../../sql/parser/tokens.ts'
-import { DATABASE } from '../config.ts'
+import { DATABASES, type Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
 import type { QueryText } from '../request.ts'
 import { clientLiterals, type Replacement } from './client-literals.ts'
@@ -15,18 +15,21 @@ const WRITES = [
 ]
 const CATALOG_SCHEMAS = ['pg_catalog', 'information_schema']
 const CATALOG_FUNCTION =
-  /^(?:pg_\w+|has_\w+_privilege|to_reg\w+|\w+_description|current_(?:database|schemas?|setting)|format_type|set_config|version)$/
+  /^(?:pg_\w+|has_\w+_privilege|to_reg\w+|table_to_xml\w*|\w+_description|current_(?:database|schemas?|setting)|format_type|set_config|version)$/
 const CATALOG_WORD =
   /^(?:reg(?:class|type|proc|namespace)|(?:current|session)_user|current_(?:schema|catalog|role))$/
 const AFTER_FROM = 'select where group having window qualify order limit values'.split(' ')
 
 /** @throws PostgresError for a statement that writes */
-export function queryText(text: string, tokens: readonly Token[]): QueryText {
+export function queryText(text: string, tokens: readonly Token[], dialect: Dialect): QueryText {
   refuseWrites(tokens)
   const tables = tablePositions(tokens)
   const isForCatalog = tokens.some((token, at) => {
     const next = tokens[at + 1]
     if (!isIdentifier(token)) return false
+    // The translation knows the ordinary functions, types and operators of that schema.
+    if (isSign(next, '.') && dialect === 'postgres' && token.value === 'pg_catalog')
+      return tokens[at + 2]?.value.startsWith('pg_') === true
     if (isSign(next, '.')) return CATALOG_SCHEMAS.includes(token.value)
     if (isSign(next, '(')) return CATALOG_FUNCTION.test(token.value)
     return tables.has(at)
@@ -38,13 +41,24 @@ export function queryText(text: string, tokens: readonly Token[]): QueryText {
   const { start } = tokens[0]!
   let sql = ''
   let copied = start
-  for (const each of isForCatalog ? [] : replacements(tokens, tables)) {
+  for (const each of isForCatalog || dialect === 'postgres' ? [] : replacements(tokens, tables)) {
     // Spaces preserve the positions of errors.
     sql += text.slice(copied, each.start) + each.text.padEnd(each.end - each.start)
     copied = each.end
   }
   sql += text.slice(copied, tokens.at(-1)!.end)
-  return { route: isForCatalog ? 'catalog' : 'mesh', sql, offset: characters(text.slice(0, start)) }
+  return { route: isForCatalog ? 'catalog' : 'mesh', dialect, sql, offset: characters(text.slice(0, start)) }
+}
+
+/** The names that may be stored tables in a query of PostgreSQL's dialect. Some are those of WITH queries. */
+export function possibleTables(tokens: readonly Token[]): string[] {
+  const names = new Set<string>()
+  for (let at of tablePositions(tokens)) {
+    while (isSign(tokens[at + 1], '.')) at += 2
+    const isKeyword = isWord(tokens[at], 'select', 'with', 'table', 'lateral', 'only')
+    if (isIdentifier(tokens[at]) && !isKeyword && !isSign(tokens[at + 1], '(')) names.add(tokens[at]!.value)
+  }
+  return [...names]
 }
 
 export function characters(text: string): number {
@@ -88,7 +102,10 @@ function tablePositions(tokens: readonly Token[]): Set<number> {
   for (const [at, token] of tokens.entries()) {
     const before = tokens[at - 1]
     const depth = clauses.length - 1
-    if (isSign(token, '(', '[', '{')) {
+    // After a name and a dot, even a keyword is a name.
+    if (isIdentifier(token) && isSign(before, '.') && /^\D/.test(tokens[at - 2]?.value ?? '')) continue
+    if (isWord(token, 'only') && positions.has(at)) positions.add(at + 1)
+    else if (isSign(token, '(', '[', '{')) {
       if (positions.has(at)) positions.add(at + 1)
       if (isWord(before, 'extract', 'substring', 'trim', 'overlay')) clauses.push('call')
       else clauses.push(positions.has(at) ? 'from' : 'other')
@@ -110,7 +127,7 @@ function schemaPrefixes(tokens: readonly Token[], tables: ReadonlySet<number>): 
     isIdentifier(tokens[at]) && tokens[at]!.value === name && isSign(tokens[at + 1], '.')
   const prefixes = [...tokens.keys()]
     .filter(at => isQualifier(at, 'public') && isIdentifier(tokens[at + 2]))
-    .map(at => ({ first: isQualifier(at - 2, DATABASE) ? at - 2 : at, name: at + 2 }))
+    .map(at => ({ first: isQualifier(at - 2, DATABASES.shoal) ? at - 2 : at, name: at + 2 }))
   if (prefixes.length === 0) return []
   const tableNames = new Set(Array.from(tables, at => tokens[at]?.value))
   const cteEnds = cteEndsOf(tokens)

@@ -1,5 +1,6 @@
 import { TokenCursor } from '../../sql/parser/token-cursor.ts'
 import { argumentsAt, isSign, type Token } from '../../sql/parser/tokens.ts'
+import type { Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
 
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', t: '\t', n: '\n', f: '\f', r: '\r' }
@@ -10,10 +11,12 @@ const NAME_CHARS_MAX = 256
 export class TokenReader extends TokenCursor {
   /** The client's whole text. */
   readonly text: string
+  readonly dialect: Dialect
 
-  constructor(text: string, tokens: readonly Token[]) {
+  constructor(text: string, tokens: readonly Token[], dialect: Dialect) {
     super(tokens)
     this.text = text
+    this.dialect = dialect
   }
 
   /** Consumes and returns the first of these phrases, such as `with hold`, that comes next. */

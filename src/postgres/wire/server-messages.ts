@@ -89,6 +89,8 @@ function report(type: string, severity: string, fields: ErrorFields): Buffer {
     V: severity,
     C: fields.sqlstate,
     M: fields.message,
+    D: fields.detail,
+    H: fields.hint,
     P: fields.position,
     R: fields.routine,
   }

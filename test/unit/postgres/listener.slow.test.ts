@@ -8,6 +8,7 @@ import { SQL_API } from '../../../src/queries/config.ts'
 import { connectTo, override, useListener } from '../../support/postgres/use-listener.ts'
 
 const server = useListener({ cachesResults: true })
+const DATABASES = ['shoal', 'shoal_pg']
 const LARGE = `select i, repeat('x', 1000) from range(3000) t(i)`
 
 beforeAll(async () => {
@@ -117,8 +118,13 @@ describe('a reader', () => {
     return `${response.status} ${await response.text()}`
   }
 
-  test('queries its tables and views, under its name', async () => {
-    const { values } = await connectTo(server.url('finance', 'right'))
+  const outcomeOf = async (sql: string, database = 'shoal_pg') => {
+    const { client } = await connectTo(server.url('finance', 'right'), database)
+    return await client.query(sql).catch(error => ({ ...error, message: error.message }))
+  }
+
+  test.for(DATABASES)('queries its tables and views, under its name: %s', async database => {
+    const { values } = await connectTo(server.url('finance', 'right'), database)
     expect(await values('select * from REVENUE, report_names natural join report_ids')).toEqual([
       '5',
       '1',
@@ -159,59 +165,91 @@ describe('a reader', () => {
     [`from report_names where if(id = 2, name::int, 0) = 0`, undefined],
     ['show tables', undefined],
   ])('learns nothing hidden from: %s', async ([sql, code]) => {
-    const { client } = await connectTo(server.url('finance', 'right'))
-    const outcome = await client.query(sql).catch(error => ({ ...error, message: error.message }))
+    const outcome = await outcomeOf(sql, 'shoal')
     const response = await overHttp(sql)
     expect(outcome.code, outcome.message).toBe(code)
     expect(response.startsWith('200')).toBe(code === undefined)
-    const shown = JSON.stringify(outcome) + response
+    const translated = await outcomeOf(sql.replace(/^from/, 'select * from'))
+    if (code !== undefined) expect(translated.code).toMatch(/^(?:0A|2|42|58P)/)
+    const shown = JSON.stringify([outcome, translated]) + response
     expect(sql.includes('secret_people') ? shown.replaceAll('secret_people', '') : shown).not.toContain(
       'secret',
     )
   })
 
-  test('sees only its own names in the catalog, which neither reads nor escalates', async () => {
-    const { values, sqlstate } = await connectTo(server.url('finance', 'right'))
-    const names = await values(
-      `select relname from pg_class where relnamespace = 'public'::regnamespace order by 1`,
-    )
-    expect(names).toEqual([
-      'report_broken',
-      'report_failing',
-      'report_ids',
-      'report_lost',
-      'report_names',
-      'revenue',
-    ])
-    expect(String(await values(`select pg_get_viewdef('report_ids')`))).not.toContain('secret')
-    expect(await sqlstate('select * from pg_class, revenue')).toBe('0A000')
-    expect(await sqlstate(`select pg_catalog.table_to_xml('revenue', true, true, '')`)).toBe('0A000')
-    expect(await sqlstate(`select set_config('role', 'postgres', true) from pg_class`)).toBe('42501')
-    expect(await sqlstate(`select pg_ls_dir('.')`)).toBe('42501')
-    expect(server.logged.join()).toContain('there is no table secret_gone')
+  test.for([
+    'select * from NAME',
+    'select * from public.NAME',
+    'select secret_cod from revenue, NAME',
+    'select NAME.id from revenue',
+    'select (null::NAME).id',
+    'select null::public._NAME',
+    `select 'NAME'::"regclass"`,
+    `select nextval('NAME')`,
+    'select * from U&"NAME"',
+  ])('cannot tell a table that the analyzer has seen from a missing one: %s', async sql => {
+    const { values } = await connectTo(server.url(), 'shoal_pg')
+    await values('select $1 from revenue, secret_people', [sql])
+    const hidden = JSON.stringify(await outcomeOf(sql.replace('NAME', 'secret_people')))
+    const missing = await outcomeOf(sql.replace('NAME', 'absent_people'))
+    expect(missing.code).toMatch(/^42/)
+    expect(JSON.parse(hidden.replaceAll('secret_people', 'absent_people'))).toEqual(missing)
   })
 
-  test('sees each change of its tables in the catalog at once, and gains no rights by it', async () => {
-    override(POSTGRES, { tableListMs: 0 })
-    const { values, sqlstate } = await connectTo(server.url('finance', 'right'))
-    const columns = `select relname || '.' || attname from pg_class join pg_attribute on attrelid = oid
-      where relname like '%_added' and attnum > 0 order by 1`
-    const oid = await values(`select 'revenue'::regclass::oid`)
-    for (const [change, expected] of [
-      ['create table report_added (a int); create table secret_added (a int)', ['report_added.a']],
-      ['alter table report_added add column b int', ['report_added.a', 'report_added.b']],
-      ['drop table report_added; create view report_added as select 1 as c', ['report_added.c']],
-      ['drop view report_added; drop table secret_added', []],
-    ]) {
-      await server.peer.mesh.execute(change)
-      expect(await values(columns), change).toEqual(expected)
-      expect(await values('select session_user, current_user')).toEqual(['finance', 'finance'])
-      // The next change then follows a failed transaction.
-      expect(await sqlstate(`select set_config('role', 'postgres', true) from pg_class`)).toBe('42501')
-      expect(await sqlstate('select * from pg_authid')).toBe('42501')
-    }
-    expect(await values(`select 'revenue'::regclass::oid`)).toEqual(oid)
+  test("cannot make a translated condition fail on a view's hidden row", async () => {
+    const sql = 'select name from report_names where case when id = 2 then name::int else 0 end = 0'
+    expect(await outcomeOf(sql)).toMatchObject({ rows: [{ name: 'ann' }] })
+    expect(server.logged).toContain(JSON.stringify({ reader: 'finance', text: sql }))
   })
+
+  test.for(DATABASES)(
+    'sees only its own names in the catalog, which neither reads nor escalates: %s',
+    async database => {
+      const { values, sqlstate } = await connectTo(server.url('finance', 'right'), database)
+      const names = await values(
+        `select relname from pg_class where relnamespace = 'public'::regnamespace order by 1`,
+      )
+      expect(names).toEqual([
+        'report_broken',
+        'report_failing',
+        'report_ids',
+        'report_lost',
+        'report_names',
+        'revenue',
+      ])
+      expect(String(await values(`select pg_get_viewdef('report_ids')`))).not.toContain('secret')
+      expect(await sqlstate('select * from pg_class, revenue')).toBe('0A000')
+      expect(await sqlstate(`select pg_catalog.table_to_xml('revenue', true, true, '')`)).toBe('0A000')
+      expect(await sqlstate(`select set_config('role', 'postgres', true) from pg_class`)).toBe('42501')
+      expect(await sqlstate(`select pg_ls_dir('.')`)).toBe('42501')
+      expect(server.logged.join()).toContain('there is no table secret_gone')
+    },
+  )
+
+  test.for(DATABASES)(
+    'sees each change of its tables in the catalog at once, and gains no rights by it: %s',
+    async database => {
+      override(POSTGRES, { tableListMs: 0 })
+      const { values, sqlstate } = await connectTo(server.url('finance', 'right'), database)
+      const columns = `select relname || '.' || attname from pg_class join pg_attribute on attrelid = oid
+      where relname like '%_added' and attnum > 0 order by 1`
+      const oid = await values(`select 'revenue'::regclass::oid`)
+      for (const [change, expected] of [
+        ['create table report_added (a int); create table secret_added (a int)', ['report_added.a']],
+        ['alter table report_added add column b int', ['report_added.a', 'report_added.b']],
+        ['drop table report_added; create view report_added as select 1 as c', ['report_added.c']],
+        ['drop view report_added; drop table secret_added', []],
+      ]) {
+        await server.peer.mesh.execute(change)
+        expect(await values(columns), change).toEqual(expected)
+        expect(await values('select session_user, current_user')).toEqual(['finance', 'finance'])
+        // The next change then follows a failed transaction.
+        expect(await sqlstate(`select set_config('role', 'postgres', true) from pg_class`)).toBe('42501')
+        expect(await sqlstate('select * from pg_authid')).toBe('42501')
+      }
+      expect(await values(`select 'revenue'::regclass::oid`)).toEqual(oid)
+    },
+  )
 
   test('can use no other route of HTTP', async () => {
     for (const path of ['webhdfs/v1/tables?op=LISTSTATUS', 'api/v1/jobs', 'metrics'])

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { SessionState } from '../../../src/postgres/session/session-state.machine.ts'
 import { parseScript } from '../../../src/postgres/statements/parse-script.ts'
+import { possibleTables } from '../../../src/postgres/statements/query-text.ts'
+import { mayHaveRelativeTime } from '../../../src/postgres/statements/relative-times.ts'
+import { tokensOf } from '../../../src/sql/parser/tokens.ts'
 
 const parsed = (text: string) => parseScript(text)[0]
 
@@ -39,6 +42,36 @@ test.each([
   ["select 't'::regclass", 'catalog'],
 ])('%s goes to the %s', (text, route) => {
   expect(parsed(text)).toMatchObject({ query: { route } })
+})
+
+test.each([
+  ['select pg_catalog.sum(a::pg_catalog.int4 operator(pg_catalog.+) 1) from public.t', 'mesh'],
+  [`with t as (select to_date('2026-01-01', 'YYYY-MM-DD')) select * from public.t`, 'mesh'],
+  ['select * from pg_catalog.pg_class', 'catalog'],
+  ['select pg_catalog.format_type(23, null)', 'catalog'],
+  [`select 't'::pg_catalog.regclass`, 'catalog'],
+])("in PostgreSQL's dialect, %s goes unchanged to the %s", (sql, route) => {
+  expect(parseScript(sql, 'postgres')).toMatchObject([{ query: { route, sql } }])
+})
+
+test.each([
+  'select x, extract(day from y), 1. from a x, shoal_pg.public.b join only c on x is distinct from y',
+  'select * from (a join "b" on a.order = b.limit), lateral (table c) x, generate_series(1, n)',
+  'select substring((select x from a) from y) from (values (x), (y)) v, b union select x, y from only (c) order by x, y',
+])('only tables are looked up: %s', sql => {
+  expect(possibleTables(tokensOf(sql))).toEqual(['a', 'b', 'c'])
+})
+
+test.each([
+  [`date ' Yesterday'`, true],
+  ['$$tomorrow 10:00$$', true],
+  [`e'no'\n'w'`, true],
+  [String.raw`'{n\ow}'`, true],
+  [String.raw`E'\x6eow'`, true],
+  [String.raw`U&'\006eow'`, true],
+  [String.raw`today = 'unknown' or a ~ E'\\d'`, false],
+])('%s may be a relative time: %s', (sql, expected) => {
+  expect(mayHaveRelativeTime(tokensOf(sql), [])).toBe(expected)
 })
 
 test('public. is dropped before tables, but not as a struct or in text', () => {

@@ -7,7 +7,7 @@ import { connectTo, override, useListener } from '../../support/postgres/use-lis
 const server = useListener({ cachesResults: true })
 const execute = (sql: string) => server.peer.mesh.execute(sql)
 const BEGIN = 'begin isolation level repeatable read'
-const DATABASES = ['shoal']
+const DATABASES = ['shoal', 'shoal_pg']
 
 beforeAll(async () => {
   await execute('create table numbers as select range::int as n from range(250)')
