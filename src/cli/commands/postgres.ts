@@ -4,6 +4,8 @@ import { duration } from '../settings.ts'
 import { command, type CommandBuilder } from './command-builder.ts'
 
 const ALL_PEERS = 'name every listening peer in the URL, for clients that fail over'
+const DIALECT = 'the SQL of its connections; postgres is for BI tools and ORMs (default: shoal)'
+const DIALECTS = ['postgres', 'shoal'] as const
 
 /** Adds the options of the PostgreSQL listener and the result cache to a command that starts peers. */
 export function withPostgresOptions<Args extends unknown[], Options>(builder: CommandBuilder<Args, Options>) {
@@ -34,7 +36,8 @@ export function postgresCommand(): Command {
       duration('--expires'),
     )
     .option('--all-peers', ALL_PEERS)
-    .examples(`psql "$(shoal postgres url)" -c '\\dt'`, 'shoal postgres url --all-peers')
+    .choice('--dialect <name>', DIALECT, DIALECTS)
+    .examples(`psql "$(shoal postgres url --dialect postgres)" -c '\\dt'`, 'shoal postgres url --all-peers')
     .runs(async () => (await import('../mesh/readers.ts')).showPostgresUrl)
   return command('postgres', 'Connect PostgreSQL clients to peers that run with --postgres.')
     .examples('shoal postgres url')
@@ -55,8 +58,9 @@ export function readerCommand(): Command {
       duration('--timeout'),
     )
     .option('--all-peers', ALL_PEERS)
+    .choice('--dialect <name>', DIALECT, DIALECTS)
     .examples(
-      `shoal reader add finance --tables 'revenue,report_*'`,
+      `shoal reader add finance --tables 'revenue,report_*' --dialect postgres`,
       'shoal reader add dashboards --tables revenue --timeout 30s',
     )
     .runs(async () => (await import('../mesh/readers.ts')).addReader)

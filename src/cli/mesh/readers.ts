@@ -9,6 +9,7 @@ import {
   type Reader,
   type ReaderAdmin,
 } from '../../node/readers.ts'
+import { DATABASES, type Dialect } from '../../postgres/config.ts'
 import { userOf } from '../../postgres/login.ts'
 import { verifierOf } from '../../postgres/scram.ts'
 import { accessToken, type Grant } from '../../web/access-token.ts'
@@ -19,8 +20,12 @@ import { note, print, printJson } from '../terminal/terminal.ts'
 
 interface UrlOptions {
   allPeers?: boolean
+  dialect?: Dialect
 }
 
+/** The mesh version of 0.7.0. An earlier peer takes any database for that of Shoal's dialect. */
+const DIALECT_MESH_VERSION = 6
+const DIALECT_ADVICE = `This URL has Shoal's SQL. For BI tools and ORMs, pass --dialect postgres, or change its database to ${DATABASES.postgres}.`
 const NO_LISTENER =
   'no peer serves PostgreSQL clients: restart the peers with --postgres, as in `shoal down; shoal up --postgres`'
 
@@ -35,8 +40,9 @@ export async function showPostgresUrl(
   const password = accessToken(meshKey, grant)
   const url = await urlFor(user, password, options, settings)
   if (url === undefined) throw invalidOption('--postgres', NO_LISTENER)
-  if (settings.json) printJson({ url, user, password })
-  else print(url)
+  if (settings.json) return printJson({ url, user, password })
+  print(url)
+  if (options.dialect === undefined) note(DIALECT_ADVICE)
 }
 
 /** `shoal reader add` */
@@ -67,6 +73,7 @@ export async function addReader(
   print(url ?? `${name}:${password}`)
   note('The password is shown only this once.')
   if (url === undefined) note(`It works for SQL over HTTP, but ${NO_LISTENER}`)
+  else if (options.dialect === undefined) note(DIALECT_ADVICE)
 }
 
 async function add(admin: ReaderAdmin, reader: Reader): Promise<void> {
@@ -130,18 +137,27 @@ function patternsOf(list: string): string[] {
 async function urlFor(
   user: string,
   password: string,
-  { allPeers = false }: UrlOptions,
+  { allPeers = false, dialect = 'shoal' }: UrlOptions,
   settings: Settings,
 ): Promise<string | undefined> {
   const { status, peers } = await attached(settings, (mesh, signal) => mesh.report({ signal }))
   const ordered = peers.toSorted(
     (a, b) => Number(b.peerId === status.peerId) - Number(a.peerId === status.peerId),
   )
-  const urls = ordered.flatMap(({ vitals }) => URL.parse(vitals?.postgres ?? '') ?? [])
+  const listening = ordered.flatMap(({ vitals }) => (vitals?.postgres === undefined ? [] : vitals))
+  const able = listening.filter(
+    ({ meshVersion = 1 }) => dialect === 'shoal' || meshVersion >= DIALECT_MESH_VERSION,
+  )
+  if (able.length === 0 && listening.length > 0)
+    throw invalidOption(
+      '--dialect',
+      "peers of 0.6.0 lack PostgreSQL's dialect: upgrade one that runs with --postgres (`shoal report` shows their versions)",
+    )
+  const urls = able.flatMap(({ postgres }) => URL.parse(postgres ?? '') ?? [])
   const [first] = urls
   if (first === undefined) return undefined
   const hosts = allPeers ? urls.map(({ host }) => host).join(',') : first.host
-  return `postgresql://${user}:${password}@${hosts}${first.pathname}${first.search}`
+  return `postgresql://${user}:${password}@${hosts}/${DATABASES[dialect]}${first.search}`
 }
 
 function withAdmin<T>(settings: Settings, work: (admin: ReaderAdmin) => Promise<T>): Promise<T> {

@@ -174,6 +174,18 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
     expect(open).toMatchObject({ code: 2, stderr: expect.stringContaining('--postgres-cert') })
   })
 
+  test('--dialect chooses the SQL of a URL', async () => {
+    expect(await psql(await urlOf('postgres', 'url', '--dialect', 'postgres'), 'select 5 / 2')).toBe('2\n')
+    expect(await mesh.run('postgres', 'url')).toMatchObject({
+      stdout: expect.stringMatching(/^\S+\/shoal\n$/),
+      stderr: expect.stringContaining('--dialect postgres'),
+    })
+    expect(await urlOf('reader', 'add', 'orm', '--tables', 'north', '--dialect', 'postgres')).toMatch(
+      /\/shoal_pg$/,
+    )
+    await mesh.json('reader', 'remove', 'orm')
+  })
+
   test('removing a reader ends its connections on all peers', async () => {
     const all = await urlOf('reader', 'add', 'finance', '--tables', 'north,report_*', '--all-peers')
     const [hosts] = /(?<=@)[^/]+/.exec(all)

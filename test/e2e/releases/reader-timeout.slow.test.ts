@@ -21,3 +21,13 @@ test("a reader's timeout is refused until all peers can enforce it", async () =>
     { name: 'timed', tables: ['a'], timeoutMs: 120_000 },
   ])
 })
+
+test("a URL for PostgreSQL's dialect names no peer that lacks it", async () => {
+  await using mesh = new CliMesh('dialect-url')
+  const url = () => shoal(['postgres', 'url', '--dialect', 'postgres'], { cwd: mesh.cwd })
+  await run(released[PREVIOUS]!, mesh, ...UP, '--peers', '1', '--postgres')
+  expect((await url()).stderr).toContain('upgrade one that runs with --postgres')
+  await run(PROGRAM, mesh, 'down')
+  await run(PROGRAM, mesh, ...UP, '--peers', '1', '--postgres')
+  expect((await url()).stdout).toContain('/shoal_pg')
+})
