@@ -8,7 +8,7 @@ import { JSON_RULES } from './json.ts'
 import { NUMBER_CASTS } from './number-casts.ts'
 import { NUMBERS } from './numbers.ts'
 import { isOf, type Aggregator, type Rule } from './rule.ts'
-import { TEXT } from './text.ts'
+import { TEXT } from './text/text.ts'
 import { TIMES } from './times.ts'
 
 /** All functions, operators and casts, by the headings of the guide. The first that fits applies, and all others are refused. */

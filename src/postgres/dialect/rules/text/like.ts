@@ -1,0 +1,31 @@
+import { failure } from '../../../errors.ts'
+import { constantValue } from '../../values/constants.ts'
+import { constantOf, type Operand, type Value } from '../../values/value.ts'
+import type { Call } from '../rule.ts'
+import { inCase } from './strings.ts'
+
+/** The patterns of LIKE and SIMILAR TO. */
+
+export function like({ name }: Call, a: Value, pattern: Value): string {
+  const operands = [a, pattern].map(each => (name.endsWith('*') ? inCase('lower', each) : each))
+  // DuckDB has no escape character by default, and optimizes only patterns without one.
+  const escape = pattern.facts.constant?.includes('\\') === false ? '' : String.raw` ESCAPE '\'`
+  return `(${operands.join(name.startsWith('!') ? ' NOT LIKE ' : ' LIKE ')}${escape})`
+}
+
+/** A regular expression for the character after ESCAPE, in the syntax of JavaScript and RE2. */
+function escapeOf(escape: Value): string {
+  const text = constantOf(escape, 'an escape character')
+  if (!/^.?$/su.test(text)) throw failure('invalidEscape', 'invalid escape string')
+  return text === '' ? String.raw`[^\s\S]` : text.replace(/[$()*+.?[\\\]^{|}]/, String.raw`\$&`)
+}
+
+/** Rewrites a pattern of LIKE so that its escape character is the backslash. */
+export function withBackslashes(_: Call, pattern: Value, escape: Value): Operand {
+  if (escape.facts.constant === '\\') return pattern
+  const escaped = String.raw`${escapeOf(escape)}(.?)|(\\)`
+  const { constant } = pattern.facts
+  return constant === undefined
+    ? String.raw`regexp_replace(${pattern}, ${constantValue('text', escaped)}, '\\\1\2', 'gs')`
+    : constantValue('text', constant.replaceAll(new RegExp(escaped, 'gsu'), String.raw`\$1$2`))
+}

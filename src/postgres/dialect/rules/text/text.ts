@@ -1,0 +1,96 @@
+import { cast, Value } from '../../values/value.ts'
+import { COMPARISON_OPERATORS } from '../comparisons.ts'
+import { exactText } from '../number-casts.ts'
+import { directRule, infix, renamed, rule, type Rule } from '../rule.ts'
+import { byteaOfText, decoded, encoded, inUtf8, uuidOfText } from './encodings.ts'
+import { formatted, quoted } from './format.ts'
+import { like, withBackslashes } from './like.ts'
+import {
+  character,
+  concatenated,
+  converted,
+  declaredLength,
+  inCase,
+  overlaid,
+  padded,
+  repeated,
+  reversed,
+  splitPart,
+  substring,
+  unpadded,
+} from './strings.ts'
+
+export const TEXT: readonly Rule[] = [
+  // Casts. A char(n) is held with its padding.
+  rule('output', 'text | bpchar', (_, a) => a.sql),
+  rule('text varchar bpchar name', 'text | bpchar', converted),
+  rule('varchar', 'text int4 bool', (_, a, modifier) => `left(${a}, ${declaredLength(modifier)})`),
+  rule('bpchar', 'bpchar int4 bool', (_, a, modifier) => `rpad(${a}, ${declaredLength(modifier)}, ' ')`),
+  rule(
+    COMPARISON_OPERATORS.join(' '),
+    'bpchar bpchar',
+    ({ name }, a, b) => `(${unpadded(a)} ${name} ${unpadded(b)})`,
+  ),
+
+  // Strings
+  directRule(
+    '||',
+    'text sortable | sortable text | text json | json text | text jsonb | jsonb text',
+    concatenated,
+  ),
+  directRule('concat', 'any ...', (call, ...args) =>
+    call.apply('concat', ...args.map(each => exactText(call, each))),
+  ),
+  directRule('concat_ws', 'text any ...', (call, ...args) =>
+    call.apply('concat_ws', ...args.map(each => exactText(call, each))),
+  ),
+  rule('format', 'text ...', formatted),
+  rule('quote_literal', 'text', (_, a) => quoted(a)),
+  rule('quote_nullable', 'text', (_, a) => `coalesce(${quoted(a)}, 'NULL')`),
+  rule('length char_length character_length', 'text | bpchar', (_, a) => `length(${unpadded(a)})`),
+  rule('octet_length', 'text | bpchar', renamed('strlen')),
+  rule('bit_length', 'text', (_, a) => `8 * strlen(${a})`),
+  rule('lower', 'text', (_, a) => inCase('lower', a)),
+  rule('upper', 'text', (_, a) => inCase('upper', a)),
+  rule('btrim ltrim rtrim', 'text | text text', ({ name, apply }, a, characters) =>
+    apply(name === 'btrim' ? 'trim' : name, a, characters ?? `' '`),
+  ),
+  rule('lpad rpad', 'text int4 | text int4 text', padded),
+  rule('left right', 'text int4'),
+  rule('substr substring', 'text int4 | text int4 int4', (_, a, from, count) => substring(a, from, count)),
+  rule('overlay', 'text text int4 | text text int4 int4', overlaid),
+  rule('split_part', 'text text int4', splitPart),
+  rule('strpos position', 'text text', renamed('strpos')),
+  rule('starts_with ^@', 'text text', renamed('starts_with')),
+  rule('replace translate', 'text text text'),
+  rule('repeat', 'text int4', repeated),
+  rule('reverse', 'text', (_, a) => reversed(a)),
+  rule('ascii', 'text'),
+  rule('chr', 'int4', (_, code) => character(code)),
+
+  // Patterns
+  rule('~~ !~~ ~~* !~~*', 'text text | bpchar text', like),
+  rule('like_escape', 'text text', withBackslashes),
+
+  // Numbers
+  rule(
+    'to_hex',
+    'int4 | int8',
+    (_, a) => `right(lower(hex(${cast(a, 'int8')})), ${a.type === 'int4' ? 8 : 16})`,
+  ),
+
+  // Bytes and UUIDs
+  rule('output', 'bytea', (_, a) => String.raw`('\x' || lower(hex(${a})))`),
+  rule('::bytea', 'text', (_, a) => byteaOfText(a)),
+  rule('||', 'bytea bytea', infix),
+  rule('length octet_length', 'bytea', renamed('octet_length')),
+  rule('encode', 'bytea text', encoded),
+  rule('decode', 'text text', decoded),
+  rule('convert_to', 'text text', inUtf8('encode')),
+  rule('convert_from', 'bytea text', inUtf8('decode')),
+  rule('md5', 'text | bytea'),
+  rule('sha256', 'bytea', (_, a) => `unhex(sha256(${a}))`),
+  rule('output', 'uuid', (_, a) => cast(a, 'text')),
+  rule('::uuid', 'text', (_, a) => uuidOfText(a)),
+  rule('gen_random_uuid uuidv4', '', () => new Value('gen_random_uuid()', 'uuid', { isVolatile: true })),
+]
