@@ -10,7 +10,8 @@ export function postgresText(value: string, type: DataType): string {
   return `CASE WHEN ${value} IS NOT NULL THEN concat('{', array_to_string(${items}, ','), '}') END`
 }
 
-function arrayItem(text: string): string {
+/** Quotes the text of an item where an array needs that. */
+export function arrayItem(text: string): string {
   const needsQuotes = String.raw`regexp_matches(${text}, '^$|^(?i:null)$|[{},"\\\s\v]')`
   const quoted = String.raw`'"' || replace(replace(${text}, '\', '\\'), '"', '\"') || '"'`
   return `CASE WHEN ${text} IS NULL THEN 'NULL' WHEN ${needsQuotes} THEN ${quoted} ELSE ${text} END`

@@ -43,7 +43,11 @@ export const AGGREGATES: readonly Rule[] = [
   aggregateRule('percentile_cont', 'float8 float8 | _float8 float8', percentile),
   aggregateRule('percentile_disc', 'float8 sortable | _float8 sortable', percentile),
   // DuckDB does not count NaN, so floats are left out.
-  aggregateRule('mode', 'int | numeric | text | bool | date | stamp', ({ apply }, a) => new Value(apply('mode'), a.shape)),
+  aggregateRule(
+    'mode',
+    'int | numeric | text | bool | date | stamp',
+    ({ apply }, a) => new Value(apply('mode'), a.shape),
+  ),
 ]
 
 export const WINDOWS: readonly Rule[] = [

@@ -26,7 +26,7 @@ export function comparedOperands(operator: string, values: readonly Value[]): st
 }
 
 /** Refuses a key that DuckDB would sort or group differently. */
-export function checkKey(shape: Shape, use: 'sorting' | 'grouping'): void {
+export function checkKey(shape: Shape, use: 'sorting' | 'grouping' | 'comparing'): void {
   if (isArray(shape)) checkKey(itemShape(shape), use)
   else if (shape.fields) for (const field of shape.fields) checkKey(field.shape, use)
   else if (!isOf('sortable', shape)) refuse(`${use} by the type ${shape.type}`, 'cast it to text')

@@ -71,7 +71,9 @@ export const NUMBERS: readonly Rule[] = [
   directRule('*', 'numeric numeric', (_, a, b) => multiplied(a, b)),
   directRule('/', 'numeric numeric', (_, a, b) => divided(a, b)),
   rule('% mod', 'numeric numeric', (_, a, b) => remainder(a, b)),
-  rule('div', 'numeric numeric', (_, a, b) => rounded(divided(added(a, '-', remainder(a, b)), b), 'round', 0)),
+  rule('div', 'numeric numeric', (_, a, b) =>
+    rounded(divided(added(a, '-', remainder(a, b)), b), 'round', 0),
+  ),
   directRule(
     'abs @',
     'numeric',

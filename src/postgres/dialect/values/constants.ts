@@ -2,6 +2,7 @@ import { blobLiteral, literal } from '../../../sql/duckdb/sql-text.ts'
 import { clockText, dateText, intervalText, timestampText } from '../../values/times.ts'
 import { refuse } from '../refusal.ts'
 import { arrayOf } from './common-shape.ts'
+import { jsonbText } from './jsonb-constants.ts'
 import { numericConstant } from './numerics.ts'
 import { cast, isArray, nullOf, Value } from './value.ts'
 
@@ -31,6 +32,7 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
   varchar: TEXT,
   bpchar: TEXT,
   json: TEXT,
+  jsonb: { decode: bytes => jsonbText(bytes.subarray(HEADER_BYTES), numericText) },
   name: { size: 64, decode: untilNul },
   unknown: { decode: untilNul },
   bytea: { decode: bytes => bytes.toString('hex', HEADER_BYTES) },

@@ -35,6 +35,8 @@ export interface Facts {
   fraction?: Fraction | undefined
   /** The text from which a floating numeric was read, which may have more digits. */
   digits?: string
+  /** The valid text from which a `jsonb` is normalized. */
+  rawJson?: string
 }
 
 /** A translated expression. In a template it stands for its SQL, which can be an operand as it is. */

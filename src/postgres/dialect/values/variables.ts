@@ -9,9 +9,17 @@ const COPIED_CHARS_MAX = 500
 let depth = 0
 
 export function lambda(body: (parameter: string) => Operand): string {
-  const parameter = `__v${++depth}`
+  return withParameter(parameter => `lambda ${parameter}: ${body(parameter)}`)
+}
+
+/** Gets an item and its index, or the two operands of a reduction. */
+export function pairLambda(body: (first: string, second: string) => Operand): string {
+  return withParameter(first => withParameter(second => `lambda ${first}, ${second}: ${body(first, second)}`))
+}
+
+function withParameter(print: (parameter: string) => string): string {
   try {
-    return `lambda ${parameter}: ${body(parameter)}`
+    return print(`__v${++depth}`)
   } finally {
     depth--
   }
