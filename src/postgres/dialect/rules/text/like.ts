@@ -1,6 +1,7 @@
 import { failure } from '../../../errors.ts'
+import { refuse } from '../../refusal.ts'
 import { constantValue } from '../../values/constants.ts'
-import { constantOf, type Operand, type Value } from '../../values/value.ts'
+import { constantOf, Value } from '../../values/value.ts'
 import type { Call } from '../rule.ts'
 import { inCase } from './strings.ts'
 
@@ -21,11 +22,35 @@ function escapeOf(escape: Value): string {
 }
 
 /** Rewrites a pattern of LIKE so that its escape character is the backslash. */
-export function withBackslashes(_: Call, pattern: Value, escape: Value): Operand {
+export function withBackslashes(_: Call, pattern: Value, escape: Value): Value {
   if (escape.facts.constant === '\\') return pattern
   const escaped = String.raw`${escapeOf(escape)}(.?)|(\\)`
   const { constant } = pattern.facts
   return constant === undefined
-    ? String.raw`regexp_replace(${pattern}, ${constantValue('text', escaped)}, '\\\1\2', 'gs')`
+    ? new Value(
+        String.raw`regexp_replace(${pattern}, ${constantValue('text', escaped)}, '\\\1\2', 'gs')`,
+        'text',
+      )
     : constantValue('text', constant.replaceAll(new RegExp(escaped, 'gsu'), String.raw`\$1$2`))
+}
+
+const SIMILAR: Readonly<Record<string, string>> = {
+  '%': '.*',
+  _: '.',
+  '(': '(?:',
+  '.': '\\.',
+  '^': '\\^',
+  $: '\\$',
+}
+const BRACKET = /\[\^?\]?(?:\\.|\[:\w+:\]|[^\\[\]])*\]/su
+
+/** The regular expression for a pattern of SIMILAR TO. */
+export function similarToRegex(call: Call, pattern: Value, escape = constantValue('text', '\\')): Value {
+  const text = constantOf(withBackslashes(call, pattern, escape), 'a pattern of SIMILAR TO')
+  const source = text.replaceAll(new RegExp(String.raw`\\.?|${BRACKET.source}|.`, 'gsu'), piece =>
+    ['\\"', '\\', '['].includes(piece)
+      ? refuse(`this use of ${piece} in SIMILAR TO`)
+      : (SIMILAR[piece] ?? piece),
+  )
+  return constantValue('text', `^(?:${source})$`)
 }

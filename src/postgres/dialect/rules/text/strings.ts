@@ -5,6 +5,7 @@ import { cast, constantOf, Value, type Operand } from '../../values/value.ts'
 import { lambda } from '../../values/variables.ts'
 import { exactText } from '../number-casts.ts'
 import { isOf, type Call } from '../rule.ts'
+import { namedClass } from './character-sets.ts'
 
 /** The string functions that DuckDB lacks, or defines otherwise for some arguments. */
 
@@ -60,6 +61,14 @@ export function inCase(name: 'lower' | 'upper', a: Value): Value {
 function upper(a: Operand): string {
   const parts = `list_transform(string_split(${a}, 'ß'), ${lambda(part => `upper(${part})`)})`
   return `CASE WHEN contains(${a}, 'ß') THEN ${joined(parts, 'ß')} ELSE upper(${a}) END`
+}
+
+export function capitalized(a: Value): string {
+  const word = namedClass('alnum')
+  const capitalize = lambda(
+    each => `if(starts_with(${each}, 'ß'), 'ß', upper(left(${each}, 1))) || lower(substring(${each}, 2))`,
+  )
+  return joined(`list_transform(regexp_extract_all(${a}, '(?s)[${word}]*.?'), ${capitalize})`)
 }
 
 function joined(list: string, separator = ''): string {

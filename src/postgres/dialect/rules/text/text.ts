@@ -4,8 +4,11 @@ import { exactText } from '../number-casts.ts'
 import { directRule, infix, renamed, rule, type Rule } from '../rule.ts'
 import { byteaOfText, decoded, encoded, inUtf8, uuidOfText } from './encodings.ts'
 import { formatted, quoted } from './format.ts'
-import { like, withBackslashes } from './like.ts'
+import { like, similarToRegex, withBackslashes } from './like.ts'
+import { numberOfText, numberText } from './number-formats.ts'
+import { firstGroups, firstMatch, hasMatch, matchCount, matchRows, replaced, split } from './regexes.ts'
 import {
+  capitalized,
   character,
   concatenated,
   converted,
@@ -52,6 +55,7 @@ export const TEXT: readonly Rule[] = [
   rule('bit_length', 'text', (_, a) => `8 * strlen(${a})`),
   rule('lower', 'text', (_, a) => inCase('lower', a)),
   rule('upper', 'text', (_, a) => inCase('upper', a)),
+  rule('initcap', 'text', (_, a) => capitalized(a)),
   rule('btrim ltrim rtrim', 'text | text text', ({ name, apply }, a, characters) =>
     apply(name === 'btrim' ? 'trim' : name, a, characters ?? `' '`),
   ),
@@ -71,8 +75,20 @@ export const TEXT: readonly Rule[] = [
   // Patterns
   rule('~~ !~~ ~~* !~~*', 'text text | bpchar text', like),
   rule('like_escape', 'text text', withBackslashes),
+  rule('similar_to_escape', 'text | text text', similarToRegex),
+  directRule('~ !~ ~* !~*', 'text text | bpchar text', hasMatch),
+  directRule('regexp_like', 'text text | text text text', hasMatch),
+  directRule('substring', 'text text', firstMatch(1)),
+  directRule('regexp_substr', 'text text', firstMatch(0)),
+  directRule('regexp_count', 'text text', matchCount),
+  rule('regexp_match', 'text text | text text text', firstGroups),
+  rule('regexp_matches', 'text text | text text text', matchRows),
+  rule('regexp_replace', 'text text text | text text text text', replaced),
+  directRule('regexp_split_to_array regexp_split_to_table', 'text text | text text text', split),
 
   // Numbers
+  directRule('to_char', 'number text', numberText),
+  rule('to_number', 'text text', numberOfText),
   rule(
     'to_hex',
     'int4 | int8',
