@@ -114,7 +114,7 @@ const BY_MESSAGE: readonly (readonly [RegExp, Condition])[] = [
   [/^Cannot (compare|mix) values of type/, 'typeMismatch'],
   [/^More than one row returned/, 'cardinalityViolation'],
   [/^invalid (date|time\w*) field format/, 'invalidDatetime'],
-  [/^(date|time\w*) field value out of range/, 'datetimeOverflow'],
+  [/^(date|time\w*) field value out of range|^(Date|Timestamp) out of range/, 'datetimeOverflow'],
   [/^Could not convert string/, 'invalidText'],
   [
     /^Overflow in |^Type \w+ with value .* out of range|^Could not cast value|^Casting value .* out of range|^Overflow on |^\w+ is out of range/,

@@ -31,6 +31,9 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
   const args = [...node.aggdirectargs, ...inputs].map(each => print(each, scope))
   const isDistinct = node.aggdistinct.length > 0
   if (isDistinct) for (const { shape } of args) checkKey(shape, 'grouping')
+  const name = scope.statement.functions.get(node.aggfnoid)!
+  if (isDistinct && name !== 'count' && args[0]!.type === 'interval')
+    refuse(`${name}(DISTINCT interval)`, 'remove the duplicates in a subquery')
   const order = (): string => {
     // PostgreSQL sorts for DISTINCT, and queries rely on that.
     const keys = node.aggorder.length > 0 ? node.aggorder : node.aggdistinct.slice(0, 1)
@@ -38,10 +41,10 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
   }
   const filter = filterClause(node.aggfilter, scope)
   const apply: Aggregator = (callee, ...given) =>
-    node.aggkind === NORMAL
+    node.aggkind === NORMAL || ORDERED.has(callee)
       ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter}`
       : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter}`
-  return call(scope.statement.functions.get(node.aggfnoid)!, args, typeName(node.aggtype, scope), apply)
+  return call(name, args, typeName(node.aggtype, scope), apply)
 }
 
 export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {

@@ -1,5 +1,6 @@
 import { refuse } from '../refusal.ts'
 import { checkKey } from '../rules/comparisons.ts'
+import { extremeInterval } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { arrayOf, unified } from '../values/common-shape.ts'
 import { decodeConstant } from '../values/constants.ts'
@@ -119,7 +120,8 @@ function condition(sql: string): Value {
   return new Value(`(${sql})`, 'bool')
 }
 
-function oneOf(callee: string, values: readonly Value[]): Value {
+function oneOf(callee: 'coalesce' | 'greatest' | 'least', values: readonly Value[]): Value {
+  if (callee !== 'coalesce' && values[0]!.type === 'interval') return extremeInterval(callee, values)
   const args = unified(values)
   return new Value(`${callee}(${args.join(', ')})`, args[0]!.shape)
 }

@@ -73,7 +73,7 @@ function printLevel(scope: Scope, use: QueryUse, onAnchor?: (columns: readonly V
     query.cteList.map(each => printCte(each, scope)),
   )
   const body = query.setOperations
-    ? sorted(setOperation(query.setOperations, scope, onAnchor), query)
+    ? sorted(setOperation(query.setOperations, scope, onAnchor), query, use)
     : printSelect(scope, use)
   const limits =
     clause('LIMIT', [rowCount(query.limitCount, scope)]) +
@@ -96,8 +96,17 @@ function printCte({ ctename, ctequery, cterecursive }: NodeOf<'COMMONTABLEEXPR'>
   return `${name} AS ${scope.statement.volatileCount > volatileBefore ? 'MATERIALIZED ' : ''}(${relation.sql})`
 }
 
-function sorted(relation: Relation, query: Query): Relation {
-  return { ...relation, order: ownOrder(query, relation.columns) }
+function sorted(relation: Relation, query: Query, use: QueryUse): Relation {
+  const names = relation.columns.map((_, at) => columnName(at))
+  const keys = ownOrder(
+    query,
+    relation.columns.map(({ shape }, at) => new Value(names[at]!, shape)),
+  )
+  if (keys.every(({ sql }) => names.includes(sql))) return { ...relation, order: keys }
+  // A set operation can only be sorted by its plain columns.
+  const order =
+    use === 'table' ? keys.map(key => ({ ...key, sql: columnName(names.push(key.sql) - 1) })) : keys
+  return { ...relation, sql: `SELECT ${selectList(names)} FROM (${relation.sql})`, order }
 }
 
 /** @param targets The values of the target list, in which the result's columns come first. */
@@ -105,7 +114,9 @@ function ownOrder({ sortClause, targetList }: Query, targets: readonly Value[]):
   return sortClause.map(key => {
     const at = targetIndex(key.tleSortGroupRef, targetList)
     const sql = keySql(targets[at]!, 'sorting')
-    return { sql: targetList[at]!.resjunk ? sql : columnName(at), direction: directionOf(key) }
+    const { type, facts } = targets[at]!
+    const isComputed = targetList[at]!.resjunk || (type === 'interval' && !facts.isVolatile)
+    return { sql: isComputed ? sql : columnName(at), direction: directionOf(key) }
   })
 }
 

@@ -1,6 +1,7 @@
 import { refuse } from '../refusal.ts'
 import { isArray, itemShape, type Shape, type Value } from '../values/value.ts'
 import { directRule, isOf, rule, type Rule } from './rule.ts'
+import { comparableTimes } from './times/comparable.ts'
 
 export const COMPARISON_OPERATORS = ['=', '<>', '<', '<=', '>', '>=']
 
@@ -21,8 +22,8 @@ export function comparedOperands(operator: string, values: readonly Value[]): st
   const isTestForZero = values.length === 2 && values.some(({ facts }) => Number(facts.constant) === 0)
   if (isEquality && !isTestForZero && values.some(({ shape }) => shape.hasRoundingError))
     refuse(`${operator} after arithmetic on a quotient`, 'round the number first')
-  const hasOneVariable = values.filter(each => !each.isConstant).length === 1
-  return values.map(({ sql, facts }) => (hasOneVariable ? (facts.uncast ?? sql) : sql))
+  const hasOneVariable = values.filter(each => !each.isStable).length === 1
+  return comparableTimes(values).map(({ sql, facts }) => (hasOneVariable ? (facts.uncast ?? sql) : sql))
 }
 
 /** Refuses a key that DuckDB would sort or group differently. */

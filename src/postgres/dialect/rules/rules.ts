@@ -9,7 +9,7 @@ import { NUMBER_CASTS } from './number-casts.ts'
 import { NUMBERS } from './numbers.ts'
 import { isOf, type Aggregator, type Rule } from './rule.ts'
 import { TEXT } from './text/text.ts'
-import { TIMES } from './times.ts'
+import { TIMES } from './times/times.ts'
 
 /** All functions, operators and casts, by the headings of the guide. The first that fits applies, and all others are refused. */
 export const RULES: Readonly<Record<string, readonly Rule[]>> = {
@@ -43,7 +43,8 @@ export function call(name: string, args: readonly Value[], type: string, apply =
     if (kind === 'lambda' || isVolatile || bound.length < copied.sql.length)
       return new Value(bound, copied.shape, { isVolatile })
   }
-  return isVolatile ? new Value(copied.sql, copied.shape, { ...copied.facts, isVolatile }) : copied
+  const isStable = apply === plainCall && !copied.facts.isVolatile && args.every(each => each.isStable)
+  return new Value(copied.sql, copied.shape, { ...copied.facts, isStable, ...(isVolatile && { isVolatile }) })
 }
 
 function ruleFor(name: string, args: readonly Value[]): Rule {

@@ -41,15 +41,7 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
   time: { size: 8, decode: bytes => clockText(bytes.readBigInt64LE()) },
   timestamp: { size: 8, decode: bytes => withoutEra(timestampText(bytes.readBigInt64LE(), '')) },
   timestamptz: { size: 8, decode: bytes => withoutEra(timestampText(bytes.readBigInt64LE(), '+00')) },
-  interval: {
-    size: 16,
-    decode: bytes =>
-      intervalText({
-        micros: bytes.readBigInt64LE(),
-        days: bytes.readInt32LE(8),
-        months: bytes.readInt32LE(12),
-      }),
-  },
+  interval: { size: 16, decode: finiteInterval },
 }
 
 /** @param bytes Undefined for NULL. */
@@ -74,6 +66,12 @@ function layoutOf(type: string): Layout {
 
 function floatText(value: number): string {
   return Object.is(value, -0) ? '-0' : String(value)
+}
+
+function finiteInterval(bytes: Buffer): string {
+  const months = bytes.readInt32LE(12)
+  if (Math.abs(months) >= 2 ** 31 - 1) refuse('an infinite interval')
+  return intervalText({ months, days: bytes.readInt32LE(8), micros: bytes.readBigInt64LE() })
 }
 
 function withoutEra(text: string): string {

@@ -167,7 +167,7 @@ function fractionOf(number: Value): Fraction | undefined {
   const { fraction, constant } = number.facts
   const { scale } = number.shape
   if (constant !== undefined) return exact.constantFraction(constant)
-  if (scale === FLOATING) return fraction
+  if (scale === FLOATING || fraction !== undefined) return fraction
   const digits = scale === 0 ? number.sql : `replace(${cast(fixed(number, scale), 'text')}, '.', '')`
   return exact.fractionOfSql(`CAST(${digits} AS HUGEINT)`, scale)
 }

@@ -27,11 +27,13 @@ export interface Facts {
   items?: readonly Value[]
   /** It calls `random()` or the like, so it must not be printed twice. */
   isVolatile?: boolean
+  /** It is computed from constants and the clock alone. */
+  isStable?: boolean
   /** The operand of a cast that preserves the order. Data skipping needs it in comparisons with constants. */
   uncast?: string | undefined
   /** A DOUBLE before it is rounded or checked, which only the last step of a calculation needs. */
   unrounded?: string
-  /** The exact value of a floating numeric. */
+  /** The exact value of a numeric, which a floating one lacks otherwise. */
   fraction?: Fraction | undefined
   /** The text from which a floating numeric was read, which may have more digits. */
   digits?: string
@@ -58,6 +60,10 @@ export class Value {
   get isConstant(): boolean {
     const { constant, isNull, items } = this.facts
     return constant !== undefined || isNull === true || items?.every(item => item.isConstant) === true
+  }
+
+  get isStable(): boolean {
+    return this.isConstant || this.facts.isStable === true
   }
 
   toString(): string {
