@@ -13,6 +13,8 @@ const NAME_BYTES_MAX = 63
 const TEXT_BYTES_MAX = 2 ** 30 - 5
 /** PostgreSQL reserves four bytes for each character. */
 const PADDED_CHARS_MAX = TEXT_BYTES_MAX >> 2
+const CODE_POINT_MAX = 0x10ffff
+const SURROGATES = { first: 0xd800, last: 0xdfff }
 const SPACE = constantValue('text', ' ')
 
 /** NaN unless it is a constant, so that no comparison holds. */
@@ -143,8 +145,9 @@ export function splitPart(_: Call, a: Value, separator: Value, position: Value):
 }
 
 export function character(code: Value): Operand {
-  if (known(code) > 0 && known(code) < 0xd800) return constantValue('text', String.fromCodePoint(known(code)))
-  const isInvalid = `${code} NOT BETWEEN 1 AND ${0x10ffff} OR ${code} BETWEEN ${0xd800} AND ${0xdfff}`
+  if (known(code) > 0 && known(code) < SURROGATES.first)
+    return constantValue('text', String.fromCodePoint(known(code)))
+  const isInvalid = `${code} NOT BETWEEN 1 AND ${CODE_POINT_MAX} OR ${code} BETWEEN ${SURROGATES.first} AND ${SURROGATES.last}`
   return checked(
     `chr(${code})`,
     failWhen(isInvalid, 'limitExceeded', 'requested character not valid for encoding'),
