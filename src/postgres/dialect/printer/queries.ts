@@ -1,6 +1,8 @@
+import { postgresText } from '../../values/text-sql.ts'
 import { refuse } from '../refusal.ts'
 import { call } from '../rules/rules.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
+import { asStored } from '../values/table-columns.ts'
 import { columnName, Value } from '../values/value.ts'
 import { printValue } from './expressions.ts'
 import { fromItem } from './from-items.ts'
@@ -40,7 +42,11 @@ export function printStatement(
 ): PrintedQuery {
   const { sql, columns } = printLevel(scopeOf(query, { ...given, aliasCount: 0, volatileCount: 0 }), 'result')
   if (columns.length === 0) refuse('a result without columns')
-  const texts = columns.map(({ shape }, at) => call('output', [new Value(columnName(at), shape)], 'text').sql)
+  const texts = columns.map(({ shape, facts }, at) =>
+    facts.stored
+      ? postgresText(columnName(at), facts.stored.type)
+      : call('output', [new Value(columnName(at), shape)], 'text').sql,
+  )
   return { sql, texts }
 }
 
@@ -124,7 +130,9 @@ function printSelect(scope: Scope, use: QueryUse): Relation {
   const { query } = scope
   const { fromlist, quals } = query.jointree!
   const from = fromlist.map(node => fromItem(node, scope))
-  const targets = query.targetList.map(({ expr }) => print(expr, scope))
+  const targets = query.targetList
+    .map(({ expr }) => print(expr, scope))
+    .map(each => (scope.parent ? each : asStored(each)))
   const columns = targets.filter((_, at) => !query.targetList[at]!.resjunk)
   const inherits =
     query.sortClause.length === 0 &&

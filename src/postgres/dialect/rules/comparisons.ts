@@ -23,7 +23,14 @@ export function comparedOperands(operator: string, values: readonly Value[]): st
   if (isEquality && !isTestForZero && values.some(({ shape }) => shape.hasRoundingError))
     refuse(`${operator} after arithmetic on a quotient`, 'round the number first')
   const hasOneVariable = values.filter(each => !each.isStable).length === 1
-  return comparableTimes(values).map(({ sql, facts }) => (hasOneVariable ? (facts.uncast ?? sql) : sql))
+  return comparableTimes(values).map(({ sql, facts }) =>
+    hasOneVariable && (!facts.stored || values.every(fitsNanoseconds)) ? (facts.uncast ?? sql) : sql,
+  )
+}
+
+/** DuckDB compares a column of nanoseconds only with local times of a few centuries. */
+function fitsNanoseconds({ type, facts: { constant } }: Value): boolean {
+  return type !== 'timestamptz' && (constant === undefined || /^(1[7-9]|2[01])\d\d-/.test(constant))
 }
 
 /** Refuses a key that DuckDB would sort or group differently. */

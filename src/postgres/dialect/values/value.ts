@@ -1,3 +1,4 @@
+import type { DataType } from '../../../rows/types/data-type.ts'
 import type { Fraction } from '../../../sql/serving.ts'
 import { refuse } from '../refusal.ts'
 
@@ -39,6 +40,8 @@ export interface Facts {
   digits?: string
   /** The valid text from which a `jsonb` is normalized. */
   rawJson?: string
+  /** The column of a table that this is, if its type has more digits than calculations can hold. */
+  stored?: { column: string; type: DataType }
 }
 
 /** A translated expression. In a template it stands for its SQL, which can be an operand as it is. */

@@ -108,6 +108,17 @@ test('jsonb, keys and paths can be parameters', async () => {
   expect(await twins.actual(sql, ['n', '{tags,1}', '{"tags":["y"]}'])).toEqual([['5', 'y']])
 })
 
+test('documents of many sizes and depths are read side by side', async () => {
+  const documentOf = (n: number): string => {
+    if (n < DOCUMENTS.length) return DOCUMENTS[n]!
+    const [a, b] = [documentOf(n >> 2), documentOf(n % 7)]
+    return n % 3 === 0 ? `[${a},${b}]` : `{"k${n % 11}":${a},"k1":${b}}`
+  }
+  const rows = Array.from({ length: 2100 }, (_, n) => `(${n}, '${documentOf(n)}')`)
+  await twins.create('documents', 'id INT, body VARCHAR', rows.join())
+  await expectSame(`select body::jsonb, body::json #>> '{k2,0}' from documents order by id`)
+})
+
 const nested = (depth: number) => `'${'['.repeat(depth)}1${']'.repeat(depth)}'::text`
 
 test.for([
