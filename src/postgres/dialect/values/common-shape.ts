@@ -13,7 +13,7 @@ export function commonShape(values: readonly Value[]): Shape {
     refuse('mixing records of different fields')
   return {
     ...first,
-    scale: shapes.reduce((widest, { scale }) => Math.max(widest, scale), 0),
+    scale: shapes.reduce((widest, { scale }) => Math.max(widest, scale), first.scale),
     hasVaryingScale: shapes.some(each => each.hasVaryingScale === true || each.scale !== first.scale),
     hasRoundingError: shapes.some(each => each.hasRoundingError),
   }

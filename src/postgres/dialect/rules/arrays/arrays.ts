@@ -1,6 +1,6 @@
 import { refuse } from '../../refusal.ts'
 import { unlessNull } from '../../values/checks.ts'
-import { arrayOf, unified } from '../../values/common-shape.ts'
+import { arrayOf, commonShape, withShape } from '../../values/common-shape.ts'
 import { filtered, transformed } from '../../values/lists.ts'
 import { arrayShape, cast, isArray, itemShape, Value } from '../../values/value.ts'
 import { checkKey, COMPARISON_OPERATORS } from '../comparisons.ts'
@@ -96,9 +96,12 @@ function atLeast(least: number, index: Value): string {
   return Number(index.facts.constant) >= least ? index.sql : `if(${index} < ${least}, ${least}, ${index})`
 }
 
-/** Each item becomes an array, and all get one scale. */
-function asArrays(values: readonly Value[]): Value[] {
-  return unified(values.map(each => (isArray(each) ? each : arrayOf([each], `_${each.type}`))))
+/** @param values Arrays and items of one type. */
+function withOneScale(values: readonly Value[]): Value[] {
+  const shape = commonShape(
+    values.map(each => (isArray(each) ? new Value(each.sql, itemShape(each.shape), each.facts) : each)),
+  )
+  return values.map(each => withShape(each, isArray(each) ? arrayShape(shape) : shape))
 }
 
 /** For a rule that lets DuckDB compare items. */
@@ -111,17 +114,7 @@ function comparing(print: Print): Print {
       if (shape.hasRoundingError)
         refuse(`${call.name} after arithmetic on a quotient`, 'round the number first')
     }
-    if (
-      args.every(
-        ({ shape, facts }) =>
-          facts.isNull || (shape.scale === args[0]!.shape.scale && !shape.hasVaryingScale),
-      )
-    )
-      return print(call, ...args)
-    const scaled = asArrays(args).map((each, at) =>
-      isArray(args[at]!) ? each : new Value(`list_extract(${each}, 1)`, itemShape(each.shape)),
-    )
-    return print(call, ...scaled)
+    return print(call, ...withOneScale(args))
   }
 }
 
@@ -136,7 +129,7 @@ function positions(_: Call, array: Value, item: Value): string {
 
 /** NULL counts as empty, unless both are. */
 function concatenated(_: Call, ...args: Value[]): Value {
-  const [a, b] = asArrays(args)
+  const [a, b] = withOneScale(args).map(each => (isArray(each) ? each : arrayOf([each], `_${each.type}`)))
   const both = `list_concat(${a!}, ${b!})`
   return new Value(args.every(isArray) ? unlessNull([`coalesce(${a!}, ${b!})`], both) : both, a!.shape)
 }
