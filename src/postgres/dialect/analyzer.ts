@@ -80,7 +80,8 @@ export class Analyzer implements AsyncDisposable {
         query: printStatement(readTree(tree), { ...this.#builtIns, tables: declared, parameters: constants }),
       }
     } finally {
-      await runScript(this.#database, 'ROLLBACK')
+      // PGlite retains the messages of raw calls until the next ordinary one.
+      await this.#database.exec('ROLLBACK')
     }
   }
 

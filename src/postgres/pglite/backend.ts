@@ -24,7 +24,8 @@ export async function openPglite(purpose: string): Promise<PGlite> {
       `${purpose} need the optional package @electric-sql/pglite: install Shoal on this peer without --omit=optional`,
     )
   })
-  return await PGlite.create()
+  // The write-ahead log is in memory.
+  return await PGlite.create({ postgresqlconf: ['wal_recycle = off'] })
 }
 
 /** For the server's own statements. @throws PostgresError */

@@ -8,9 +8,11 @@ import type { FromPglite } from './serve-questions.ts'
 
 /** Characters of a process's last output that explain its death. */
 const STDERR_TAIL = 300
+/** The optimizing compiler would more than double the peak memory, and the young generation would add a third. */
+const V8_FLAGS = ['--liftoff-only', '--max-semi-space-size=8']
 
 /** The peer's end of a process with PGlite, which answers one question at a time (serve-questions.ts). */
-export class PgliteProcess<Question> {
+export class PgliteProcess<Question extends object> {
   readonly #name: string
   readonly #child: ChildProcess
   readonly #ended = new AbortController()
@@ -20,8 +22,7 @@ export class PgliteProcess<Question> {
 
   constructor(name: string, main: URL, ...args: string[]) {
     this.#name = name
-    // V8's optimizing compiler would more than double the peak memory.
-    const child = spawn(process.execPath, ['--liftoff-only', fileURLToPath(main), ...args], {
+    const child = spawn(process.execPath, [...V8_FLAGS, fileURLToPath(main), ...args], {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'],
       serialization: 'advanced',
       // The peer's environment may have credentials.
