@@ -31,8 +31,8 @@ export class QueryPool implements AsyncDisposable {
       const query = await read()
       signal.throwIfAborted()
       const process = this.#take()
-      const running = withReaderTimeout(reader, signal, (limited, onReady) =>
-        process.run(query, limited, { ...listener, onReady }),
+      const running = withReaderTimeout(reader, signal, (limited, timing) =>
+        process.run(query, limited, { ...listener, ...timing }),
       )
       void running.finished.then(() => {
         this.#giveBack(process)

@@ -12,8 +12,10 @@ const STDERR_TAIL = 1_000
 const MAY_HAVE_COMMITTED = 'a statement that writes may or may not have taken effect'
 
 export interface QueryListener {
-  /** For a reader's query, it is called once the process has started and is connected. */
+  /** For a reader's query, it is called once the process has started and is connected, and again after a pause. */
   onReady?: () => void
+  /** The query waits for the answer of `onAsk`. */
+  onPause?: () => void
   /** Gets lines for the log. */
   onNote?: (text: string) => void
   /** With `reportsInputs`, it is called before the query reads each input. */
@@ -166,9 +168,13 @@ export class QueryProcess {
   async #reply(question: Uint8Array): Promise<void> {
     this.#asking = new AbortController()
     const { signal } = this.#asking
-    const bytes = await this.#inbox?.listener.onAsk?.(question, signal)
+    const listener = this.#inbox?.listener
+    listener?.onPause?.()
+    const bytes = await listener?.onAsk?.(question, signal)
     // The process would take a late reply for one to its next query.
-    if (bytes !== undefined && !signal.aborted) this.#send({ type: 'reply', bytes })
+    if (bytes === undefined || signal.aborted) return
+    listener?.onReady?.()
+    this.#send({ type: 'reply', bytes })
   }
 
   #end(error: Error | undefined): void {

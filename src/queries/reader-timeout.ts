@@ -1,17 +1,17 @@
 import { ShoalError } from '../base/index.ts'
 import type { ListedReader } from '../node/readers.ts'
-import type { RunningQuery } from './query-process.ts'
+import type { QueryListener, RunningQuery } from './query-process.ts'
 
 /**
  * Starts a query, and cancels it if it outlasts the timeout of its reader. The start of its process does not count: a
- * cancellation ends that process, so each retry would time out too.
+ * cancellation ends that process, so each retry would time out too. Neither does a pause, which another user may cause.
  */
 export function withReaderTimeout(
   reader: ListedReader | undefined,
   signal: AbortSignal,
-  start: (signal: AbortSignal, onReady: () => void) => RunningQuery,
+  start: (signal: AbortSignal, timing: Pick<QueryListener, 'onReady' | 'onPause'>) => RunningQuery,
 ): RunningQuery {
-  if (reader?.timeoutMs === undefined) return start(signal, () => {})
+  if (reader?.timeoutMs === undefined) return start(signal, {})
   const { name, timeoutMs } = reader
   const expired = new AbortController()
   const expire = (): void => {
@@ -19,10 +19,19 @@ export function withReaderTimeout(
     expired.abort(new ShoalError('CANCELLED', { what: 'the query' }, message))
   }
   let timer: NodeJS.Timeout | undefined
-  const running = start(
-    AbortSignal.any([signal, expired.signal]),
-    () => (timer ??= setTimeout(expire, timeoutMs)),
-  )
+  let remainingMs = timeoutMs
+  let readyAtMs = 0
+  const running = start(AbortSignal.any([signal, expired.signal]), {
+    onReady() {
+      readyAtMs = performance.now()
+      timer ??= setTimeout(expire, remainingMs)
+    },
+    onPause() {
+      remainingMs = Math.max(0, remainingMs - (performance.now() - readyAtMs))
+      clearTimeout(timer)
+      timer = undefined
+    },
+  })
   void running.finished.then(() => clearTimeout(timer))
   return { ...running, pieces: untilExpired(running.pieces, expired.signal) }
 }

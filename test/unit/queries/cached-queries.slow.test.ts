@@ -106,9 +106,11 @@ test(`answers equal those without the cache while another peer makes changes (se
   const logIn = async (tables: string[]) => {
     await admin.change({ type: 'remove-reader', name: 'viewer' })
     await server.addReader('viewer', 'password', tables)
-    return await connectTo(server.url('viewer', 'password'))
+    return await Promise.all(
+      ['shoal', 'shoal_pg'].map(database => connectTo(server.url('viewer', 'password'), database)),
+    )
   }
-  let viewer = await logIn(['*'])
+  let viewers = await logIn(['*'])
   const changes = [
     (table, n) => write(`insert into ${table} values (${n})`),
     (table, n) => write(`update ${table} set n = n + ${n}`),
@@ -116,7 +118,7 @@ test(`answers equal those without the cache while another peer makes changes (se
     table => write(`restore table ${table} to version as of 0`),
     (table, n) => write(`create or replace view v as select n + ${n} as n from ${table}`),
     () => write('alter table a rename to c; alter table b rename to a; alter table c rename to b'),
-    async table => (viewer = await logIn([table, 'v'])),
+    async table => (viewers = await logIn([table, 'v'])),
   ]
   const before = await hits()
   const steps = Array.from({ length: runs(1, 10) }, () => shuffled(random, changes)).flat()
@@ -125,13 +127,13 @@ test(`answers equal those without the cache while another peer makes changes (se
     await change(pick(random, ['a', 'b']), step)
     await overtaken
     for (const name of shuffled(random, ['a', 'b', 'v'])) {
-      const sql = `from ${name} order by n`
+      const sql = `select * from ${name} order by n`
       const overHttp = await post(sql, basic('viewer'))
-      const overPostgres = await viewer.values(sql).catch(() => undefined)
+      const overPostgres = await Promise.all(viewers.map(({ values }) => values(sql).catch(() => undefined)))
       const expected = await post(sql, basic('viewer'), server.uncachedUrl)
       expect([overHttp, overPostgres], `step ${step}: ${sql}`).toEqual([
         expected,
-        expected.rows?.map(({ n }) => String(n)),
+        viewers.map(() => expected.rows?.map(({ n }) => String(n))),
       ])
     }
   }
