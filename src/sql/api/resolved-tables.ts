@@ -1,4 +1,5 @@
 import { inParallel } from '../../base/index.ts'
+import { environmentOf } from '../../rdd/dataset/context.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { Database } from '../duckdb/database.ts'
 import { withZones } from '../duckdb/instants.ts'
@@ -27,7 +28,8 @@ export async function resolveTables(
 ): Promise<ResolvedTables> {
   const { SqlQuery } = await import('./query-engine.ts')
   const { spec } = await queryOf(context.sql('', options), { signal })
-  const { tables, isZoned, environment, workers, store } = spec
+  const { tables, isZoned, workers, store } = spec
+  const environment = environmentOf(context)
   const columns = new Map<string, TypedColumn[]>()
   const errors = new Map<string, unknown>()
   await using database = await Database.open({ signal })

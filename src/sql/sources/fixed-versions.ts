@@ -1,11 +1,11 @@
 import { posix } from 'node:path'
-import { ignoring } from '../../../base/errors.ts'
-import { getOrInsert } from '../../../base/maps.ts'
-import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import type { Snapshot } from '../../delta/log/snapshot.ts'
-import { loadSnapshot } from '../../delta/log/table-log.ts'
-import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { ignoring } from '../../base/errors.ts'
+import { getOrInsert } from '../../base/maps.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
+import { loadSnapshot } from '../delta/log/table-log.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
 
 /** Lets the queries of a transaction read each table and view as the first of them has found it. */
 
