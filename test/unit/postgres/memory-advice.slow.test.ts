@@ -16,4 +16,6 @@ test('a reader gets the advice of TASK_MEMORY, unless its query names a view', a
     code: '53200',
     message: expect.stringContaining('string_agg(): aggregate fewer values'),
   })
+  const translated = await connectTo(server.url('finance', 'right'), 'shoal_pg')
+  await expect(translated.values('select * from greedy')).rejects.toThrow("TASK_MEMORY; the peer's log")
 })
