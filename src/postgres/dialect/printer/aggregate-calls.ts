@@ -41,7 +41,7 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
   }
   const filter = filterClause(node.aggfilter, scope)
   const apply: Aggregator = (callee, ...given) =>
-    node.aggkind === NORMAL || ORDERED.has(callee)
+    node.aggkind === NORMAL || ORDERED.has(callee) || callee === 'count'
       ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter}`
       : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter}`
   return call(name, args, typeName(node.aggtype, scope), apply)

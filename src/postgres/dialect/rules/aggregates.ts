@@ -1,7 +1,7 @@
 import { literal } from '../../../sql/duckdb/sql-text.ts'
 import { failure } from '../../errors.ts'
 import { refuse } from '../refusal.ts'
-import { unified } from '../values/common-shape.ts'
+import { arrayOf, unified } from '../values/common-shape.ts'
 import { divided, doubleOf, fixed, floating, isFloating, significantDigits } from '../values/numerics.ts'
 import { cast, constantOf, Value } from '../values/value.ts'
 import { aggregateRule, renamed, windowRule, type Call, type Print, type Rule } from './rule.ts'
@@ -82,17 +82,28 @@ function numericAverage(call: Call, a: Value): Value {
   return floating(`(${doubleOf(sum)} / ${doubleOf(count)})`, shape, facts)
 }
 
-function percentile({ name, type, apply }: Call, given: Value, a: Value): Value {
-  const fractions = (given.facts.items ?? [given]).map(each => {
-    const fraction = Number(constantOf(each, 'a percentile'))
-    if (!(fraction >= 0 && fraction <= 1))
-      throw failure('outOfRange', `percentile value ${fraction} is not between 0 and 1`)
-    return cast(`'${fraction}'`, 'float8')
-  })
-  return new Value(apply(name, given.facts.items ? `[${fractions.join()}]` : fractions[0]!), {
-    ...a.shape,
-    type,
-  })
+function percentile(call: Call, given: Value, a: Value): Value {
+  const { name, type, apply } = call
+  const { items } = given.facts
+  if (items) {
+    const array = arrayOf(
+      items.map(each => percentile(call, each, a)),
+      type,
+    )
+    return new Value(`CASE WHEN ${apply('count', a)} > 0 THEN ${array} END`, array.shape)
+  }
+  const fraction = Number(constantOf(given, 'a percentile'))
+  if (!(fraction >= 0 && fraction <= 1))
+    throw failure('outOfRange', `percentile value ${fraction} is not between 0 and 1`)
+  const at = (point: number): string => apply(name, cast(`'${point}'`, 'float8'))
+  if (name === 'percentile_cont' || fraction >= 0.5) return new Value(at(fraction), a.shape)
+  // As a double, 0.28 * 25 exceeds 7, so PostgreSQL takes the eighth value. DuckDB counts from the end, and loses the excess.
+  const count = apply('count', a)
+  const rank = `${count} * ${cast(`'${fraction}'`, 'float8')}`
+  return new Value(
+    `if(ceil(${rank}) + floor(${count} - ${rank}) = ${count}, ${at(fraction)}, ${at(fraction + 1e-12)})`,
+    a.shape,
+  )
 }
 
 function positive(count: Value): Value {

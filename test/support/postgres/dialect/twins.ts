@@ -38,8 +38,7 @@ export class Twins {
     this.tables.set(name, typed)
   }
 
-  /** Shoal's SQL for the texts of the result. */
-  async translate(sql: string, texts: (string | null)[] = []) {
+  async print(sql: string, texts: (string | null)[] = []) {
     const tables = Array.from(this.tables, ([name, columns]) => ({ name, columns })).filter(({ name }) =>
       sql.includes(name),
     )
@@ -54,7 +53,13 @@ export class Twins {
       timeZone: this.timeZone,
       tables,
     })
-    return `SELECT ${query!.texts.map((text, at) => `${text} AS t${at}`).join()} FROM (${query!.sql})`
+    return query!
+  }
+
+  /** Shoal's SQL for the texts of the result. */
+  async translate(sql: string, texts?: (string | null)[]) {
+    const query = await this.print(sql, texts)
+    return `SELECT ${query.texts.map((text, at) => `${text} AS t${at}`).join()} FROM (${query.sql})`
   }
 
   async actual(sql: string, values?: (string | null)[]): Promise<Outcome> {
