@@ -9,6 +9,8 @@ import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
 
 /** Characters of a process's last output that explain its death. */
 const STDERR_TAIL = 1_000
+/** By default it grows to 192 MiB, and the process would exceed `idleBytesMax` after some hundred queries. */
+const YOUNG_GENERATION_FLAG = '--max-semi-space-size=16'
 const MAY_HAVE_COMMITTED = 'a statement that writes may or may not have taken effect'
 
 export interface QueryListener {
@@ -61,14 +63,18 @@ export class QueryProcess {
 
   constructor() {
     const path = fileURLToPath(moduleBeside(import.meta.url, 'query-main'))
-    const child = spawn(process.execPath, [QUICK_IMPORTS_FLAG, path, String(this.#limitBytes)], {
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'],
-      serialization: 'advanced',
-      env: childEnvironment(),
-      // Ctrl-C is for the peer, which then cancels its queries.
-      detached: process.platform !== 'win32',
-      windowsHide: true,
-    })
+    const child = spawn(
+      process.execPath,
+      [QUICK_IMPORTS_FLAG, YOUNG_GENERATION_FLAG, path, String(this.#limitBytes)],
+      {
+        stdio: ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'],
+        serialization: 'advanced',
+        env: childEnvironment(),
+        // Ctrl-C is for the peer, which then cancels its queries.
+        detached: process.platform !== 'win32',
+        windowsHide: true,
+      },
+    )
     this.#child = child
     child.on('message', (message: FromQueryProcess) => this.#onMessage(message))
     // A process that could not start is also reported as closed.
