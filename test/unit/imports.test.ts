@@ -146,6 +146,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { pglite: '*', statements: '*', values: '*' },
     { wire: '*' },
   ],
+  'src/postgres/dialect': [{ printer: 'queries scope' }, { rules: '*' }, { tree: '*', values: '*' }],
+  'src/postgres/dialect/rules': [{ arrays: '*', json: '*', text: '*', times: '*' }],
   'src/rdd': [
     { local: 'local-files local-runner local-store' },
     {

@@ -1,6 +1,6 @@
 /**
- * The 22 questions of TPC-H, in our own SQL, which DuckDB and Spark both read. Each ORDER BY is total, so that answers can be
- * compared row by row. Times of these queries are not TPC-H results.
+ * The 22 questions of TPC-H, in our own SQL, which DuckDB, Spark and PostgreSQL read. Each ORDER BY is total, so that answers
+ * can be compared row by row. Times of these queries are not TPC-H results.
  */
 export interface Question {
   number: number
@@ -57,7 +57,7 @@ export function questions(scale: number): Question[] {
       from lineitem
       where ${during('l_shipdate', '1994-01-01', '1994-12-31')} and l_quantity < 24 and l_discount between 0.05 and 0.07`,
     'trade between two nations': `
-      select seller.n_name as sold_in, buyer.n_name as bought_in, year(l_shipdate) as shipped, sum(${PAID}) as paid
+      select seller.n_name as sold_in, buyer.n_name as bought_in, extract(year from l_shipdate) as shipped, sum(${PAID}) as paid
       from lineitem join supplier on s_suppkey = l_suppkey join nation seller on seller.n_nationkey = s_nationkey
         join orders on o_orderkey = l_orderkey join customer on c_custkey = o_custkey
         join nation buyer on buyer.n_nationkey = c_nationkey
@@ -66,7 +66,7 @@ export function questions(scale: number): Question[] {
       group by 1, 2, 3 order by 1, 2, 3`,
     "a nation's share of a market": `
       with sales as (
-        select year(o_orderdate) as ordered, seller.n_name as sold_in, ${PAID} as paid
+        select extract(year from o_orderdate) as ordered, seller.n_name as sold_in, ${PAID} as paid
         from lineitem join part on p_partkey = l_partkey
           join orders on o_orderkey = l_orderkey join customer on c_custkey = o_custkey
           join nation buyer on buyer.n_nationkey = c_nationkey join region on r_regionkey = buyer.n_regionkey
@@ -75,7 +75,7 @@ export function questions(scale: number): Question[] {
       select ordered, coalesce(sum(paid) filter (where sold_in = 'BRAZIL'), 0) / sum(paid) as portion
       from sales group by 1 order by 1`,
     'profit on green parts': `
-      select n_name, year(o_orderdate) as ordered, sum(${PAID} - l_quantity * ps_supplycost) as profit
+      select n_name, extract(year from o_orderdate) as ordered, sum(${PAID} - l_quantity * ps_supplycost) as profit
       from lineitem join part on p_partkey = l_partkey join partsupp on ps_partkey = l_partkey and ps_suppkey = l_suppkey
         join orders on o_orderkey = l_orderkey join supplier on s_suppkey = l_suppkey join nation on n_nationkey = s_nationkey
       where p_name like '%green%'
@@ -85,7 +85,7 @@ export function questions(scale: number): Question[] {
       from lineitem join orders on o_orderkey = l_orderkey join customer on c_custkey = o_custkey
         join nation on n_nationkey = c_nationkey
       where l_returnflag = 'R' and ${during('o_orderdate', '1993-10-01', '1993-12-31')}
-      group by all order by returned desc, 1 limit 20`,
+      group by 1, 2, 3, 4, 5, 6, 7 order by returned desc, 1 limit 20`,
     'the parts that make up much of a stock': `
       with stock as (
         select ps_partkey, ps_availqty * ps_supplycost as worth
@@ -133,7 +133,7 @@ export function questions(scale: number): Question[] {
       select o_totalprice, o_orderdate, o_orderkey, c_custkey, c_name, sum(l_quantity) as units
       from lineitem join orders on o_orderkey = l_orderkey join customer on c_custkey = o_custkey
       where o_orderkey in (select l_orderkey from lineitem group by 1 having sum(l_quantity) > 300)
-      group by all order by 1 desc, 2, 3 limit 100`,
+      group by 1, 2, 3, 4, 5 order by 1 desc, 2, 3 limit 100`,
     'three kinds of parts, flown and handed over': `
       select sum(${PAID}) as paid
       from lineitem join part on p_partkey = l_partkey

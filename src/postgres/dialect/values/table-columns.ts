@@ -2,7 +2,6 @@ import {
   containsKind,
   containsType,
   DECIMAL_DIGITS_MAX,
-  isInstant,
   isScalar,
   type DataType,
 } from '../../../rows/types/data-type.ts'
@@ -49,7 +48,7 @@ function converted(column: string, type: DataType): Value {
   if (sqlName(type) === SCALARS[name].sql) return new Value(column, name)
   if (isLongInteger(type)) return longInteger(column)
   if (hasNanoseconds(type)) return wholeMicroseconds(column, type, name)
-  const keepsOrder = type.kind === 'integer' || isInstant(type)
+  const keepsOrder = type.kind === 'integer' || name === 'timestamptz'
   return new Value(cast(column, name), name, { uncast: keepsOrder ? column : undefined })
 }
 
