@@ -66,7 +66,7 @@ describe('with a mesh of three peers', () => {
 })
 
 test.for(pages.filter(startsMesh))('%s works as written, with a mesh of its own', async (page, { skip }) => {
-  skip(page === 'guides/postgres.md' && !testsPostgres, 'psql is not installed')
+  skip(page.startsWith('guides/postgres') && !testsPostgres, 'psql is not installed')
   await using mesh = new CliMesh(basename(page, '.md'))
   await createProject(mesh.cwd)
   try {
