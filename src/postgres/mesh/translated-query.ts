@@ -47,9 +47,11 @@ export class TranslatedQuery {
       return thrown.fields
     }
     const error = this.#scope.shown(thrown)
-    return errorFields(
+    const fields = errorFields(
       error instanceof ShoalError ? new ShoalError(error.code, error.details, withoutLine(error)) : error,
     )
+    // PostgreSQL has found the query valid, so this is a limit of DuckDB.
+    return fields.sqlstate === SQLSTATE.invalidQuery ? { ...fields, sqlstate: SQLSTATE.notSupported } : fields
   }
 
   async #explain(): Promise<StartedQuery> {

@@ -3,7 +3,7 @@ import { checkKey } from '../rules/comparisons.ts'
 import type { Aggregator } from '../rules/rule.ts'
 import { call } from '../rules/rules.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
-import type { Value } from '../values/value.ts'
+import { Value } from '../values/value.ts'
 import { groupKey, inheritedOrder, inputOrder, orderBy, sortKeys } from './keys.ts'
 import { clause, print, typeName, type Scope } from './scope.ts'
 
@@ -28,7 +28,8 @@ const EXCLUSIONS = { 'EXCLUDE CURRENT ROW': 0x8000, 'EXCLUDE GROUP': 0x1_0000, '
 export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
   if (node.agglevelsup > 0) refuse('an aggregate of an outer query', 'compute it in a subquery after FROM')
   const inputs = node.args.filter(({ resjunk }) => !resjunk).map(({ expr }) => expr)
-  const args = [...node.aggdirectargs, ...inputs].map(each => print(each, scope))
+  const filter = filterOf(node.aggfilter, scope)
+  const args = [...node.aggdirectargs, ...inputs].map(each => print(each, filter.scope))
   const isDistinct = node.aggdistinct.length > 0
   if (isDistinct) for (const { shape } of args) checkKey(shape, 'grouping')
   const name = scope.statement.functions.get(node.aggfnoid)!
@@ -37,13 +38,12 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
   const order = (): string => {
     // PostgreSQL sorts for DISTINCT, and queries rely on that.
     const keys = node.aggorder.length > 0 ? node.aggorder : node.aggdistinct.slice(0, 1)
-    return orderBy(keys.length > 0 ? sortKeys(keys, node.args, scope) : inputOrder(scope))
+    return orderBy(keys.length > 0 ? sortKeys(keys, node.args, filter.scope) : inputOrder(scope))
   }
-  const filter = filterClause(node.aggfilter, scope)
   const apply: Aggregator = (callee, ...given) =>
     node.aggkind === NORMAL || ORDERED.has(callee) || callee === 'count'
-      ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter}`
-      : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter}`
+      ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter.sql}`
+      : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter.sql}`
   return call(name, args, typeName(node.aggtype, scope), apply)
 }
 
@@ -63,18 +63,31 @@ export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
     window.orderClause.length === 0 && countsRows
       ? inheritedOrder(scope)
       : sortKeys(window.orderClause, targetList, scope)
-  const over = `${filterClause(node.aggfilter, scope)} OVER (${partition}${orderBy(order)}${frameOf(window, scope)})`
+  const filter = filterOf(node.aggfilter, scope)
+  const over = `${filter.sql} OVER (${partition}${orderBy(order)}${frameOf(window, scope)})`
   const apply: Aggregator = (callee, ...given) => `${callee}(${given.join(', ')})${over}`
   return call(
     name,
-    node.args.map(each => print(each, scope)),
+    node.args.map(each => print(each, filter.scope)),
     typeName(node.wintype, scope),
     apply,
   )
 }
 
-function filterClause(filter: Node | undefined, scope: Scope): string {
-  return filter ? ` FILTER (WHERE ${print(filter, scope)})` : ''
+/** The clause FILTER, and a scope for the arguments. DuckDB would also compute those for the other rows, where they may fail. */
+function filterOf(node: Node | undefined, scope: Scope): { sql: string; scope: Scope } {
+  if (node === undefined) return { sql: '', scope }
+  const condition = print(node, scope)
+  const printValue = (argument: Node): Value => {
+    const value = print(argument, scope)
+    if (argument.node === 'VAR' || value.isConstant || condition.facts.isVolatile) return value
+    return new Value(`CASE WHEN ${condition} THEN ${value} END`, value.shape, {
+      isVolatile: value.facts.isVolatile === true,
+    })
+  }
+  // Only in a WHEN does the left side of AND protect the right.
+  const test = node.node === 'BOOLEXPR' ? `CASE WHEN ${condition} THEN true END` : condition
+  return { sql: ` FILTER (WHERE ${test})`, scope: { ...scope, printValue } }
 }
 
 function frameOf(

@@ -14,6 +14,8 @@ export type Rounding = 'round' | 'trunc' | 'floor' | 'ceil'
 
 /** DuckDB computes narrow decimals in 18 digits, which is much faster. More decimals than this leave too few whole digits. */
 const NARROW_SCALE_MAX = 6
+/** It leaves room for the product of two such quotients. */
+const SHIFTED_SCALE_MAX = 9
 /** The SQL of a fraction can double with each step. A longer one is dropped. */
 const FRACTION_CHARS_MAX = 8_000
 
@@ -84,6 +86,9 @@ export function multiplied(a: Value, b: Value): Value {
 }
 
 export function divided(a: Value, b: Value): Value {
+  // A change of units, as from microseconds to seconds, only moves the point.
+  const places = /^1(0+)(?:\.0+)?$/.exec(b.facts.constant ?? '')?.[1]?.length ?? Infinity
+  if (a.shape.scale + places <= SHIFTED_SCALE_MAX) return multiplied(fixed(a, a.shape.scale), unitAt(places))
   const { hasRoundingError } = traitsOf(a, b)
   return floating(
     division(doubleOf(a), '/', doubleOf(b)),
@@ -149,8 +154,12 @@ function roundedFraction(a: Value, fraction: Fraction, rounding: Rounding, place
     rounding === 'trunc'
       ? `sign(${doubleOf(a)}) * ${exact.roundedDigitsSql(exact.absoluteFraction(fraction), places, 'floor')}`
       : exact.roundedDigitsSql(fraction, places, rounding)
-  const unit = places > 0 ? `0.${'1'.padStart(places, '0')}` : '1'.padEnd(1 - places, '0')
-  return `${fixed(digits, 0)} * ${numericConstant(unit)}`
+  return `${fixed(digits, 0)} * ${unitAt(places)}`
+}
+
+/** 0.01 for two places, and 100 for minus two. */
+function unitAt(places: number): Value {
+  return numericConstant(places > 0 ? `0.${'1'.padStart(places, '0')}` : '1'.padEnd(1 - places, '0'))
 }
 
 /** The exact value of a calculation, if all its operands have one. */

@@ -38,6 +38,9 @@ select distinct on (customer) id from orders order by customer, price desc, id
 select * from (select distinct on (customer) id, qty from orders order by customer desc, id desc) o
 select distinct qty, status from orders order by 2 desc, 1
 select count(distinct (qty, status)), sum(distinct price), avg(distinct qty) filter (where id > 3) from orders
+select sum(10 / qty) filter (where qty > 0), count(*) filter (where qty > 0 and 10 / qty > 1), array_agg(distinct 9 / qty) filter (where qty <> 0) from orders
+select id, avg(ln(qty)) filter (where qty > 0) over (order by id) from orders order by 1
+select percentile_cont(array[0.25, 0.5]) within group (order by 9 / qty) filter (where qty > 0) from orders
 select string_agg(distinct status, ','), string_agg(status, ',' order by id desc) from orders
 select percentile_cont(0.3) within group (order by price desc), percentile_disc(0.25) within group (order by id desc), mode() within group (order by id desc) from orders
 select mode() within group (order by -id), percentile_disc(0.28) within group (order by id), percentile_disc(0.2) within group (order by id) from orders where id <= 25
@@ -89,6 +92,7 @@ test.for(QUERIES.trim().split('\n'))('%s', async sql => {
 
 test.for([
   'round(100000000000000.01 / 2, 2)',
+  'to_timestamp(1700003599999999 / 1e6), floor(1700003599999999999 / 1e9)',
   'round(1.00005 / 1 - 1, 4)',
   'round((1.005::float8::numeric - 1), 2)',
   'trunc(-0.3 / 0.1), floor(0.3 / 0.1), ceil(0.9 / 0.3)',
