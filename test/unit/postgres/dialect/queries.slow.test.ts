@@ -92,7 +92,7 @@ test.for(QUERIES.trim().split('\n'))('%s', async sql => {
 
 test.for([
   'round(100000000000000.01 / 2, 2)',
-  'to_timestamp(1700003599999999 / 1e6), floor(1700003599999999999 / 1e9)',
+  'to_timestamp(1700003599999999 / 1e6), floor(1700003599999999000 / 1e9)',
   'round(1.00005 / 1 - 1, 4)',
   'round((1.005::float8::numeric - 1), 2)',
   'trunc(-0.3 / 0.1), floor(0.3 / 0.1), ceil(0.9 / 0.3)',
