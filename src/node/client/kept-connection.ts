@@ -22,7 +22,7 @@ interface OpenConnection {
 export class KeptConnection {
   #open: OpenConnection | undefined
 
-  /** @throws UNREACHABLE, NOT_ADMITTED */
+  /** @throws UNREACHABLE, NOT_ADMITTED @internal */
   async attach(options: ClientOptions & InternalMeshOptions): Promise<Mesh> {
     const { access, workers } = await this.#connect(options)
     const mesh = new Mesh(access, silentLogger, { ...options, workers })
