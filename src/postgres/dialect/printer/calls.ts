@@ -13,6 +13,13 @@ const KEYWORDS =
   `current_date current_time current_time current_timestamp current_timestamp localtime localtime localtimestamp
   localtimestamp current_role current_user user session_user current_catalog current_schema`.split(/\s+/)
 
+/** By PostgreSQL's `JsonConstructorType`, which begins at 1. JSON_ARRAY takes values or a query. */
+const JSON_CONSTRUCTORS =
+  'JSON_OBJECT JSON_ARRAY JSON_ARRAY JSON_OBJECTAGG JSON_ARRAYAGG JSON() JSON_SCALAR JSON_SERIALIZE'.split(
+    ' ',
+  )
+const JSONB_FORMAT = 2
+
 /** The rows of a set-returning function are an array. */
 export function functionCall(node: NodeOf<'FUNCEXPR'>, scope: Scope): Value {
   const { functions, strict } = scope.statement
@@ -48,6 +55,17 @@ export function operatorCall({ opno, args, opresulttype }: NodeOf<'OPEXPR'>, sco
 export function keywordCall({ op, type, typmod }: NodeOf<'SQLVALUEFUNCTION'>, scope: Scope): Value {
   const value = call(KEYWORDS[op]!, [], typeName(type, scope))
   return typmod < 0 ? value : call(value.type, [value, constantValue('int4', String(typmod))], value.type)
+}
+
+/** Django writes JSON_OBJECT instead of `jsonb_build_object` if the server is PostgreSQL 16 or later. */
+export function jsonConstructor(node: NodeOf<'JSONCONSTRUCTOREXPR'>, scope: Scope): Value {
+  const name = JSON_CONSTRUCTORS[node.type - 1]!
+  if (name !== 'JSON_OBJECT') refuse(name)
+  if (node.absent_on_null) refuse('ABSENT ON NULL')
+  if (node.unique) refuse('WITH UNIQUE KEYS')
+  const type = node.returning.format.format_type === JSONB_FORMAT ? 'jsonb' : 'json'
+  const object = call(`${type}_build_object`, argumentsOf(node.args, scope), type)
+  return node.coercion ? print(node.coercion, { ...scope, placeholder: object }) : object
 }
 
 export function subscript(node: NodeOf<'SUBSCRIPTINGREF'>, scope: Scope): Value {

@@ -6,7 +6,7 @@ import { arrayOf, unified } from '../values/common-shape.ts'
 import { decodeConstant } from '../values/constants.ts'
 import { cast, fieldsOf, itemShape, recordOf, Value } from '../values/value.ts'
 import { aggregateCall, windowCall } from './aggregate-calls.ts'
-import { functionCall, keywordCall, operatorCall, subscript } from './calls.ts'
+import { functionCall, jsonConstructor, keywordCall, operatorCall, subscript } from './calls.ts'
 import { castArray, castThroughText, relabeled } from './casts.ts'
 import { columnReference } from './columns.ts'
 import { arrayComparison, isDistinct, nullIf, nullTest, rowComparison } from './conditions.ts'
@@ -53,6 +53,10 @@ function expression(node: Node, scope: Scope): Value {
       return keywordCall(node, scope)
     case 'SUBSCRIPTINGREF':
       return subscript(node, scope)
+    case 'JSONCONSTRUCTOREXPR':
+      return jsonConstructor(node, scope)
+    case 'JSONVALUEEXPR':
+      return print(node.formatted_expr, scope)
 
     case 'RELABELTYPE':
       return relabeled(print(node.arg, scope), typeName(node.resulttype, scope))

@@ -166,6 +166,21 @@ export const NODES = {
     ignored: 'cmptype opfamilies inputcollids',
   },
   FIELDSELECT: { read: { arg: 'node', fieldnum: 'number' }, ignored: 'resulttype resulttypmod resultcollid' },
+  /** The ignored fields belong to the constructors that are refused. */
+  JSONCONSTRUCTOREXPR: {
+    read: {
+      type: 'number',
+      args: 'node[]',
+      coercion: 'node?',
+      returning: 'JSONRETURNING',
+      absent_on_null: 'boolean',
+      unique: 'boolean',
+    },
+    ignored: 'func orig_query format',
+  },
+  JSONRETURNING: { read: { format: 'JSONFORMAT' }, ignored: 'typid typmod' },
+  JSONFORMAT: { read: { format_type: 'number' }, ignored: 'encoding' },
+  JSONVALUEEXPR: { read: { formatted_expr: 'node' }, ignored: 'raw_expr format' },
   SUBLINK: {
     read: { subLinkType: 'number', testexpr: 'node?', subselect: 'QUERY' },
     ignored: 'subLinkId operName',

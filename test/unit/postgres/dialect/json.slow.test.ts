@@ -103,6 +103,35 @@ test('a time has the offset of the session', async ({ onTestFinished }) => {
   await expectSame(`select json_build_array('2024-01-01 00:00Z'::timestamptz, 'infinity'::timestamp)`)
 })
 
+test.for([
+  `('price'::text) value price, 'id' value json_object('n': id returning jsonb) returning jsonb`,
+  `'price': price, id: null, 'a': 'x', 'a': '[1,  2]' format json`,
+  `'price': price, 'a': '[1,  2]'::text::jsonb`,
+  `'price': price returning jsonb format json`,
+  `'price': price returning text`,
+  `'price': price, 'a': to_jsonb(id) returning text`,
+  '',
+])('JSON_OBJECT(%s) builds an object', async members => {
+  await expectSame(`select json_object(${members}) from orders order by id`)
+})
+
+test.for([
+  ['ABSENT ON NULL', `json_object('a': price absent on null)`],
+  ['WITH UNIQUE KEYS', `json_object('a': price with unique keys)`],
+  ['JSON_ARRAY', 'json_array(price)'],
+  ['JSON_ARRAY', 'json_array(select 1)'],
+  ['JSON_OBJECTAGG', 'json_objectagg(id: price)'],
+  ['JSON_ARRAYAGG', 'json_arrayagg(price)'],
+  ['JSON()', `json('1')`],
+  ['JSON_SCALAR', 'json_scalar(price)'],
+  ['JSON_SERIALIZE', `json_serialize('1')`],
+])('%s is refused by name in %s', async ([name, expression]) => {
+  expect(await twins.actual(`select ${expression} from orders`)).toEqual({
+    sqlstate: '0A000',
+    message: expect.stringContaining(`${name} is not supported`),
+  })
+})
+
 test('jsonb, keys and paths can be parameters', async () => {
   const sql = 'select data::jsonb ->> $1, data::json #>> $2 from users where data::jsonb @> $3'
   expect(await twins.actual(sql, ['n', '{tags,1}', '{"tags":["y"]}'])).toEqual([['5', 'y']])
