@@ -17,7 +17,7 @@ public class Jdbc {
   public static void main(String[] arguments) throws Exception {
     var url = new URI(arguments[0]);
     var account = url.getUserInfo().split(":");
-    var address = "jdbc:postgresql://%s:%d/shoal?prepareThreshold=1".formatted(url.getHost(), url.getPort());
+    var address = "jdbc:postgresql://%s:%d%s?prepareThreshold=1".formatted(url.getHost(), url.getPort(), url.getPath());
     try (var connection = DriverManager.getConnection(address, account[0], account[1])) {
       var catalog = connection.getMetaData();
       expect("tables", catalog.getTables(null, "public", "%", null), "TABLE_NAME", "sales");

@@ -38,7 +38,7 @@ export function usePostgres(): () => PostgresServer {
 }
 
 /** Starts a server in a temporary folder, on a free port of loopback, with a random password. */
-async function startPostgres(resources: AsyncDisposableStack): Promise<PostgresServer> {
+export async function startPostgres(resources: AsyncDisposableStack): Promise<PostgresServer> {
   if (BIN === undefined) throw new Error('PostgreSQL is missing. Install it, or set POSTGRES_BIN.')
   const folder = mkdtempSync(join(tmpdir(), 'shoal-postgres-'))
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
