@@ -117,7 +117,7 @@ const BY_MESSAGE: readonly (readonly [RegExp, Condition])[] = [
   [/^(date|time\w*) field value out of range|^(Date|Timestamp) out of range/, 'datetimeOverflow'],
   [/^Could not convert string/, 'invalidText'],
   [
-    /^Overflow in |^Type \w+ with value .* out of range|^Could not cast value|^Failed to cast decimal|^Casting value .* out of range|^Overflow on |^\w+ is out of range/,
+    /^Overflow in |^Type \w+ with value .* out of range|^Could not cast value|^Failed to cast \w+ value|^Casting value .* out of range|^Overflow on |^\w+ is out of range/,
     'outOfRange',
   ],
 ]
