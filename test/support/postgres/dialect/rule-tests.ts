@@ -11,7 +11,7 @@ import { isClose, type Outcome, type Twins } from './twins.ts'
 
 export interface Hint {
   /** By position: other values for an argument, or constants in PostgreSQL's SQL, each of which gets a query. */
-  args?: Record<number, Samples | string[]>
+  args?: Record<number, Samples | Samples[] | string[]>
   /** Writes the call, if it has a syntax of its own or needs a stable result. */
   write?: (...args: string[]) => string
   /** The last digits may differ. */

@@ -1,5 +1,6 @@
+import { FAMILIES } from '../../../../src/postgres/dialect/rules/rule.ts'
 import { RULES } from '../../../../src/postgres/dialect/rules/rules.ts'
-import { samples } from '../../../support/postgres/dialect/edge-values.ts'
+import { EDGE_VALUES, samples } from '../../../support/postgres/dialect/edge-values.ts'
 import { testRules } from '../../../support/postgres/dialect/rule-tests.ts'
 import { useTwins } from '../../../support/postgres/dialect/twins.ts'
 
@@ -53,6 +54,12 @@ const withinGroup = (name: string) => (fraction: string, a: string) =>
 
 testRules(twins, [...RULES['Aggregates']!, ...RULES['Windows']!], {
   'count()': { write: () => 'count(*)' },
+  // Intervals have a rule and a test of their own. Of `1 day` and the equal `24 hours`, either may be picked.
+  'min, max': {
+    args: {
+      0: FAMILIES['sortable']!.flatMap(type => (type === 'interval' ? [] : (EDGE_VALUES[type] ?? []))),
+    },
+  },
   any_value: { write: a => `any_value(${a}) filter (where n = 0)` },
   // Of larger ones, PostgreSQL gives fewer digits.
   'stddev(int), stddev_samp(int), stddev_pop(int)': { args: { 0: SMALL } },
