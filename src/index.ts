@@ -70,6 +70,6 @@ export type {
   UdfOptions,
 } from './sql/index.ts'
 export type { ChangeBatch, StoredRow, StoredTables, StreamFile, StreamOptions } from './sql/index.ts'
-export type { ChangeType, TableChangesOptions } from './sql/index.ts'
+export type { ChangeType, NewRowsOptions, RowBatch, TableChangesOptions } from './sql/index.ts'
 export { formatTaskOutput } from './rdd/index.ts'
 export type { Accumulator, AccumulatorParam, Broadcast, TaskOutput } from './rdd/index.ts'

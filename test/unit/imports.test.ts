@@ -237,7 +237,11 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { duckdb: '*' },
   ],
   'src/sql/streams': [
-    { changes: 'options table-changes', files: 'new-files options stream-files unprocessed' },
+    {
+      changes: 'options table-changes',
+      files: 'new-files options stream-files unprocessed',
+      rows: 'new-rows options',
+    },
   ],
   'src/sql/delta': [
     {

@@ -8,7 +8,8 @@ import { counted, humanTime } from '../../base/units.ts'
 export async function showStreams(settings: Settings): Promise<void> {
   const streams = await attachedToCompute(settings, (mesh, signal) => mesh.streams({ signal }))
   if (settings.json) return printJson(streams)
-  if (streams.length === 0) return print('no checkpoints yet; `newFiles` and `tableChanges` add them')
+  if (streams.length === 0)
+    return print('no checkpoints yet; `newFiles`, `tableChanges` and `newRows` add them')
   print(
     table(streams, [
       ['NAME', ({ name }) => name],

@@ -12,6 +12,8 @@ export const FEATURES_SINCE = {
   vectors: 6,
   /** They honour `isAggregation` in the cut of an exchange. */
   aggregationWriter: 6,
+  /** They have the builtins of `newRows`. */
+  rowKeys: 6,
 } as const
 
 /**
@@ -19,7 +21,15 @@ export const FEATURES_SINCE = {
  * older clients must be able to decode a stored plan to resume its job.
  */
 export function meshVersionFor({ version, nodes }: Plan): number {
+  if (nodes.some(usesRowKeys)) return FEATURES_SINCE.rowKeys
   return nodes.some(usesVectors) ? FEATURES_SINCE.vectors : PLANS_SINCE[version]
+}
+
+function usesRowKeys(node: Plan['nodes'][number]): boolean {
+  if (node.op !== 'steps') return false
+  return node.steps.some(
+    step => step.op === 'map' && step.fn.kind === 'builtin' && step.fn.name === 'bySourceKey',
+  )
 }
 
 function usesVectors(node: Plan['nodes'][number]): boolean {

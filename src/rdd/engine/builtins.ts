@@ -3,6 +3,7 @@ import { generateFunction } from '../../rows/codec/generated-function.ts'
 import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from '../io/formats/file-readers.ts'
 import { FILE_WRITERS } from '../io/formats/file-writers.ts'
+import { KEY_BUILTINS } from './builtins/key-builtins.ts'
 import { S3_BUILTINS } from './builtins/s3-builtins.ts'
 import { SAMPLING_BUILTINS, SAMPLING_MODELS } from './builtins/sampling-builtins.ts'
 import { SHARED_BUILTINS, SHARED_MODELS } from './builtins/shared-builtins.ts'
@@ -113,6 +114,7 @@ const SHARED: Record<string, BuiltinFactory> = {
   ...FILE_READERS,
   ...FILE_WRITERS,
   ...S3_BUILTINS,
+  ...KEY_BUILTINS,
 }
 
 /** Other builtins are unknown code to the optimizer. */

@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts'
 import { atCaller } from '../../rdd/call-site.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
-import { missingTxnWarner, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
+import { currentFences, missingTxnWarner, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
   ParsedStatement,
@@ -118,10 +118,10 @@ async function runStatements<Row extends object>(
   }
   const scope = registry.scope(text, sqlOptions)
   const warnOfMissingTxn = missingTxnWarner(environment.files, given)
+  const host = queryHost<Row>(environment, scope, action)
   let last: StatementResult<Row> | undefined
   await withTxn('execute', given, async txn => {
     const { runScript, warnOfRunningLoops } = await import('./query-engine.ts')
-    const host = queryHost<Row>(environment, scope, action)
     await runScript<HostedQuery<Row>>(text, scope.options, {
       ...host,
       txn,
@@ -151,6 +151,7 @@ export function queryHost<Row extends object>(
   action: JobOptions,
 ): QueryHost<HostedQuery<Row>> {
   const { signal } = action
+  const fences = currentFences(environment.files)
   const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
     const table = scope.query<Row>(sql, options, origin)
     return {
@@ -166,7 +167,7 @@ export function queryHost<Row extends object>(
       },
       explain: analyze => table.explain({ ...action, analyze }),
       write: (path, how) =>
-        writeToTable(environment, path, rowsOf(table), { ...action, ...how, isStatement: true }),
+        writeToTable(environment, path, rowsOf(table), { ...action, ...how, isStatement: true, fences }),
       stage: async (transaction, schema, match) => {
         using rows = await tableRows(environment, rowsOf(table), action)
         return await transaction.write(rows, schema, match)
@@ -200,6 +201,7 @@ export function queryHost<Row extends object>(
     files: environment.files,
     signal,
     warn: environment.onWarning,
+    fences,
     isRegistered: table => scope.has(table),
     datasetShape: async (table, isNested) =>
       await scope.dataset(table)?.shape(isNested, { ...action, labels: environment.runner.labels(action) }),

@@ -76,6 +76,7 @@ const OWN_OPTIONS = {
     },
   ],
   tableChanges: [1, { ...STREAM, keys: true, startingVersion: true }],
+  newRows: [1, { ...ABORT, key: true, missingIn: true, maxRows: true }],
   storedTables: [0, ABORT],
   streams: [0, ABORT],
   streamFiles: [1, { ...ABORT, all: true }],

@@ -1,8 +1,10 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { DatasetContext, environmentOf, type DatasetOptions } from '../../rdd/dataset/context.ts'
-import { RDD } from '../../rdd/dataset/rdd.ts'
+import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-options.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
+import { invalid } from '../../rdd/lineage/arguments.ts'
+import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
@@ -12,9 +14,11 @@ import type { FileBatch, NewFilesOptions } from '../streams/files/options.ts'
 import type { StreamFile } from '../streams/files/stream-files.ts'
 import type { Batch, StreamOptions } from '../streams/batch.ts'
 import type { ChangeType, TableChangesOptions } from '../streams/changes/options.ts'
+import type { NewRowsOptions, RowBatch } from '../streams/rows/options.ts'
 import type { DataFrame } from './data-frame.ts'
 import type { StreamStatus } from '../streams/list-streams.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
+import { FrameActions } from './frame-actions.ts'
 import { FrameReader, toFrame } from './frame-reader.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
 import type { DeclaredRow, Preview, QueryOrigin } from './query-engine.ts'
@@ -223,6 +227,36 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
+   * Yields the rows whose key a result table lacks, in batches that are spread over all workers. The loop's body appends
+   * a row for each key. That table is the only state, so a run continues where any earlier one has stopped, and deleting
+   * rows makes them new again. The source is computed and shuffled once, before the first batch. One loop at a time can
+   * fill a table, and one that was replaced can no longer add rows to it.
+   * @throws PLAN_INVALID for a NULL or duplicate key, CHECKPOINT_HELD
+   * @example
+   * const words = mesh.parallelize([{ word: 'whale' }, { word: 'sea' }])
+   * for await (const batch of mesh.newRows(words, { key: 'word', missingIn: 'word_lengths' }))
+   *   await batch.rows.map(({ word }) => ({ word, n: word.length })).saveAsTable('word_lengths', { mode: 'append' })
+   * await mesh.table('word_lengths').count() // → 2
+   */
+  async *newRows<Row extends object>(
+    source: RDD<Row> | DataFrame<Row>,
+    options: NewRowsOptions<NoInfer<Row>>,
+  ): AsyncGenerator<RowBatch<Row>, void, undefined> {
+    const rows: unknown = source instanceof FrameActions ? source.rdd : source
+    if (!(rows instanceof RDD))
+      throw invalid(
+        `newRows() takes an RDD, a DataFrame or a query, as in newRows(mesh.table('pages'), options)`,
+      )
+    const dataset = insideOf(rows)
+    if (dataset.environment !== this.#environment)
+      throw invalid('newRows(): the source belongs to another connection')
+    const { newRows } = await import('./query-engine.ts')
+    const rowsOf = (sql: string, origin: QueryOrigin): Lineage =>
+      insideOf(this.#tables.scope(sql, {}).query(sql, { dates: 'date' }, origin)).lineage
+    yield* newRows<Row>({ ...this.#tables.context, rowsOf }, dataset, { ...options })
+  }
+
+  /**
    * Lists the stored tables and views, sorted by name, as SHOW TABLES does. It runs no job.
    * @example
    * await mesh.execute('create view listed_view as select 1 as n')
@@ -243,7 +277,7 @@ export class SqlContext extends DatasetContext {
     return await visibleNames(this.#environment.files, options)
   }
 
-  /** Lists the checkpoints of `newFiles` and `tableChanges`, as `shoal streams` does. It runs no job. */
+  /** Lists the checkpoints of `newFiles`, `tableChanges` and `newRows`, as `shoal streams` does. It runs no job. */
   async streams(options: AbortOptions = {}): Promise<StreamStatus[]> {
     const { listStreams } = await import('../streams/list-streams.ts')
     return await listStreams(this.#environment.files, options)

@@ -1,7 +1,7 @@
 import type { GivenRows, TableFiles, VectorFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
-import { missingTxnWarner, withTxn } from '../delta/write/write-txn.ts'
+import { currentFences, missingTxnWarner, withTxn, type Fences } from '../delta/write/write-txn.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -136,6 +136,7 @@ export async function saveAsTable(
     if (typeof (given[flag] ?? false) !== 'boolean') throw invalid(`saveAsTable(): ${flag} is true or false`)
   const labels = environment.runner.labels(options)
   const warnOfMissingTxn = missingTxnWarner(environment.files, given)
+  const fences = currentFences(environment.files)
   return await withTxn('saveAsTable', given, async txn => {
     if (mode === 'ignore' && txn?.admit !== undefined)
       throw invalid(
@@ -153,7 +154,7 @@ export async function saveAsTable(
     else if (replaceWhere !== undefined)
       environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
     const path = await writablePath(environment.files, name, { signal: options.signal })
-    const saved = await writeToTable(environment, path, open, { ...options, ...write }, labels)
+    const saved = await writeToTable(environment, path, open, { ...options, ...write, fences }, labels)
     if (mode !== 'ignore') warnOfMissingTxn(path)
     if (saved.skipped) return saved
     const host = hostOf('OPTIMIZE', 'UTC', { ...options, name: 'autoCompact' })
@@ -195,12 +196,12 @@ export async function writeToTable(
   environment: DatasetEnvironment,
   path: string,
   open: RowsOpener,
-  options: TableWrite & JobOptions,
+  { fences, ...options }: TableWrite & JobOptions & { fences: Fences },
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<SavedTable> {
   const { writeRows } = await import('../delta/write/table-write.ts')
   const widen = widenerOf(() => queryHosts.get(environment)!('', 'UTC', options))
-  const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
+  const context = { files: environment.files, signal: options.signal, warn: environment.onWarning, fences }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
   // A rerun takes the same rows, which update their accumulators only once.

@@ -48,7 +48,12 @@ export async function* batchLoop<Content extends object>(
     const startMs = performance.now()
     if (!isReplay) await checkpoint.write(() => state.begin(step))
     using opened = await source.open(step, state, { signal, isReplay })
-    using writes = new BatchWrites(context, checkpoint, { isReplay, retry, advice: source.adviceOn?.(step) })
+    using writes = new BatchWrites(context, checkpoint, {
+      isReplay,
+      retry,
+      advice: source.adviceOn?.(step),
+      needsTxn: source.isReplayable ?? true,
+    })
     using outcomes = new WriteOutcomes(context.files, writes.txn.txnAppId)
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
     const tables = writes.finish()
@@ -59,10 +64,10 @@ export async function* batchLoop<Content extends object>(
   }
 
   for (;;) {
-    const steps = await source.scan(state, { signal })
+    const steps = await source.scan(state, { signal, lease: checkpoint })
     if (state.head.unfinished !== undefined) yield* process(state.head.unfinished, true)
     for await (const step of steps) yield* process(step, false)
-    if (!follow) return await checkTables({ ...context, signal }, checkpoint)
+    if (!follow || source.changed === undefined) return await checkTables({ ...context, signal }, checkpoint)
     await source.changed({ signal })
   }
 }

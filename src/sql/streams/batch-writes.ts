@@ -59,6 +59,14 @@ interface Writer {
   replacesPart: boolean
 }
 
+interface BatchSettings {
+  isReplay: boolean
+  retry: Retry
+  advice: string | undefined
+  /** Whether to warn of a write without the batch's `txn`. */
+  needsTxn: boolean
+}
+
 /** The writes that carry the `txn` of one batch. Each table takes one. */
 export class BatchWrites implements OpenBatch, Disposable {
   readonly txn: Batch['txn']
@@ -67,6 +75,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   readonly #isReplay: boolean
   readonly #retry: Retry
   readonly #advice: string | undefined
+  readonly #needsTxn: boolean
   readonly #writers = new Map<string, Writer>()
   /** The tables that have passed the check. From then on, a write that failed may have committed. */
   readonly #admitted = new Set<string>()
@@ -77,7 +86,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   constructor(
     context: WriteContext,
     checkpoint: HeldCheckpoint,
-    { isReplay, retry, advice }: { isReplay: boolean; retry: Retry; advice: string | undefined },
+    { isReplay, retry, advice, needsTxn }: BatchSettings,
   ) {
     const { head } = checkpoint.state
     this.txn = { txnAppId: appIdOf(checkpoint.name, head), txnVersion: head.batch }
@@ -86,6 +95,7 @@ export class BatchWrites implements OpenBatch, Disposable {
     this.#isReplay = isReplay
     this.#retry = retry
     this.#advice = advice
+    this.#needsTxn = needsTxn
     openBatches.set(this.txn.txnAppId, this)
   }
 
@@ -120,6 +130,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   }
 
   warnOfMissingTxn(files: WriteContext['files'], path: string): void {
+    if (!this.#needsTxn) return
     const warned = warnedTables.get(this.#checkpoint) ?? new Set<string>()
     if (files !== this.#context.files || warned.has(path) || warned.size === TABLES_MAX) return
     warnedTables.set(this.#checkpoint, warned.add(path))

@@ -12,8 +12,13 @@ import { writtenTable } from './written-table.ts'
 
 /** Inside the tables' directory, so that one backup of it has tables and checkpoints of the same moment. */
 export const CHECKPOINTS = '/tables/.checkpoints'
-/** Version 2 adds entries for files that are not processed. Only a record with one has it, so 0.5.0 reads all others. */
-const FORMAT_VERSION = 2
+/** The checkpoint of a `newRows` loop is named after its table, with this prefix. */
+export const ROWS_PREFIX = 'newRows.'
+/**
+ * Version 2 adds entries for files that are not processed, and version 3 the source `rows`. A record has the lowest
+ * version that it needs, so that earlier releases read it.
+ */
+const FORMAT_VERSION = 3
 /** Lines that are parsed between two turns of the event loop. Peers read records too, and must send heartbeats. */
 const LINES_PER_TURN = 5_000
 
@@ -58,7 +63,7 @@ const step = z.object({
   archivedBatch: count.optional(),
   /** The position after the step. */
   position: tablePosition.optional(),
-  /** The files or versions that the step covers, and those that were waiting behind it. */
+  /** The files, versions or rows that the step covers, and those that were waiting behind it. */
   size: count,
   remaining: count,
 })
@@ -66,7 +71,7 @@ export type Step = z.infer<typeof step>
 
 const finishedBatch = z.object({
   number: count,
-  /** Its files or versions. */
+  /** Its files, versions or rows. */
   size: count,
   doneMs: z.number(),
   durationMs: count,
@@ -78,7 +83,7 @@ const head = z.object({
   /** Random, so that a new checkpoint under an old name has another `txnAppId`. */
   id: z.string(),
   /** The pattern of the files, or the path of the table. */
-  source: z.object({ kind: z.enum(['files', 'table']), name: z.string() }),
+  source: z.object({ kind: z.enum(['files', 'table', 'rows']), name: z.string() }),
   /** A directory in the session of the latest holder, who holds the checkpoint while that exists. */
   lease: z.string().regex(/^\/\.sessions\/\w+\/[\w-]+$/),
   /** The number of the unfinished batch, or else of the next. */
@@ -96,7 +101,7 @@ const head = z.object({
 export type CheckpointHead = z.infer<typeof head>
 
 const header = z.object({
-  version: z.literal([1, FORMAT_VERSION]),
+  version: z.literal([1, 2, FORMAT_VERSION]),
   /** The number of the previous record in the chain; 0 for none. */
   after: count,
   head,
@@ -133,7 +138,7 @@ export function sequenceOf(name: string): number | undefined {
 }
 
 export async function encodeRecord({ files, ...rest }: CheckpointRecord): Promise<Uint8Array> {
-  const version = files.every(isLoaded) ? 1 : FORMAT_VERSION
+  const version = rest.head.source.kind === 'rows' ? 3 : files.every(isLoaded) ? 1 : 2
   const lines = [{ version, ...rest }, ...files].map(each => `${JSON.stringify(each)}\n`)
   return await promisify(gzip)(Buffer.concat(lines.map(line => Buffer.from(line))), { level: 1 })
 }
@@ -180,9 +185,12 @@ export function startOver(checkpoint: string): string {
 }
 
 export function damaged(checkpoint: string, reason: string): ShoalError<'CHECKPOINT_INVALID'> {
+  const remedy = checkpoint.startsWith(ROWS_PREFIX)
+    ? `Run \`shoal streams remove ${checkpoint}\`: newRows() needs nothing of it`
+    : `Restore it and its tables from one backup with \`shoal fs sync --delete\`. Or ${startOver(checkpoint)}`
   return new ShoalError(
     'CHECKPOINT_INVALID',
     { checkpoint },
-    `the checkpoint ${checkpoint} is damaged: ${reason}. Restore it and its tables from one backup with \`shoal fs sync --delete\`. Or ${startOver(checkpoint)}`,
+    `the checkpoint ${checkpoint} is damaged: ${reason}. ${remedy}`,
   )
 }

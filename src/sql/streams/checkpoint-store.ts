@@ -108,10 +108,14 @@ export async function revokeLease(
     if ((await holderOf(files, name, head, options)) === undefined) return true
     const program = found.run === undefined ? `process ${found.pid} on ${found.host}` : `run ${found.run}`
     const replace = '. To hand it over to new code, use `shoal submit --replace` with the --name of that run'
+    const otherwise =
+      head.source.kind === 'rows'
+        ? 'wait until it ends'
+        : 'choose another name if this loop writes other tables'
     throw new ShoalError(
       'CHECKPOINT_HELD',
       { checkpoint: name },
-      `${program} holds the checkpoint ${name}, and only one loop at a time can: stop it, or choose another name if this loop writes other tables${found.run === undefined ? '' : replace}`,
+      `${program} holds the checkpoint ${name}, and only one loop at a time can: stop it, or ${otherwise}${found.run === undefined ? '' : replace}`,
     )
   }
   await files.store.remove(head.lease, { ...options, skipTrash: true })

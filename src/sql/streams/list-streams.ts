@@ -8,8 +8,9 @@ import { waitingFiles } from './files/unprocessed.ts'
 import { waitingVersions } from './waiting-versions.ts'
 
 const LISTED_FILES_MAX = 20
+const UNITS = { files: 'file', table: 'version', rows: 'row' } as const
 
-/** A checkpoint of `newFiles` or `tableChanges`. */
+/** A checkpoint of `newFiles`, `tableChanges` or `newRows`. */
 export interface StreamStatus {
   /** The name of the checkpoint. */
   name: string
@@ -21,12 +22,12 @@ export interface StreamStatus {
   failedRun?: { jobId: string; endedMs: number }
   /** The `txnVersion` of the last finished batch, and its time. */
   lastBatch?: { number: number; doneMs: number }
-  /** Up to 20 finished batches, oldest first. `size` counts their files or versions. */
+  /** Up to 20 finished batches, oldest first. `size` counts their files, versions or rows. */
   recentBatches?: { number: number; size: number; doneMs: number; durationMs: number }[]
   /** The programs that ran those batches, and the latest holder. The id of each of their jobs is `SESSION/NUMBER`. */
   sessions?: string[]
-  /** What is not processed yet. For a source outside the mesh it is not current, but as of the last batch. */
-  backlog?: { count: number; unit: 'file' | 'version'; isCurrent: boolean }
+  /** What is not processed yet. For `newRows`, and for a source outside the mesh, it is not current, but as of the last batch. */
+  backlog?: { count: number; unit: 'file' | 'version' | 'row'; isCurrent: boolean }
   /** For `newFiles`: how many files are set aside because they cannot be parsed. */
   badFiles?: number
   /** Up to 20 of them, if there are any. `streamFiles` lists all. */
@@ -61,8 +62,8 @@ export async function listStreams(files: FileResolver, options: AbortOptions): P
     // Each check waits for the next renewal of a session, so they run together.
     holders.push(addHolder(stream, state.head).catch(fail))
     // The name comes from a stored file, so it must not direct this process to its own disk or to S3.
-    const isCurrent = source.name.startsWith('/')
-    const unit = source.kind === 'files' ? 'file' : 'version'
+    const isCurrent = source.kind !== 'rows' && source.name.startsWith('/')
+    const unit = UNITS[source.kind]
     const recorded = unfinished === undefined ? remaining : unfinished.size + unfinished.remaining
     const countWaiting = (): Promise<number> =>
       unit === 'file' ? waitingFiles(files, state, options) : waitingVersions(files, state.head, options)

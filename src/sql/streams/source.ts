@@ -11,6 +11,14 @@ export interface Progress {
   readonly excluded: ReadonlyMap<string, FileEntry>
 }
 
+/** The right of one loop to advance a checkpoint. */
+export interface Lease {
+  /** That of the checkpoint. */
+  readonly name: string
+  /** @throws CHECKPOINT_HELD if the lease is gone */
+  checkHeld(options: AbortOptions): Promise<void>
+}
+
 /** What a source needs to revise an unfinished batch. */
 export interface Recovery {
   readonly progress: Progress
@@ -25,17 +33,19 @@ export interface BatchEnd extends Omit<Recovery, 'record'> {
   readonly writes: WriteOutcomes
 }
 
-/** Where the batches of a loop come from: the files of a pattern, or the changes of a table. */
+/** Where the batches of a loop come from: the files of a pattern, the changes of a table, or the rows that one lacks. */
 export interface StreamSource<Content> {
   /** A checkpoint belongs to one source for its whole life. */
   readonly origin: CheckpointHead['source']
+  /** False if an unfinished batch does not come again unchanged, so that its `txn` is of no use. @default true */
+  readonly isReplayable?: boolean
   /** Called before the first scan if a batch is unfinished. It may record other content for that batch. */
   recover?(unfinished: Step, recovery: Recovery): Promise<void>
   /**
    * Looks at the source now, and returns the steps that process what it has found. Each step is planned only when it
    * is asked for, from the progress at that time. Before the first, an unfinished batch may have been done.
    */
-  scan(progress: Progress, options: AbortOptions): Promise<AsyncIterable<Step>>
+  scan(progress: Progress, options: AbortOptions & { lease: Lease }): Promise<AsyncIterable<Step>>
   /**
    * Makes the content of a batch readable until it is disposed of.
    * @returns undefined if the program has asked to skip all of it
@@ -49,6 +59,6 @@ export interface StreamSource<Content> {
   conclude?(step: Step, end: BatchEnd): Promise<Step>
   /** What to add to the error of a write that may have failed because of a value in this batch. */
   adviceOn?(step: Step): string
-  /** Resolves when the source may have changed since the last scan began. */
-  changed(options: AbortOptions): Promise<void>
+  /** Resolves when the source may have changed since the last scan began. Without it, a loop cannot follow. */
+  changed?(options: AbortOptions): Promise<void>
 }

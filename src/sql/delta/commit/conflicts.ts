@@ -34,6 +34,8 @@ export interface ReadSet {
   txn?: Txn | undefined
   /** Runs once VACUUM can see the pending commit. An error aborts the write. */
   checkPending?: (() => Promise<void>) | undefined
+  /** Gets each version that the commit tries to follow. An error aborts the write. */
+  checkLatest?: ((latest: Snapshot) => Promise<void>) | undefined
 }
 
 /** The conflicts over a file that another write has removed first, which may have been a compaction. */
@@ -44,6 +46,7 @@ export async function checkConflicts(read: ReadSet, latest: Snapshot | undefined
   const { snapshot, removes, dependsOn, txn } = read
   const { path, metadata, protocol } = snapshot
   if (latest?.metadata.id !== metadata.id) throw conflict(path, 'it was dropped or renamed')
+  await read.checkLatest?.(latest)
   if (!isSame([metadata, protocol], [latest.metadata, latest.protocol]))
     throw conflict(path, 'another write has changed its columns or properties')
   if (txn && !isSame(snapshot.transactions.get(txn.appId), latest.transactions.get(txn.appId)))

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
-import type { Action, Add, Metadata } from '../log/actions.ts'
+import type { Action, Add, Metadata, Txn } from '../log/actions.ts'
 import { fieldsOf } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import type { ReadSet } from '../commit/conflicts.ts'
@@ -35,6 +35,8 @@ interface Written {
   base: Snapshot | undefined
   adds: readonly Add[]
   readsTable: boolean
+  /** The `txn` of the table's fence. */
+  fenceTxn?: Txn | undefined
 }
 
 /** All files get the same modification time, so that readers order them by path. */
@@ -54,7 +56,7 @@ export function addsOf(
   }))
 }
 
-export function commitActions(change: Change, { id, base, adds, readsTable }: Written): Action[] {
+export function commitActions(change: Change, { id, base, adds, readsTable, fenceTxn }: Written): Action[] {
   const { removes = [], restores = [], dataChange = true, metrics = {}, txn } = change
   const timestamp = Date.now()
   const counts = { ...metrics, numAddedFiles: adds.length + restores.length, numRemovedFiles: removes.length }
@@ -75,9 +77,9 @@ export function commitActions(change: Change, { id, base, adds, readsTable }: Wr
   return [
     { commitInfo },
     ...metadataActions(change, base, timestamp),
-    ...(txn === undefined
-      ? []
-      : [{ txn: { appId: txn.appId, version: txn.version, lastUpdated: timestamp } }]),
+    ...[txn, fenceTxn]
+      .filter(each => each !== undefined)
+      .map(({ appId, version }) => ({ txn: { appId, version, lastUpdated: timestamp } })),
     ...removes.map(({ path, partitionValues, size, deletionVector }) => ({
       remove: { path, ...removal, partitionValues, size, deletionVector },
     })),

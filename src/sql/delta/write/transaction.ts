@@ -39,6 +39,7 @@ import { NarrowTable } from './wider-types.ts'
 import { recordCommit } from '../read/stale-reads.ts'
 import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
 import { locateFiles } from '../read/data-files.ts'
+import type { Fences } from './write-txn.ts'
 import { descriptorsOf, withVector } from './written-vectors.ts'
 
 export interface TableRows extends GivenRows, Disposable {
@@ -64,6 +65,7 @@ export interface TouchedFile {
 export interface WriteContext extends AbortOptions {
   files: FileResolver
   warn: (message: string) => void
+  fences?: Fences | undefined
 }
 
 /** One atomic change to a version of a table: it writes data files, and then commits them in place of others. */
@@ -252,15 +254,20 @@ export class Transaction implements Disposable {
     const staged = this.#staged
     const options = { signal }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
+    const fence =
+      this.adds.length > 0 && change.dataChange !== false ? this.#context.fences?.get(path) : undefined
+    if (base === undefined) await fence?.check(base, options)
     const actions = commitActions(this.#withVectors(change), {
       id,
       base,
       adds: this.adds,
       readsTable: this.reads.length > 0,
+      fenceTxn: fence?.txn,
     })
     const lines = actionLines(actions.map(action => withStatsColumns(action, change)))
     await staged.putCommit(lines, base === undefined)
-    const readSet = base && { ...change, snapshot: base }
+    const checkLatest = fence && ((latest: Snapshot) => fence.check(latest, options))
+    const readSet = base && { ...change, snapshot: base, checkLatest }
     const version = await commit(files, { path, id, staged, readSet }, options)
     if (version === undefined) return undefined
 

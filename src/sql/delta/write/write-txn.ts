@@ -1,3 +1,5 @@
+import { getOrInsert } from '../../../base/maps.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { TableSaveOptions } from '../../../rdd/dataset/table-sink.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
@@ -27,13 +29,40 @@ export interface OpenBatch {
 /** By `txnAppId`, because that is all that a write knows of its batch. It may even use another connection. */
 export const openBatches = new Map<string, OpenBatch>()
 
+/** A condition on every commit that adds rows to one table. A loop imposes it, so the write itself passes nothing. */
+export interface Fence {
+  /** Those commits record it, beside a `txn` of their own. */
+  readonly txn: Txn
+  /** Throws to abort the commit. @param table The version that the commit is to follow; undefined for a new table. */
+  check(table: Snapshot | undefined, options: AbortOptions): Promise<void>
+}
+
+/** By the path of the table. */
+export type Fences = ReadonlyMap<string, Fence>
+
+const fences = new WeakMap<FileResolver, Map<string, Fence>>()
+
+/** Fences the writes of a connection that begin from now on. @returns a function that ends that */
+export function useFence(files: FileResolver, path: string, fence: Fence): () => void {
+  const own = getOrInsert(fences, files, () => new Map<string, Fence>()).set(path, fence)
+  return () => void (own.get(path) === fence && own.delete(path))
+}
+
+/** Call it before the first `await`. A write keeps its fences to the end, even if their batches end first. */
+export function currentFences(files: FileResolver): Fences {
+  return new Map(fences.get(files))
+}
+
 /**
  * Call it before the first `await`: only a call that begins during a batch can come from a loop's body.
  * @returns a function to call with each table that has been written
  */
 export function missingTxnWarner(files: FileResolver, { txnAppId }: TxnOptions): (path: string) => void {
   const batches = txnAppId === undefined ? [...openBatches.values()] : []
-  return path => batches.forEach(batch => batch.warnOfMissingTxn(files, path))
+  return path => {
+    // The loop that fences a table repeats no write to it, even inside the batch of another loop.
+    if (!fences.get(files)?.has(path)) for (const batch of batches) batch.warnOfMissingTxn(files, path)
+  }
 }
 
 /** Call it before the first `await`, so that a batch knows all its running writes. @throws PLAN_INVALID */

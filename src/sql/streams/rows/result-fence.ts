@@ -1,0 +1,39 @@
+import { randomInt } from 'node:crypto'
+import { ShoalError } from '../../../base/errors.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
+import type { Txn } from '../../delta/log/actions.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
+import type { Fence } from '../../delta/write/write-txn.ts'
+import type { Lease } from '../source.ts'
+
+const APP_ID = 'shoal-newRows'
+
+/**
+ * Lets a loop add rows to its result table only while its anti join is current. The lease alone cannot ensure that,
+ * because a program may stall between checking it and committing. So each commit also records which loop has made it,
+ * and fails if another loop has committed since the anti join.
+ */
+export class ResultFence implements Fence {
+  /** Its version is random: it must differ from that of every other loop, even if the checkpoint was removed. */
+  readonly txn: Txn = { appId: APP_ID, version: randomInt(2 ** 47) }
+  readonly #lease: Lease
+  readonly #previous: number | undefined
+
+  /** @param joined The version of the table that the anti join reads. */
+  constructor(lease: Lease, joined: Snapshot | undefined) {
+    this.#lease = lease
+    this.#previous = joined?.transactions.get(APP_ID)?.version
+  }
+
+  async check(table: Snapshot | undefined, options: AbortOptions): Promise<void> {
+    await this.#lease.checkHeld(options)
+    const writer = table?.transactions.get(APP_ID)?.version
+    if (table === undefined || [undefined, this.#previous, this.txn.version].includes(writer)) return
+    throw new ShoalError(
+      'CHECKPOINT_HELD',
+      { checkpoint: this.#lease.name },
+      `nothing was written to ${table.path}: another loop of newRows() has stored rows there since this one began, ` +
+        `so this batch may repeat them. Run the program again`,
+    )
+  }
+}
