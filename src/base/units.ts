@@ -46,3 +46,17 @@ function two(value: number): string {
 export function counted(count: number, thing: string): string {
   return `${count} ${count === 1 ? thing : `${thing.replace(/(?<=[^aeiou])y$/, 'ie')}s`}`
 }
+
+/** '1,200 calls finished, 3 failed, 16 waiting, 41.5/s'. Counts of 0 are left out. */
+export function humanCalls(
+  calls: Record<'finished' | 'failed' | 'retried' | 'waiting' | 'perSecond', number>,
+): string {
+  const { finished, perSecond } = calls
+  const others = (['failed', 'retried', 'waiting'] as const)
+    .filter(name => calls[name] > 0)
+    .map(name => `${calls[name].toLocaleString('en-US')} ${name}`)
+  const [amount, unit] = perSecond < 1 ? [perSecond * 60, 'min'] : [perSecond, 's']
+  const rate = `${amount.toLocaleString('en-US', { maximumFractionDigits: 1 })}/${unit}`
+  const first = `${finished.toLocaleString('en-US')} ${finished === 1 ? 'call' : 'calls'} finished`
+  return [first, ...others, rate].join(', ')
+}

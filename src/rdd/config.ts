@@ -99,6 +99,12 @@ export const SCHEDULER = {
 export const ASYNC_CALLS = {
   /** The default number of concurrent calls per partition: enough to hide network latency. */
   concurrency: 16,
+  /** The memory of results that wait for an earlier, slow call. At this size no further call begins. */
+  aheadBytesMax: 16 * 1024 * 1024,
+  /** The longest Retry-After that a task waits for: enough for a quota per minute, but not for one per day. */
+  retryAfterMaxMs: 300_000,
+  /** How often a running task reports the counts of its calls. */
+  reportEveryMs: 1_000,
 } as const
 
 /** Many small files, or other small parts of files, share partitions. */
@@ -121,6 +127,10 @@ export const JOB_EVENTS = {
   messageMax: 500,
   /** Characters of an error's stack in an event. */
   stackMax: 2_000,
+  /** The interval of a stage's stored `stage-calls` events: a share of its age, within bounds. */
+  callsStoredMs: { min: 2_000, max: 30_000, shareOfAge: 0.02 },
+  /** The period over which the rate of a running stage's calls is measured. */
+  callRateWindowMs: 60_000,
   /** Input files that the events of a job list. */
   readsMax: 50,
   /** Events in one message to the requester; older ones are dropped, and can be read from the log. */

@@ -271,6 +271,25 @@ describe('types of RDDs', () => {
         setup: async () => new Set(['a']),
       }),
     ).toEqualTypeOf<RDD<boolean>>()
+    expectTypeOf(words.mapAsync(async word => word.length, { onError: () => null })).toEqualTypeOf<
+      RDD<number | null>
+    >()
+    expectTypeOf(
+      words.mapAsync(async (_word, { signal }) => signal.aborted, {
+        timeoutMs: 1,
+        onError: (_, word) => word,
+      }),
+    ).toEqualTypeOf<RDD<boolean | string>>()
+    expectTypeOf(words.flatMapAsync(async word => [word], { onError: () => [] })).toEqualTypeOf<RDD<string>>()
+    expectTypeOf(
+      words.mapBatches((rows, model, { signal }) => rows.map(word => model.has(word) && signal.aborted), {
+        setup: () => new Set(['a']),
+        timeoutMs: 1,
+        onError: (_, rows) => rows,
+      }),
+    ).toEqualTypeOf<RDD<boolean | string>>()
+    // @ts-expect-error without timeoutMs there is no signal
+    words.mapAsync(async (_word, { signal }) => signal.aborted)
     // @ts-expect-error without a setup there is no model
     words.mapBatches((rows, model: Set<string>) => rows.filter(word => model.has(word)))
     expectTypeOf(

@@ -181,6 +181,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { sinks: '*' },
     { tables: '*' },
     { builtins: '*' },
+    { calls: '*' },
   ],
   'src/rdd/io': [
     { formats: '*' },

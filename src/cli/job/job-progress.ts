@@ -1,5 +1,5 @@
 import type { JobEvent } from '../../node/control.ts'
-import { counted, humanMs } from '../../base/units.ts'
+import { counted, humanCalls, humanMs } from '../../base/units.ts'
 
 export type Progress = Extract<JobEvent, { type: 'progress' }>['progress']
 
@@ -61,6 +61,9 @@ export function describeProgress(
   const ended = stages.filter(stage => stage.done === stage.tasks).length
   const parts = [`${done} of ${counted(tasks, 'task')}`]
   if (stages.length > 1) parts.push(`stage ${Math.min(ended + 1, stages.length)} of ${stages.length}`)
+  // In parentheses, because tasks are retried too.
+  const calls = stages.findLast(stage => stage.running > 0 && stage.calls !== undefined)?.calls
+  if (calls !== undefined) parts[0] += ` (${humanCalls(calls)})`
   if (running > 0) parts.push(`${running} running on ${counted(executors, 'peer')}`)
   if (retried > 0) parts.push(`${retried} retried`)
   parts.push(humanMs(elapsedMs))

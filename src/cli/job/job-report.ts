@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { attemptOf, type JobEvent, type JobView, type StageView } from '../../node/control.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
-import { counted, humanBytes, humanMs, humanTime } from '../../base/units.ts'
+import { counted, humanBytes, humanCalls, humanMs, humanTime } from '../../base/units.ts'
 import { timeline } from './job-timeline.ts'
 import { mainThreadLines } from './main-thread-lines.ts'
 import { skewLine } from './skew-line.ts'
@@ -25,6 +25,10 @@ export function describeJob(view: JobView & { advice?: string }, options: Report
   const parts = [header(view, options) + advice]
   // There are no stages if all events were stored by a leader that is down.
   if (view.stages.length > 0) parts.push(stageTable(view, options))
+  const calls = view.stages.flatMap(stage =>
+    stage.calls ? `  stage ${stage.id}: ${humanCalls(stage.calls)}` : [],
+  )
+  if (calls.length > 0) parts.push(titled('calls', calls))
   if (view.peers.length > 0) parts.push(peerTable(view, nameOf))
   if (view.slowest.length > 0) parts.push(slowestTable(view, nameOf))
   if (view.failures.length > 0) parts.push(failureList(view, nameOf))
@@ -184,6 +188,8 @@ function whatOf(event: JobEvent, nameOf: (peer: string) => string): string {
       return `stage ${event.stage} begins${event.again ? ' again' : ''}, ${counted(event.tasks, 'task')}`
     case 'stage-ended':
       return `stage ${event.stage} ${event.outcome === 'skipped' ? 'is skipped, its outputs already exist' : `ends (${event.outcome}) after ${humanMs(event.durationMs)}`}`
+    case 'stage-calls':
+      return `stage ${event.stage}: ${humanCalls(event.calls)}`
     case 'task-started':
       return `${taskOf(event)} begins at ${nameOf(event.peer)}`
     case 'task-ended':

@@ -14,6 +14,7 @@ import type { TaskCounters } from './pool/task-counters.ts'
 import { WorkerPool } from './pool/worker-pool.ts'
 import { ProfileStore } from './profile-store.ts'
 import { AccumulatorSender } from './results/accumulator-sender.ts'
+import { CallReports } from './results/call-reports.ts'
 import { OutcomeHandler } from './results/outcome-handler.ts'
 import { ResultSender, type ResultOwner } from './results/result-sender.ts'
 import { routeTaskOutput } from './results/task-output-routes.ts'
@@ -146,7 +147,8 @@ export class Executor {
     })
 
     const profiles = new ProfileStore()
-    const workerParts = { broadcasts, cached, jobs, output, packages, parts, profiles, shuffles }
+    const calls = new CallReports({ transport, leader: () => ports.leader(), signal, log })
+    const workerParts = { broadcasts, cached, calls, jobs, output, packages, parts, profiles, shuffles }
     const hosts = setUpWorkers(ports, options, workerParts)
     const pool = (this.#pool = new WorkerPool({
       workers,

@@ -102,6 +102,7 @@ export class TaskAttempts {
         locations,
       }
       if (stage.resources !== undefined) task.resources = stage.resources
+      if (head.capacity !== undefined) task.input.capacity = head.capacity
       if (head.pool !== undefined) task.pool = head.pool
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }

@@ -9,6 +9,7 @@ import { WorkerProcesses } from './pool/worker-processes.ts'
 import type { WorkerServices } from './pool/worker-services.ts'
 import { WorkerThreads } from './pool/worker-threads.ts'
 import type { ProfileStore } from './profile-store.ts'
+import type { CallReports } from './results/call-reports.ts'
 import { sendFilePiece } from './results/send-file-piece.ts'
 import type { TaskOutputSink } from './results/task-output-sender.ts'
 import type { TaskParts } from './results/task-parts.ts'
@@ -22,6 +23,7 @@ const UNCAUGHT_LINES_MAX = 10
 export interface WorkerParts {
   broadcasts: Broadcasts
   cached: CacheManager
+  calls: CallReports
   jobs: ExecutorJobs
   output: TaskOutputSink
   packages: Packages
@@ -58,7 +60,7 @@ export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, par
 
 function workerServices(
   ports: ExecutorPorts,
-  { broadcasts, cached, jobs, output, parts, profiles, shuffles }: WorkerParts,
+  { broadcasts, cached, calls, jobs, output, parts, profiles, shuffles }: WorkerParts,
 ): WorkerServices {
   const { cache } = cached
   return {
@@ -86,6 +88,7 @@ function workerServices(
       const job = jobs.get(task.jobId)
       if (job !== undefined) output.add(job, task.jobId, task.shownAs ?? task.input.id, lines)
     },
+    onCalls: ({ jobId, input }, counts) => calls.add({ jobId, id: input.id, calls: counts }),
     onUncaught: (attempt, text) => {
       const job = attempt && jobs.get(attempt.jobId)
       if (attempt === undefined || job === undefined) {

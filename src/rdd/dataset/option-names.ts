@@ -18,7 +18,13 @@ import type { OutputOptions } from './saving.ts'
 export const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
 const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true, optimize: true } as const
 export const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
-const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
+const ASYNC = {
+  concurrency: true,
+  retries: true,
+  timeoutMs: true,
+  ratePerSecond: true,
+  onError: true,
+} satisfies OptionNames<AsyncOptions>
 const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
 const COMPRESSED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & CompressionOptions>
 export const CSV_TEXT = {
@@ -85,7 +91,7 @@ export const CONTEXT_OPTIONS = {
 export const RDD_OPTIONS = {
   mapAsync: [1, ASYNC],
   flatMapAsync: [1, ASYNC],
-  mapBatches: [1, { batchSize: true, setup: true, retries: true } satisfies OptionNames<BatchOptions>],
+  mapBatches: [1, { ...ASYNC, batchSize: true, setup: true } satisfies OptionNames<BatchOptions>],
   collect: [0, ACTION],
   toLocalIterator: [0, ACTION],
   count: [0, ACTION],

@@ -12,7 +12,7 @@ import * as elements from '../lineage/operators/elements.ts'
 import * as external from '../lineage/operators/external.ts'
 import * as indexing from '../lineage/operators/indexing.ts'
 import * as joins from '../lineage/operators/joins.ts'
-import type { Lineage } from '../lineage/lineage.ts'
+import type { Lineage, UserFunction } from '../lineage/lineage.ts'
 import * as partitions from '../lineage/operators/partitions.ts'
 import * as sampling from '../lineage/operators/sampling.ts'
 import {
@@ -222,34 +222,58 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(elements.keyBy(this.#dataset, fn))
   }
 
+  /** With `timeoutMs`, the function also gets a signal that aborts at the timeout. */
+  mapAsync<U extends Row, E extends Row = never>(
+    fn: (element: T, call: external.CallContext) => PromiseLike<U> | U,
+    options: external.AsyncOptions<T, PromiseLike<E> | E> & { timeoutMs: number },
+  ): RDD<U | E>
   /**
    * Applies an async function to each element, with up to `concurrency` calls at once in each partition. The results
    * keep the order of the elements. Not in Spark. Lazy; does not shuffle.
    * @example
    * await mesh.range(3).mapAsync(async n => n * 10, { concurrency: 4, retries: 2 }).collect() // → [ 0, 10, 20 ]
+   * @example
+   * const parsed = mesh.parallelize(['1', '{']).mapAsync(async text => JSON.parse(text), { onError: () => null })
+   * await parsed.collect() // → [ 1, null ]
    */
-  mapAsync<U extends Row>(
+  mapAsync<U extends Row, E extends Row = never>(
     fn: (element: T) => PromiseLike<U> | U,
-    options: external.AsyncOptions = {},
-  ): RDD<U> {
+    options?: external.AsyncOptions<T, PromiseLike<E> | E>,
+  ): RDD<U | E>
+  mapAsync(fn: UserFunction, options: external.AsyncOptions<T, unknown> = {}): RDD<unknown> {
     return this.#derived(external.callAsync(this.#dataset, 'mapAsync', fn, options))
   }
 
+  /** With `timeoutMs`, the function also gets a signal that aborts at the timeout. */
+  flatMapAsync<U extends Row, E extends Row = never>(
+    fn: (element: T, call: external.CallContext) => Rows<U>,
+    options: external.AsyncOptions<T, Rows<E>> & { timeoutMs: number },
+  ): RDD<U | E>
   /**
    * Like {@link RDD.mapAsync}, but `fn` returns any number of results, as an iterable or an async iterable. The results
    * of one call must fit in memory. Not in Spark. Lazy; does not shuffle.
    * @example
    * await mesh.parallelize([1, 2]).flatMapAsync(async n => [n, -n]).collect() // → [ 1, -1, 2, -2 ]
    */
-  flatMapAsync<U extends Row>(
+  flatMapAsync<U extends Row, E extends Row = never>(
     fn: (element: T) => PromiseLike<Iterable<U> | AsyncIterable<U>> | Iterable<U> | AsyncIterable<U>,
-    options: external.AsyncOptions = {},
-  ): RDD<U> {
+    options?: external.AsyncOptions<T, Rows<E>>,
+  ): RDD<U | E>
+  flatMapAsync(fn: UserFunction, options: external.AsyncOptions<T, unknown> = {}): RDD<unknown> {
     return this.#derived(external.callAsync(this.#dataset, 'flatMapAsync', fn, options))
   }
 
+  /** With `timeoutMs`, the function also gets a signal that aborts at the timeout. */
+  mapBatches<U extends Row, Resource = undefined, E extends Row = never>(
+    fn: (
+      rows: T[],
+      resource: NoInfer<Awaited<Resource>>,
+      call: external.CallContext,
+    ) => Rows<U | PromiseLike<U>>,
+    options: external.BatchOptions<Resource, T, Rows<E | PromiseLike<E>>> & { timeoutMs: number },
+  ): RDD<U | E>
   /**
-   * Calls `fn` with arrays of consecutive rows and the result of `setup`, one call at a time in each partition, like
+   * Calls `fn` with arrays of consecutive rows and the result of `setup`, by default one call at a time in each partition, like
    * `mapInPandas` of Spark's DataFrames. `fn` may be async, and returns any number of results as an iterable or an
    * async iterable. Promises in an array are awaited together. Lazy; does not shuffle.
    * @example
@@ -257,10 +281,11 @@ export class RDD<T> implements AsyncIterable<T> {
    * const letters = mesh.parallelize(['a', 'b', 'c'], 1)
    * await letters.mapBatches((rows, list) => [list.format(rows)], options).collect() // → [ 'a and b', 'c' ]
    */
-  mapBatches<U extends Row, Resource = undefined>(
+  mapBatches<U extends Row, Resource = undefined, E extends Row = never>(
     fn: (rows: T[], resource: NoInfer<Awaited<Resource>>) => Rows<U | PromiseLike<U>>,
-    options: external.BatchOptions<Resource> = {},
-  ): RDD<U> {
+    options?: external.BatchOptions<Resource, T, Rows<E | PromiseLike<E>>>,
+  ): RDD<U | E>
+  mapBatches(fn: UserFunction, options: external.BatchOptions<unknown, T, unknown> = {}): RDD<unknown> {
     return this.#derived(external.mapBatches(this.#dataset, fn, options))
   }
 
@@ -1487,8 +1512,13 @@ export class RDD<T> implements AsyncIterable<T> {
     return future('takeAsync', options, all => this.take(num, all))
   }
 
+  /** With `timeoutMs`, the function also gets a signal that aborts at the timeout. */
+  forEachAsync(
+    fn: (element: T, call: external.CallContext) => unknown,
+    options: ActionOptions & external.AsyncOptions<T, unknown> & { timeoutMs: number },
+  ): FutureAction<void>
   /**
-   * Like {@link RDD.forEach}, but it takes `concurrency` and `retries`, and the promise has `cancel()`. From Spark's
+   * Like {@link RDD.forEach}, but it takes the options of {@link RDD.mapAsync}, and the promise has `cancel()`. From Spark's
    * Scala API. Action; does not shuffle.
    * @example
    * const total = mesh.accumulator(0)
@@ -1497,7 +1527,11 @@ export class RDD<T> implements AsyncIterable<T> {
    */
   forEachAsync(
     fn: (element: T) => unknown,
-    options: ActionOptions & external.AsyncOptions = {},
+    options?: ActionOptions & external.AsyncOptions<T, unknown>,
+  ): FutureAction<void>
+  forEachAsync(
+    fn: UserFunction,
+    options: ActionOptions & external.AsyncOptions<T, unknown> = {},
   ): FutureAction<void> {
     const calls = this.#derived<never>(external.callAsync(this.#dataset, 'forEachAsync', fn, options))
     return future('forEachAsync', options, async all => void (await calls.count(all)))

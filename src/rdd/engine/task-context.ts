@@ -10,6 +10,7 @@ import type { FileSourceNode } from '../plan/inputs/tolerant-sources.ts'
 import { emptyReport, RangeDrops, type DropReport } from '../shared/drop-report.ts'
 import type { EncodingWarnings, TaskWarnings } from '../shared/task-warnings.ts'
 import { awaitMemory } from '../task/borrowed-memory.ts'
+import { TaskCalls } from '../task/task-calls.ts'
 import { TaskMemory } from '../task/task-memory.ts'
 import { TaskSpill } from '../task/task-spill.ts'
 
@@ -36,6 +37,7 @@ export class TaskContext implements PipelineContext {
   readonly #startedMs = performance.now()
   readonly #startedCpu = process.threadCpuUsage()
   #largestKey: unknown
+  #calls: TaskCalls | undefined
   /** The text in which a loop threw. */
   #failed: Block | undefined
 
@@ -57,6 +59,15 @@ export class TaskContext implements PipelineContext {
 
   get partition(): number {
     return this.input.id.partition
+  }
+
+  get calls(): TaskCalls {
+    return (this.#calls ??= new TaskCalls(this.plan, this.input, this.ports))
+  }
+
+  /** The field of an outcome with the counts of the attempt's calls, if it has an operator that makes any. */
+  get callTotals(): Pick<TaskMetrics, 'calls'> {
+    return this.#calls === undefined ? {} : { calls: this.#calls.totals }
   }
 
   checkCancelled(): void {
@@ -127,11 +138,12 @@ export class TaskContext implements PipelineContext {
     this.metrics.spilledBytes = this.#spill.bytes + (this.metrics.profile?.spilledBytes ?? 0)
     this.metrics.spilledRecords = this.#spill.records
     this.metrics.peakBytes = this.#memory.peakBytes
-    return this.metrics
+    return Object.assign(this.metrics, this.callTotals)
   }
 
   /** Releases the attempt's memory and spill files. */
   close(): void {
+    this.#calls?.close()
     this.#spill.closeAll()
     this.ports.reserveMemory(0)
   }

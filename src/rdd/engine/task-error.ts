@@ -8,6 +8,7 @@ import { badValue } from '../../rows/values/bad-value.ts'
 import { DROP_ADVICE } from '../io/formats/bad-record-options.ts'
 import { JsonLineError } from '../io/formats/json-line.ts'
 import { failedElement, abbreviate } from '../task/failed-element.ts'
+import { isExhausted } from './calls/retries.ts'
 import { errorHint } from './error-hints.ts'
 import type { LineLocation } from '../task/blocks/line-location.ts'
 import { parentIds } from '../plan/plan-graph.ts'
@@ -80,6 +81,7 @@ function userError(thrown: unknown, input: TaskInput, plan?: Plan, line?: LineLo
     ),
   )
   error.details['thrown'] = encodeThrown(thrown, THROWN_CHARS_MAX, withoutOwnFrames)
+  if (isExhausted(thrown)) error.details['retriesExhausted'] = true
   return error
 }
 

@@ -83,7 +83,7 @@ export class TaskRunner {
     try {
       return withUpdates(await new TaskRun(context, functions, this.#fragmentSource).run(), shared.updates())
     } catch (error) {
-      return failedOutcome(error, input, plan, await context.failedLine())
+      return { ...failedOutcome(error, input, plan, await context.failedLine()), ...context.callTotals }
     } finally {
       writeForOlderReaders(false)
       context.close()

@@ -95,6 +95,26 @@ const stageTotals = documented({
 /** The metrics of a stage's finished tasks, summed for one leader. Recomputed tasks count again. */
 export type StageTotals = z.infer<typeof stageTotals>
 
+const stageCalls = documented({
+  /** Calls that have succeeded. */
+  finished: count,
+  /** Calls whose last try has failed, including those that `onError` has replaced. */
+  failed: count,
+  /** Tries that have failed and were repeated. */
+  retried: count,
+  /** Calls that wait for a retry, for Retry-After or for `ratePerSecond`. */
+  waiting: count,
+  /** Calls in flight. */
+  running: count,
+  /** Finished and failed calls per second: of the last minute while the stage runs, and then of the whole stage. */
+  perSecond: amount,
+})
+/**
+ * The calls of a stage's `mapAsync`, `flatMapAsync`, `forEachAsync` and `mapBatches`, for which a batch is one call.
+ * Those of failed and lost attempts count too.
+ */
+export type StageCalls = z.infer<typeof stageCalls>
+
 const skew = documented({
   /** The index of the partition. */
   partition: count,
@@ -138,6 +158,8 @@ const progress = documented({
       done: count,
       /** Attempts that are running. */
       running: count,
+      /** Its calls, if it makes any. */
+      calls: stageCalls.exactOptional(),
     }),
   ),
   /** Attempts started under this leader. */
@@ -237,7 +259,7 @@ export const jobEventSchema = z.discriminatedUnion('type', [
   // Transient: the leader sends this to the requester periodically.
   documented({
     ...base,
-    /** The leader's report on a running job, every 200 ms. Only `onJobEvent` delivers it. */
+    /** The leader's report on a running job, at most every 200 ms, and when tasks report their calls. Only `onJobEvent` delivers it. */
     type: z.literal('progress'),
     /** The name of the job. */
     name: z.string(),
@@ -316,6 +338,17 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     profile: stepProfile.exactOptional(),
     /** The skewed partitions, worst first. */
     skew: z.array(skew).exactOptional(),
+    /** The calls under this leader, if the stage made any. */
+    calls: stageCalls.exactOptional(),
+  }),
+  documented({
+    ...base,
+    /** The calls of a running stage so far. It follows every 2 s at first, and every 30 s in a long stage. */
+    type: z.literal('stage-calls'),
+    /** The id of the stage. */
+    stage: count,
+    /** The calls under this leader. */
+    calls: stageCalls,
   }),
   documented({
     ...base,

@@ -14,9 +14,15 @@ import { attemptEnd } from './attempt-end.ts'
 import { EarlyReports } from './early-reports.ts'
 import { OutputBudget } from './output-budget.ts'
 import type { PrintedBatch } from '../output/task-output.ts'
-import type { InheritedWork, SchedulerEffect, SchedulerEvent } from '../scheduler/scheduler-types.ts'
+import type {
+  EndedOutcome,
+  InheritedWork,
+  SchedulerEffect,
+  SchedulerEvent,
+} from '../scheduler/scheduler-types.ts'
+import { StageCallCounter } from './stage-calls.ts'
 import { StageMetrics } from './stage-metrics.ts'
-import { attemptKey, type TaskId } from '../plan/task.ts'
+import { attemptKey, type CallCounts, type TaskId } from '../plan/task.ts'
 
 /** Job metadata that events need and the scheduler does not. */
 export interface AnnouncedJob {
@@ -57,6 +63,8 @@ interface TracedStage {
   /** The number of running attempts. */
   running: number
   figures: StageMetrics
+  /** Created when a task first reports calls. */
+  calls?: StageCallCounter
   /** Tasks that were done when this leader took the job over. */
   inherited: number
 }
@@ -182,6 +190,35 @@ export class JobTracer {
     return this.#events
   }
 
+  /** Counts the calls of running attempts, and returns the events that are due. */
+  callsCounted(
+    reports: readonly { jobId: string; id: TaskId; calls: CallCounts }[],
+    { nowMs, epochMs }: TraceTime,
+  ): JobEvent[] {
+    this.#events = []
+    this.#nowMs = nowMs
+    this.#epochMs = Math.round(epochMs)
+    const changed = new Map<TracedStage, TracedJob>()
+    for (const { jobId, id, calls } of reports) {
+      const job = this.#jobs.get(jobId)
+      const stage = job?.stages[id.stage]
+      // A report may arrive after the end of its attempt.
+      const isRunning = job?.running.get(taskKey(id))?.some(each => attemptKey(each.id) === attemptKey(id))
+      if (job === undefined || job.ended || stage === undefined || isRunning !== true) continue
+      callsOf(stage).report(attemptKey(id), calls, nowMs)
+      changed.set(stage, job)
+    }
+    for (const [stage, job] of changed)
+      if (callsOf(stage).takeTurnToStore(nowMs))
+        this.#emit(job, { type: 'stage-calls', stage: stage.plan.id, calls: callsOf(stage).current(nowMs) })
+    return this.#events
+  }
+
+  isRunning(jobId: string): boolean {
+    const job = this.#jobs.get(jobId)
+    return job !== undefined && !job.ended && job.doneMs === undefined
+  }
+
   /** Call when the term ends. Ends finished jobs without waiting for late task reports. */
   finish({ nowMs, epochMs }: TraceTime): JobEvent[] {
     this.#events = []
@@ -213,7 +250,12 @@ export class JobTracer {
   progress(effect: Extract<SchedulerEffect, { type: 'progress' }>, epochMs: number): JobEvent | undefined {
     const job = this.#jobs.get(effect.jobId)
     if (job === undefined) return undefined
-    const { jobId, progress } = effect
+    const { jobId } = effect
+    const stages = effect.progress.stages.map(each => {
+      const calls = job.stages[each.id]?.calls?.current(this.#nowMs)
+      return calls === undefined ? each : { ...each, calls }
+    })
+    const progress = { ...effect.progress, stages }
     const seq = Math.max(0, job.seq - 1)
     const stamp = { v: JOB_EVENT_VERSION, jobId, term: this.#term, seq, timeMs: Math.round(epochMs) } as const
     return { ...stamp, type: 'progress', name: job.announced.name, progress }
@@ -367,7 +409,7 @@ export class JobTracer {
     const job = this.#jobs.get(jobId)
     if (job === undefined && id.term < this.#term) this.#early.add(report, this.#nowMs)
     if (job === undefined || job.ended || job.stages[id.stage] === undefined) return
-    const attempt = this.#take(job, id)
+    const attempt = this.#take(job, id, callsIn(outcome))
     if (attempt === undefined) {
       // In this term it is a duplicate, or was cancelled. For earlier terms only duplicates can be detected.
       const key = attemptKey(id)
@@ -445,7 +487,7 @@ export class JobTracer {
   }
 
   /** Removes and returns a running attempt. Returns undefined if it is unknown or has already ended. */
-  #take(job: TracedJob, id: TaskId): Attempt | undefined {
+  #take(job: TracedJob, id: TaskId, calls?: CallCounts): Attempt | undefined {
     const key = taskKey(id)
     const attempts = job.running.get(key)
     const index =
@@ -453,7 +495,10 @@ export class JobTracer {
     if (attempts === undefined || index < 0) return undefined
     const [attempt] = attempts.splice(index, 1)
     if (attempts.length === 0) job.running.delete(key)
-    job.stages[id.stage]!.running -= 1
+    const stage = job.stages[id.stage]!
+    stage.running -= 1
+    const counter = calls === undefined ? stage.calls : callsOf(stage)
+    counter?.end(attemptKey(id), this.#nowMs, calls)
     if (id.term !== this.#term) job.reportedEnds.add(attemptKey(id))
     return attempt
   }
@@ -527,6 +572,7 @@ export class JobTracer {
     }
     if (figures.finished > 0) ended.totals = figures.totals()
     if (figures.profile !== undefined) ended.profile = figures.profile
+    if (stage.calls !== undefined) ended.calls = stage.calls.totals(this.#nowMs)
     const skew = figures.skew()
     if (skew.length > 0) ended.skew = skew
     this.#emit(job, ended)
@@ -597,6 +643,15 @@ export class JobTracer {
     invariant(this.#jobs.size === 0, 'jobs are left in the tracer')
     invariant(this.#announced.size === 0, 'announced jobs are left')
   }
+}
+
+function callsOf(stage: TracedStage): StageCallCounter {
+  return (stage.calls ??= new StageCallCounter(stage.startedMs))
+}
+
+function callsIn(outcome: EndedOutcome): CallCounts | undefined {
+  if ('metrics' in outcome) return outcome.metrics.calls
+  return outcome.type === 'failed' ? outcome.calls : undefined
 }
 
 function ancestors(job: TracedJob, stage: TracedStage): TracedStage[] {

@@ -1,5 +1,13 @@
 import type { QueryPlan } from '../plan/query-trace.ts'
-import type { JobEvent, JobEventOf, PlannedStage, Skew, StageTotals, TaskFigures } from './job-event.ts'
+import type {
+  JobEvent,
+  JobEventOf,
+  PlannedStage,
+  Skew,
+  StageCalls,
+  StageTotals,
+  TaskFigures,
+} from './job-event.ts'
 
 /** The summary of a job that {@link viewJob} computes from its events. `shoal job --json` prints it. */
 export interface JobView {
@@ -102,6 +110,8 @@ export interface StageView extends PlannedStage {
   durationMs: number
   /** Its skewed partitions, worst first. */
   skew: Skew[]
+  /** Its calls, if it makes any. After a change of leader, those of tasks that had ended before are missing. */
+  calls?: StageCalls
 }
 
 /** The work that one executor did for a job. */

@@ -81,6 +81,9 @@ export class JobViewer {
       case 'stage-ended':
         this.#onStageEnded(event)
         break
+      case 'stage-calls':
+        this.#stage(event.stage).calls = event.calls
+        break
       case 'task-started':
         this.#onTaskStarted(event)
         break
@@ -201,7 +204,8 @@ export class JobViewer {
     this.#doneTasks.add(task)
   }
 
-  #onStageEnded({ stage: id, term, outcome, durationMs, totals, skew }: JobEventOf<'stage-ended'>): void {
+  #onStageEnded(event: JobEventOf<'stage-ended'>): void {
+    const { stage: id, term, outcome, durationMs, totals, skew, calls } = event
     const stage = this.#stage(id)
     // A new leader reports a stage that finished under its predecessor as skipped.
     if (outcome !== 'skipped' || stage.started + stage.done === 0) stage.state = outcome
@@ -209,6 +213,7 @@ export class JobViewer {
     stage.durationMs += durationMs
     this.#since.delete(id)
     if (skew !== undefined) stage.skew = skew
+    if (calls !== undefined) stage.calls = calls
     if (totals === undefined) return
     const { taskMsMedian, taskMsMax, ...sums } = totals
     this.#sums.set(`${id} ${term}`, sums)

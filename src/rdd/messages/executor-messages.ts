@@ -4,7 +4,15 @@ import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
 import { bytes, count, SUFFIX_MAX } from '../plan/schema/fields.ts'
 import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/plan-schema.ts'
-import { endedOutcome, packedLocations, requester, stage, taskId } from '../plan/schema/task-schema.ts'
+import {
+  callCounts,
+  endedOutcome,
+  packedLocations,
+  requester,
+  stage,
+  stageCapacity,
+  taskId,
+} from '../plan/schema/task-schema.ts'
 import { cacheChange, nothing } from './message-fields.ts'
 
 /** Messages between the leader and executors. An executor rejects a `term` below the newest it has seen (STALE_LEADER). */
@@ -46,6 +54,8 @@ export const runTasks = message({
     packages: packageNeeds.exactOptional(),
     runtimeEnv: runtimeEnv.exactOptional(),
     stage,
+    /** Set for a stage that may make calls. */
+    capacity: stageCapacity.exactOptional(),
     /** Tasks start once their executor has these. */
     broadcasts: z.array(broadcastRef).exactOptional(),
     shuffles: z.array(packedLocations),
@@ -120,6 +130,17 @@ export const tasksEnded = message({
     /** Rates to other peers that it has observed since its last report. */
     links: z.array(z.object({ peer: z.string(), bytesPerSecond: z.number().min(1) })).exactOptional(),
   }),
+  reply: nothing,
+})
+
+const callReport = z.object({ jobId: z.string(), id: taskId, calls: callCounts })
+export type CallReport = z.infer<typeof callReport>
+
+/** Executor → leader: the calls of running attempts so far. Only attempts that were launched with a `capacity` report. */
+export const callsCounted = message({
+  name: 'rdd.task.calls',
+  from: 'peers',
+  request: z.object({ tasks: z.array(callReport) }),
   reply: nothing,
 })
 

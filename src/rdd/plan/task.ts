@@ -21,6 +21,8 @@ export interface FilePiece {
 export type Stage = z.infer<typeof schema.stage>
 export type TaskId = z.infer<typeof schema.taskId>
 export type TaskMetrics = z.infer<typeof schema.metrics>
+export type CallCounts = z.infer<typeof schema.callCounts>
+export type StageCapacity = z.infer<typeof schema.stageCapacity>
 
 export function attemptKey(id: TaskId): string {
   return `${id.stage}.${id.partition}.${id.term}.${id.attempt}`
@@ -58,6 +60,9 @@ export interface TaskInput {
    * are many.
    */
   holders: Record<string, string[]>
+  /** Set for a stage that may make calls, with the number of the worker among those of its peer. */
+  capacity?: StageCapacity
+  worker?: number
 }
 
 export function noMetrics(): TaskMetrics {
@@ -118,7 +123,12 @@ export type TaskOutcome =
       updates?: Uint8Array
     }
   /** `fetch` names the map output that could not be read: not the task's fault. */
-  | { type: 'failed'; error: WireError; fetch?: { node: NodeId; map: number; peer: string } }
+  | {
+      type: 'failed'
+      error: WireError
+      fetch?: { node: NodeId; map: number; peer: string }
+      calls?: CallCounts
+    }
 
 /**
  * The services that a task needs from its host. A worker implements them by messages to its peer, or by direct reads of
@@ -144,6 +154,8 @@ export interface TaskPorts {
   broadcast?(id: string): unknown
   /** Writes the next bytes of a saved part, or its encoded `SinkChunk`s if it is named. Resolves when more may come, and the chunk may be overwritten. */
   writeOutput(chunk: Uint8Array, isNamed?: boolean): Promise<void>
+  /** Receives the counts of the attempt's calls about once a second. */
+  reportCalls?(counts: CallCounts): void
   /** True once the attempt should stop. Polled once per slice. */
   cancelled(): boolean
   /** The memory budget for hash tables and buffers. The excess is spilled. */

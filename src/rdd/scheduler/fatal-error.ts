@@ -48,6 +48,8 @@ export function fatalError(
     return task.errors.length >= executors ? error : undefined
   }
   if (error.code === 'SQL_FAILED') return error
+  // The row has had the tries of a second attempt, which would pay for all other rows again.
+  if (error.details['retriesExhausted'] === true) return error
   if (error.code === 'TASK_MEMORY' || error.code === 'PLAN_INVALID' || error.code === 'PACKAGE_MISSING')
     return error
   const sameElsewhere = task.errors.some(known => known.peer !== peer && isSame(known.error, error))

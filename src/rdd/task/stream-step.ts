@@ -1,5 +1,6 @@
 import { rowsBlock, type Block } from './blocks/block.ts'
 import { boundedParts } from './row-sizes.ts'
+import type { TaskCalls } from './task-calls.ts'
 
 /** The elements of a partition. Those of a chunk are computed as they are read; read it to its end, once. */
 export type Chunks = AsyncIterable<Iterable<unknown>>
@@ -21,6 +22,7 @@ const CANCEL_POLL_MS = 50
 /** What a function over a partition needs of its task. */
 export interface StreamContext {
   partition: number
+  readonly calls: TaskCalls
   /** Throws when the attempt should stop. */
   checkCancelled(): void
   /** Records a warning. The program receives one for each topic when the job ends. */

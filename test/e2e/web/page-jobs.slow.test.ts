@@ -61,6 +61,20 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
     expect(await printedBy(job.jobId)).toEqual(['row 0', 'row 1'])
   })
 
+  test('a running job shows its calls', async () => {
+    const stop = new AbortController()
+    const running = ui.mesh
+      .range(0, 5, 1, 1)
+      .mapAsync(n => (n < 4 ? n : new Promise<number>(() => {})))
+      .count({ name: 'calling', signal: stop.signal })
+      .catch(() => {})
+    const page = await ui.open(`jobs/${(await listed('calling', 'running')).jobId}`)
+    await page.getByText(/stage 0: 4 calls finished, [\d.]+\/(s|min)/).waitFor()
+    await expectAccessible(page)
+    stop.abort()
+    await running
+  })
+
   test('task output is shown as text, and can be filtered', async () => {
     const markup = MARKUP
     await ui.mesh.range(0, 4, 1, 4).forEach(

@@ -107,6 +107,9 @@ export class TaskRequestHandler {
       case 'printed':
         this.onPrinted(message.lines)
         break
+      case 'calls':
+        services.onCalls(task, message.counts)
+        break
       case 'open-drafts':
         void this.#openDrafts(message.task)
         break

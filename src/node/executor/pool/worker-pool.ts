@@ -220,6 +220,8 @@ export class WorkerPool {
         const [{ plan, broadcasts }] = effect.tasks
         const tasks = effect.tasks.map(({ task }) => task)
         this.#chooseLane(effect.worker)
+        for (const { input } of tasks)
+          if (input.capacity !== undefined) input.worker = this.#entry(effect.worker).lane
         this.#entry(effect.worker).sinceMs = performance.now()
         this.#entry(effect.worker).host.run({ tasks, plan, broadcasts })
         this.#armTimeout(effect.worker)

@@ -4,6 +4,7 @@ import type {
   CacheKey,
   FilePiece,
   MapRange,
+  CallCounts,
   PrintedLine,
   ShuffleLocations,
   TaskId,
@@ -50,6 +51,8 @@ export interface WorkerServices {
   sendFilePiece(task: RunningTask, piece: FilePiece, signal: AbortSignal): Promise<void>
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
+  /** The calls that a running task has made so far. */
+  onCalls(task: RunningTask, counts: CallCounts): void
   /** An uncaught error that belongs to a finished attempt, or to none. */
   onUncaught(attempt: { jobId: string; id: TaskId } | undefined, text: string): void
   /** Output that bypassed `console`, or was printed while no task ran. */

@@ -104,7 +104,8 @@ export class OutcomeHandler {
       case 'failed': {
         await this.discard(task)
         const error = this.#located(outcome.error, task.shownAs ?? id)
-        return { type: 'failed', error, ...(outcome.fetch === undefined ? {} : { fetch: outcome.fetch }) }
+        const { fetch, calls } = outcome
+        return { type: 'failed', error, ...(fetch && { fetch }), ...(calls && { calls }) }
       }
       case 'returned':
         return outcome

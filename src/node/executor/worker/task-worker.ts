@@ -150,6 +150,7 @@ const ports: TaskPorts = {
     broadcasts.set(id, { value })
     return value
   },
+  reportCalls: counts => post({ type: 'calls', counts }),
   cancelled() {
     taskConsole.tick()
     memory.trim?.()

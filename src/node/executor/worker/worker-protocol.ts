@@ -5,6 +5,7 @@ import {
   attemptKey,
   type CacheContent,
   type CacheKey,
+  type CallCounts,
   type FilePiece,
   type MapRange,
   type PrintedLine,
@@ -163,6 +164,7 @@ export type FromWorker =
   /** The reader stopped before the end. */
   | { type: 'close-stream'; stream: number }
   | { type: 'printed'; lines: PrintedLine[] }
+  | { type: 'calls'; counts: CallCounts }
   | { type: 'fetch-cached'; stream: number; key: CacheKey; holders: readonly string[] }
   | { type: 'reserve-cache'; request: number; place: 'memory' | 'disk'; key: CacheKey; bytes: number }
   | { type: 'cache'; content: CacheContent }

@@ -13,6 +13,8 @@ import {
   Backoff,
   inParallel,
   slowdown,
+  amountOf,
+  type Resources,
 } from '../../../base/index.ts'
 import {
   decodePlan,
@@ -20,6 +22,8 @@ import {
   inventoryBody,
   type Inventory,
   type SchedulerEvent,
+  type Stage,
+  type StageCapacity,
 } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 
@@ -29,6 +33,13 @@ const REGISTRATIONS_MAX = 16
 const RETRY = { minMs: 100, maxMs: 1_000 }
 
 export type ExecutorJoined = Extract<SchedulerEvent, { type: 'executor-joined' }> & { peer: PeerId }
+
+interface Registered {
+  /** The newest that it supports. */
+  meshVersion: number
+  workers: number
+  resources: Resources
+}
 
 export interface ExecutorRegistryPorts {
   transport: Transport
@@ -51,8 +62,7 @@ export interface ExecutorRegistryPorts {
  */
 export class ExecutorRegistry {
   readonly #ports: ExecutorRegistryPorts
-  /** Executor → the newest mesh version that it supports. */
-  readonly #executors = new Map<string, number>()
+  readonly #executors = new Map<string, Registered>()
   readonly #registering = new Set<string>()
   /** Live peers whose last registration failed. */
   readonly #retries = new Map<string, { backoff: Backoff; dueMs: number }>()
@@ -110,6 +120,19 @@ export class ExecutorRegistry {
     return { type: 'round-trip-observed', roundTripMs: Math.max(0, ...each) }
   }
 
+  /** How widely a stage can run, as told to one executor. */
+  capacityFor({ partitions, resources: needed = {} }: Stage, receiver: string): StageCapacity {
+    const capacity = { tasks: partitions.length, peers: 0, slots: 0, firstSlot: 0 }
+    for (const [peer, { workers, resources }] of this.#executors) {
+      const fitting = Object.entries(needed).map(([label, amount]) => amountOf(resources, label) / amount)
+      const slots = Math.floor(Math.min(workers, ...fitting))
+      if (peer === receiver) capacity.firstSlot = capacity.slots
+      if (slots > 0) capacity.peers += 1
+      capacity.slots += slots
+    }
+    return capacity
+  }
+
   has(peer: string): boolean {
     return this.#executors.has(peer)
   }
@@ -121,8 +144,8 @@ export class ExecutorRegistry {
   /** Drops lost and outdated executors, and requests the inventory of unregistered live ones. */
   async refresh(): Promise<void> {
     const live = new Set<string>(this.#ports.livePeers())
-    for (const [peer, version] of this.#executors)
-      if (!live.has(peer) || version < this.#ports.meshVersion()) this.remove(asPeerId(peer))
+    for (const [peer, { meshVersion }] of this.#executors)
+      if (!live.has(peer) || meshVersion < this.#ports.meshVersion()) this.remove(asPeerId(peer))
     for (const peer of this.#retries.keys()) if (!live.has(peer)) this.#retries.delete(peer)
     const nowMs = this.#ports.clock.nowMs()
     const due = [...live].filter(
@@ -168,7 +191,7 @@ export class ExecutorRegistry {
       const { workers, resources, meshVersion } = head
       // An outdated peer that returns stays a member until the log makes it exit, but could not read the plans.
       if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
-      this.#executors.set(peer, meshVersion)
+      this.#executors.set(peer, { meshVersion, workers, resources: resources ?? {} })
       this.#retries.delete(peer)
       this.#ports.onJoined({ type: 'executor-joined', peer, name, workers, resources }, has)
     } catch (error) {

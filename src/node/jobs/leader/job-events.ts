@@ -4,6 +4,7 @@ import {
   JobTracer,
   NAME_MAX,
   plannedStages,
+  type CallReport,
   type InheritedWork,
   type JobEvent,
   type PrintedBatch,
@@ -27,7 +28,7 @@ export interface JobEventsPorts {
 
 interface JobEventsParts extends JobEventsPorts {
   jobs: ActiveJobs
-  scheduler: Pick<Scheduler, 'inherited'>
+  scheduler: Pick<Scheduler, 'inherited' | 'jobs'>
   executors: Pick<ExecutorRegistry, 'has'>
 }
 
@@ -83,6 +84,16 @@ export class JobEvents {
   printed(batch: PrintedBatch, nowMs: number): void {
     const traced = this.#tracer.printed(batch, { nowMs, epochMs: Date.now() })
     if (traced.length > 0) this.#parts.events.append(traced)
+  }
+
+  /** The scheduler reports progress only when tasks start or end, so this reports that of long tasks. */
+  callsCounted(reports: readonly CallReport[], nowMs: number): void {
+    const traced = this.#tracer.callsCounted(reports, { nowMs, epochMs: Date.now() })
+    if (traced.length > 0) this.#parts.events.append(traced)
+    const reported = new Set(reports.map(({ jobId }) => jobId))
+    for (const { jobId, progress } of this.#parts.scheduler.jobs())
+      if (reported.has(jobId) && this.#tracer.isRunning(jobId))
+        this.notify({ type: 'progress', jobId, progress })
   }
 
   notify(effect: Extract<SchedulerEffect, { type: 'progress' | 'job-done' | 'job-failed' }>): void {

@@ -13,6 +13,7 @@ import {
   type JobProgress,
   type JobSpec,
   type CacheChange,
+  type CallReport,
   type PrintedBatch,
   type SchedulerEffect,
   type SchedulerEvent,
@@ -273,6 +274,10 @@ export class JobLeader {
     if (this.#orphans.has(batch.jobId))
       throw new ShoalError('JOB_UNKNOWN', { job: batch.jobId }, `job ${batch.jobId} is not yet resumed`)
     this.#events.printed(batch, this.#timers.nowMs())
+  }
+
+  callsCounted(reports: readonly CallReport[]): void {
+    this.#events.callsCounted(reports, this.#timers.nowMs())
   }
 
   cacheChanged(peer: PeerId, changes: readonly CacheChange[]): void {

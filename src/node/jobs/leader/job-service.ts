@@ -29,6 +29,7 @@ import {
   submitJob,
   takeResult,
   taskPrinted,
+  callsCounted,
   tasksEnded,
   unpersist,
 } from '../../../rdd/index.ts'
@@ -162,6 +163,10 @@ export class JobService {
     })
     transport.handle(taskPrinted, ({ from, head }) => {
       this.#required().printed({ ...head, peer: from })
+      return {}
+    })
+    transport.handle(callsCounted, ({ head }) => {
+      this.#required().callsCounted(head.tasks)
       return {}
     })
     transport.handle(partitionsCached, ({ from, head }) => {

@@ -87,6 +87,8 @@ export class SchedulerBackend {
     job.sentTo.add(peer)
     try {
       const request = runRequest(job, effect, { term, cache, isFirst })
+      if (job.spec.runsOnce.includes(effect.stage.id))
+        request.capacity = executors.capacityFor(effect.stage, peer)
       await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
       job.locations.acknowledge(peer, request.shuffles)
     } catch (error) {

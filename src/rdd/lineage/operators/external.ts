@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import { ASYNC_CALLS } from '../../config.ts'
 import { checkFunction, checkWholeNumber, invalid } from '../arguments.ts'
 import { steps } from '../builders.ts'
@@ -6,26 +7,59 @@ import { operatorFn, type Operand } from '../operand.ts'
 
 /** Operators that call asynchronous functions and external commands. */
 
-interface RetryOptions {
+/** The options that `mapAsync`, `flatMapAsync`, `forEachAsync` and `mapBatches` share. */
+interface CallOptions<Input, Replacement> {
   /**
-   * How often a call that throws or rejects is repeated before the task fails with the last error. The first wait is
-   * 100 to 200 ms, and the range doubles with each retry, up to 5 to 10 s. A call that hangs needs a timeout of its
-   * own.
+   * How often a call that throws or rejects is repeated. The first wait is 100 to 200 ms, and the range doubles with
+   * each retry, up to 5 to 10 s. If the error has `retryAfterMs`, or a Retry-After in its `headers` or
+   * `response.headers`, the task begins no call for that long, up to five minutes.
+   *
+   * Without `onError`, on a mesh of several peers, a row gets twice these tries: in its task once another call has
+   * succeeded there, and otherwise in a second attempt of the task on another peer.
    * @default 0
    */
   retries?: number
+  /**
+   * A try that takes longer fails with a `TimeoutError`. The function then gets `{ signal }` as a further argument, to
+   * pass on to its requests. A timeout cannot interrupt synchronous code.
+   * @default no limit
+   */
+  timeoutMs?: number
+  /**
+   * The most calls that begin each second in the whole stage, retries included. It is divided evenly among the tasks
+   * that can run at once. Jobs do not share it.
+   * @default no limit
+   */
+  ratePerSecond?: number
+  /**
+   * Runs after the last try of a call has failed, and may be async. Its result replaces that of the call, so that the
+   * job goes on. If it throws, the task fails.
+   */
+  onError?: (error: unknown, input: Input) => Replacement
 }
 
 /** Options of `mapAsync`, `flatMapAsync` and `forEachAsync`. */
-export interface AsyncOptions extends RetryOptions {
-  /** The most calls at once in each partition, including those that wait for a retry. @default 16 */
+export interface AsyncOptions<Element = unknown, Replacement = never> extends CallOptions<
+  Element,
+  Replacement
+> {
+  /** The most unfinished calls in each partition, including those that wait for a retry. @default 16 */
   concurrency?: number
 }
 
 /** Options of `mapBatches`. `retries` applies to `setup` too. */
-export interface BatchOptions<Resource = unknown> extends RetryOptions {
+export interface BatchOptions<Resource = unknown, Element = unknown, Replacement = never> extends CallOptions<
+  Element[],
+  Replacement
+> {
   /** The number of rows in each call. The last batch of a partition may have fewer, but none is empty. @default 64 */
   batchSize?: number
+  /**
+   * The most unfinished calls in each partition. At 1, the results of a call pass the next operators before the next
+   * call begins, so a model may reuse its output buffer. Above 1 it must not.
+   * @default 1
+   */
+  concurrency?: number
   /**
    * Loads what all calls need, such as a model or a connection pool, and may be async. It runs when a worker gets its
    * first batch. The worker reuses the result for later tasks and actions of this program, as long as the function and
@@ -33,6 +67,12 @@ export interface BatchOptions<Resource = unknown> extends RetryOptions {
    * `Symbol.asyncDispose` or `Symbol.dispose` of one that it evicts. A failure is not cached.
    */
   setup?: () => Resource
+}
+
+/** The further argument of a function whose operator has `timeoutMs`. */
+export interface CallContext {
+  /** Aborts at the timeout, and when the task needs no more results. */
+  signal: AbortSignal
 }
 
 /** Rows: enough to amortize a call of a model or a service, and within the limits of most. */
@@ -43,9 +83,10 @@ export function callAsync(
   parent: Operand,
   operator: 'mapAsync' | 'flatMapAsync' | 'forEachAsync',
   fn: UserFunction,
-  { concurrency = ASYNC_CALLS.concurrency, retries = 0 }: AsyncOptions,
+  options: AsyncOptions<never, unknown>,
 ): Lineage {
-  const each = operatorFn(parent, fn, operator)
+  const { concurrency = ASYNC_CALLS.concurrency, retries = 0 } = options
+  const each = withPolicy(parent, operator, fn, options)
   checkWholeNumber(operator, 'the concurrency', concurrency, 1)
   checkWholeNumber(operator, 'retries', retries, 0)
   return steps(parent.lineage, operator, [
@@ -56,19 +97,46 @@ export function callAsync(
 export function mapBatches(
   parent: Operand,
   fn: UserFunction,
-  { batchSize = BATCH_SIZE, setup, retries = 0 }: BatchOptions,
+  options: BatchOptions<unknown, never, unknown>,
 ): Lineage {
+  const { batchSize = BATCH_SIZE, setup, retries = 0, concurrency = 1 } = options
   const operator = 'mapBatches'
-  const fns = [operatorFn(parent, fn, operator)]
+  const fns = [withPolicy(parent, operator, fn, options, concurrency)]
   if (setup !== undefined) {
     checkFunction(setup, operator, ' as its setup')
     fns.push(operatorFn(parent, setup, operator))
   }
   checkWholeNumber(operator, 'batchSize', batchSize, 1)
+  checkWholeNumber(operator, 'the concurrency', concurrency, 1)
   checkWholeNumber(operator, 'retries', retries, 0)
   return steps(parent.lineage, operator, [
     { op: 'stream', fn: builtin(operator, fns, [{ batchSize, retries }]) },
   ])
+}
+
+/** Attaches the options that 0.6.0 lacks to the function. Without any, its peers can run the plan. */
+function withPolicy(
+  parent: Operand,
+  operator: string,
+  fn: UserFunction,
+  { onError, timeoutMs, ratePerSecond }: CallOptions<never, unknown>,
+  concurrentBatches = 1,
+): ReturnType<typeof operatorFn> {
+  const called = operatorFn(parent, fn, operator)
+  const settings: Record<string, number> = {}
+  if (timeoutMs !== undefined) settings['timeoutMs'] = positive(operator, 'timeoutMs', timeoutMs)
+  if (ratePerSecond !== undefined)
+    settings['ratePerSecond'] = positive(operator, 'ratePerSecond', ratePerSecond)
+  if (concurrentBatches > 1) settings['concurrency'] = concurrentBatches
+  if (onError === undefined)
+    return Object.keys(settings).length === 0 ? called : builtin('withPolicy', [called], [settings])
+  checkFunction(onError, operator, ' as onError')
+  return builtin('withPolicy', [called, operatorFn(parent, onError, operator)], [settings])
+}
+
+function positive(operator: string, name: string, value: number): number {
+  if (Number.isFinite(value) && value > 0) return value
+  throw invalid(`${operator}(): ${name} must be a finite number above 0, not ${inspect(value)}`)
 }
 
 export function pipe(

@@ -59,6 +59,27 @@ export const packedLocations = z.object({
  */
 export const requester = z.object({ client: z.string(), relay: z.string(), epoch: count })
 
+/** How widely a stage can run, for tasks that divide a rate among themselves. A slot runs one task at a time. */
+export const stageCapacity = z.object({
+  tasks: count,
+  /** The executors that can run them, and all their slots. */
+  peers: count,
+  slots: count,
+  /** The number of the receiving executor's first slot. */
+  firstSlot: count,
+})
+
+/** The calls of an attempt's `mapAsync`, `mapBatches` and their variants. See `StageCalls` for their meaning. */
+export const callCounts = z.object({
+  finished: count,
+  failed: count,
+  retried: count,
+  waiting: count,
+  running: count,
+  /** The summed duration of the tries that have ended. */
+  totalMs: z.number().nonnegative(),
+})
+
 export const metrics = z.object({
   recordsRead: z.number(),
   bytesRead: z.number(),
@@ -89,6 +110,7 @@ export const metrics = z.object({
   /** How long the attempt was queued for a worker, and the number of that worker. */
   waitedMs: z.number().exactOptional(),
   worker: count.exactOptional(),
+  calls: callCounts.exactOptional(),
   /** Of a task that runs SQL. */
   profile: stepProfile.exactOptional(),
   /** The last other peer that served it file data. */
@@ -117,6 +139,7 @@ export const endedOutcome = z.discriminatedUnion('type', [
     type: z.literal('failed'),
     error: wireError,
     fetch: z.object({ node: count, map: count, peer: z.string() }).exactOptional(),
+    calls: callCounts.exactOptional(),
   }),
   z.object({ type: z.literal('worker-died'), error: wireError }),
   /** The attempt was recalled before it started. */

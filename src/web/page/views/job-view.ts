@@ -1,6 +1,7 @@
 import { h } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { linkTo } from '../data/address.ts'
+import { humanCalls } from '../../../base/units.ts'
 import { JobRing } from '../drawings/job-ring.ts'
 import { Plan } from '../drawings/plan.ts'
 import { Timeline } from '../drawings/timeline.ts'
@@ -60,6 +61,9 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
       pruning: stages.flatMap(({ id, pruning = [] }) =>
         pruning.map(text => el('p.quiet', swatch(id), `stage ${id}, ${text}`)),
       ),
+      calls: stages.flatMap(({ id, calls }) =>
+        calls ? el('p', swatch(id), `stage ${id}: ${humanCalls(calls)}`) : [],
+      ),
       stages: stageTable(replay, stageButton),
       spent: panel({ title: 'Where the time went' }, timeSpent(replay)),
     }
@@ -72,6 +76,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
   return [
     jobHeadline(replay, props, fixed),
     fixed.troubles,
+    fixed.calls.length > 0 && panel({ title: 'Calls' }, fixed.calls),
     panel(
       { title: 'Task timeline', explain: EXPLAIN.timeline, beside },
       h(Timeline, { replay, span, atMs, onTime: seek }),

@@ -1,26 +1,12 @@
-import { randomUUID } from 'node:crypto'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
-import { backoffMs } from '../../../../src/rdd/engine/builtins/retries.ts'
+import { backoffMs } from '../../../../src/rdd/engine/calls/retries.ts'
+import { recorder } from '../../../support/rdd/recorder.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const local = () => createLocal({ onWarning() {} })
 const mesh = local()
-
-/** Records events, also from tasks that fail. `record` returns how often its event has occurred. */
-function recorder(): { events: unknown[]; record: (event: unknown) => number } {
-  const events: unknown[] = []
-  const key = randomUUID()
-  Reflect.set(process, key, events)
-  onTestFinished(() => void Reflect.deleteProperty(process, key))
-  const record = (event: unknown): number => {
-    const all: unknown[] = Reflect.get(process, key)
-    all.push(event)
-    return all.filter(each => each === event).length
-  }
-  return { events, record }
-}
 
 describe('mapBatches', () => {
   test('every batch except the last of a partition is full, also across slices', async () => {

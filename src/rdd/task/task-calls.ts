@@ -1,0 +1,52 @@
+import { ASYNC_CALLS } from '../config.ts'
+import type { Plan } from '../plan/plan.ts'
+import type { CallCounts, TaskInput, TaskPorts } from '../plan/task.ts'
+
+/** What `mapAsync`, `mapBatches` and their variants know of their task attempt, and the counts of their calls. */
+export class TaskCalls {
+  readonly counts: CallCounts = { finished: 0, failed: 0, retried: 0, waiting: 0, running: 0, totalMs: 0 }
+  /** The action may need only the first rows, so calls that begin early may be wasted. */
+  readonly mayStopEarly: boolean
+  /** After a failure, the scheduler would run the task on another peer. */
+  readonly hasOtherPeers: boolean
+  /** The most tasks of the stage that can run at once. */
+  readonly tasksAtOnce: number
+  /** This task's number among them. */
+  readonly slot: number
+  readonly #ports: Pick<TaskPorts, 'reportCalls'>
+  readonly #timer: NodeJS.Timeout | undefined
+  #reportedMs = performance.now()
+
+  constructor({ action }: Plan, { id, sink, capacity, worker = 0 }: TaskInput, ports: TaskPorts) {
+    const { tasks = 1, slots = 1, firstSlot = 0, peers = 1 } = capacity ?? {}
+    this.mayStopEarly = sink.kind === 'result' && action.kind === 'take'
+    this.hasOtherPeers = peers > 1
+    this.tasksAtOnce = Math.max(1, Math.min(tasks, slots))
+    this.slot = (tasks <= slots ? id.partition : firstSlot + worker) % this.tasksAtOnce
+    // A leader that sends no capacity is of 0.6.0, and takes no reports.
+    this.#ports = capacity === undefined ? {} : ports
+    if (this.#ports.reportCalls !== undefined)
+      this.#timer = setInterval(() => this.#report(performance.now()), ASYNC_CALLS.reportEveryMs).unref()
+  }
+
+  /** Call after each call, because synchronous calls keep the timer from firing. */
+  reportIfDue(nowMs: number): void {
+    if (nowMs - this.#reportedMs >= ASYNC_CALLS.reportEveryMs) this.#report(nowMs)
+  }
+
+  #report(nowMs: number): void {
+    this.#reportedMs = nowMs
+    this.#ports.reportCalls?.({ ...this.counts })
+  }
+
+  /** The final counts. Calls that are still running or waiting are abandoned. */
+  get totals(): CallCounts {
+    return { ...this.counts, waiting: 0, running: 0 }
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    // An abandoned call that ends later must not report for the worker's next task.
+    this.#reportedMs = Infinity
+  }
+}
