@@ -9,6 +9,7 @@ import { Argument, Command, Option } from 'commander'
 import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { analytics, type AnalyticsOptions } from './analytics/analytics.ts'
 import { stopAll } from './bench-mesh.ts'
+import { calls } from './calls.ts'
 import { http, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
 import { CHANGE_PARTS, changes, type ChangesOptions } from './changes/changes.ts'
@@ -82,6 +83,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   idle,
   analytics,
   appends,
+  calls,
   latency,
   postgres,
   peers,
