@@ -82,10 +82,12 @@ export class VersionGate {
   }
 
   /**
-   * Sends a request that every leader refuses while the mesh is too old. It asks for the version only after a refusal,
-   * which spares a program's first job two round trips. @throws TOO_OLD
+   * Sends a plan. Every leader refuses a plan version that is too new for the mesh, so for those it asks for the mesh
+   * version only after a refusal, which spares a program's first job two round trips. @throws TOO_OLD
    */
   async send<T>(needed: number, options: AbortOptions, request: () => Promise<T>): Promise<T> {
+    // An older leader cannot know that a plan has a newer feature.
+    if (needed > PLANS_SINCE[3]) await this.admit(needed, options)
     if (this.#version >= needed) return await request()
     try {
       const reply = await request()
