@@ -70,7 +70,7 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
       .catch(() => {})
     const page = await ui.open(`jobs/${(await listed('calling', 'running')).jobId}`)
     await page.getByText(/stage 0: 4 calls finished, [\d.]+\/(s|min)/).waitFor()
-    await expectAccessible(page)
+    await expectAccessible(page, 'job with calls')
     stop.abort()
     await running
   })

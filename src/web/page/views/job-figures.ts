@@ -1,9 +1,10 @@
+import { humanCalls } from '../../../base/units.ts'
 import { outcomeOf } from '../drawings/timeline.ts'
 import { doneAt, type Attempt, type Replay, type Stage } from '../model/replay.ts'
 import { workerTimeOf } from '../model/job-summary.ts'
 import { bytes, capital, sentences, spelled, took, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
-import { swatch } from '../parts/frames.ts'
+import { panel, swatch } from '../parts/frames.ts'
 import { scrolling, table, type Column } from '../parts/table.ts'
 
 const LONGEST_SHOWN = 50
@@ -56,6 +57,14 @@ export function stageTable(replay: Replay, nameOf: (id: number) => Child): Child
     ['Longest', ({ taskMsMax }) => took(taskMsMax || undefined), 'num'],
   ]
   return scrolling('Stages', table(stages, columns, { kind: 'of-stages' }))
+}
+
+/** Nothing unless a stage calls a model or service. */
+export function callsPanel(stages: readonly Pick<Stage, 'id' | 'calls'>[]): Child {
+  const lines = stages.flatMap(({ id, calls }) =>
+    calls ? [el('p', swatch(id), `stage ${id}: ${humanCalls(calls)}`)] : [],
+  )
+  return lines.length > 0 && panel({ title: 'Calls' }, lines)
 }
 
 /** Splits worker time into useful, lost and idle. */

@@ -1,7 +1,6 @@
 import { h } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { linkTo } from '../data/address.ts'
-import { humanCalls } from '../../../base/units.ts'
 import { JobRing } from '../drawings/job-ring.ts'
 import { Plan } from '../drawings/plan.ts'
 import { Timeline } from '../drawings/timeline.ts'
@@ -14,7 +13,7 @@ import { useQueryParam } from '../parts/hooks.ts'
 import { usePlayer } from '../parts/player.ts'
 import { cancelButton } from './cancel-button.ts'
 import { runCrumb } from './jobs-view.ts'
-import { longestTasks, stageTable, timeSpent } from './job-figures.ts'
+import { callsPanel, longestTasks, stageTable, timeSpent } from './job-figures.ts'
 import { TaskOutput } from './job-output.ts'
 import { jobProblems } from './job-problems.ts'
 import type { ViewProps } from './view-props.ts'
@@ -61,9 +60,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
       pruning: stages.flatMap(({ id, pruning = [] }) =>
         pruning.map(text => el('p.quiet', swatch(id), `stage ${id}, ${text}`)),
       ),
-      calls: stages.flatMap(({ id, calls }) =>
-        calls ? el('p', swatch(id), `stage ${id}: ${humanCalls(calls)}`) : [],
-      ),
+      calls: callsPanel(stages),
       stages: stageTable(replay, stageButton),
       spent: panel({ title: 'Where the time went' }, timeSpent(replay)),
     }
@@ -76,7 +73,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
   return [
     jobHeadline(replay, props, fixed),
     fixed.troubles,
-    fixed.calls.length > 0 && panel({ title: 'Calls' }, fixed.calls),
+    fixed.calls,
     panel(
       { title: 'Task timeline', explain: EXPLAIN.timeline, beside },
       h(Timeline, { replay, span, atMs, onTime: seek }),

@@ -9,6 +9,7 @@ import { el, percent, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
 import { scrolling } from '../parts/table.ts'
 import { cancelButton } from './cancel-button.ts'
+import { callsPanel } from './job-figures.ts'
 import { jobTable, runCrumb } from './jobs-view.ts'
 import type { ViewProps } from './view-props.ts'
 import { operatorsPanel } from './operators-panel.ts'
@@ -29,7 +30,8 @@ export function QueryView(props: ViewProps): Child {
   const job = props.job?.recorder.jobId === latestId ? props.job : undefined
   // The plan stays while the events of the next job are on their way.
   const known = useRef<QueryPlan | undefined>(undefined)
-  const plan = (known.current = (job && planOf(job.recorder.view())) ?? known.current)
+  const view = job?.recorder.view()
+  const plan = (known.current = (view && planOf(view)) ?? known.current)
   if (entry === undefined)
     return headline({
       level: 'bad',
@@ -44,6 +46,7 @@ export function QueryView(props: ViewProps): Child {
     job?.end === undefined ? 'Reading the plan …' : 'No peer that answers has the plan of this query.'
   return [
     queryHeadline(frameSteps ? entry.name : 'Query', entry, props),
+    callsPanel(view?.stages ?? []),
     frameSteps
       ? panel(
           { title: 'DataFrame' },
