@@ -18,7 +18,7 @@ interface Row {
 /** Calls of a service on loopback for the rows of one small table, as one task and as one task for each worker. */
 export async function calls(figures: Figures, { rounds }: { rounds: number }): Promise<void> {
   await using bench = await BenchMesh.start({ peers: PEERS, workers: 1, onWarning() {} })
-  await bench.mesh.sql(`CREATE TABLE documents AS SELECT range::INTEGER AS id FROM range(${ROWS})`)
+  await bench.mesh.execute(`CREATE TABLE documents AS SELECT range::INTEGER AS id FROM range(${ROWS})`)
   const rows = bench.mesh.sql<Row>('FROM documents')
   for (const tasks of [1, PEERS]) {
     const spread = rows.repartition(tasks)

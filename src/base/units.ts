@@ -49,10 +49,10 @@ export function counted(count: number, thing: string): string {
 
 /** '1,200 calls finished, 3 failed, 16 waiting, 41.5/s'. Counts of 0 are left out. */
 export function humanCalls(
-  calls: Record<'finished' | 'failed' | 'retried' | 'waiting' | 'perSecond', number>,
+  calls: Record<'finished' | 'failed' | 'retried' | 'waiting' | 'running' | 'perSecond', number>,
 ): string {
   const { finished, perSecond } = calls
-  const others = (['failed', 'retried', 'waiting'] as const)
+  const others = (['failed', 'retried', 'waiting', 'running'] as const)
     .filter(name => calls[name] > 0)
     .map(name => `${calls[name].toLocaleString('en-US')} ${name}`)
   const [amount, unit] = perSecond < 1 ? [perSecond * 60, 'min'] : [perSecond, 's']

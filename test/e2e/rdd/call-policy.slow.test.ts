@@ -87,7 +87,7 @@ describe.each([
     const progress = () => events.findLast(event => event.type === 'progress')?.progress
     await expect.poll(() => progress()?.stages[0]?.calls).toMatchObject(running)
     expect(describeProgress(progress(), 0).words).toMatch(
-      /^0 of 1 task \(37 calls finished, 2 failed, 2 retried, [\d.]+\/(s|min)\), 1 running/,
+      /^0 of 1 task \(37 calls finished, 2 failed, 2 retried, 1 running, [\d.]+\/(s|min)\), 1 running/,
     )
     const { jobId } = events[0]!
     await expect.poll(async () => (await viewOf(mesh, jobId)).stages[0]?.calls).toMatchObject(running)

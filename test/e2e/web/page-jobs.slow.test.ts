@@ -69,7 +69,7 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
       .count({ name: 'calling', signal: stop.signal })
       .catch(() => {})
     const page = await ui.open(`jobs/${(await listed('calling', 'running')).jobId}`)
-    await page.getByText(/stage 0: 4 calls finished, [\d.]+\/(s|min)/).waitFor()
+    await page.getByText(/stage 0: 4 calls finished, 1 running, [\d.]+\/(s|min)/).waitFor()
     await expectAccessible(page, 'job with calls')
     stop.abort()
     await running

@@ -230,7 +230,7 @@ test.each([{}, { retries: 1 }, { timeoutMs: 60_000, ratePerSecond: 1e6, onError:
 
 test('a generator whose reused object is held gets a warning', async () => {
   const warnings: string[] = []
-  await using local = createLocal({ onWarning: warning => void warnings.push(String(warning)) })
+  await using local = createLocal({ onWarning: warning => void warnings.push(warning) })
   const reusing = function* (n: number) {
     const row = { n }
     yield row
