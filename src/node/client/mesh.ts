@@ -99,7 +99,9 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
     const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile })
     const environment = new ProgramEnvironment(bundles, runtimeEnv.envVars)
+    const workers = options.workers ?? meshWorkers(control)
     const client = new JobClient(access, log, {
+      workers,
       onTaskOutput,
       environment,
       isOneMachine: oneMachine(control),
@@ -117,7 +119,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       runner: client,
       files,
       detacher: detached,
-      workers: options.workers ?? meshWorkers(control),
+      workers,
       onWarning,
       runtimeEnv,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),

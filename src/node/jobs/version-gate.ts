@@ -12,11 +12,14 @@ export const FEATURES_SINCE = {
   vectors: 6,
   /** They honour `isAggregation` in the cut of an exchange. */
   aggregationWriter: 6,
+  /** They have the builtins `storeRows` and `storedRows`. */
+  storedCopies: 6,
 } as const
 /** The mesh version from which tasks have each builtin function that 0.6.0 lacks. */
 const BUILTINS_SINCE: ReadonlyMap<string, number> = new Map([
   ['bySourceKey', 6],
   ['withPolicy', 6],
+  ['storeRows', 6],
 ])
 
 /**

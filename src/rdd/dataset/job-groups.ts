@@ -1,6 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { actionSite } from '../call-site.ts'
+import { isCalling } from '../plan/calls.ts'
 import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
@@ -11,6 +12,8 @@ import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropTracker } from './drop-tracker.ts'
+import { CallWarnings } from './calls/call-warnings.ts'
+import { CopyJobs } from './calls/copy-jobs.ts'
 
 /** A plan with its job's labels, which are not part of the encoded plan. */
 export type LabelledPlan = Plan & { labels: JobLabels }
@@ -36,6 +39,8 @@ export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
  */
 export class JobGroups implements JobRunner {
   readonly drops: DropTracker
+  readonly copies: CopyJobs
+  readonly calls: CallWarnings
   limits: JobLimits = {}
   readonly #runner: JobRunner
   readonly #variables: SharedVariables
@@ -53,7 +58,9 @@ export class JobGroups implements JobRunner {
     this.#defaults = defaults
     this.#runner = runner
     this.#variables = variables
-    this.drops = new DropTracker({ run: (plan, options) => this.#runOptimized(plan, options) }, variables)
+    this.copies = new CopyJobs(text => variables.warn(text))
+    this.calls = new CallWarnings(runner, variables)
+    this.drops = new DropTracker({ run: (plan, options) => this.#runCalls(plan, options) }, variables)
   }
 
   set(id: string | undefined, description: string | undefined): void {
@@ -92,6 +99,14 @@ export class JobGroups implements JobRunner {
     if (!(optimize ?? this.#defaults.optimize)) return undefined
     this.#optimizer ??= import('../optimizer/optimizer.ts').then(({ Optimizer }) => new Optimizer())
     return await this.#optimizer
+  }
+
+  /** Other plans pay nothing for what guards the calls. */
+  #runCalls(plan: Plan, options: RunOptions): AsyncIterable<PartialResult> {
+    if (!plan.nodes.some(isCalling)) return this.#runOptimized(plan, options)
+    return this.copies.run(plan, options, each =>
+      this.calls.run(each, options, (...job) => this.#runOptimized(...job)),
+    )
   }
 
   /** The drop tracker's own scans have no labels, and run as they are. */
@@ -150,6 +165,7 @@ export class JobGroups implements JobRunner {
   }
 
   forget(fingerprints: readonly string[]): void {
+    this.calls.forget(fingerprints)
     this.#runner.forget(fingerprints)
   }
 

@@ -514,7 +514,8 @@ export class RDD<T> implements AsyncIterable<T> {
    * An action first runs a job that samples the keys, to find ranges of about equal size; the same data always gives
    * the same ranges. If the input is text files with only `map`, `filter` and `flatMap` applied, that job reads a few
    * places in the files. Otherwise it computes the whole input, and the sort computes it again, so call
-   * {@link RDD.cache} before sorting an expensive RDD.
+   * {@link RDD.cache} before sorting an expensive RDD. Calls of `mapAsync`, `flatMapAsync` and `mapBatches` are made
+   * only once.
    * @example
    * await mesh.parallelize(['pear', 'fig', 'apple']).sortBy(s => s.length).collect() // → [ 'fig', 'pear', 'apple' ]
    */

@@ -4,6 +4,7 @@ import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from '../io/formats/file-readers.ts'
 import { FILE_WRITERS } from '../io/formats/file-writers.ts'
 import { KEY_BUILTINS } from './builtins/key-builtins.ts'
+import { COPY_BUILTINS } from './builtins/copy-builtins.ts'
 import { S3_BUILTINS } from './builtins/s3-builtins.ts'
 import { SAMPLING_BUILTINS, SAMPLING_MODELS } from './builtins/sampling-builtins.ts'
 import { SHARED_BUILTINS, SHARED_MODELS } from './builtins/shared-builtins.ts'
@@ -111,6 +112,7 @@ const SHARED: Record<string, BuiltinFactory> = {
   ...SAMPLING_BUILTINS,
   ...SKETCH_BUILTINS,
   ...STREAM_BUILTINS,
+  ...COPY_BUILTINS,
   ...FILE_READERS,
   ...FILE_WRITERS,
   ...S3_BUILTINS,

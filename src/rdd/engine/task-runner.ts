@@ -3,6 +3,7 @@ import { deserializeClosure, type DeserializeContext } from '../../closure/index
 import { declareClass, isDeclared, useClasses, writeForOlderReaders } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
+import type { CallTimes } from '../shared/call-times.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
 import { ENGINE } from '../task/config.ts'
 import { loadModules, type LoadedModules } from './job-modules.ts'
@@ -81,7 +82,8 @@ export class TaskRunner {
       drops: shared.drops,
     })
     try {
-      return withUpdates(await new TaskRun(context, functions, this.#fragmentSource).run(), shared.updates())
+      const outcome = await new TaskRun(context, functions, this.#fragmentSource).run()
+      return withUpdates(outcome, shared.updates(callTimesOf(context)))
     } catch (error) {
       return { ...failedOutcome(error, input, plan, await context.failedLine()), ...context.callTotals }
     } finally {
@@ -132,6 +134,16 @@ export class TaskRunner {
       this.#jobs.set(jobKey, job)
     }
     return job
+  }
+}
+
+/** The requester warns before it repeats slow calls. */
+function callTimesOf({ callTotals: { calls }, plan, input }: TaskContext): CallTimes | undefined {
+  if (calls === undefined) return undefined
+  return {
+    root: plan.nodes[input.root]!.fingerprint,
+    calls: calls.finished + calls.failed,
+    totalMs: calls.totalMs,
   }
 }
 

@@ -8,6 +8,7 @@ import {
 import type { SharedPort, ShippedHandle } from '../../closure/index.ts'
 import { takeUndeclared } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
+import { CALL_TIMES_ID, type CallTimes } from '../shared/call-times.ts'
 import { DROPS_ID, type DropReport } from '../shared/drop-report.ts'
 import {
   describeUndecodable,
@@ -53,7 +54,7 @@ export class WorkerVariables implements SharedPort {
   }
 
   /** Encodes the attempt's updates, if any. @throws VALUE_REFUSED if they are too large */
-  updates(): Uint8Array | undefined {
+  updates(calls?: CallTimes): Uint8Array | undefined {
     const updates: AccumulatorUpdates = []
     for (const [id, share] of this.#shares) if (share.begun) updates.push([id, share.take()])
     if (!this.notices.isEmpty) {
@@ -68,6 +69,7 @@ export class WorkerVariables implements SharedPort {
     if (this.drops.length > 0 && this.#hasRequester) updates.push([DROPS_ID, this.drops.splice(0)])
     const undeclared = takeUndeclared()
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
+    if (calls !== undefined && this.#hasRequester) updates.push([CALL_TIMES_ID, calls])
     return updates.length === 0 ? undefined : encodeUpdates(updates)
   }
 

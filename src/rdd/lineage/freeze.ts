@@ -8,7 +8,14 @@ import type { Action, CombineSpec, FunctionRef, PartitionerSpec, Plan, Step } fr
 import { beginQuery } from '../plan/query-trace.ts'
 import { invalid } from './arguments.ts'
 import { assemblePlan } from './assemble-plan.ts'
-import { frozenNode, type Draft, type FrozenNode, type Snapshot } from './frozen-node.ts'
+import {
+  callsWhenRead,
+  dataFingerprint,
+  frozenNode,
+  type Draft,
+  type FrozenNode,
+  type Snapshot,
+} from './frozen-node.ts'
 import {
   ancestry,
   builtin,
@@ -28,6 +35,7 @@ import { sampleBounds } from './range-bounds.ts'
 import { partials } from './requester.ts'
 import { dropUntried } from './snapshots.ts'
 import { pathFields, resolvedFiles, resolvedSplits } from './source-files.ts'
+import { StoredCopies } from './stored-copies.ts'
 
 /** What freezing needs of the context that a lineage belongs to. */
 export interface FreezeEnvironment extends CaptureEnvironment {
@@ -97,12 +105,14 @@ class Freezer {
   readonly #environment: FreezeEnvironment
   readonly #options: FreezeOptions
   readonly #functions: PlanFunctions
+  readonly #copies: StoredCopies
   readonly #nodes = new Map<Lineage, FrozenNode>()
 
   constructor(environment: FreezeEnvironment, options: FreezeOptions) {
     this.#environment = environment
     this.#options = options
     this.#functions = new PlanFunctions(environment)
+    this.#copies = new StoredCopies(environment.files, options)
   }
 
   /** Freezes a lineage with its ancestors. It captures all functions before it waits for anything. */
@@ -118,9 +128,12 @@ class Freezer {
       ...computed.flatMap(lineage => functionsOf(lineage).map(fn => [fn, lineage.label] as const)),
       ...(action !== undefined && 'fn' in action ? [[action.fn, target.label] as const] : []),
     ])
-    for (const lineage of lineages) {
+    const copyIfShared = this.#copies.forReadersOf(target, action)
+    for (const lineage of all) {
       this.#options.signal?.throwIfAborted()
       if (!this.#nodes.has(lineage)) this.#register(lineage, await this.#freeze(lineage))
+      const node = this.#nodeOf(lineage)
+      if (callsWhenRead(node)) this.#nodes.set(lineage, await copyIfShared(lineage, node))
     }
     return this.#nodeOf(target)
   }
@@ -278,7 +291,7 @@ class Freezer {
   async #expand(lineage: Lineage & { op: 'deferred' }): Promise<Lineage> {
     const { marks, make } = lineage
     // The expansion is valid only while the parents' functions capture the same values.
-    const fingerprints = lineage.parents.map(parent => this.#nodeOf(parent).fingerprint)
+    const fingerprints = lineage.parents.map(parent => dataFingerprint(this.#nodeOf(parent)))
     const parents = [lineage.generation?.(), ...fingerprints].join()
     const known = (): Lineage | undefined =>
       marks.made?.parents === parents ? marks.made.lineage : undefined
@@ -299,6 +312,7 @@ class Freezer {
       run: async (parent, action, what, only) => {
         const rows: unknown[][] = Array.from({ length: nodeOf(parent).partitions }, () => [])
         if (!runsJobs || rows.length === 0 || only?.length === 0) return rows
+        this.#nodes.set(parent, await this.#copies.of(this.#nodeOf(parent)))
         const sealed = this.plan(this.#nodeOf(parent), action, lineage.label)
         const plan = only === undefined ? sealed : { ...sealed, only: [...only] }
         const { signal, labels } = this.#options
@@ -325,7 +339,12 @@ class Freezer {
   }
 
   async #combine(lineage: Lineage & { op: 'combine' }): Promise<FrozenNode> {
-    const parent = this.#nodeOf(lineage.parent)
+    const given = this.#nodeOf(lineage.parent)
+    const isSampled =
+      lineage.by.kind === 'range' &&
+      lineage.marks.bounds === undefined &&
+      wantedPartitions(lineage.by, [given.draft]) > 1
+    const parent = isSampled ? await this.#copies.of(given, { keepsClasses: false }) : given
     const combine = this.#functions.ofCombine(lineage.combine, lineage.label)
     const by = await this.#partitioner(lineage.by, [parent], lineage)
     if (!samePartitioner(parent.draft.partitioner, by)) return this.#shuffle(parent, by, combine, lineage)

@@ -4,6 +4,7 @@ import { pack } from '../../base/wire.ts'
 import type { ClosureLinks, JobModules, PackageDependency, SharedHandle } from '../../closure/index.ts'
 import type { FieldStatistics } from '../plan/inputs/may-match.ts'
 import type { PlainScan } from '../plan/inputs/plain-scan.ts'
+import { isCalling } from '../plan/calls.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
 import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
@@ -99,6 +100,10 @@ export interface FrozenNode {
   readonly serial: number
   /** It, or something that it is computed from, runs a function or a command of the user. */
   readonly runsUserCode: boolean
+  /** Computing it runs `mapAsync`, `flatMapAsync` or `mapBatches` in the same stage. */
+  readonly makesCalls: boolean
+  /** For a stored copy: the fingerprint of its original, which stands for it in those of its descendants. */
+  readonly copyOf?: string
   /** The marks of the RDDs that this node computes. */
   readonly owners: Set<RddMarks>
   /** Reads the same elements from a checkpoint that was made later. */
@@ -121,11 +126,35 @@ export function frozenNode(
   // Equal text does not mean equal data: a function may read a clock or a file, or draw random numbers.
   const identity = runsUserCode ? (marks.id ??= randomUUID()) : null
   const content = draft.op === 'parallelize' ? { ...draft, slices: draft.slices.map(sliceHash) } : draft
-  fingerprint ??= sha256(contentBytes([content, parents.map(parent => parent.fingerprint), identity])).slice(
+  fingerprint ??= sha256(contentBytes([content, parents.map(dataFingerprint), identity])).slice(
     0,
     FINGERPRINT_DIGITS,
   )
-  return { draft, parents, fingerprint, label, at, serial: ++serials, runsUserCode, owners: new Set() }
+  const makesCalls = isCalling(draft) || (draft.op !== 'shuffle' && parents.some(callsWhenRead))
+  return {
+    draft,
+    parents,
+    fingerprint,
+    label,
+    at,
+    serial: ++serials,
+    runsUserCode,
+    makesCalls,
+    owners: new Set(),
+  }
+}
+
+/** Equal for a node and its stored copies, so that shuffles and caches downstream are reused with or without these. */
+export function dataFingerprint({ copyOf, fingerprint }: FrozenNode): string {
+  return copyOf ?? fingerprint
+}
+
+/** Whether each reader of the node makes calls, because no cache or checkpoint has its rows yet. */
+export function callsWhenRead(node: FrozenNode): boolean {
+  if (!node.makesCalls || node.checkpoint !== undefined) return false
+  return !node.owners
+    .values()
+    .some(({ snapshot }) => snapshot?.node === node && snapshot.state === 'computed')
 }
 
 /** Serializes part of a node with each closure as its hash, so that equal content gives equal bytes. */

@@ -1,5 +1,6 @@
 import { higher, LEVELS, type Level } from '../../closure/analysis/values.ts'
 import { operatorName } from '../engine/branch.ts'
+import { isCalling } from '../plan/calls.ts'
 import { parentIds } from '../plan/plan-graph.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import { OperatorRules, type Operator, type Premises } from './operator-rules.ts'
@@ -60,9 +61,10 @@ export function analysePlan(
   return analysePlan(plan, sources, { ...premises, areCapturesConstant: false })
 }
 
-/** Whether the node gives the same elements and counts when it is computed again from the same parents. */
+/** Whether the node gives the same elements and counts, at no great cost, when it is computed again from the same parents. */
 function isRepeatable(analysed: Omit<AnalysedNode, 'unrepeatable'>, plan: Plan): boolean {
   const { node, source, operators, level, accumulates } = analysed
+  if (isCalling(node)) return false
   const readsSame = (source?.isRepeatable ?? node.op !== 'fragment') && !mayReadDifferently(node, plan)
   // Which stage calls the function depends on what is cached, or on how the map side combines.
   const countsSame = !accumulates || (!node.cached && node.op !== 'shuffle')

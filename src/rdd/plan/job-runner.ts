@@ -31,6 +31,8 @@ export interface JobLabels {
   callSite?: string
   /** Set as soon as the action turns out to run a query. */
   query?: QueryTrace
+  /** Set if it only shows a query's first rows or its plan. */
+  isPreview?: boolean
 }
 
 export interface RunOptions extends AbortOptions {
@@ -50,6 +52,8 @@ export interface RunOptions extends AbortOptions {
   step?: TracedStep
   /** Gets the profile of that step after the last result. The job then also waits for the reports of its tasks. */
   onProfile?: ((profile: StepProfile) => void) | undefined
+  /** Gets the task counts of each stage while the job runs on a mesh. */
+  onProgress?: (stages: readonly { id: number; tasks: number; done: number; running: number }[]) => void
   /** Gets the pieces of a plan whose `resultFiles` are streamed. @returns false, after a wait, if it has no room */
   onFilePiece?: (piece: FilePiece) => Promise<boolean>
   /** By shuffle node: its map outputs may be dropped once these objects are garbage-collected. */
@@ -97,6 +101,8 @@ export interface JobRunner {
    * cancels the remaining tasks. Rejects with the job's error, or with the signal's reason.
    */
   run(plan: Plan, options: RunOptions): AsyncIterable<PartialResult>
+  /** The number of workers of all live peers. */
+  workerCount?(options: AbortOptions): Promise<number>
   /** Reports that a query was cancelled, or has failed, before its last job; best effort, does not wait. */
   endQuery?(query: QueryTrace, reason: string, hasFailed: boolean): void
   /** Forgets cached partitions with these fingerprints, wherever they are; best effort, does not wait. */
@@ -206,7 +212,7 @@ export interface FileResolver {
   /** Stores bytes for as long as the session lasts. */
   keep(content: Uint8Array, options?: AbortOptions): Promise<FoundFile>
   /** Whether all peers have a feature of tasks, which some may lack during a rolling upgrade. */
-  supports(feature: 'vectors' | 'aggregationWriter', options: AbortOptions): Promise<boolean>
+  supports(feature: 'vectors' | 'aggregationWriter' | 'storedCopies', options: AbortOptions): Promise<boolean>
   /** Names a directory for a stored result, which ends with the session at the latest. */
   newResultPath(): string
   /** Removes such a directory, or a file of `keep`; best effort, does not wait. */

@@ -4,6 +4,7 @@ import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { transformType, withJsNumbers, type DataType } from '../../rows/types/data-type.ts'
 import { NamedResult } from './named-result.ts'
+import type { PendingDatasets } from './pending-datasets.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { freeUnreachableResults } from './stored-results.ts'
 import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
@@ -32,10 +33,16 @@ export class NamedDataset extends NamedResult {
   readonly #encoded: Lazy<Encoded, Options>
 
   /** @param isShared Several queries may read it, so all its columns are stored. */
-  constructor(name: string, content: TypedRows, isRegistered: boolean, isShared: boolean) {
+  constructor(
+    name: string,
+    content: TypedRows,
+    isRegistered: boolean,
+    isShared: boolean,
+    pending: PendingDatasets,
+  ) {
     const naming = { operator: 'sql', subject: `table ${name}` }
     const { environment } = insideOf(content.rows)
-    const encoded = lazilyEncoded(naming, content, isShared)
+    const encoded = lazilyEncoded(naming, content, isShared, pending)
     const get = async (options: Options): Promise<ComputedSource> => {
       const { source, unreported } = await encoded.get(options)
       if (source === undefined) throw noColumns(naming)
@@ -55,10 +62,22 @@ export class NamedDataset extends NamedResult {
 }
 
 /** Made outside of the constructor, whose scope would keep the RDD and the stored results that it reads alive. */
-function lazilyEncoded(naming: Naming, content: TypedRows, isShared: boolean): Lazy<Encoded, Options> {
-  return new Lazy(options =>
-    encode(naming, insideOf(content.rows), content, isShared ? { ...options, mayUse: undefined } : options),
-  )
+function lazilyEncoded(
+  naming: Naming,
+  content: TypedRows,
+  isShared: boolean,
+  pending: PendingDatasets,
+): Lazy<Encoded, Options> {
+  const beforeComputing = pending.add(insideOf(content.rows).lineage)
+  return new Lazy(options => {
+    beforeComputing(options.labels)
+    return encode(
+      naming,
+      insideOf(content.rows),
+      content,
+      isShared ? { ...options, mayUse: undefined } : options,
+    )
+  })
 }
 
 /** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */

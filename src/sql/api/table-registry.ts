@@ -10,6 +10,7 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { FrameActions } from './frame-actions.ts'
 import type { FrameContext } from './frame-table.ts'
 import { NamedDataset, type TypedRows } from './named-dataset.ts'
+import { PendingDatasets } from './pending-datasets.ts'
 import { NamedResult } from './named-result.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { SCHEMA } from '../../rdd/dataset/option-names.ts'
@@ -64,6 +65,7 @@ export class TableRegistry {
   /** By folded name. */
   readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
   /** By folded name. */
+  readonly #pending = new PendingDatasets()
   readonly #functions = new Map<string, UdfDefinition>()
 
   constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {
@@ -165,7 +167,7 @@ export class TableRegistry {
       throw sqlInvalid(`table ${name} belongs to another connection`)
     const isRegistered = method === 'registerTable'
     if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
-    return new NamedDataset(name, typed, isRegistered, isShared)
+    return new NamedDataset(name, typed, isRegistered, isShared, this.#pending)
   }
 }
 

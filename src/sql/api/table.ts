@@ -164,6 +164,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    */
   override async explain({ analyze = false, ...options }: ExplainOptions = {}): Promise<string> {
     const action = this.#planningContext(analyze, { name: 'explain', ...options })
+    if (!analyze && action.options.labels) action.options.labels.isPreview = true
     return await (await this.#preparedQuery(action)).explain(action)
   }
 
@@ -184,7 +185,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    */
   override async take(num: number, options?: ActionOptions): Promise<Row[]> {
     if (this.#isCached || num <= 0 || (num | 0) !== num) return await super.take(num, options)
-    return await this.#derive<Row>((query, action) => query.rows(action, num)).take(num, options)
+    return await this.#derive<Row>((query, action) => query.rows(action, num), true).take(num, options)
   }
 
   /**
@@ -423,10 +424,18 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /** Derives another RDD from the same query. */
-  #derive<T>(make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>): RDD<T> {
+  #derive<T>(make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>, isPreview = false): RDD<T> {
     return new RDD(
       insideOf(this).environment,
-      deferred([], 'sql', async probe => make(await this.#preparedQuery(probe), probe), this.#text),
+      deferred(
+        [],
+        'sql',
+        async probe => {
+          if (isPreview && probe.options.labels) probe.options.labels.isPreview = true
+          return await make(await this.#preparedQuery(probe), probe)
+        },
+        this.#text,
+      ),
     )
   }
 }

@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../src/node/index.ts'
+import type { RDD } from '../../../src/rdd/dataset/rdd.ts'
 import { callsIn, countedRows, TWO_PASSES } from '../../support/rdd/counted-calls.ts'
+import { labelOf, REREADING } from '../../support/rdd/rereading-actions.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -34,6 +36,66 @@ describe('on three peers', () => {
     await action(rows, own('/out'))
     expect([callsIn(file), counted.value]).toEqual([600, 600])
     await cachesAreReleased()
+  })
+
+  test.each(REREADING)('%s calls once for each row', async (_name, action) => {
+    const path = file
+    const ids = mesh.range(0, 120, 1, 4)
+    const called = ids.mapAsync(async id => (appendFileSync(path, '.'), labelOf(id)))
+    expect(await action(called, own('/called'))).toEqual(await action(ids.map(labelOf), own('/plain')))
+    expect(callsIn(file)).toBe(120)
+    // Some of the actions leave partitions in the cache.
+    await mesh.close()
+  })
+
+  test('a second action warns before it repeats slow calls, and cache() prevents both', async () => {
+    const warnings: number[] = []
+    const warned = await cluster().connectWith({ onWarning: () => warnings.push(callsIn(file)) })
+    const path = file
+    const slow = () => warned.range(0, 120, 1, 12).mapAsync(id => (appendFileSync(path, '.'), sleep(5, id)))
+    for (const rows of [slow().cache(), slow()]) {
+      await rows.count()
+      await rows.collect()
+    }
+    expect([warnings, callsIn(file)]).toEqual([[240], 360])
+    await warned.close()
+  })
+
+  test('a detached sort warns that it repeats the calls of its sample, and a checkpoint prevents that', async () => {
+    const warnings: string[] = []
+    const warned = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+    const path = file
+    const slow = () => warned.range(0, 120, 1, 4).mapAsync(id => (appendFileSync(path, '.'), sleep(5, id)))
+    const sort = async (rows: RDD<number>) =>
+      await (
+        await rows
+          .sortBy(id => -id)
+          .detached()
+          .count()
+      ).result()
+    expect(await sort(await slow().checkpoint(own('/checkpoint')))).toBe(120)
+    expect([warnings, callsIn(file)]).toEqual([[], 120])
+    await sort(slow())
+    expect(warnings).toEqual([expect.stringContaining('checkpoint(path)')])
+  })
+
+  test('a detached union calls once for each row', async () => {
+    const rows = countedRows(mesh, file)
+    expect(await (await rows.union(rows).detached().count()).result()).toBe(1_200)
+    expect(callsIn(file)).toBe(600)
+  })
+
+  test('rows with functions, which cannot be stored, are still indexed', async () => {
+    const warnings: string[] = []
+    const warned = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+    const rows = warned.range(0, 60, 1, 6).mapAsync(async id => ({ read: () => id }))
+    expect(
+      await rows
+        .zipWithIndex()
+        .filter(([row, index]) => row.read() === index)
+        .count(),
+    ).toBe(60)
+    expect(warnings).toEqual([expect.stringContaining('are repeated')])
   })
 
   test('a partition that is larger than the memory of a task is saved, attached and detached', async () => {

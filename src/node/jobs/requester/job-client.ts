@@ -60,6 +60,7 @@ const PROFILE_TIMEOUT_MS = 60_000
 export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
   readonly session: string
+  readonly workerCount: (options: AbortOptions) => Promise<number>
   readonly #access: MeshAccess
   readonly #shared: SharedClient
   readonly #output: OutputClient
@@ -87,6 +88,7 @@ export class JobClient implements JobRunner {
       environment?: ProgramEnvironment
       isOneMachine?: () => Promise<boolean>
       isProfiled?: boolean
+      workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
     } = {},
   ) {
     this.session = newSessionId(access.writer)
@@ -94,6 +96,8 @@ export class JobClient implements JobRunner {
     this.#environment = options.environment
     this.#isOneMachine = options.isOneMachine
     this.#isProfiled = options.isProfiled === true
+    this.workerCount = async abort =>
+      [...((await options.workers?.(abort))?.values() ?? [])].reduce((sum, count) => sum + count, 0)
     this.#log = log
     this.#closer = new JobCloser(access, log, events => void this.#emitAll(events))
     this.#submitter = new JobSubmitter(access, this.session, this.#closer)
@@ -135,6 +139,7 @@ export class JobClient implements JobRunner {
       if (job === undefined || head.term < job.term) return {}
       const events = this.#emitAll(head.events)
       for (const event of events) if (event.type === 'progress') job.progress = event.progress
+      if (job.progress !== undefined) job.onProgress?.(job.progress.stages)
       if (head.state === 'failed' && head.error !== undefined) job.failed.abort(fromWire(head.error))
       return {}
     })
@@ -179,6 +184,7 @@ export class JobClient implements JobRunner {
       isOrdered: options.ordered,
       results: new ResultQueue(partitions, options.ordered),
       onFilePiece: options.onFilePiece,
+      onProgress: options.onProgress,
       failed: new AbortController(),
       ended: new AbortController(),
       progress: undefined,

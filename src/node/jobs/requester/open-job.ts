@@ -27,6 +27,7 @@ export interface OpenJob {
   isOrdered: boolean
   results: ResultQueue
   onFilePiece: RunOptions['onFilePiece']
+  onProgress: RunOptions['onProgress']
   failed: AbortController
   /** Aborts when the job ends, so that no later message about it reaches the leader or an executor. */
   ended: AbortController

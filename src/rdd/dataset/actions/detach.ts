@@ -132,7 +132,8 @@ async function submit<R>(
   await countBeforeDetaching(environment, plan, { signal, labels })
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
   const granted = await environment.files.withAccess(plan, true, { signal })
-  const unoptimized = withSpeculation(granted, labels)
+  const unoptimized = withSpeculation(runner.copies.bypassed(granted), labels)
+  runner.calls.beforeDetaching(unoptimized)
   const optimizer = await runner.optimizer(labels)
   const optimized = await optimizer?.optimizeJob(unoptimized, { isHelper: false })
   const job = await detacher.detach<R>(optimized ?? unoptimized, terms, {
