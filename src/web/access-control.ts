@@ -43,12 +43,11 @@ export class AccessControl {
   }
 
   /** The reader whose name and password the request has, by Basic authentication. */
-  readerOf({ headers: { authorization = '' } }: IncomingMessage): Reader | undefined {
-    const pair = Buffer.from(/^basic +(\S+)$/i.exec(authorization)?.[1] ?? '', 'base64').toString()
-    const colon = pair.indexOf(':')
-    const reader = this.#options.readers?.find(pair.slice(0, colon))
+  readerOf(request: IncomingMessage): Reader | undefined {
+    const { name = '', password = '' } = basicCredentials(request) ?? {}
+    const reader = this.#options.readers?.find(name)
     if (reader === undefined) return undefined
-    const given = Buffer.from(hash('sha256', pair.slice(colon + 1), 'base64'))
+    const given = Buffer.from(hash('sha256', password, 'base64'))
     return timingSafeEqual(given, Buffer.from(reader.verifier.passwordHash)) ? reader : undefined
   }
 
@@ -90,9 +89,12 @@ export class AccessControl {
         : undefined
     }
     const { expiresMs } = verifyToken(token || this.#cookieIn(request), this.#options.meshKey()) ?? {}
+    const unknown = basicCredentials(request)?.name
+      ? "The name or password is wrong. The password is a reader's, or a token from `shoal token`."
+      : 'This needs the token of the mesh: `shoal open` opens the web UI with it, `shoal token` prints it.'
     const refusal = refuse(
       expiresMs === undefined
-        ? 'This needs the token of the mesh: `shoal open` opens the web UI with it, `shoal token` prints it.'
+        ? unknown
         : `The token expired at ${new Date(expiresMs).toISOString()}: \`shoal token\` issues a new one.`,
       401,
     )
@@ -146,14 +148,22 @@ export class AccessControl {
   }
 }
 
-function tokenIn({ headers: { authorization = '' } }: IncomingMessage, url: URL): string {
-  const [, scheme = '', given = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? []
-  if (/^bearer$/i.test(scheme)) return given
-  if (/^basic$/i.test(scheme)) {
-    const pair = Buffer.from(given, 'base64').toString()
-    return pair.slice(pair.indexOf(':') + 1)
-  }
-  return url.searchParams.get('token') ?? delegatedToken(url.searchParams.get('delegation') ?? '')
+function basicCredentials({ headers }: IncomingMessage): { name: string; password: string } | undefined {
+  const encoded = /^basic +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
+  if (encoded === undefined) return undefined
+  const pair = Buffer.from(encoded, 'base64').toString()
+  const colon = pair.indexOf(':')
+  return { name: pair.slice(0, Math.max(colon, 0)), password: pair.slice(colon + 1) }
+}
+
+function tokenIn(request: IncomingMessage, url: URL): string {
+  const bearer = /^bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1]
+  return (
+    bearer ??
+    basicCredentials(request)?.password ??
+    url.searchParams.get('token') ??
+    delegatedToken(url.searchParams.get('delegation') ?? '')
+  )
 }
 
 export function isRead({ method }: IncomingMessage): boolean {

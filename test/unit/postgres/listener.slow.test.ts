@@ -254,7 +254,7 @@ describe('a reader', () => {
   test('can use no other route of HTTP', async () => {
     for (const path of ['webhdfs/v1/tables?op=LISTSTATUS', 'api/v1/jobs', 'metrics'])
       expect(await overHttp('', path)).toMatch(/^403/)
-    expect(await overHttp('from revenue', 'api/v1/sql', 'wrong')).toMatch(/^401/)
+    expect(await overHttp('from revenue', 'api/v1/sql', 'wrong')).toMatch(/^401.*name or password is wrong/s)
   })
 
   test('loses its running query when it is removed', async () => {
@@ -263,7 +263,7 @@ describe('a reader', () => {
     await using admin = await server.admin()
     await admin.change({ type: 'remove-reader', name: 'finance' })
     expect(await running).toMatch(/^403.*has been removed/s)
-    expect(await overHttp('from revenue')).toMatch(/^401/)
+    expect(await overHttp('from revenue')).toMatch(/^401.*name or password is wrong/s)
   })
 })
 
