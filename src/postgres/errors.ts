@@ -14,6 +14,8 @@ export const SQLSTATE = {
   divisionByZero: '22012',
   invalidRegex: '2201B',
   invalidPower: '2201F',
+  invalidLimit: '2201W',
+  invalidOffset: '2201X',
   invalidCharacter: '22021',
   invalidValue: '22023',
   invalidEscape: '22025',
@@ -105,7 +107,7 @@ const BY_CODE: Partial<Record<ErrorCode, Condition>> = {
 const BY_MESSAGE: readonly (readonly [RegExp, Condition])[] = [
   [/^syntax error|^unterminated /, 'syntaxError'],
   [/^there is no table |^Referenced table /, 'unknownTable'],
-  [/^(in the view .*: )?could not serialize access: /, 'serializationFailure'],
+  [/^could not serialize access: /, 'serializationFailure'],
   [/^Referenced column |^\S+( list)? ".*" does not have a column named /, 'unknownColumn'],
   [/^Ambiguous reference to column/, 'ambiguousColumn'],
   [/^\w+ Function with name |^No function matches /, 'unknownFunction'],
@@ -113,6 +115,8 @@ const BY_MESSAGE: readonly (readonly [RegExp, Condition])[] = [
   [/^column .* must appear in the GROUP BY|^\w+ clause cannot contain aggregates/, 'groupingError'],
   [/^Cannot (compare|mix) values of type/, 'typeMismatch'],
   [/^More than one row returned/, 'cardinalityViolation'],
+  [/^LIMIT\/OFFSET cannot be negative/, 'invalidLimit'],
+  [/^Like pattern must not end with escape|^Invalid escape string/, 'invalidEscape'],
   [/^invalid (date|time\w*) field format/, 'invalidDatetime'],
   [/^(date|time\w*) field value out of range|^(Date|Timestamp) out of range/, 'datetimeOverflow'],
   [/^Could not convert string/, 'invalidText'],
@@ -128,6 +132,11 @@ export function raisedPrefix(condition: Condition): string {
 }
 
 const RAISED = /^SQLSTATE (\w{5}): ([^]*)/
+const IN_VIEWS = /^(?:in the view .*?: )+/
+/** The listener has no such setting. */
+const SETTING_ADVICE = /\s*Use "SET scalar_subquery_error_on_multiple_rows.*/
+/** It is for the author of a query, and does not help one who reads a view. */
+const TABLE_ADVICE = /\. Write a path in quotes, .*/
 
 export function errorFields(error: unknown): ErrorFields {
   if (error instanceof PostgresError) return error.fields
@@ -135,6 +144,10 @@ export function errorFields(error: unknown): ErrorFields {
   const isOfDuckDb = code === 'SQL_INVALID' || code === 'SQL_FAILED'
   const [, sqlstate, raised] = (isOfDuckDb && RAISED.exec(message)) || []
   if (sqlstate !== undefined && raised !== undefined) return { sqlstate, message: raised }
-  const specific = isOfDuckDb ? BY_MESSAGE.find(([pattern]) => pattern.test(message))?.[1] : undefined
-  return { sqlstate: SQLSTATE[specific ?? BY_CODE[code] ?? 'systemError'], message }
+  const cause = message.replace(IN_VIEWS, '')
+  const specific = isOfDuckDb ? BY_MESSAGE.find(([pattern]) => pattern.test(cause))?.[1] : undefined
+  return {
+    sqlstate: SQLSTATE[specific ?? BY_CODE[code] ?? 'systemError'],
+    message: (cause === message ? message : message.replace(TABLE_ADVICE, '')).replace(SETTING_ADVICE, ''),
+  }
 }

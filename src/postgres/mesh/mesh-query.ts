@@ -75,7 +75,7 @@ export class MeshQuery {
     if (!(error instanceof ShoalError) || at === undefined) return errorFields(error)
     const { sql, offset } = this.#request.query
     const position = offset + characters(sql.slice(0, this.#text?.origin(at))) + 1
-    return { ...errorFields(error), message: withoutLine(error), position }
+    return { ...errorFields(new ShoalError(error.code, error.details, withoutLine(error))), position }
   }
 
   async #parameterOids(): Promise<number[]> {

@@ -6,7 +6,7 @@ import { columnValue } from '../values/table-columns.ts'
 import { columnName, fieldsOf, itemShape, Value, type Shape } from '../values/value.ts'
 import { functionCall } from './calls.ts'
 import { MARKER } from './columns.ts'
-import { newAlias, outerScope, print, type Range, type Relation, type Scope } from './scope.ts'
+import { nested, newAlias, outerScope, print, type Range, type Relation, type Scope } from './scope.ts'
 import { selectList } from './set-operations.ts'
 import { printFilter } from './subqueries.ts'
 
@@ -27,7 +27,12 @@ export function fromItem(node: Node, scope: Scope): () => string {
   const entry = scope.query.rtable[node.rtindex - 1]!
   const alias = newAlias(scope)
   const { sql, columns, order } =
-    entry.rtekind === TABLE_ENTRY ? table(entry, alias, scope) : qualified(derivedTable(entry, scope), alias)
+    entry.rtekind === TABLE_ENTRY
+      ? table(entry, alias, scope)
+      : qualified(
+          nested(scope, () => derivedTable(entry, scope)),
+          alias,
+        )
   const range: Range = { alias, columns, order, needsMarker: false }
   scope.ranges.set(node.rtindex, range)
   // DuckDB needs no LATERAL.

@@ -1,3 +1,4 @@
+import { failure } from '../../errors.ts'
 import { postgresText } from '../../values/text-sql.ts'
 import { refuse } from '../refusal.ts'
 import { call } from '../rules/rules.ts'
@@ -57,6 +58,7 @@ function scopeOf(query: Query, statement: Statement, parent?: Scope): Scope {
     parent,
     ranges: new Map(),
     ctes: new Map(),
+    references: { count: 0 },
     groupKeys: new Map(),
     printValue,
     printQuery,
@@ -81,9 +83,7 @@ function printLevel(scope: Scope, use: QueryUse, onAnchor?: (columns: readonly V
   const body = query.setOperations
     ? sorted(setOperation(query.setOperations, scope, onAnchor), query, use)
     : printSelect(scope, use)
-  const limits =
-    clause('LIMIT', [rowCount(query.limitCount, scope)]) +
-    clause('OFFSET', [rowCount(query.limitOffset, scope)])
+  const limits = rowCount('LIMIT', query.limitCount, scope) + rowCount('OFFSET', query.limitOffset, scope)
   const needsSort = use === 'result' || limits !== '' || query.hasDistinctOn
   return { ...body, sql: `${ctes} ${body.sql}${needsSort ? orderBy(body.order) : ''}${limits}`.trim() }
 }
@@ -175,7 +175,10 @@ function groupingItem(item: Node | number, scope: Scope): string {
   return `${GROUPING_SETS[item.kind]!}(${item.content.map(each => groupingItem(each, scope)).join(', ')})`
 }
 
-function rowCount(node: Node | undefined, scope: Scope): string | undefined {
+function rowCount(keyword: 'LIMIT' | 'OFFSET', node: Node | undefined, scope: Scope): string {
   const count = node && print(node, scope)
-  return count === undefined || count.facts.isNull ? undefined : (count.facts.constant ?? count.sql)
+  if (count === undefined || count.facts.isNull) return ''
+  if (Number(count.facts.constant) < 0)
+    throw failure(keyword === 'LIMIT' ? 'invalidLimit' : 'invalidOffset', `${keyword} must not be negative`)
+  return clause(keyword, [count.facts.constant ?? count.sql])
 }

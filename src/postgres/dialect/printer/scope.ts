@@ -1,4 +1,5 @@
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { refuse } from '../refusal.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import type { Value } from '../values/value.ts'
 
@@ -57,6 +58,8 @@ export interface Scope {
   /** By their position in the query's range table, from 1. */
   ranges: Map<number, Range>
   ctes: Map<string, Relation>
+  /** The references to its columns that have been printed. The copies of a scope share it. */
+  references: { count: number }
   /** A grouped expression must have the same text in each place. */
   groupKeys: Map<Node, Value>
   /** The operand of a simple CASE, or the item of an array that is being cast. */
@@ -77,6 +80,22 @@ export function print(node: Node, scope: Scope): Value {
 
 export function outerScope(scope: Scope, levels: number): Scope {
   return levels === 0 ? scope : outerScope(scope.parent!, levels - 1)
+}
+
+/**
+ * Prints a subquery or an item of FROM. If that uses the scope's columns, DuckDB runs it once for each of their distinct
+ * values, so equal rows would share the result of a volatile call.
+ */
+export function nested(scope: Scope, printRelation: () => Relation): Relation {
+  const { volatileCount } = scope.statement
+  const { count } = scope.references
+  const relation = printRelation()
+  if (scope.statement.volatileCount > volatileCount && scope.references.count > count)
+    refuse(
+      'a volatile function such as random() in a correlated subquery or LATERAL',
+      'call it in the outer query. To pick a random match, join and use DISTINCT ON (key) with ORDER BY key, random()',
+    )
+  return relation
 }
 
 export function newAlias({ statement }: Scope): string {

@@ -4,7 +4,7 @@ import type { Node, NodeOf } from '../tree/nodes.ts'
 import { arrayShape, columnName, Value } from '../values/value.ts'
 import { areSortable } from './conditions.ts'
 import { orderBy } from './keys.ts'
-import { newAlias, print, type Scope } from './scope.ts'
+import { nested, newAlias, print, type Scope } from './scope.ts'
 
 /** PostgreSQL's `SubLinkType`. */
 const KIND = { exists: 0, all: 1, any: 2, row: 3, scalar: 4, array: 6 } as const
@@ -21,7 +21,9 @@ export function printFilter(node: Node, scope: Scope): string {
 export function subquery(node: NodeOf<'SUBLINK'>, scope: Scope): Value {
   const { subLinkType: kind, subselect } = node
   if (node.testexpr !== undefined) return new Value(comparison(node, scope, false), 'bool')
-  const { sql, columns, order } = scope.printQuery(subselect, scope, kind === KIND.array ? 'table' : 'result')
+  const { sql, columns, order } = nested(scope, () =>
+    scope.printQuery(subselect, scope, kind === KIND.array ? 'table' : 'result'),
+  )
   if (kind === KIND.exists) return new Value(`(EXISTS (${sql}))`, 'bool')
   const { shape } = columns[0]!
   if (kind === KIND.scalar) return new Value(`(${sql})`, shape)
@@ -36,7 +38,7 @@ function comparison(
   scope: Scope,
   isFilter: boolean,
 ): string {
-  const { sql, columns } = scope.printQuery(subselect, scope, 'result')
+  const { sql, columns } = nested(scope, () => scope.printQuery(subselect, scope, 'result'))
   const alias = newAlias(scope)
   const from = `FROM (${sql}) AS ${alias}`
   const subqueryColumns = columns.map(({ shape }, at) => new Value(`${alias}.${columnName(at)}`, shape))
@@ -51,6 +53,9 @@ function comparison(
     }
   }
   const test = print(testexpr!, inner)
+  // The test moves into a subquery.
+  if (test.facts.isVolatile)
+    refuse('this comparison of a random value with a subquery', 'compute the value in a WITH query')
   if (kind === KIND.row) return `(SELECT ${test} ${from})`
   const exists = (where: string): string => `EXISTS (SELECT 1 ${from} WHERE ${where})`
   // The search for NULL compares all pairs of rows.

@@ -3,7 +3,7 @@ import { clockText, dateText, intervalText, timestampText } from '../../values/t
 import { refuse } from '../refusal.ts'
 import { arrayOf } from './common-shape.ts'
 import { jsonbText } from './jsonb-constants.ts'
-import { numericConstant } from './numerics.ts'
+import { numericConstant, refuseLongNumeric } from './numerics.ts'
 import { cast, isArray, nullOf, Value } from './value.ts'
 
 /** Decodes the constants of a tree, which have PostgreSQL's layout in memory. */
@@ -81,8 +81,8 @@ function withoutEra(text: string): string {
 /** The short form has 16 bits with the sign, the scale and the weight of the first digit. The digits have the base 10,000. */
 function numericText(bytes: Buffer): string {
   const header = bytes.readUInt16LE(HEADER_BYTES)
-  if (header >> 14 !== 0b10)
-    refuse('a numeric that is NaN, infinite or very long', `write it as in 'NaN'::float8`)
+  if (header >> 14 === 0b11) refuse('a numeric that is NaN or infinite', `write it as in 'NaN'::float8`)
+  if (header >> 14 !== 0b10) refuseLongNumeric()
   const sign = header & 0x2000 ? '-' : ''
   const scale = (header >> 7) & 0x3f
   const weight = (header & 0x3f) - (header & 0x40)

@@ -23,11 +23,14 @@ export function isFloating({ shape }: Value): boolean {
   return shape.scale === FLOATING
 }
 
+export function refuseLongNumeric(): never {
+  refuse(`a numeric of more than ${DECIMAL_DIGITS_MAX} digits`, `write it as in '1e100'::float8`)
+}
+
 /** @param text Without an exponent. */
 export function numericConstant(text: string, scale = text.split('.')[1]?.length ?? 0): Value {
   const precision = text.replace('-', '').split('.')[0]!.length + scale
-  if (precision > DECIMAL_DIGITS_MAX)
-    refuse(`a numeric of more than ${DECIMAL_DIGITS_MAX} digits`, `write it as in '1e100'::float8`)
+  if (precision > DECIMAL_DIGITS_MAX) refuseLongNumeric()
   return new Value(
     `CAST('${text}' AS DECIMAL(${precision}, ${scale}))`,
     { type: 'numeric', scale },

@@ -115,6 +115,8 @@ test.for([
   ['weight::numeric % 2', 'numeric(30, 6)', 'weight::numeric(30, 6) % 2'],
   ['round(sqrt(id * 200.0), 14)', 'fewer decimals', 'round(sqrt(id * 200.0), 8)'],
   ['power(2.0, 60)', 'float8', 'power(2.0::float8, 60)'],
+  ['1::float8 < 1e300', `'1e100'::float8`, `1::float8 < '1e300'::float8`],
+  [`'NaN'::numeric`, `'NaN'::float8`, `'NaN'::float8`],
   ['1e100', `'1e100'::float8`, `'1e100'::float8`],
 ])('%s is refused with a remedy that works', async ([refused, advice, remedy]) => {
   expect(await run(`select ${refused} from orders`)).toEqual({
@@ -131,8 +133,31 @@ test.for([
   ['select id from orders order by qty fetch first 1 row with ties', 'WITH TIES'],
   ['select id from orders for key share', 'a plain SELECT'],
   ['select 1 from pg_class', 'pg_class'],
+  ['select (select random() + qty) from orders', 'volatile'],
+  ['select (select (select gen_random_uuid() where qty > 0)) from orders', 'volatile'],
+  [
+    'select 1 from orders o, lateral (select id from orders where qty = o.qty order by random() limit 1) s',
+    'volatile',
+  ],
+  ['select 1 from orders, generate_series(1, (random() * qty)::int)', 'volatile'],
+  ['select 1 from orders where id in (select (random() * qty)::int)', 'volatile'],
+  ['select 1 from orders where (qty, random() < 0.5) in (select 1, true)', 'a random value'],
 ])('%s is refused by name', async ([sql, name]) => {
   expect(await run(sql!)).toMatchObject({ sqlstate: '0A000', message: expect.stringContaining(name!) })
+})
+
+test.for([
+  'select count(distinct x) from (select random() + (select r) x from (values (1), (1)) t(r)) s',
+  'select count(distinct x) from (select r + (select random()) x from (values (1), (1)) t(r)) s',
+  'select count(*) from (select distinct on (a.id) b.id from orders a join orders b using (qty) order by a.id, random()) s',
+  'with w as (select qty, random() r from orders) select count(*) from orders o where exists (select 1 from w where qty = o.qty and r < 1)',
+  'select count(*) from orders where (qty, id) in (select qty, id from orders order by random())',
+])('a volatile call outside a correlated subquery works: %s', async sql => {
+  expect(await run(sql)).toEqual(await twins.expected(sql))
+})
+
+test('a negative OFFSET has its own code', async () => {
+  expect(await run('select 1 offset -1')).toEqual(await twins.expected('select 1 offset -1'))
 })
 
 test('a product of narrow decimals that exceeds 18 digits asks for a cast', async () => {
