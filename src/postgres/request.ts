@@ -57,15 +57,22 @@ export interface Binding {
   formats: Format[]
 }
 
+/** The time zones of Parse and Bind, in which PostgreSQL reads times that have no offset. */
+export interface InputZones {
+  literals: string
+  values: string
+}
+
 export interface QueryRequest {
   query: QueryText
   /** 0, or a missing entry, asks for inference. */
   parameters: number[]
   timeZone: string
+  inputZones: InputZones
   /** Without it, the query is only described. */
   binding: Binding | undefined
   copy: CopyOptions | undefined
-  /** Those that a REPEATABLE READ transaction has read so far. */
+  /** Those that a REPEATABLE READ transaction or a cursor has read so far. */
   versions: TableVersions | undefined
 }
 

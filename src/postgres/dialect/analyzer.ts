@@ -3,7 +3,7 @@ import { identifier, literal } from '../../sql/duckdb/sql-text.ts'
 import { DATABASES } from '../config.ts'
 import { failure } from '../errors.ts'
 import { extendedQuery, openPglite, readReply, runScript } from '../pglite/backend.ts'
-import type { BoundValue, Description } from '../request.ts'
+import type { BoundValue, Description, InputZones } from '../request.ts'
 import { binaryItems } from '../values/arrays.ts'
 import { textOfBinary } from '../values/binary.ts'
 import { typeOfOid } from '../values/types.ts'
@@ -21,7 +21,7 @@ export interface TranslationRequest {
   parameters: readonly number[]
   /** Without them, the query is only described. */
   values: readonly BoundValue[] | undefined
-  timeZone: string
+  inputZones: InputZones
   tables: readonly DeclaredTable[]
 }
 
@@ -60,7 +60,7 @@ export class Analyzer implements AsyncDisposable {
   }
 
   /** One at a time. @throws PostgresError */
-  async translate({ sql, parameters, values, timeZone, tables }: TranslationRequest): Promise<Translation> {
+  async translate({ sql, parameters, values, inputZones, tables }: TranslationRequest): Promise<Translation> {
     // It could be the row type of another user's table, which an error would then name.
     const foreign = parameters.find(oid => oid !== 0 && !this.#builtIns.types.has(oid))
     if (foreign !== undefined) refuse(`a parameter of the type with OID ${foreign}`, 'send it as text')
@@ -70,10 +70,12 @@ export class Analyzer implements AsyncDisposable {
       await runScript(
         this.#database,
         `BEGIN; ALTER SCHEMA ${schema.name} RENAME TO public;
-        SET LOCAL TimeZone = ${literal(timeZone)}; SET LOCAL debug_print_parse = on`,
+        SET LOCAL TimeZone = ${literal(inputZones.literals)}; SET LOCAL debug_print_parse = on`,
       )
       const { tree, description } = await this.#analyze(sql, parameters, 0)
       if (values === undefined) return { description }
+      if (inputZones.values !== inputZones.literals)
+        await runScript(this.#database, `SET LOCAL TimeZone = ${literal(inputZones.values)}`)
       const constants = await this.#constants(description.parameters, values)
       return {
         description,

@@ -86,13 +86,19 @@ export class TranslatedQuery {
 
   /** @param start Where the query begins in the statement. */
   async #translate(resolved: ResolvedTables, start: number): Promise<Translation> {
-    const { query, parameters, binding, timeZone } = this.#request
+    const { query, parameters, binding, inputZones } = this.#request
     const values = binding?.values
     if (values !== undefined && mayHaveRelativeTime(this.#tokens, values)) this.#scope.forbidCaching()
     const tables = Array.from(resolved.columns, ([name, columns]) => ({ name, columns }))
     // The analyzer reuses the declarations of an equal list.
     tables.sort((a, b) => (a.name < b.name ? -1 : 1))
-    const question: TranslationRequest = { sql: query.sql.slice(start), parameters, values, timeZone, tables }
+    const question: TranslationRequest = {
+      sql: query.sql.slice(start),
+      parameters,
+      values,
+      inputZones,
+      tables,
+    }
     const answer = await this.#scope.askPeer(serialize(question))
     const json = utf8(answer.subarray(HEADER_BYTES))
     if (answer[0] === ANSWER.head.charCodeAt(0)) return JSON.parse(json)

@@ -29,6 +29,10 @@ export class AnswerStream implements Disposable {
     return this.#isAtEnd ? this.#readRows : Math.max(0, this.#readRows - 1)
   }
 
+  get isUnread(): boolean {
+    return this.#readRows === 0
+  }
+
   /** The JSON of the first message, which one of the peer's own processes has written. */
   async head<Head>(signal: AbortSignal): Promise<Head> {
     const first = await this.read(1, signal)
@@ -70,6 +74,12 @@ export class AnswerStream implements Disposable {
   /** For a client that may not ask for more rows soon. */
   suspend(): void {
     this.#spool.fetchAhead()
+  }
+
+  /** Suspends it, and waits until the query has ended or the spool is full. */
+  async store(signal: AbortSignal): Promise<void> {
+    this.suspend()
+    await raceAbort(this.#spool.settled(), signal)
   }
 
   [Symbol.dispose](): void {

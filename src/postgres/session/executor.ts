@@ -1,5 +1,12 @@
 import { failure, PostgresError, SQLSTATE } from '../errors.ts'
-import { formatAt, type Field, type Format, type QueryHead, type QueryRequest } from '../request.ts'
+import {
+  formatAt,
+  type Field,
+  type Format,
+  type QueryHead,
+  type QueryRequest,
+  type QueryText,
+} from '../request.ts'
 import type { Statement } from '../statements/statement.ts'
 import type { ClientSocket } from '../wire/client-socket.ts'
 import * as reply from '../wire/server-messages.ts'
@@ -7,7 +14,7 @@ import type { AnswerStream } from './answer-stream.ts'
 import type { Backends } from './backends.ts'
 import { describeLocal, localRow, type SessionFacts } from './local-select.ts'
 import type { NamedObjects, Portal, Prepared } from './named-objects.ts'
-import type { TransactionVersions } from './transaction-versions.ts'
+import { TransactionVersions } from './transaction-versions.ts'
 
 export interface ExecutorParts extends SessionFacts {
   socket: ClientSocket
@@ -28,19 +35,16 @@ export class Executor {
 
   /** Also infers its parameters. @returns undefined if it sends no DataRow */
   async describeStatement(prepared: Prepared): Promise<Field[] | undefined> {
-    const { statement, parameters } = prepared
-    const { state, backends, objects } = this.#parts
+    const { statement } = prepared
+    const { state, objects } = this.#parts
     this.check(statement)
     if (statement.kind === 'fetch')
       return statement.tag === 'MOVE'
         ? undefined
         : await this.describeStatement(objects.cursor(statement.name).prepared)
     if (statement.kind === 'local') remember(prepared, describeLocal(statement.items))
-    if ('query' in statement && prepared.fields === undefined) {
-      const versions = state.onQuery()
-      const request = { query: statement.query, parameters, ...this.#context(versions) }
-      remember(prepared, await backends.describe(request, this.#signal), versions)
-    }
+    if ('query' in statement && prepared.fields === undefined)
+      await this.#describeQuery(statement.query, prepared, state.onQuery())
     return statement.kind === 'query' || statement.kind === 'local' ? prepared.fields : undefined
   }
 
@@ -101,12 +105,21 @@ export class Executor {
         objects.closePortals()
         objects.closeStatements()
         state.apply({ kind: 'reset-all' })
+        // As in PostgreSQL, no later error undoes it.
+        state.endMessage()
         return 'DISCARD ALL'
       case 'ignored':
         return statement.tag
       case 'commit':
-      case 'rollback':
-        objects.closePortals(({ isHeld }) => !isHeld)
+      case 'rollback': {
+        const start = state.serialOf()
+        const tag = state.apply(statement)
+        if (tag === 'ROLLBACK') objects.rollBack(start)
+        else objects.closePortals(({ isHeld }) => !isHeld)
+        return tag
+      }
+      case 'rollback-to':
+        objects.rollBack(state.serialOf(statement.name))
         return state.apply(statement)
       default:
         return state.apply(statement)
@@ -124,18 +137,27 @@ export class Executor {
     return `COPY ${format === 'binary' || options.hasHeader ? messages - 1 : messages}`
   }
 
-  /** The query starts with the first FETCH, which may choose other formats. */
+  /**
+   * Fixes the versions of the tables. The query starts with the first FETCH, which may choose other formats. That of a
+   * held cursor runs at once, because its rows must outlast its tables.
+   */
   async #declare(
     { name, query, isBinary, isHeld }: Statement & { kind: 'declare' },
-    { prepared, binding }: Portal,
+    { prepared, binding, timeZone }: Portal,
   ): Promise<string> {
-    const inner: Prepared = { ...prepared, statement: { kind: 'query', query } }
-    await this.describeStatement(inner)
-    this.#parts.objects.addPortal(name, {
-      prepared: inner,
+    const { state, objects } = this.#parts
+    const cursor: Portal = {
+      prepared: { ...prepared, statement: { kind: 'query', query } },
       binding: { ...binding, formats: [isBinary ? 'binary' : 'text'] },
       isHeld,
-      versions: this.#parts.state.onQuery(),
+      timeZone,
+      serial: state.serial,
+      versions: state.onQuery() ?? new TransactionVersions(),
+    }
+    objects.addPortal(name, cursor)
+    await this.#closingOnError(cursor, async () => {
+      if (isHeld) await (await this.#start(cursor)).store(this.#signal)
+      else await this.#describeQuery(query, cursor.prepared, cursor.versions)
     })
     return 'DECLARE CURSOR'
   }
@@ -149,9 +171,12 @@ export class Executor {
     const { prepared, binding } = cursor
     if (tag === 'MOVE') return `MOVE ${await this.#sendRows(cursor, count, false)}`
     if (rowsMax < count) throw failure('notSupported', 'Execute cannot limit the rows of a FETCH')
-    if (cursor.rows === undefined) cursor.binding = { ...binding, formats }
-    else if (prepared.fields?.some((_, at) => formatAt(formats, at) !== formatAt(binding.formats, at)))
-      throw failure('notSupported', 'all rows of a cursor have the formats of its first FETCH')
+    if (prepared.fields?.some((_, at) => formatAt(formats, at) !== formatAt(binding.formats, at))) {
+      if (cursor.rows?.isUnread === false)
+        throw failure('notSupported', 'all rows of a cursor have the formats of its first FETCH')
+      if (cursor.rows !== undefined) rewind(cursor)
+      cursor.binding = { ...binding, formats }
+    }
     return `FETCH ${await this.#sendRows(cursor, count)}`
   }
 
@@ -174,26 +199,41 @@ export class Executor {
     })
   }
 
+  async #describeQuery(
+    query: QueryText,
+    prepared: Prepared,
+    versions: TransactionVersions | undefined,
+  ): Promise<void> {
+    const request = { query, ...this.#context(prepared, versions) }
+    remember(prepared, await this.#parts.backends.describe(request, this.#signal), versions)
+  }
+
   async #start(portal: Portal): Promise<AnswerStream> {
     if (portal.rows !== undefined) return portal.rows
     const { prepared, binding } = portal
-    const { statement, parameters } = prepared
+    const { statement } = prepared
     const { state, backends } = this.#parts
     if (statement.kind === 'local')
       return (portal.rows = backends.streamOf(localRow(statement.items, binding, this.#parts)))
     if (!('query' in statement)) throw failure('unknownCursor', 'this portal has no rows')
     const copy = statement.kind === 'copy' ? statement.options : undefined
     const versions = portal.versions ?? state.onQuery()
-    const request = { query: statement.query, parameters, binding, copy, ...this.#context(versions) }
+    const request = { query: statement.query, binding, copy, ...this.#context(prepared, versions, portal) }
     portal.rows = await backends.start(request, this.#signal)
     remember(prepared, await portal.rows.head<QueryHead>(this.#signal), versions)
     return portal.rows
   }
 
-  #context(versions: TransactionVersions | undefined): Pick<QueryRequest, 'timeZone' | 'versions'> {
+  #context(
+    prepared: Prepared,
+    versions: TransactionVersions | undefined,
+    portal?: Portal,
+  ): Omit<QueryRequest, 'query' | 'binding' | 'copy'> {
     const { state, backends } = this.#parts
     return {
-      timeZone: state.setting('TimeZone'),
+      parameters: prepared.parameters,
+      timeZone: portal?.isHeld ? portal.timeZone : state.setting('TimeZone'),
+      inputZones: { literals: prepared.timeZone, values: (portal ?? prepared).timeZone },
       versions: versions?.forQuery(performance.now(), backends.isOfReader),
     }
   }
@@ -212,7 +252,7 @@ export class Executor {
 /** Its query runs again with the next FETCH. @returns the number of rows before its current one */
 function rewind(cursor: Portal): number {
   if (cursor.versions === undefined)
-    throw failure('notSupported', 'only a cursor of a REPEATABLE READ transaction can move back to its start')
+    throw failure('notSupported', 'only a cursor from DECLARE can move back to its start')
   using rows = cursor.rows
   delete cursor.rows
   return rows?.passedRows ?? 0

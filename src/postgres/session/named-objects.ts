@@ -12,6 +12,8 @@ export interface Prepared {
   /** Those of its query that the client has been told. Later runs must have the same. */
   fields?: Field[]
   sizeBytes: number
+  /** That of its Parse, in which its literals are read. */
+  timeZone: string
 }
 
 /** A statement with its values, from Bind or DECLARE. */
@@ -20,7 +22,11 @@ export interface Portal {
   binding: Binding
   /** It outlives its transaction. */
   isHeld: boolean
-  /** Those of the REPEATABLE READ transaction that has declared it. */
+  /** That of its Bind, in which its values are read. */
+  timeZone: string
+  /** The session's when it was opened, which tells whether a rollback closes it. */
+  serial: number
+  /** Those that a declared cursor reads. */
   versions?: TransactionVersions | undefined
   /** Set once it has started. */
   rows?: AnswerStream
@@ -86,6 +92,11 @@ export class NamedObjects {
 
   closePortals(isClosed: (portal: Portal) => boolean = () => true): void {
     for (const [name, portal] of this.#portals) if (isClosed(portal)) this.closePortal(name)
+  }
+
+  /** Closes the portals that were opened in a transaction or after a savepoint, even held ones. */
+  rollBack(firstSerial: number): void {
+    this.closePortals(({ serial }) => serial >= firstSerial)
   }
 
   suspendPortals(): void {

@@ -20,8 +20,10 @@ export class SessionState {
   #status: 'idle' | 'open' | 'failed' = 'idle'
   readonly #atLogin: Values
   #settings: Settings
-  /** The start of the transaction, which has no name, and then its savepoints. */
-  #marks: { name: string | undefined; settings: Settings }[] = []
+  /** The start of the transaction. Outside a block, each message has an implicit one, which BEGIN continues. */
+  #start: { serial: number; values: Values }
+  #savepoints: { name: string; serial: number; settings: Settings }[] = []
+  #serial = 0
   #reported: Values = {}
   /** That of the transaction, which neither RESET ALL nor a savepoint restores. Undefined while the default applies. */
   #isolation: string | undefined
@@ -33,11 +35,22 @@ export class SessionState {
     const values = Object.fromEntries(Object.entries(SETTINGS).map(([name, { initial }]) => [name, initial]))
     for (const [name, value] of given) values[settingName(name)] = settingValue(settingName(name), value)
     this.#atLogin = values
+    this.#start = { serial: 0, values }
     this.#settings = { current: values, lasting: values }
   }
 
   get status(): 'idle' | 'open' | 'failed' {
     return this.#status
+  }
+
+  /** Grows with each transaction and savepoint. */
+  get serial(): number {
+    return this.#serial
+  }
+
+  /** The first serial that a rollback undoes. @param savepoint @default the whole transaction */
+  serialOf(savepoint?: string): number {
+    return (savepoint === undefined ? this.#start : this.#savepoints[this.#indexOf(savepoint)]!).serial
   }
 
   setting(name: string): string {
@@ -65,7 +78,8 @@ export class SessionState {
   }
 
   onError(): void {
-    if (this.#status === 'open') this.#status = 'failed'
+    if (this.#status === 'idle') this.#end(false, false)
+    else this.#status = 'failed'
   }
 
   /** A failed transaction allows only statements that end it. */
@@ -89,16 +103,16 @@ export class SessionState {
         return this.#end(change.kind === 'commit' && this.#status !== 'failed', change.isChained)
       case 'savepoint':
         this.#requireTransaction()
-        if (this.#marks.length > POSTGRES.savepointsMax)
+        if (this.#savepoints.length >= POSTGRES.savepointsMax)
           throw failure('limitExceeded', `a transaction may have ${POSTGRES.savepointsMax} savepoints`)
-        this.#marks.push({ name: change.name, settings: this.#settings })
+        this.#savepoints.push({ name: change.name, serial: ++this.#serial, settings: this.#settings })
         return 'SAVEPOINT'
       case 'release':
-        this.#marks.length = this.#indexOf(change.name)
+        this.#savepoints.length = this.#indexOf(change.name)
         return 'RELEASE'
       case 'rollback-to':
-        this.#marks.length = this.#indexOf(change.name) + 1
-        this.#settings = this.#marks.at(-1)!.settings
+        this.#savepoints.length = this.#indexOf(change.name) + 1
+        this.#settings = this.#savepoints.at(-1)!.settings
         this.#status = 'open'
         return 'ROLLBACK'
       case 'set':
@@ -116,12 +130,11 @@ export class SessionState {
   }
 
   assertInvariants(): void {
-    invariant((this.#status === 'idle') === (this.#marks.length === 0), 'exactly a transaction has a start')
     invariant(
-      this.#marks.every(({ name }, at) => (name === undefined) === (at === 0)),
-      'only the start has no name',
+      this.#status !== 'idle' || this.#savepoints.length === 0,
+      'only a transaction block has savepoints',
     )
-    invariant(this.#marks.length <= POSTGRES.savepointsMax + 1, 'savepoints are bounded')
+    invariant(this.#savepoints.length <= POSTGRES.savepointsMax, 'savepoints are bounded')
     invariant(
       this.#versions === undefined || this.#isolation === 'repeatable read',
       'only REPEATABLE READ fixes versions',
@@ -130,16 +143,16 @@ export class SessionState {
 
   #begin(isolation = this.setting(ISOLATION)): void {
     this.#set(ISOLATION, isolation, true)
-    if (this.#status === 'idle') this.#marks.push({ name: undefined, settings: this.#settings })
     this.#status = 'open'
   }
 
   #end(isCommitted: boolean, isChained: boolean): string {
     if (isChained) this.#requireTransaction()
     const isolation = this.#isolation
-    const { lasting } = isCommitted ? this.#settings : (this.#marks[0]?.settings ?? this.#settings)
+    const lasting = isCommitted ? this.#settings.lasting : this.#start.values
+    this.#start = { serial: ++this.#serial, values: lasting }
     this.#settings = { current: lasting, lasting }
-    this.#marks = []
+    this.#savepoints = []
     this.#status = 'idle'
     this.#isolation = undefined
     this.#hasQueried = false
@@ -167,7 +180,7 @@ export class SessionState {
 
   #indexOf(savepoint: string): number {
     this.#requireTransaction()
-    const index = this.#marks.findLastIndex(({ name }) => name === savepoint)
+    const index = this.#savepoints.findLastIndex(({ name }) => name === savepoint)
     if (index < 0) throw failure('unknownSavepoint', `savepoint "${savepoint}" does not exist`)
     return index
   }

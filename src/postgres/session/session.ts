@@ -1,11 +1,11 @@
 import { timerMs } from '../../base/index.ts'
 import { POSTGRES } from '../config.ts'
 import { errorFields, failure } from '../errors.ts'
-import type { Field, Format } from '../request.ts'
+import type { Binding, Field, Format } from '../request.ts'
 import { parseMessage, type ClientMessage } from '../wire/client-messages.ts'
 import * as reply from '../wire/server-messages.ts'
 import { Executor, type ExecutorParts } from './executor.ts'
-import { NamedObjects, type Portal } from './named-objects.ts'
+import { NamedObjects, type Portal, type Prepared } from './named-objects.ts'
 import { durationMs } from './settings.ts'
 
 /** The simple and the extended query protocol of a connection that has logged in. It handles one message at a time. */
@@ -58,11 +58,7 @@ export class Session {
       case 'parse':
         return await this.#parse(message)
       case 'bind':
-        objects.addPortal(message.portal, {
-          prepared: objects.statement(message.statement),
-          binding: message.binding,
-          isHeld: false,
-        })
+        this.#bind(message.portal, objects.statement(message.statement), message.binding)
         return socket.send(reply.BIND_COMPLETE)
       case 'describe':
         return await this.#describe(message.target, message.name)
@@ -82,7 +78,7 @@ export class Session {
   }
 
   async #simpleQuery(sql: string): Promise<void> {
-    const { socket, objects, backends, dialect } = this.#parts
+    const { socket, objects, backends, dialect, state } = this.#parts
     for (const statement of await backends.parse(sql, dialect, this.#signal())) {
       const executor: Executor = this.#executor()
       executor.check(statement)
@@ -91,9 +87,9 @@ export class Session {
         statement,
         parameters: [],
         sizeBytes: 'query' in statement ? statement.query.sql.length : 0,
+        timeZone: state.setting('TimeZone'),
       }
-      const portal: Portal = { prepared, binding: { values: [], formats }, isHeld: false }
-      objects.addPortal('', portal)
+      const portal = this.#bind('', prepared, { values: [], formats })
       const fields = await executor.describePortal(portal)
       if (fields !== undefined) socket.send(reply.rowDescription(fields, formats))
       await executor.execute(portal, Infinity)
@@ -103,13 +99,31 @@ export class Session {
 
   /** A query is not checked before it is described or run, which would take another turn in a query process. */
   async #parse({ name, sql, parameters }: ClientMessage & { type: 'parse' }): Promise<void> {
-    const { socket, objects, backends, dialect } = this.#parts
+    const { socket, objects, backends, dialect, state } = this.#parts
     if (name === '') objects.closeStatements(name)
     const [statement, second] = await backends.parse(sql, dialect, this.#signal())
     if (statement === undefined || second !== undefined)
       throw failure('syntaxError', 'cannot insert multiple commands into a prepared statement')
-    objects.addStatement(name, { statement, parameters, sizeBytes: sql.length + 8 * parameters.length })
+    objects.addStatement(name, {
+      statement,
+      parameters,
+      sizeBytes: sql.length + 8 * parameters.length,
+      timeZone: state.setting('TimeZone'),
+    })
     socket.send(reply.PARSE_COMPLETE)
+  }
+
+  #bind(name: string, prepared: Prepared, binding: Binding): Portal {
+    const { objects, state } = this.#parts
+    const portal = {
+      prepared,
+      binding,
+      isHeld: false,
+      timeZone: state.setting('TimeZone'),
+      serial: state.serial,
+    }
+    objects.addPortal(name, portal)
+    return portal
   }
 
   async #describe(target: 'statement' | 'portal', name: string): Promise<void> {
@@ -127,9 +141,11 @@ export class Session {
   }
 
   async #onError(error: unknown): Promise<void> {
+    const { socket, state, objects } = this.#parts
     this.#isSkipping = true
-    this.#parts.state.onError()
-    this.#parts.socket.send(reply.errorResponse('ERROR', errorFields(error)))
+    if (state.status === 'idle') objects.rollBack(state.serialOf())
+    state.onError()
+    socket.send(reply.errorResponse('ERROR', errorFields(error)))
     await this.#awaitClient()
   }
 

@@ -62,8 +62,13 @@ export const SETTINGS: Readonly<Record<string, Setting>> = {
 /** The name as `SETTINGS` spells it. */
 export function settingName(given: string): string {
   const name = Object.keys(SETTINGS).find(each => each.toLowerCase() === given.toLowerCase())
-  if (name === undefined) throw failure('unknownObject', `unrecognized configuration parameter "${given}"`)
-  return name
+  if (name !== undefined) return name
+  if (/^(?:role|session_authorization)$/i.test(given))
+    throw failure(
+      'notSupported',
+      'SET ROLE and SET SESSION AUTHORIZATION are not supported: connect as the other user',
+    )
+  throw failure('unknownObject', `unrecognized configuration parameter "${given}"`)
 }
 
 export function settingValue(name: string, given: string): string {
@@ -72,6 +77,11 @@ export function settingValue(name: string, given: string): string {
   // A copy, because a slice would retain the whole text of its statement.
   const value = check(Buffer.from(given.slice(0, VALUE_CHARS_MAX)).toString())
   if (value !== undefined) return value
+  if (name === 'TimeZone' && /^(?:GMT|UTC)?[+-]?\d[\d.:]*$/i.test(given))
+    throw failure(
+      'notSupported',
+      `the time zone "${given}" is not supported: an offset must be whole hours, at most 12 west or 14 east of UTC. Use a name such as Asia/Kolkata`,
+    )
   if (name === 'TimeZone')
     throw failure('invalidValue', `the time zone "${given}" is unknown: use a name such as Europe/Oslo`)
   if (name === 'statement_timeout')
@@ -93,8 +103,8 @@ export function durationMs(text: string): number {
 
 /** As in PostgreSQL, a bare number counts hours east of UTC, but POSIX's `GMT+2` and `+02:00` count west. */
 function timeZoneName(given: string): string | undefined {
-  const posix = /^(?:GMT|UTC)?([+-]?\d\d?)(?::00)?$/i.exec(given)
-  const hoursWest = /^[+-]?\d+$/.test(given) ? -Number(given) : Number(posix?.[1])
+  const posix = /^(?:GMT|UTC)?([+-]?\d\d?)(?::00|:00:00|\.0+)?$/i.exec(given)
+  const hoursWest = /^[+-]?[\d.]+$/.test(given) ? -Number(given) : Number(posix?.[1])
   const timeZone = posix === null ? given : `Etc/GMT${hoursWest < 0 ? '' : '+'}${hoursWest}`
   const resolved = orUndefined(() => new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone)
   if (resolved === undefined || /^[+-]/.test(resolved)) return undefined

@@ -62,6 +62,11 @@ export class Spool {
       })
   }
 
+  /** Resolves when `fetchAhead` has stopped. */
+  async settled(): Promise<void> {
+    while (this.#step !== undefined) await this.#step
+  }
+
   /** The source must have been cancelled. */
   async close(): Promise<void> {
     this.#end ??= {}

@@ -2,7 +2,7 @@ import { POSTGRES } from '../config.ts'
 import { failure } from '../errors.ts'
 import type { TableVersions } from '../request.ts'
 
-/** The versions that the queries of a REPEATABLE READ transaction have read. Its held cursors keep them after its end. */
+/** The versions that the queries of a REPEATABLE READ transaction have read, or those of one cursor in READ COMMITTED. */
 export class TransactionVersions {
   #versions: TableVersions = []
   #firstQueryMs: number | undefined
@@ -13,7 +13,7 @@ export class TransactionVersions {
     if (isOfReader && nowMs - this.#firstQueryMs > POSTGRES.readerTransactionMs)
       throw failure(
         'transactionTimeout',
-        `a reader's REPEATABLE READ transaction may last ${POSTGRES.readerTransactionMs / 60_000} minutes: begin a new one`,
+        `a reader's REPEATABLE READ transaction or cursor may start queries for ${POSTGRES.readerTransactionMs / 60_000} minutes: begin a new one`,
       )
     return this.#versions
   }
@@ -23,7 +23,7 @@ export class TransactionVersions {
     if (JSON.stringify(versions).length > POSTGRES.sessionBytes)
       throw failure(
         'limitExceeded',
-        `the definitions of the views that a REPEATABLE READ transaction reads may have ${POSTGRES.sessionBytes / 2 ** 20} MiB`,
+        `the definitions of the views that a REPEATABLE READ transaction or a cursor reads may have ${POSTGRES.sessionBytes / 2 ** 20} MiB`,
       )
     // They are part of the result cache's key, which the order of the lookups must not change.
     this.#versions = versions.toSorted(([a], [b]) => (a < b ? -1 : 1))

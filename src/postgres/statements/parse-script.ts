@@ -155,6 +155,7 @@ function parseShow(reader: TokenReader): Statement {
 function settingName(reader: TokenReader): string {
   if (reader.acceptAny('time zone', 'timezone')) return 'TimeZone'
   if (reader.accept('transaction', 'isolation', 'level')) return 'transaction_isolation'
+  if (reader.acceptAny('authorization', 'session authorization')) return 'session_authorization'
   if (reader.accept('names')) return 'client_encoding'
   return reader.accept('schema') ? 'search_path' : reader.constant()
 }

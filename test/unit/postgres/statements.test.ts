@@ -86,6 +86,8 @@ test('public. is dropped before tables, but not as a struct or in text', () => {
 test.each([
   ["set time zone 'asia/tokyo'", 'Asia/Tokyo'],
   ["set time zone interval '+02:00' hour to minute", 'Etc/GMT-2'],
+  ['set time zone 5.0', 'Etc/GMT-5'],
+  ["set time zone 'Asia/Kolkata'", 'Asia/Kolkata'],
   ['set time zone -7', 'Etc/GMT+7'],
   ["set timezone to 'GMT-09:00'", 'Etc/GMT-9'],
   ['begin; set time zone 1; commit', 'Etc/GMT-1'],

@@ -72,14 +72,14 @@ describe.for(DATABASES)('REPEATABLE READ in %s', database => {
   })
 
   test('rewinds a cursor', async () => {
-    const { values, result, sqlstate } = await connectTo(server.url(), database)
+    const { values, result } = await connectTo(server.url(), database)
     const declare = 'declare c cursor for select n from numbers order by n'
     for (const sql of [BEGIN, declare, 'fetch 100 c']) await values(sql)
     expect((await result('move backward all in c')).rowCount).toBe(99)
     expect(await values('fetch all c')).toHaveLength(250)
     expect((await result('move backward all in c')).rowCount).toBe(250)
-    for (const sql of ['commit', 'begin', declare]) await values(sql)
-    expect(await sqlstate('move backward all in c')).toBe('0A000')
+    for (const sql of ['commit', 'begin', declare, 'fetch 100 c', 'move backward all in c']) await values(sql)
+    expect(await values('fetch c')).toEqual(['0'])
   })
 
   test('has a time limit only for a reader', async () => {
@@ -92,6 +92,86 @@ describe.for(DATABASES)('REPEATABLE READ in %s', database => {
     expect(await reader.sqlstate(`${BEGIN}; ${count}; ${count}`)).toBe('25P04')
     expect(await reader.sqlstate(`rollback; ${BEGIN}; ${count}`)).toBe('no error')
   })
+})
+
+describe.for(DATABASES)('READ COMMITTED in %s', database => {
+  test('an error undoes the settings of its message, back to a COMMIT', async () => {
+    const { client, values, sqlstate } = await connectTo(server.url(), database)
+    const settings = `select current_setting('timezone'), current_setting('statement_timeout')`
+    expect(await sqlstate(`set timezone = 'Asia/Tokyo'; set statement_timeout = '1h'; fetch no`)).toBe(
+      '34000',
+    )
+    expect(await values(settings)).toEqual(['UTC', '0'])
+    await sqlstate(`set timezone = 'Asia/Tokyo'; commit; set statement_timeout = '1h'; fetch no`)
+    await client.query(`set timezone = 'Europe/Oslo'; begin; rollback`)
+    expect(await values(settings)).toEqual(['Asia/Tokyo', '0'])
+  })
+
+  test('a rollback closes the cursors that it undoes', async () => {
+    const { client, values, sqlstate } = await connectTo(server.url(), database)
+    const declare = (name: string, hold = '') => `declare ${name} cursor ${hold} for select 7 as n`
+    await client.query(`${declare('kept', 'with hold')}; commit; begin; ${declare('early')}; savepoint a`)
+    await client.query(`savepoint b; ${declare('late')}; release b; rollback to a`)
+    expect(await sqlstate('fetch late')).toBe('34000')
+    await client.query(`rollback to a; ${declare('late', 'with hold')}`)
+    expect(await values('fetch early')).toEqual(['7'])
+    await client.query('rollback')
+    expect(await sqlstate('fetch late')).toBe('34000')
+    await sqlstate(`${declare('late', 'with hold')}; fetch no`)
+    expect(await sqlstate('fetch late')).toBe('34000')
+    expect(await values('fetch kept')).toEqual(['7'])
+  })
+
+  test('a cursor has the rows of its DECLARE, and a held one outlasts its table', async () => {
+    await execute('create or replace table passing as select 1 as n')
+    const { client, values } = await connectTo(server.url(), database)
+    await client.query('begin; declare plain cursor for select n from passing')
+    await client.query('declare held cursor with hold for select n from passing')
+    await client.query('declare other binary cursor with hold for select n from passing')
+    await execute('insert into passing values (2)')
+    expect(await values('fetch all plain')).toEqual(['1'])
+    await client.query('commit')
+    // The Bind of a named statement asks for text.
+    expect((await client.query({ name: 'text', text: 'fetch all other' })).rows).toEqual([{ n: '1' }])
+    await execute('drop table passing')
+    expect(await values('fetch all held')).toEqual(['1'])
+  })
+
+  test("errors have PostgreSQL's codes, and no advice that cannot be followed", async () => {
+    await execute(`create table lost as select 1 as n; create or replace view orphan as from lost;
+      create or replace view of_orphan as from orphan; drop table lost`)
+    const { values } = await connectTo(server.url(), database)
+    for (const [sql, code, message] of [
+      ['select (select n from numbers)', '21000', /single row\.$/],
+      ['select n from numbers limit -1', '2201W', /negative/],
+      ['select n from numbers limit 1 - 2', '2201W', /negative/],
+      [`select n::text like '#' escape '#' from numbers`, '22025', /must not end with escape/],
+      ['select * from of_orphan', '42P01', /orphan: there is no table lost[^.]*$/],
+      ['set role postgres', '0A000', /SET ROLE/],
+      ['set session authorization postgres', '0A000', /SET SESSION AUTHORIZATION/],
+      [`set timezone = '+05:30'`, '0A000', /whole hours.*Asia\/Kolkata/],
+      ['set time zone 5.5', '0A000', /whole hours/],
+      [`set time zone interval '+05:30' hour to minute`, '0A000', /whole hours/],
+    ] as const)
+      await expect(
+        values(sql).catch(error => `${error.code} ${error.message}`),
+        sql,
+      ).resolves.toMatch(new RegExp(`^${code} .*${message.source}`))
+  })
+})
+
+test('shoal_pg reads literals in the time zone of Parse, and values in that of Bind', async () => {
+  const { client, values } = await connectTo(server.url(), 'shoal_pg')
+  const text = `select timestamptz '2024-01-01 00:00' as literal, $1::timestamptz as value`
+  const prepared = { name: 'zoned', text, values: ['2024-01-01 00:00'] }
+  await client.query(prepared)
+  await values('begin')
+  await values(`declare c cursor for ${text}`, prepared.values)
+  await values(`set timezone = 'Asia/Tokyo'`)
+  expect(await values('fetch c')).toEqual(['2024-01-01 09:00:00+09', '2024-01-01 09:00:00+09'])
+  expect((await client.query(prepared)).rows).toEqual([
+    { literal: '2024-01-01 09:00:00+09', value: '2024-01-01 00:00:00+09' },
+  ])
 })
 
 describe.runIf(testsPostgres)('postgres_fdw', () => {

@@ -50,7 +50,7 @@ export class Twins {
       sql,
       parameters: [],
       values,
-      timeZone: this.timeZone,
+      inputZones: { literals: this.timeZone, values: this.timeZone },
       tables,
     })
     return query!

@@ -62,7 +62,13 @@ async function firstRow(sql: string, timeZone = 'UTC') {
     AbortSignal.timeout(60_000),
   )
   const tables = Array.from(resolved.columns, ([name, columns]) => ({ name, columns }))
-  const { query } = await analyzer.translate({ sql, parameters: [], values: [], timeZone, tables })
+  const { query } = await analyzer.translate({
+    sql,
+    parameters: [],
+    values: [],
+    inputZones: { literals: timeZone, values: timeZone },
+    tables,
+  })
   const texts = query!.texts.map((text, at) => `${text} AS t${at}`)
   const [row] = await resolved.query(`SELECT ${texts.join()} FROM (${query!.sql})`, sql).collect()
   return Object.values(row!)
