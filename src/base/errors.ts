@@ -93,11 +93,12 @@ export interface ErrorDetails {
     path?: string
     line?: string
   }
-  TASK_OOM: { peer: string; stage: number; partition: number; limitBytes: number }
+  /** `elements`, here and for a timeout or crash: some or all of those in flight, abbreviated. */
+  TASK_OOM: { peer: string; stage: number; partition: number; limitBytes: number; elements?: string[] }
   TASK_MEMORY: { operator: string; bytes: number; limitBytes: number }
-  TASK_TIMEOUT: { peer: string; stage: number; partition: number; timeoutMs: number }
+  TASK_TIMEOUT: { peer: string; stage: number; partition: number; timeoutMs: number; elements?: string[] }
   TASK_NONDETERMINISTIC: { job: string; shuffle: string }
-  TASK_POISON: { stage: number; partition: number; peers: string[] }
+  TASK_POISON: { stage: number; partition: number; peers: string[]; elements?: string[] }
   /** No peer has the locally checkpointed partition any more, and its lineage was truncated. */
   CHECKPOINT_LOST: { partition: number; operator: string }
   CACHE_FULL: { partition: number; bytes: number }

@@ -273,7 +273,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
   ),
   TASK_OOM: explain(
     "A task exhausted its worker's heap, and did so again when it ran alone with the heap of all workers of its peer. The peer keeps running.",
-    'Use more and smaller partitions, or give the peers more --memory.',
+    'Check the elements in flight that the message names, use more and smaller partitions, or give the peers more --memory.',
   ),
   TASK_MEMORY: explain(
     'An operator or query needs more memory in one task than its budget allows, for example for one very large group.',
@@ -281,7 +281,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
   ),
   TASK_TIMEOUT: explain(
     'A task exceeded `taskTimeoutMs` on two peers. It has too much work, or it hangs.',
-    'Use smaller partitions or a longer timeout.',
+    'Check the elements in flight that the message names, or use smaller partitions or a longer timeout.',
   ),
   TASK_NONDETERMINISTIC: explain(
     'A lost map output was recomputed with different content, after results had been derived from the original. Usually a function uses random numbers or the time.',
@@ -290,7 +290,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
   ),
   TASK_POISON: explain(
     'A task crashed its worker and then a new one, for example in a native module.',
-    'Check what your code does on the partition that the message names.',
+    'Check what your code does with the element or partition that the message names.',
   ),
   CHECKPOINT_LOST: explain(
     'A partition of a local checkpoint was lost with its peers. It has no lineage from which it could be recomputed.',

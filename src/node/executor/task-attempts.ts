@@ -8,10 +8,12 @@ import {
   type runTasks,
   type ShuffleLocations,
   type TaskId,
+  type TaskInput,
 } from '../../rdd/index.ts'
 import type { Broadcasts, SharedBroadcast } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import type { CacheManager } from './cache/cache-manager.ts'
+import { withElements } from './calls-in-flight.ts'
 import type { ExecutorJob, ExecutorJobs } from './executor-jobs.ts'
 import { measureMainThreadLoad } from './main-thread-load.ts'
 import type { RunningTask } from './pool/task-host.ts'
@@ -200,14 +202,26 @@ export class TaskAttempts {
     const { id } = task.input
     job.computing += 1
     try {
-      // A new object for each try, because cache space is granted to the object.
-      for (let run = task, state = FIRST_TRY; ; run = { ...task }) {
+      // A task with a time limit may get no second attempt.
+      let tracking: TaskInput['tracking'] = task.timeoutMs === undefined ? undefined : {}
+      for (let state = FIRST_TRY; ;) {
+        // A new object for each try, because cache space is granted to the object.
+        const run: RunningTask = { ...task, ...(tracking && { input: { ...task.input, tracking } }) }
         const outcome = await pool.run(run, plan, broadcasts, state.place)
-        if (outcome.type !== 'worker-died' || this.#isCancelled(task)) return outcome
-        const decision = decideRetry(state, outcome, id)
-        if ('error' in decision) return { ...outcome, error: decision.error }
-        state = decision.retry
-        if (!outcome.hadBegun) continue
+        const isLate = outcome.type === 'failed' && outcome.error.code === 'TASK_TIMEOUT'
+        if ((outcome.type !== 'worker-died' && !isLate) || this.#isCancelled(task)) return outcome
+        const decision = outcome.type === 'worker-died' ? decideRetry(state, outcome, id) : outcome
+        if ('error' in decision) {
+          const skipped = run.inFlight?.skipped ?? []
+          if (skipped.length === 0 || tracking?.recordFrom !== undefined)
+            return { ...outcome, error: withElements(decision.error, run.inFlight) }
+          // It failed among calls that were too frequent to record. One more run records only those.
+          tracking = { recordFrom: skipped }
+        } else {
+          state = decision.retry
+          if (outcome.type === 'worker-died' && !outcome.hadBegun) continue
+          tracking ??= {}
+        }
         log.warn({ jobId: task.jobId, id, error: outcome.error, next: state.place }, 'retrying the task')
         await outcomes.discard(run)
       }

@@ -87,7 +87,7 @@ export class BranchRunner {
 
   /** Makes a function that a fragment calls, once per stage and worker. */
   functionOf(ref: FunctionRef, key: string): UserFunction {
-    return this.#functions.once(`udf ${key}`, () => this.#functions.resolve(ref))
+    return this.#functions.once(`udf ${key}`, () => this.#functions.resolve(ref, { takes: 'arguments' }))
   }
 
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */

@@ -5,6 +5,7 @@ import type { ResolvedStep } from './pipeline.ts'
 import { copyingStep, holdsRows, mayReuseRows } from './reused-rows.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import type { TaskContext } from './task-context.ts'
+import type { CallShape, Origin } from './tracked-functions.ts'
 
 interface StepContext {
   task: TaskContext
@@ -16,8 +17,14 @@ interface StepContext {
 /** Makes the steps of a branch callable. */
 export function resolveSteps(branch: Branch, context: StepContext): ResolvedStep[] {
   if (context.isAhead) warnOfEarlyCalls(context.task.plan, branch, context.task)
+  let origin: Origin | undefined
   return branch.steps.flatMap((each, index) => {
-    const step = resolveStep(each, context)
+    const step = resolveStep(each, context, origin)
+    if (step.op !== 'map' && step.op !== 'filter' && step.op !== 'flatMap') origin = undefined
+    else if (origin === undefined) {
+      origin = { element: undefined }
+      step.fn = context.functions.notingOrigin(step.fn, origin)
+    }
     if (!holdsRows(each.step)) return [step]
     const { task } = context
     const before = { ...branch, steps: branch.steps.slice(0, index) }
@@ -28,11 +35,17 @@ export function resolveSteps(branch: Branch, context: StepContext): ResolvedStep
 function resolveStep(
   { step, operator }: BranchStep,
   { task, functions, isAhead }: StepContext,
+  origin: Origin | undefined,
 ): ResolvedStep {
   if (step.op === 'sort') {
-    return { op: 'sort', by: functions.resolve(step.by), ascending: step.ascending, operator }
+    const by = functions.resolve(step.by, { takes: 'element' })
+    return { op: 'sort', by, ascending: step.ascending, operator }
   }
-  const fn = functions.resolve(step.fn)
+  const shape: CallShape =
+    step.op === 'mapPartitions'
+      ? { takes: 'partition' }
+      : { takes: 'element', isIterated: step.op === 'flatMap', origin }
+  const fn = functions.resolve(step.fn, step.op === 'stream' ? undefined : shape)
   if (step.op === 'flatMap' && step.fn.kind === 'closure') {
     const closure = task.plan.closures[step.fn.id]!
     return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(closure) }

@@ -2,10 +2,12 @@ import { serialize } from 'node:v8'
 import { statelessFunction, type CapturedState, type DeserializeContext } from '../../closure/index.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
+import type { CallTracker } from '../task/call-tracker.ts'
 import { invalid } from './branch.ts'
 import { resolveFunction } from './builtins.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { UserFunction } from './loop-spec.ts'
+import { awaitedClosure, notingOrigin, tracked, type CallShape, type Origin } from './tracked-functions.ts'
 
 /** A worker's compiled code and closure state for one job. */
 export interface JobCode {
@@ -15,6 +17,8 @@ export interface JobCode {
   states: Map<string, CapturedState>
   /** Deserializes a closure into a new function. */
   deserialize: (closure: Uint8Array, context: DeserializeContext) => Function
+  /** Set for attempts that record their calls. Their code is compiled and cached apart. */
+  tracker?: CallTracker | undefined
 }
 
 /**
@@ -45,7 +49,7 @@ export class StageFunctions {
 
   /** Memoizes `make` by key. It receives a name that is unique in the thread. */
   once<T>(key: string, make: (name: string) => T): T {
-    const name = `${this.#name}:${key}`
+    const name = `${this.#name}:${key}${this.#variant}`
     return this.#job.code.once(name, () => {
       const outer = this.#compiling
       this.#compiling = name
@@ -60,22 +64,47 @@ export class StageFunctions {
   /** Reuses what an earlier stage of the job compiled for the same signature, if its functions are stateless. */
   shared<T>(signature: unknown, make: () => T): T {
     const name = signatureKey(this.#job.plan, signature)
-    return name === undefined ? make() : this.#job.code.once(name, make)
+    return name === undefined ? make() : this.#job.code.once(name + this.#variant, make)
   }
 
-  /** Makes a function. One without state is a fresh copy, so that each pipeline has its own type feedback. */
-  resolve(ref: FunctionRef): UserFunction {
-    const { plan, deserialize } = this.#job
+  get #variant(): string {
+    return this.#job.tracker === undefined ? '' : ' tracked'
+  }
+
+  /**
+   * Makes a function. One without state is a fresh copy, so that each pipeline has its own type feedback.
+   * @param shape How it is called, if a tracked attempt is to record that.
+   */
+  resolve(ref: FunctionRef, shape?: CallShape): UserFunction {
+    const { plan, deserialize, tracker } = this.#job
     const name = this.#compiling
-    return resolveFunction(
+    const awaited = tracker && awaitedClosure(ref)
+    const resolved = resolveFunction(
       ref,
-      ({ id, links }) => {
+      part => {
+        const { id, links } = part
         const closure = plan.closures[id]
         if (closure === undefined) throw invalid(`there is no closure ${id}`)
-        return deserialize(closure, { links, state: this.#state, step: name }) as UserFunction
+        const fn = deserialize(closure, { links, state: this.#state, step: name }) as UserFunction
+        return part === awaited?.closure ? this.#tracked(fn, part, awaited.shape) : fn
       },
       name,
     )
+    return shape === undefined || awaited !== undefined ? resolved : this.#tracked(resolved, ref, shape)
+  }
+
+  /** In a tracked attempt, makes the first function of a chain note its element for the others. */
+  notingOrigin(fn: UserFunction, origin: Origin): UserFunction {
+    return this.#job.tracker === undefined ? fn : notingOrigin(fn, origin, this.#compiling)
+  }
+
+  #tracked(fn: UserFunction, ref: FunctionRef, shape: CallShape): UserFunction {
+    const { tracker } = this.#job
+    if (tracker === undefined) return fn
+    const [closure] = closureRefs(ref)
+    if (closure === undefined) return fn
+    const name = `${this.#compiling} ${closure.id}`
+    return tracked(fn, shape, { tracker, site: tracker.siteOf(closure.id), name })
   }
 
   /** Returns the partition function, or null for hash partitioning, which loops inline. */

@@ -33,6 +33,7 @@ import type { StreamFunction } from '../task/stream-step.ts'
 import { isPromise } from '../../rows/values/awaited.ts'
 import { TextBuffer } from '../io/formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
+import { FOR_EACH } from './tracked-functions.ts'
 import { ConcurrentCalls } from './concurrent-calls.ts'
 
 /**
@@ -130,7 +131,7 @@ export class TaskRun {
   /** Calls a function with each element, and awaits any promises that it returns. */
   async #forEach(branch: Branch, ref: FunctionRef): Promise<void> {
     const lastStep = (): ResolvedStep => {
-      const each = this.#functions.resolve(ref) as (element: unknown) => unknown
+      const each = this.#functions.resolve(ref, FOR_EACH) as (element: unknown) => unknown
       const fn: StreamFunction = async function* (chunks, _partition, signal) {
         const calls = new ConcurrentCalls()
         for await (const elements of chunks) await calls.each(each, elements, signal)
@@ -153,7 +154,10 @@ export class TaskRun {
 
   /** Makes a step whose one row is what the function returns for the whole partition. */
   #wholePartition(ref: FunctionRef): ResolvedStep {
-    const fn = this.#functions.resolve(ref) as (rows: unknown, partition: unknown) => unknown
+    const fn = this.#functions.resolve(ref, { takes: 'partition' }) as (
+      rows: unknown,
+      partition: unknown,
+    ) => unknown
     const asOneRow = (rows: unknown, partition: unknown): unknown => {
       const row = fn(rows, partition)
       return isPromise(row) ? row.then(one => [one]) : [row]

@@ -5,6 +5,7 @@ import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import type { CallTimes } from '../shared/call-times.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
+import { CallTracker } from '../task/call-tracker.ts'
 import { ENGINE } from '../task/config.ts'
 import { loadModules, type LoadedModules } from './job-modules.ts'
 import { hiddenClassAnchors } from './hidden-class-anchors.ts'
@@ -22,7 +23,11 @@ export interface TaskRunnerOptions {
   fragmentSource?: FragmentSource | undefined
 }
 
-type Job = Omit<JobCode, 'plan'> & { shared: WorkerVariables; setups: JobSetups | undefined }
+type Job = Omit<JobCode, 'plan'> & {
+  shared: WorkerVariables
+  setups: JobSetups | undefined
+  calls?: CallTracker
+}
 
 /** Numbers the runners of a thread, so that no two generate identical source for a loop. */
 let runners = 0
@@ -67,7 +72,12 @@ export class TaskRunner {
       return failedOutcome(error, input)
     }
     const { shared } = job
-    const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
+    const tracker = input.tracking && (job.calls ??= new CallTracker())
+    using _tracking = tracker?.track(input, ports)
+    const functions = new StageFunctions(
+      { ...job, plan, tracker },
+      `${this.#number}:${jobKey}:${input.id.stage}`,
+    )
     using remote =
       plan.remote && (await import('../io/remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
     shared.begin(ports)

@@ -63,6 +63,18 @@ export interface TaskInput {
   /** Set for a stage that may make calls, with the number of the worker among those of its peer. */
   capacity?: StageCapacity
   worker?: number
+  /** The attempt records its calls in flight. `recordFrom` is what an earlier run has `skipped`. */
+  tracking?: { recordFrom?: CallRecord['skipped'] }
+}
+
+/** The calls of the user's functions that an attempt has in flight. */
+export interface CallRecord {
+  /** Some or all of their elements, abbreviated, oldest first. */
+  elements: string[]
+  /** The number of all their elements. */
+  count: number
+  /** Functions that are being called too often to record: the id of each closure, and the number of the first such call. */
+  skipped: [closure: number, call: number][]
 }
 
 export function noMetrics(): TaskMetrics {
@@ -158,6 +170,8 @@ export interface TaskPorts {
   reportCalls?(counts: CallCounts): void
   /** True once the attempt should stop. Polled once per slice. */
   cancelled(): boolean
+  /** Replaces the record of a tracked attempt, in a place that outlives the worker. */
+  recordCalls?(record: CallRecord | undefined): void
   /** The memory budget for hash tables and buffers. The excess is spilled. */
   memoryLimitBytes: number
   /**

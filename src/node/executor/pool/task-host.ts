@@ -1,5 +1,12 @@
 import type { Resources, WireError } from '../../../base/index.ts'
-import type { CacheKey, ShuffleLocations, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
+import type {
+  CacheKey,
+  CallRecord,
+  ShuffleLocations,
+  TaskId,
+  TaskInput,
+  TaskOutcome,
+} from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
@@ -20,6 +27,8 @@ export interface RunningTask {
   shownAs?: TaskId
   /** Counted from when a worker starts the task. @default no limit */
   timeoutMs?: number
+  /** Set when a tracked run ends by a cancellation or with its worker. */
+  inFlight?: CallRecord | undefined
 }
 
 /** Tasks of one job, to run one after the other. */

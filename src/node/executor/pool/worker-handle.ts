@@ -1,5 +1,7 @@
 import { ShoalError, toWire, type WireError } from '../../../base/index.ts'
-import type { CacheKey, TaskOutcome } from '../../../rdd/index.ts'
+import type { CacheKey, CallRecord, TaskOutcome } from '../../../rdd/index.ts'
+import { readCallFile } from '../calls-in-flight.ts'
+import { callFileOf } from '../worker/call-file.ts'
 import { TaskRequestHandler } from './task-request-handler.ts'
 import type { AssignedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
@@ -15,6 +17,8 @@ export interface WorkerHandleOptions {
   start: (events: WorkerLinkEvents) => WorkerLink
   /** Encoded bytes of broadcasts that stay in the worker between tasks. */
   broadcastBytes: number
+  /** Where the worker keeps its files. */
+  cacheDirectory: string
   services: WorkerServices
   events: TaskHostEvents
 }
@@ -27,6 +31,7 @@ export class WorkerHandle implements TaskHost {
   readonly #services: WorkerServices
   readonly #events: TaskHostEvents
   readonly #broadcasts: WorkerBroadcasts
+  readonly #cacheDirectory: string
   readonly #link: WorkerLink
   /** Jobs whose plan the worker has. */
   readonly #plans = new Set<string>()
@@ -38,7 +43,8 @@ export class WorkerHandle implements TaskHost {
   #isReady = false
   #dead = false
 
-  constructor({ start, broadcastBytes, services, events }: WorkerHandleOptions) {
+  constructor({ start, broadcastBytes, cacheDirectory, services, events }: WorkerHandleOptions) {
+    this.#cacheDirectory = cacheDirectory
     this.#services = services
     this.#events = events
     this.#broadcasts = new WorkerBroadcasts(broadcastBytes)
@@ -131,7 +137,7 @@ export class WorkerHandle implements TaskHost {
         this.#events.onReady()
         break
       case 'ended':
-        this.#onEnded(message.outcome)
+        this.#onEnded(message.outcome, message.inFlight)
         break
       case 'retiring':
         this.#events.onRetiring()
@@ -157,9 +163,10 @@ export class WorkerHandle implements TaskHost {
     }
   }
 
-  #onEnded(outcome: TaskOutcome): void {
+  #onEnded(outcome: TaskOutcome, inFlight: CallRecord | undefined): void {
     const ended = this.#current
     if (ended === undefined) return
+    if (inFlight !== undefined) ended.task.inFlight = inFlight
     this.#batch.endCurrent()
     this.#next()
     ended.end()
@@ -172,6 +179,8 @@ export class WorkerHandle implements TaskHost {
     const current = this.#current
     if (end.unreportedLines > 0) current?.onPrinted([{ suppressed: end.unreportedLines }])
     const begun = this.#isReady ? this.#batch.begunAtDeath(end.begun) : 0
+    if (current?.task.input.tracking !== undefined)
+      current.task.inFlight = readCallFile(callFileOf(this.#cacheDirectory, this.#link.filePrefix))
     current?.end()
     this.#services.onWorkerEnd(this.#link.filePrefix)
     // No task can have exhausted the memory before the worker was ready.

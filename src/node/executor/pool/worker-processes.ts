@@ -134,6 +134,7 @@ export class WorkerProcesses implements TaskHosts {
         return link
       },
       broadcastBytes,
+      cacheDirectory: settings.cacheDirectory,
       services,
       events: {
         ...events,

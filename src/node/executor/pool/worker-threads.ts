@@ -43,6 +43,7 @@ export class WorkerThreads implements TaskHosts {
     return new WorkerHandle({
       start: linkEvents => new ThreadLink(link, linkEvents),
       broadcastBytes,
+      cacheDirectory: settings.cacheDirectory,
       services,
       events: {
         ...events,

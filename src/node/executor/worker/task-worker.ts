@@ -22,6 +22,7 @@ import {
 import { BlockReadAhead } from './block-read-ahead.ts'
 import { enterEnvironment, restoreWorkingDirectory, warnOfEnvironment } from './environment.ts'
 import { readCacheFile } from './cache-files.ts'
+import { CallFile, callFileOf } from './call-file.ts'
 import { readBuckets } from './bucket-reader.ts'
 import { WorkerCache } from './worker-cache.ts'
 import { processPort } from './process-port.ts'
@@ -77,6 +78,7 @@ const cache = new WorkerCache({
   fetch: fetchCached,
 })
 const cacheFiles = new SpillFiles({ ...disk, directory: settings.cacheDirectory })
+const callFile = new CallFile(callFileOf(settings.cacheDirectory, filePrefix))
 let filesMade = 0
 /** Pending cache reservations, by request number. */
 const reservations = new Map<number, (granted: boolean) => void>()
@@ -157,6 +159,7 @@ const ports: TaskPorts = {
     profiler.follow(profiledSession)
     return uncaught !== undefined || isStopped(cells, running.batch, running.number)
   },
+  recordCalls: record => callFile.write(record),
   memoryLimitBytes: settings.memoryLimitBytes,
   reserveMemory: (totalBytes, isNeeded) => memory.resize(totalBytes, isNeeded),
   free({ buffer }) {
@@ -296,12 +299,13 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     taskConsole.begin()
     if (plan.closures.length > 0) warnOfEnvironment(sessionOf(jobId))
     const outcome = await compute(jobId, plan, input)
+    const inFlight = callFile.take()
     if (outcome.type !== 'failed') {
       await part?.end()
       await output.drained()
     }
     taskConsole.end()
-    post({ type: 'ended', outcome }, transferable(outcome))
+    post({ type: 'ended', outcome, ...(inFlight && { inFlight }) }, transferable(outcome))
   } catch (error) {
     taskConsole.end()
     post({ type: 'ended', outcome: { type: 'failed', error: toWire(error) } })

@@ -6,6 +6,7 @@ import {
   type CacheContent,
   type CacheKey,
   type CallCounts,
+  type CallRecord,
   type FilePiece,
   type MapRange,
   type PrintedLine,
@@ -147,7 +148,8 @@ export type ToWorker =
 
 export type FromWorker =
   | { type: 'ready'; residentBytes: number }
-  | { type: 'ended'; outcome: TaskOutcome }
+  /** `inFlight`: the calls of a tracked task at its cancellation. */
+  | { type: 'ended'; outcome: TaskOutcome; inFlight?: CallRecord | undefined }
   /** The worker starts no more tasks, because an earlier one may have corrupted its state. */
   | { type: 'retiring' }
   | { type: 'profile-started'; session: string }

@@ -13,6 +13,7 @@ test('when a worker cannot start, its task fails with the reason and counts as n
       new WorkerHandle({
         start: linkEvents => new FailedStart('no processes left', 5, linkEvents),
         broadcastBytes: 0,
+        cacheDirectory: '',
         services: servicesOf(),
         events,
       }),
