@@ -71,6 +71,7 @@ const OWN_OPTIONS = {
       onChange: true,
       skipChanged: true,
       validate: true,
+      validateTimeoutMs: true,
       cleanSource: true,
       archiveDirectory: true,
     },

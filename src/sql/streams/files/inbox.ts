@@ -14,6 +14,8 @@ export class Inbox {
   readonly warn: (message: string) => void
   readonly versions: FileVersions
   readonly retry: Retry
+  /** Whether `validate` has succeeded for a file with content, which shows that the program works. */
+  hasFilePassed = false
 
   constructor(
     environment: FileEnvironment,

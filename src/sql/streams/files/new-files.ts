@@ -214,7 +214,7 @@ export class NewFiles implements StreamSource<Content> {
       this.#checkCapacity(progress.files.size + batch.length)
       remaining -= batch.length
       using _copies = useCopies(this.#inbox.files, batch)
-      const { good, bad } = await validated(this.#inbox, await this.#completeAmong(batch))
+      const { good, bad } = await validated(this.#inbox, await this.#completeAmong(batch), fresh)
       if (bad.length > 0) yield entriesStep(bad, remaining + good.length)
       if (good.length === 0) continue
       const files = awaitsDeletion ? good.map(file => ({ ...file, awaitsDeletion })) : good

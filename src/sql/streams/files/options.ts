@@ -1,3 +1,4 @@
+import { JOBS } from '../../../rdd/config.ts'
 import type { RDD } from '../../../rdd/dataset/rdd.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { Batch, StreamOptions } from '../batch.ts'
@@ -14,9 +15,12 @@ export interface NewFilesOptions extends StreamOptions {
   skipChanged?: boolean
   /**
    * Returns the RDD or DataFrame that the body reads from these paths. The loop computes it before each batch, and sets
-   * aside each file for which it fails, with the error and a warning.
+   * aside each file for which it fails, with the error and a warning. A file that crashes a worker, exhausts its memory
+   * or exceeds `validateTimeoutMs` is set aside only if another file has passed in this run of the loop.
    */
   validate?: (paths: string[]) => Pick<RDD<unknown>, 'forEach'> | Record<'rdd', Pick<RDD<unknown>, 'forEach'>>
+  /** The `taskTimeoutMs` of the jobs of `validate`. Without it, a file that hangs holds up the loop. @default no limit */
+  validateTimeoutMs?: number
   /**
    * What happens to a file once its batch is done. Unless it is `off`, the checkpoint then forgets it. The files of
    * tables stay, and those of a batch with a failed write are set aside.
@@ -44,6 +48,12 @@ export function checkOptions(options: NewFilesOptions): void {
   if (!['fail', 'reload', 'ignore'].includes(onChange)) throw invalid('onChange is fail, reload or ignore')
   if (typeof skipChanged !== 'boolean') throw invalid('skipChanged is true or false')
   if (validate !== undefined && typeof validate !== 'function') throw invalid(VALIDATE_USAGE)
+  const { validateTimeoutMs: timeoutMs } = options
+  if (timeoutMs !== undefined) {
+    if (validate === undefined) throw invalid('validateTimeoutMs needs the option validate')
+    if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > JOBS.taskTimeoutMaxMs)
+      throw invalid(`validateTimeoutMs is a whole number from 1 to ${JOBS.taskTimeoutMaxMs}`)
+  }
   if (!['off', 'archive', 'delete'].includes(cleanSource))
     throw invalid('cleanSource is off, archive or delete')
   if (cleanSource === 'archive' && typeof archiveDirectory !== 'string')
