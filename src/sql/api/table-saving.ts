@@ -196,9 +196,13 @@ export async function writeToTable(
   environment: DatasetEnvironment,
   path: string,
   open: RowsOpener,
-  { fences, ...options }: TableWrite & JobOptions & { fences: Fences },
-  labels: JobLabels = environment.runner.labels(options),
+  { fences, ...given }: TableWrite & JobOptions & { fences: Fences },
+  labels: JobLabels = environment.runner.labels(given),
 ): Promise<SavedTable> {
+  const lost = fences.get(path)?.signal
+  const options = lost
+    ? { ...given, signal: AbortSignal.any(given.signal ? [given.signal, lost] : [lost]) }
+    : given
   const { writeRows } = await import('../delta/write/table-write.ts')
   const widen = widenerOf(() => queryHosts.get(environment)!('', 'UTC', options))
   const context = { files: environment.files, signal: options.signal, warn: environment.onWarning, fences }

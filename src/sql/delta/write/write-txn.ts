@@ -33,6 +33,8 @@ export const openBatches = new Map<string, OpenBatch>()
 export interface Fence {
   /** Those commits record it, beside a `txn` of their own. */
   readonly txn: Txn
+  /** Aborts once no commit can pass any more, so that a write stops computing its rows. */
+  readonly signal: AbortSignal
   /** Throws to abort the commit. @param table The version that the commit is to follow; undefined for a new table. */
   check(table: Snapshot | undefined, options: AbortOptions): Promise<void>
 }

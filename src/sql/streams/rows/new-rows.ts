@@ -95,9 +95,15 @@ class NewRows<Row extends object> implements StreamSource<{ batch: RowBatch<Row>
     const stored = { environment, lineage: steps(batch.pairs, 'newRows', [VALUES]) }
     const spread = repartition(stored, Math.min(size, Math.max(1, workerCount)))
     const rows = new RDD<Row>(environment, spread, this.#source.typeSources)
+    const endFence = useFence(environment.files, this.#settings.path, fence)
+    const watch = new AbortController()
+    void fence.watchLease(watch.signal)
     return {
       content: { batch: { rows, rowCount: size, remainingCount: remaining } },
-      [Symbol.dispose]: useFence(environment.files, this.#settings.path, fence),
+      [Symbol.dispose]() {
+        watch.abort()
+        endFence()
+      },
     }
   }
 

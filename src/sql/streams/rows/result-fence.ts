@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { ShoalError } from '../../../base/errors.ts'
+import { setTimeout } from 'node:timers/promises'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { Txn } from '../../delta/log/actions.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -7,6 +8,7 @@ import type { Fence } from '../../delta/write/write-txn.ts'
 import type { Lease } from '../source.ts'
 
 const APP_ID = 'shoal-newRows'
+const LEASE_CHECK_MS = 1_000
 
 /**
  * Lets a loop add rows to its result table only while its anti join is current. The lease alone cannot ensure that,
@@ -16,6 +18,8 @@ const APP_ID = 'shoal-newRows'
 export class ResultFence implements Fence {
   /** Its version is random: it must differ from that of every other loop, even if the checkpoint was removed. */
   readonly txn: Txn = { appId: APP_ID, version: randomInt(2 ** 47) }
+  readonly #lost = new AbortController()
+  readonly signal = this.#lost.signal
   readonly #lease: Lease
   readonly #previous: number | undefined
 
@@ -23,6 +27,17 @@ export class ResultFence implements Fence {
   constructor(lease: Lease, joined: Snapshot | undefined) {
     this.#lease = lease
     this.#previous = joined?.transactions.get(APP_ID)?.version
+  }
+
+  /** Checks the lease until the signal aborts. A program that resumes after a stall would otherwise repeat its calls. */
+  async watchLease(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && !this.signal.aborted)
+      try {
+        await setTimeout(LEASE_CHECK_MS, undefined, { signal, ref: false })
+        await this.#lease.checkHeld({ signal })
+      } catch (error) {
+        if (hasCode(error, 'CHECKPOINT_HELD')) this.#lost.abort(error)
+      }
   }
 
   async check(table: Snapshot | undefined, options: AbortOptions): Promise<void> {

@@ -238,6 +238,18 @@ describe('the fence of newRows', () => {
     }
   })
 
+  it('stops the calls of a save once the lease is lost', async () => {
+    for await (const { rows } of loop(ids(2_000), { maxRows: 2_000 })) {
+      // All calls would take more than half an hour.
+      const slow = rows.mapAsync(row => new Promise<object>(done => setTimeout(done, 5_000, row)), {
+        concurrency: 1,
+      })
+      await revokeLease()
+      await expect(slow.saveAsTable('t', APPEND)).rejects.toMatchObject({ code: 'CHECKPOINT_HELD' })
+      break
+    }
+  })
+
   describe.each([
     ['a new table', 0],
     ['an existing table', 2],
