@@ -1,21 +1,38 @@
 import { connect } from 'shoal'
-import { embed, loadModel, type Sentence } from './model.ts'
+import { chunksOf, type Chunk } from './chunks.ts'
+import { embed, loadModel } from './model.ts'
 
-const [input = 'file:sentences.jsonl', output = '/vectors'] = process.argv.slice(2)
+const [documents = 'file:documents'] = process.argv.slice(2)
 
-await using mesh = await connect({ runtimeEnv: { files: ['models/**'] } })
+// One download serves all workers of this machine.
+await (await loadModel()).dispose()
 
+await using mesh = await connect()
+
+// Chunks are cheap, so each run makes all of them again. Those of edited and removed documents disappear that way.
 await mesh
-  .jsonLines<Sentence>(input, { minPartitions: 12, mode: 'dropMalformed', maxErrors: 100 })
-  .mapBatches((rows, model) => embed(model, rows), { batchSize: 32, setup: () => loadModel() })
-  .saveAsParquet(output, { mode: 'overwrite', columns: { id: 'INT32', text: 'STRING', vector: 'FLOAT[]' } })
+  .wholeTextFiles(documents)
+  .flatMap(([path, document]) => Array.from(chunksOf(document), chunk => ({ path, ...chunk })))
+  .saveAsTable('chunks', { mode: 'overwrite', columns: { path: 'VARCHAR', id: 'VARCHAR', text: 'VARCHAR' } })
 
-// The nearest neighbour of each of the first ten sentences.
-const neighbours = mesh.sql<{ text: string; nearest: string }>(
-  `select a.text, arg_max(b.text, list_cosine_similarity(a.vector, b.vector)) as nearest
-   from (from vectors order by id limit 10) a join vectors b on a.id <> b.id
-   group by a.id, a.text
-   order by a.id`,
-  { tables: { vectors: output } },
-)
-for (const { text, nearest } of await neighbours.collect()) console.log(`${text} → ${nearest}`)
+// Embeddings are expensive, so only the distinct chunks that lack one reach the model.
+const distinct = mesh.sql<Chunk>('select distinct id, text from chunks')
+let embedded = 0
+for await (const batch of mesh.newRows(distinct, { key: 'id', missingIn: 'embeddings', maxRows: 2_000 })) {
+  await batch.rows
+    .mapBatches(
+      async (chunks, model) => {
+        const texts = chunks.map(({ text }) => text)
+        return (await embed(model, texts)).map((vector, i) => ({ id: chunks[i].id, vector }))
+      },
+      { batchSize: 32, setup: loadModel },
+    )
+    .saveAsTable('embeddings', {
+      mode: 'append',
+      autoCompact: true,
+      columns: { id: 'VARCHAR', vector: 'FLOAT[]' },
+    })
+  embedded += batch.rowCount
+  if (batch.remainingCount > 0) console.log(`${batch.remainingCount} chunks to go`)
+}
+console.log(`embedded ${embedded} of ${await mesh.table('chunks').count()} chunks`)

@@ -1,7 +1,10 @@
+import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { cp, readFile, symlink } from 'node:fs/promises'
+import { cp, readFile, symlink, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { promisify } from 'node:util'
 import { PACKAGE } from './package/tested-package.ts'
+import { tempFolder } from './temp-folder.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -18,6 +21,19 @@ export async function copyExample(name: string, target: string): Promise<void> {
       if (!existsSync(join(source, 'node_modules', dependency))) packages.add(dependency)
   }
   await symlink(PACKAGE, join(target, 'node_modules', 'shoal'))
+}
+
+/** A temporary copy of an example, with its packages from the registry. */
+export async function installedExample(name: string): ReturnType<typeof tempFolder> {
+  const folder = await tempFolder(name)
+  await cp(join(ROOT, 'examples', name), folder.path, { recursive: true })
+  const manifest = JSON.parse(await readFile(join(folder.path, 'package.json'), 'utf8'))
+  delete manifest.dependencies.shoal
+  await writeFile(join(folder.path, 'package.json'), JSON.stringify(manifest))
+  const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit']
+  await promisify(execFile)('npm', ['install', ...flags], { cwd: folder.path })
+  await symlink(PACKAGE, join(folder.path, 'node_modules', 'shoal'))
+  return folder
 }
 
 async function dependenciesOf(folder: string): Promise<string[]> {

@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process'
-import { readFileSync, symlinkSync } from 'node:fs'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { commandEnvironment } from '../../support/cli/cli-process.ts'
 import { LocalCluster } from '../../support/cluster/local-cluster.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
+import { installedExample } from '../../support/copy-example.ts'
 import { hasS3, PROGRAM_KEYS, setAwsVariables, useS3 } from '../../support/rdd/use-s3.ts'
 import { PACKAGE } from '../../support/package/tested-package.ts'
 
@@ -119,3 +120,35 @@ describe.runIf(hasS3)('a program with a package, a model and input in S3', () =>
     )
   })
 })
+
+test('examples/embeddings embeds only the new, distinct chunks, and finds them by meaning', async () => {
+  await using project = await installedExample('embeddings')
+  await using cluster = await LocalCluster.start(2, { packages: '/nowhere' })
+  const [peer] = cluster.running()
+  // The download may need this machine's settings for proxies and certificates.
+  const env = {
+    ...process.env,
+    SHOAL_PEER: peer!.addresses[0],
+    SHOAL_KEY: join(peer!.dataDirectory, 'mesh.key'),
+  }
+  const run = async (...args: string[]): Promise<string> => {
+    const options = { cwd: project.path, env, timeout: 300_000 }
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, options)
+    expect(stderr).toBe('')
+    return stdout
+  }
+
+  // Four documents have three paragraphs of their own, and the same last one.
+  expect(await run('main.ts')).toBe('embedded 13 of 16 chunks\n')
+  expect(await run('search.ts', 'How do I fix a flat tyre?')).toMatch(/^.*bicycle.md: To repair a puncture/)
+
+  const garden = join(project.path, 'documents/garden.md')
+  writeFileSync(
+    garden,
+    readFileSync(garden, 'utf8').replace(/Slugs.*/, 'A net keeps pigeons off the cabbages.'),
+  )
+  expect(await run('main.ts')).toBe('embedded 1 of 16 chunks\n')
+  const found = await run('search.ts', 'What protects vegetables from birds and slugs?')
+  expect(found).toMatch(/^.*garden.md: A net keeps pigeons/)
+  expect(found).not.toContain('Slugs')
+}, 600_000)
