@@ -138,10 +138,28 @@ function storedCopy(original: FrozenNode, { resources = {}, keepsClasses = true 
   // Peers drop the shuffle once these marks are garbage.
   shuffle.owners.add(marks)
   const read = { op: 'flatMap', fn: { kind: 'builtin', name: 'storedRows' } } as const
+  const inherited = stageResources(original)
   const rows = frozenNode(
-    { op: 'steps', steps: [read], partitions, ...(partitioner && { partitioner }) },
+    {
+      op: 'steps',
+      steps: [read],
+      partitions,
+      ...(hasLabels(inherited) && { resources: inherited }),
+      ...(partitioner && { partitioner }),
+    },
     [shuffle],
     origin,
   )
   return { ...rows, copyOf: fingerprint }
+}
+
+/** What the node's stage needs up to there. The operators after a copy would have run in that stage, and may rely on it. */
+function stageResources(last: FrozenNode): Resources {
+  const inStage = new Set([last])
+  let resources: Resources = {}
+  for (const { draft, parents } of inStage) {
+    if (draft.op === 'steps') resources = greatestResources(resources, draft.resources ?? {})
+    if (draft.op !== 'shuffle') for (const parent of parents) inStage.add(parent)
+  }
+  return resources
 }

@@ -36,6 +36,16 @@ describe.each(inRotation(MESHES, 0))('on $peers peers with $workers workers each
     expect(results[0]).toEqual(results[1])
   })
 
+  test('branches that run at the same time see the result of one call for each row', async () => {
+    const [mesh] = await cluster().clients(1)
+    const drawn = mesh!.range(0, 100, 1, 2).mapAsync(async () => Math.random())
+    const counts = await drawn
+      .union(drawn.sortBy(n => n))
+      .union(drawn)
+      .countByValue()
+    expect([...counts.values()]).toEqual(Array(100).fill(3))
+  })
+
   test('zipWithIndex, zipByIndex and filterByRange run their preliminary jobs on the mesh', async () => {
     const [mesh] = await cluster().clients(1)
     const words = mesh!.parallelize(['d', 'a', 'c', 'b', 'e', 'f', 'g'], 3)

@@ -53,6 +53,17 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     await expectOneAtATime(15)
   })
 
+  test('the stages before and after rows that are stored for two readers keep their resources', async () => {
+    const peerOf = async (): Promise<number> => process.ppid
+    const before = mesh.range(0, 6, 1, 6).mapAsync(peerOf)
+    const after = noted(6)
+      .zipWithIndex()
+      .map(() => process.ppid)
+    const peers = [...(await before.union(before).withResources(GPU).collect()), ...(await after.collect())]
+    expect(peers).toEqual(Array(18).fill((await gpuPeer.status()).pid))
+    await expectOneAtATime(6)
+  })
+
   test('a model is loaded once for three actions and a query', async () => {
     const path = file
     const setup = (): number => (appendFileSync(path, '.'), 2)
