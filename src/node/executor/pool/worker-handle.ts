@@ -1,12 +1,16 @@
 import { ShoalError, toWire, type WireError } from '../../../base/index.ts'
 import type { CacheKey, CallRecord, TaskOutcome } from '../../../rdd/index.ts'
 import { readCallFile } from '../calls-in-flight.ts'
-import { callFileOf } from '../worker/call-file.ts'
 import { TaskRequestHandler } from './task-request-handler.ts'
 import type { AssignedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import { batchAfter } from '../worker/worker-cells.ts'
-import type { FromWorker, ToWorker, WorkerEnvironment } from '../worker/worker-protocol.ts'
+import {
+  callFileOf,
+  type FromWorker,
+  type ToWorker,
+  type WorkerEnvironment,
+} from '../worker/worker-protocol.ts'
 import { WorkerBroadcasts } from './worker-broadcasts.ts'
 import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import type { WorkerServices } from './worker-services.ts'

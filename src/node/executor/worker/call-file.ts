@@ -1,12 +1,7 @@
 import { mkdirSync, openSync, writeSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { succeeds } from '../../../base/index.ts'
 import type { CallRecord } from '../../../rdd/worker.ts'
-
-/** It is deleted with the worker's other files. */
-export function callFileOf(cacheDirectory: string, filePrefix: string): string {
-  return join(cacheDirectory, `${filePrefix}calls`)
-}
 
 /**
  * Holds a worker's record of its calls in flight, as the first line of a file. Unlike a message, a write is complete

@@ -22,7 +22,7 @@ import {
 import { BlockReadAhead } from './block-read-ahead.ts'
 import { enterEnvironment, restoreWorkingDirectory, warnOfEnvironment } from './environment.ts'
 import { readCacheFile } from './cache-files.ts'
-import { CallFile, callFileOf } from './call-file.ts'
+import { CallFile } from './call-file.ts'
 import { readBuckets } from './bucket-reader.ts'
 import { WorkerCache } from './worker-cache.ts'
 import { processPort } from './process-port.ts'
@@ -38,6 +38,7 @@ import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
 import {
   bytesOfChunk,
+  callFileOf,
   outputFileOf,
   OUTPUT_CREDIT_BYTES,
   type FromWorker,

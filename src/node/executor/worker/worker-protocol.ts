@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { join } from 'node:path'
 import type { WireError } from '../../../base/index.ts'
 import type { DraftAppend, DraftPlace } from '../../../dht/worker.ts'
 import {
@@ -43,6 +44,11 @@ export const PIPE_LOST_CODE = 70
 /** The name of an attempt's output file in the output store's directory. */
 export function outputFileOf({ jobId, input }: { jobId: string; input: TaskInput }): string {
   return `${createHash('sha256').update(jobId).digest('hex').slice(0, 16)}-${attemptKey(input.id)}.out`
+}
+
+/** The path of a worker's `CallFile`, which is deleted with its other files. */
+export function callFileOf(cacheDirectory: string, filePrefix: string): string {
+  return join(cacheDirectory, `${filePrefix}calls`)
 }
 
 export interface WorkerSettings {
