@@ -79,10 +79,12 @@ describe('on three peers', () => {
     expect(warnings).toEqual([expect.stringContaining('checkpoint(path)')])
   })
 
-  test('a detached union calls once for each row', async () => {
-    const rows = countedRows(mesh, file)
-    expect(await (await rows.union(rows).detached().count()).result()).toBe(1_200)
-    expect(callsIn(file)).toBe(600)
+  test('a detached union takes rows that cannot be stored, and warns that it repeats slow calls', async () => {
+    const warnings: string[] = []
+    const warned = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+    const rows = warned.range(0, 60, 1, 6).mapAsync(id => sleep(5, { read: () => id }))
+    expect(await (await rows.union(rows).detached().count()).result()).toBe(120)
+    expect(warnings).toEqual([expect.stringMatching(/again for each branch.*checkpoint\(path\)/)])
   })
 
   test('rows with functions, which cannot be stored, are still indexed', async () => {

@@ -1,3 +1,4 @@
+import { withoutCopies } from '../calls/copy-jobs.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { encodeRows } from '../../../rows/index.ts'
 import { checkOptionsOf } from '../../known-options.ts'
@@ -132,8 +133,10 @@ async function submit<R>(
   await countBeforeDetaching(environment, plan, { signal, labels })
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
   const granted = await environment.files.withAccess(plan, true, { signal })
-  const unoptimized = withSpeculation(runner.copies.bypassed(granted), labels)
-  runner.calls.beforeDetaching(unoptimized)
+  // Nobody could restart a detached job without a stored copy that has refused a row.
+  const direct = withoutCopies(granted)
+  const unoptimized = withSpeculation(direct.plan, labels)
+  runner.calls.beforeDetaching(unoptimized, direct.originals)
   const optimizer = await runner.optimizer(labels)
   const optimized = await optimizer?.optimizeJob(unoptimized, { isHelper: false })
   const job = await detacher.detach<R>(optimized ?? unoptimized, terms, {

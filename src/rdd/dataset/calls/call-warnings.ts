@@ -2,7 +2,7 @@ import { setBounded } from '../../../base/maps.ts'
 import { isGenerator, mayWait } from '../../../closure/index.ts'
 import { isCalling, operatorAt } from '../../plan/calls.ts'
 import type { JobRunner, PartialResult, RunOptions } from '../../plan/job-runner.ts'
-import { closureRefs } from '../../plan/plan-graph.ts'
+import { closureRefs, parentIds } from '../../plan/plan-graph.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
 import { callTimesIn } from '../../shared/call-times.ts'
 import type { SharedVariables } from '../../shared/shared-variables.ts'
@@ -62,10 +62,21 @@ export class CallWarnings {
     this.#recordWork(plan, work)
   }
 
-  /** A detached job shares no cache or shuffle with its program. */
-  beforeDetaching(plan: Plan): void {
+  /** A detached job shares no cache or shuffle with its program. @param readTwice It computes these nodes for each reader. */
+  beforeDetaching(plan: Plan, readTwice: readonly NodeId[]): void {
     if (!plan.nodes.some(isCalling)) return
     for (const work of pendingWork(plan, new Map())) this.#warnOfRepeat(plan, work, REMEDIES.detached)
+    const repeated = new Set(readTwice)
+    for (const id of repeated) {
+      const node = plan.nodes[id]!
+      if (node.op !== 'shuffle') for (const parent of parentIds(node)) repeated.add(parent)
+      if (!isCalling(node) || !isSlow(plan, id, this.#histories.get(node.fingerprint))) continue
+      const operator = operatorAt(node)
+      this.#warn(
+        `repeat ${operator}`,
+        `a detached job calls ${operator} again for each branch that reads its rows: to make each call only once, ${REMEDIES.detached}`,
+      )
+    }
   }
 
   /** These partitions are no longer cached. */

@@ -23,17 +23,6 @@ export class CopyJobs {
     this.#warn = warn
   }
 
-  /** The plan in which the readers of refused copies read the originals. */
-  bypassed(plan: Plan): Plan {
-    if (this.#refused.size === 0) return plan
-    const nodes = plan.nodes.map(node => {
-      const original = originalOf(plan, node)
-      if (node.op !== 'steps' || original === undefined) return node
-      return this.#refused.has(original.fingerprint) ? { ...node, steps: [], parent: original.id } : node
-    })
-    return { ...plan, nodes }
-  }
-
   /** Waits for other jobs that write its copies, because concurrent jobs do not share their map tasks. */
   async *run(plan: Plan, { signal, ordered }: RunOptions, run: Run): AsyncGenerator<PartialResult> {
     const copies = plan.nodes.flatMap(node => (originalOf(plan, node) === undefined ? [] : node.fingerprint))
@@ -60,7 +49,7 @@ export class CopyJobs {
    * such a row starts again without that copy, and computes the rows for each reader.
    */
   async *#unlessRefused(given: Plan, run: Run): AsyncGenerator<PartialResult> {
-    const plan = this.bypassed(given)
+    const plan = withoutCopies(given, fingerprint => this.#refused.has(fingerprint)).plan
     const missing = new Set(resultPartitions(plan))
     try {
       for await (const partial of run(plan)) {
@@ -77,6 +66,21 @@ export class CopyJobs {
       yield* this.#unlessRefused({ ...plan, only: [...missing] }, run)
     }
   }
+}
+
+/** The plan in which the readers of some copies read the originals, and those originals. */
+export function withoutCopies(
+  plan: Plan,
+  isBypassed: (original: string) => boolean = () => true,
+): { plan: Plan; originals: NodeId[] } {
+  const originals: NodeId[] = []
+  const nodes = plan.nodes.map(node => {
+    const original = originalOf(plan, node)
+    if (node.op !== 'steps' || original === undefined || !isBypassed(original.fingerprint)) return node
+    originals.push(original.id)
+    return { ...node, steps: [], parent: original.id }
+  })
+  return { plan: originals.length === 0 ? plan : { ...plan, nodes }, originals }
 }
 
 /** The node that `copy` is a stored copy of, if it is one. */
