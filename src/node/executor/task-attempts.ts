@@ -107,6 +107,7 @@ export class TaskAttempts {
       if (head.capacity !== undefined) task.input.capacity = head.capacity
       if (head.pool !== undefined) task.pool = head.pool
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
+      if (head.isOnlyExecutor === true) task.isOnlyExecutor = true
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
       const prefetched = prefetch && this.#prefetch(locations, prefetch)
       void this.#run(job, attempt, task, plan, head.output).finally(() => prefetched?.[Symbol.dispose]())
@@ -202,8 +203,7 @@ export class TaskAttempts {
     const { id } = task.input
     job.computing += 1
     try {
-      // A task with a time limit may get no second attempt.
-      let tracking: TaskInput['tracking'] = task.timeoutMs === undefined ? undefined : {}
+      let tracking = firstTracking(task)
       for (let state = FIRST_TRY; ;) {
         // A new object for each try, because cache space is granted to the object.
         const run: RunningTask = { ...task, ...(tracking && { input: { ...task.input, tracking } }) }
@@ -211,7 +211,8 @@ export class TaskAttempts {
         const isLate = outcome.type === 'failed' && outcome.error.code === 'TASK_TIMEOUT'
         if ((outcome.type !== 'worker-died' && !isLate) || this.#isCancelled(task)) return outcome
         const decision = outcome.type === 'worker-died' ? decideRetry(state, outcome, id) : outcome
-        if ('error' in decision) {
+        if (isLate && tracking === undefined && task.isOnlyExecutor === true) tracking = {}
+        else if ('error' in decision) {
           const skipped = run.inFlight?.skipped ?? []
           if (skipped.length === 0 || tracking?.recordFrom !== undefined)
             return { ...outcome, error: withElements(decision.error, run.inFlight) }
@@ -233,6 +234,14 @@ export class TaskAttempts {
   #isCancelled({ jobId, input }: RunningTask): boolean {
     return this.#active.get(keyOf(jobId, input.id))?.cancelled === true
   }
+}
+
+/**
+ * Tracking names the element of a timeout, but slows down quick functions. So it is left to the task's second attempt,
+ * unless the stage has calls with side effects, whose time it does not affect.
+ */
+function firstTracking({ timeoutMs, input, shownAs = input.id }: RunningTask): TaskInput['tracking'] {
+  return timeoutMs !== undefined && (shownAs.attempt > 0 || input.capacity !== undefined) ? {} : undefined
 }
 
 async function unlessInterrupted<T>(attempt: Attempt, awaited: Promise<T>): Promise<T | undefined> {

@@ -48,6 +48,8 @@ export const runTasks = message({
     pool: z.string().exactOptional(),
     /** Per task. */
     timeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
+    /** With `timeoutMs`: no other executor would try a task again that exceeds it. */
+    isOnlyExecutor: z.literal(true).exactOptional(),
     /** Name of the map outputs that the tasks make: `<session>/<fingerprint>`. */
     output: z.string().exactOptional(),
     /** Packages that the plan's closures name, checked before the first task of the job. */

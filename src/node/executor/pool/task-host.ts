@@ -27,6 +27,8 @@ export interface RunningTask {
   shownAs?: TaskId
   /** Counted from when a worker starts the task. @default no limit */
   timeoutMs?: number
+  /** No other peer would try it again after a timeout. */
+  isOnlyExecutor?: true
   /** Set when a tracked run ends by a cancellation or with its worker. */
   inFlight?: CallRecord | undefined
 }

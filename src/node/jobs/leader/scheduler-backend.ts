@@ -89,6 +89,8 @@ export class SchedulerBackend {
       const request = runRequest(job, effect, { term, cache, isFirst })
       if (job.spec.runsOnce.includes(effect.stage.id))
         request.capacity = executors.capacityFor(effect.stage, peer)
+      if (request.timeoutMs !== undefined && executors.capacityFor(effect.stage, peer).peers === 1)
+        request.isOnlyExecutor = true
       await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
       job.locations.acknowledge(peer, request.shuffles)
     } catch (error) {
