@@ -113,7 +113,7 @@ describe('a loop', () => {
     ],
     [
       'a later format',
-      (store, path) => store.put(path, gzipSync('{"version":3}\n'), { overwrite: true }),
+      (store, path) => store.put(path, gzipSync('{"version":4}\n'), { overwrite: true }),
       /a newer release/,
     ],
   ])('names %s', async (_, damage, message) => {
