@@ -173,7 +173,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { plan: '*' },
     { shared: '*' },
   ],
-  'src/rdd/dataset': [{ actions: '*', calls: '*' }],
+  'src/rdd/dataset': [{ actions: '*' }, { calls: '*' }],
   'src/rdd/engine': [
     { sources: '*' },
     { text: 'line-chunks text-branch' },
