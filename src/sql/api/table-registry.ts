@@ -64,8 +64,8 @@ export class TableRegistry {
   readonly #environment: DatasetEnvironment
   /** By folded name. */
   readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
-  /** By folded name. */
   readonly #pending = new PendingDatasets()
+  /** By folded name. */
   readonly #functions = new Map<string, UdfDefinition>()
 
   constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {

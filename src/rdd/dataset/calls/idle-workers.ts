@@ -6,7 +6,7 @@ import { planStages } from '../../plan/planner.ts'
 import type { NodeWork } from './pending-work.ts'
 
 /** How long a stage with calls runs before it is worth more tasks. */
-const PATIENCE_MS = 30_000
+const WARN_AFTER_MS = 30_000
 
 /** Warns of a long stage that makes calls in fewer tasks than the mesh has workers. Partitions are cut by bytes, not by work. */
 export function watchIdleWorkers(
@@ -30,7 +30,7 @@ export function watchIdleWorkers(
     const where = node.partitions > tasks ? 'in place of the coalesce() after it' : 'before it'
     warn(
       `idle ${operatorAt(node)}`,
-      `${operatorAt(node)} has run for ${PATIENCE_MS / 1_000} s in ${counted(tasks, 'task')}, but the mesh has ${workers} workers: ` +
+      `${operatorAt(node)} has run for ${WARN_AFTER_MS / 1_000} s in ${counted(tasks, 'task')}, but the mesh has ${workers} workers: ` +
         `to use them all, call repartition(${workers}) ${where}`,
     )
   }
@@ -40,7 +40,7 @@ export function watchIdleWorkers(
         if (done === tasks) clearTimeout(timers.get(id))
         else if (running > 0 && !timers.has(id))
           // The advice is not worth failing the job for.
-          timers.set(id, setTimeout(() => void check(id).catch(() => {}), PATIENCE_MS).unref())
+          timers.set(id, setTimeout(() => void check(id).catch(() => {}), WARN_AFTER_MS).unref())
       }
     },
     [Symbol.dispose]() {
