@@ -154,6 +154,7 @@ export async function saveAsTable(
     else if (replaceWhere !== undefined)
       environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
     const path = await writablePath(environment.files, name, { signal: options.signal })
+    if (fences.has(path) && (mode === 'errorIfExists' || mode === 'ignore')) throw mustAppend(path)
     const saved = await writeToTable(environment, path, open, { ...options, ...write, fences }, labels)
     if (mode !== 'ignore') warnOfMissingTxn(path)
     if (saved.skipped) return saved
@@ -199,6 +200,8 @@ export async function writeToTable(
   { fences, ...given }: TableWrite & JobOptions & { fences: Fences },
   labels: JobLabels = environment.runner.labels(given),
 ): Promise<SavedTable> {
+  if (fences.has(path) && given.mode === 'overwrite' && given.replaceWhere === undefined)
+    throw mustAppend(path)
   const lost = fences.get(path)?.signal
   const options = lost
     ? { ...given, signal: AbortSignal.any(given.signal ? [given.signal, lost] : [lost]) }
@@ -251,4 +254,11 @@ export async function tableRows(
     },
     [Symbol.dispose]: () => rows[Symbol.dispose](),
   }
+}
+
+function mustAppend(path: string): Error {
+  return invalid(
+    `${path} is the result table of a running newRows() loop, so it must keep the rows of all batches: ` +
+      `use mode: 'append', or INSERT INTO`,
+  )
 }

@@ -6,5 +6,5 @@ import type { TableWrite } from '../../../src/sql/delta/write/table-write.ts'
 
 /** Writes the rows of a query to a Delta table, with the options that only statements can give. */
 export function writeTable(table: Table<object>, path: string, options: TableWrite): Promise<SavedTable> {
-  return writeToTable(insideOf(table).environment, path, rowsOf(table), options)
+  return writeToTable(insideOf(table).environment, path, rowsOf(table), { ...options, fences: new Map() })
 }

@@ -54,6 +54,22 @@ describe('newRows', () => {
     expect(await fill(ids(22))).toEqual([])
   })
 
+  it('refuses a write that would not keep all batches, and a save before its calls', async () => {
+    const called = mesh.accumulator(0)
+    for await (const { rows } of loop(ids(4), { maxRows: 2 })) {
+      const results = rows.mapAsync(async row => (called.add(1), row))
+      for (const write of [
+        () => results.saveAsTable('t'),
+        () => results.saveAsTable('t', { mode: 'overwrite' }),
+        () => results.saveAsTable('t', { mode: 'ignore' }),
+        () => mesh.execute('create or replace table t as from input', { tables: { input: rows } }),
+      ])
+        await expect(write()).rejects.toMatchObject(refusal(/use mode: 'append'/))
+      await results.saveAsTable('t', APPEND)
+    }
+    expect([await storedIds(), called.value]).toEqual([upTo(4), 4])
+  })
+
   it('computes its source once, and calls once for each row in the save of a batch', async () => {
     const [computed, called] = [mesh.accumulator(0), mesh.accumulator(0)]
     const source = ids(30).map(row => (computed.add(1), row))
