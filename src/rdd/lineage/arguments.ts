@@ -7,7 +7,7 @@ import { notAwaited } from '../../rows/values/awaited.ts'
 /** @param name What the number means, for the error message. */
 export function checkWholeNumber(operator: string, name: string, count: number, least: number): void {
   if (!Number.isSafeInteger(count) || count < least)
-    throw invalid(`${operator}(): ${name} must be a whole number from ${least} on, not ${count}`)
+    throw invalid(`${operator}(): ${name} must be a whole number from ${least} on, not ${inspect(count)}`)
 }
 
 export function partitionCount(operator: string, count: number): number {

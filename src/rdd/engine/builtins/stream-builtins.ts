@@ -44,9 +44,10 @@ export const STREAM_BUILTINS: Record<string, BuiltinFactory> = {
     const { fn, caller } = calling
     const invoke: Invoke = (...further) => fn(element, ...further)
     const results = await caller.call(element, caller.needsWholeResults ? toEnd(invoke, calling) : invoke)
-    if (!isIterable(results) && !isAsyncIterable(results)) throw notIterable('flatMapAsync', results)
+    if (!isIterable(results) && !isAsyncIterable(results))
+      throw notIterable('the function of flatMapAsync', results)
     return await firstResults(results, element)
-  }),
+  }, 'flatMapAsync'),
   /** Calls the function with each element, and yields no rows. */
   forEachAsync: forEachElement(async (element, { fn, caller }) => {
     await caller.call(element, (...further) => fn(element, ...further))
@@ -84,11 +85,19 @@ export const STREAM_MODELS: Record<string, BuiltinFactory> = {
     fn([...elements], Reflect.get(globalThis, String(setup))),
 }
 
-/** The builtin of an operator that makes one call for each element. */
-function forEachElement(call: (element: unknown, calling: Calling) => Promise<CallResults>): BuiltinFactory {
+/** The builtin of an operator that makes one call for each element. @param ofRows Its name, if a call gives any number of rows. */
+function forEachElement(
+  call: (element: unknown, calling: Calling) => Promise<CallResults>,
+  ofRows?: string,
+): BuiltinFactory {
   return (fn: Called, concurrency: number, retries = 0): StreamFunction =>
     (chunks, _partition, signal, task) => {
-      const calling = { fn, caller: new Caller({ ...fn[POLICY], retries }, task.calls, signal), signal, task }
+      const calling = {
+        fn,
+        caller: new Caller(policyOf(fn, retries, ofRows), task.calls, signal),
+        signal,
+        task,
+      }
       const options = { concurrency, readsAhead: !task.calls.mayStopEarly, signal }
       return joinedChunks(inOrder(chunks, element => call(element, calling), options))
     }
@@ -99,9 +108,9 @@ function mapBatches(
   setup: (() => unknown) | undefined,
   { batchSize, retries }: BatchSettings,
 ): StreamFunction {
-  const { concurrency = 1, ...policy } = fn[POLICY] ?? {}
+  const { concurrency = 1 } = fn[POLICY] ?? {}
   return (chunks, _partition, signal, task) => {
-    const caller = new Caller({ ...policy, retries }, task.calls, signal)
+    const caller = new Caller(policyOf(fn, retries, 'mapBatches'), task.calls, signal)
     let resource: Promise<unknown> | undefined
     const call = async (rows: unknown[]): Promise<CallResults> => {
       const loaded = setup && (await (resource ??= caller.setUp(() => resultOfSetup(setup, signal))))
@@ -113,12 +122,25 @@ function mapBatches(
       const results = await caller.call(rows, isWhole ? toEnd(invoke, { signal, task }) : toArrayEnd(invoke))
       // The array of `onError` may hold promises too.
       if (Array.isArray(results)) return { ready: await settled(results) }
-      if (!isLazy(results)) throw notIterable('mapBatches', results)
+      if (!isLazy(results)) throw notIterable('the function of mapBatches', results)
       return unreadResults(results, rows)
     }
     const options = { concurrency, readsAhead: !task.calls.mayStopEarly, signal }
     return separateChunks(inOrder(batchesOf(chunks, batchSize), call, options))
   }
+}
+
+/** @param ofRows The operator, if `onError` must give rows. A message would otherwise become a row for each character. */
+function policyOf(fn: Called, retries: number, ofRows: string | undefined): CallPolicy {
+  const policy = { ...fn[POLICY], retries }
+  const { onError } = policy
+  if (onError === undefined || ofRows === undefined) return policy
+  const checked = async (error: unknown, input: unknown): Promise<unknown> => {
+    const rows = await onError(error, input)
+    if (!isLazy(rows)) throw Object.assign(notIterable(`onError of ${ofRows}`, rows), { cause: error })
+    return rows
+  }
+  return { ...policy, onError: checked }
 }
 
 /** Makes reading the results part of the call. */

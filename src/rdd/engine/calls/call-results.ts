@@ -123,8 +123,8 @@ async function* oneByOne(
   }
 }
 
-export function notIterable(operator: string, value: unknown): TypeError {
+export function notIterable(giver: string, value: unknown): TypeError {
   return new TypeError(
-    `the function of ${operator} gave ${value === null ? 'null' : typeof value}; it must give an iterable or an async iterable, such as an array`,
+    `${giver} gave ${value === null ? 'null' : typeof value}; it must give an iterable or an async iterable, such as an array`,
   )
 }

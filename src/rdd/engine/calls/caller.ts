@@ -5,6 +5,8 @@ import type { TaskCalls } from '../../task/task-calls.ts'
 import { CallPacer } from './call-pacer.ts'
 import { afterTries, backoffMs, markExhausted, retryAfterMs } from './retries.ts'
 
+const TIMEOUT_STEPS = 10
+
 export interface CallPolicy {
   retries: number
   timeoutMs?: number | undefined
@@ -129,16 +131,30 @@ export class Caller {
       call.abort(reason)
     }
     const onTaskEnd = (): void => stop(this.#signal.reason)
-    const timer = setTimeout(() => stop(timeoutError(timeoutMs)), timerMs(timeoutMs))
+    using _timer = afterUnblockedMs(timeoutMs, () => stop(timeoutError(timeoutMs)))
     this.#signal.addEventListener('abort', onTaskEnd)
     try {
       Promise.resolve(invoke({ signal: call.signal })).then(resolve, reject)
       return await promise
     } finally {
-      clearTimeout(timer)
       this.#signal.removeEventListener('abort', onTaskEnd)
     }
   }
+}
+
+/**
+ * A timer that runs in ten steps. A later synchronous operator, such as a model, may block the thread while a response
+ * waits unread. Such a block then uses up only one step.
+ */
+function afterUnblockedMs(ms: number, callback: () => void): Disposable {
+  let steps = Math.min(TIMEOUT_STEPS, Math.ceil(ms))
+  const stepMs = timerMs(Math.ceil(ms / steps))
+  const step = (): void => {
+    if (--steps === 0) callback()
+    else timer = setTimeout(step, stepMs)
+  }
+  let timer = setTimeout(step, stepMs)
+  return { [Symbol.dispose]: () => clearTimeout(timer) }
 }
 
 /** A longer wait is not granted: the row uses up its tries, and its error names the limit. */

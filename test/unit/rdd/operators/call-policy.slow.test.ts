@@ -241,6 +241,23 @@ test('a generator whose reused object is held gets a warning', async () => {
   expect(warnings).toEqual([expect.stringContaining('yield a new object each time')])
 })
 
+test('a message from onError does not become a row for each character', async () => {
+  const failing = numbers(1).flatMapAsync(() => Promise.reject(new Error('refused')), { onError: String })
+  await expect(failing.count()).rejects.toThrow('onError of flatMapAsync gave string')
+})
+
+test('a later operator that blocks the thread does not make calls time out', async () => {
+  // Later calls need turns of the event loop, as a response does.
+  const call = async (n: number) => {
+    if (n > 0) for (let turn = 0; turn < 2; turn++) await new Promise(resolve => setImmediate(resolve))
+    return n
+  }
+  const rows = numbers(4)
+    .mapAsync(call, { timeoutMs: 100, onError: () => -1 })
+    .map(n => (n === 0 && Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200), n))
+  expect(await rows.collect()).toEqual([0, 1, 2, 3])
+})
+
 test('onError is not called for a failed setup', async () => {
   const rows = numbers(1).mapBatches(rows => rows, {
     setup: () => Promise.reject(new Error('no model')),
