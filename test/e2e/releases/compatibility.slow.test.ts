@@ -12,6 +12,7 @@ import { complaint } from '../../../scripts/surface/list.ts'
 import { connect, createPeer, viewJob, type Mesh } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { commandEnvironment, type CommandResult } from '../../support/cli/cli-process.ts'
+import { startPostgres, testsPostgres } from '../../support/postgres-server.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { unpackTar } from '../../support/releases/tar.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -52,9 +53,19 @@ async function expectChecksums(fixture: string, count: number): Promise<void> {
   expect((await run('fs', 'checksum', ...paths)).stdout).toBe(sums)
 }
 
+/** @returns a function that runs a query over HTTP, as that reader */
+async function logIn(reader: string, password: string) {
+  const { url } = await stored.json<{ url: string }>('open', '--print')
+  const headers = { authorization: `Basic ${btoa(`${reader}:${password}`)}` }
+  return async (sql: string) => {
+    const body = JSON.stringify({ sql })
+    return await (await fetch(new URL('/api/v1/sql', url), { method: 'POST', headers, body })).json()
+  }
+}
+
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n)
 
-describe.each(['0.6', '0.5'])('a mesh of %s.0', release => {
+describe.each(['0.7', '0.6', '0.5'])('a mesh of %s.0', release => {
   const recorded: Recorded = JSON.parse(
     readFileSync(new URL(`mesh-${release}/recorded.json`, FIXTURES), 'utf8'),
   )
@@ -76,20 +87,90 @@ describe.each(['0.6', '0.5'])('a mesh of %s.0', release => {
   })
 
   describe.each(['before', 'after'] as const)('state written %s the Raft snapshot', when => {
-    const { txns, jobId, runId, password } = recorded[when]
+    const { txns, jobId, runId, password, timedPassword } = recorded[when]
+
+    if (!['0.5', '0.6'].includes(release)) {
+      test('a reader keeps its password and its timeout', async () => {
+        const name = `${when}_timed`
+        expect(await stored.json('reader', 'list')).toContainEqual({
+          name,
+          tables: [`${when}_marked`],
+          timeoutMs: 120_000,
+        })
+        const ask = await logIn(name, timedPassword)
+        expect(await ask(`select amount from ${when}_marked where id = 7`)).toMatchObject({
+          rows: [{ amount: 50 }],
+        })
+      })
+
+      test('deletion vectors hide their rows, and a DELETE adds to them', async () => {
+        const table = `${when}_marked`
+        const commit = await run('fs', 'cat', `/tables/${table}/_delta_log/${'2'.padStart(20, '0')}.json`)
+        expect(commit.stdout).toContain('"cardinality":11')
+        const rows = upTo(1_000)
+          .filter(id => id % 100 !== 0)
+          .map(id => ({ id, amount: id === 7 ? 50 : 1 }))
+        expect(await query(`from ${table} order by id`)).toEqual(rows)
+        expect(
+          await query(`select amount, _change_type from table_changes('${table}', 2, 2) order by 1`),
+        ).toEqual([
+          { amount: 1, _change_type: 'delete' },
+          { amount: 50, _change_type: 'insert' },
+        ])
+        await mesh.execute(`delete from ${table} where id = 1`)
+        expect(await query(`from ${table} order by id`)).toEqual(rows.slice(1))
+      })
+
+      test.runIf(testsPostgres)(
+        'a mirror keeps its rows, and copies everything once from another server',
+        async () => {
+          const into = `${when}_mirror`
+          expect(await query(`from ${into} order by id`)).toEqual(
+            upTo(100).map(id => ({ id, state: id === 7 ? 'closed' : 'open' })),
+          )
+          await using resources = new AsyncDisposableStack()
+          const { url, client } = await startPostgres(resources)
+          await client.query(
+            "create table tickets (id integer primary key, state text); insert into tickets values (1, 'moved')",
+          )
+          for (const isIncremental of [false, true])
+            expect(await mesh.mirrorPostgres(url, 'tickets', { into })).toMatchObject({ isIncremental })
+          expect(await query(`from ${into}`)).toEqual([{ id: 1, state: 'moved' }])
+        },
+      )
+
+      test('an unfinished range comes again with its txn, and each table takes it once', async () => {
+        const range = (start: bigint, end: bigint) => [
+          { key: 'east', start: 2n ** 60n + start, end: 2n ** 60n + end },
+        ]
+        const tables = [`${when}_lengths`, `${when}_length_copies`]
+        const options = { checkpoint: `${when}-ranges`, bounds: () => range(0n, 9n) }
+        const batches = []
+        for await (const { ranges, txn } of mesh.newRanges('topic', options)) {
+          batches.push({ ranges, txn })
+          const lengths = mesh.parallelize(ranges.map(({ start, end }) => ({ length: end - start })))
+          for (const table of tables) await lengths.saveAsTable(table, { mode: 'append', ...txn })
+        }
+        expect(batches).toEqual([
+          { ranges: range(2n, 5n), txn: txns.ranges },
+          { ranges: range(5n, 9n), txn: { ...txns.ranges, txnVersion: 2 } },
+        ])
+        for (const table of tables) expect(await valuesOf(table), table).toEqual([2, 3, 4])
+      })
+
+      test('an interrupted loop of new rows goes on with the missing ones', async () => {
+        const missingIn = `${when}_handled`
+        expect(await valuesOf(missingIn)).toHaveLength(4)
+        const source = mesh.sql('select i::int as id from range(10) t(i)')
+        for await (const { rows } of mesh.newRows(source, { key: 'id', missingIn }))
+          await rows.saveAsTable(missingIn, { mode: 'append' })
+        expect(await valuesOf(missingIn)).toEqual(upTo(10))
+      })
+    }
 
     if (release !== '0.5') {
       test('a reader logs in, and reads a widened column but no other table', async () => {
-        const { url } = await stored.json<{ url: string }>('open', '--print')
-        const headers = { authorization: `Basic ${btoa(`${when}:${password}`)}` }
-        const ask = async (sql: string) =>
-          await (
-            await fetch(new URL('/api/v1/sql', url), {
-              method: 'POST',
-              headers,
-              body: JSON.stringify({ sql }),
-            })
-          ).json()
+        const ask = await logIn(when, password)
         expect(await ask(`from ${when}_widened order by n`)).toMatchObject({
           columns: [{ type: 'BIGINT' }],
           rows: [{ n: 1 }, { n: 5_000_000_000 }],
