@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { isParameterDeclaration } from 'typescript/unstable/ast'
+import { isParameterDeclaration } from 'typescript/ast'
 import {
   API,
   SignatureKind,
@@ -9,7 +9,7 @@ import {
   type Signature,
   type Symbol as TypeSymbol,
   type Type,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 
 /** What other parts of the library call: no page ever named them to users. */
 const NOT_FOR_USERS = new Set(
@@ -41,7 +41,7 @@ export function librarySurface(root: string): string[] {
   const api = new API({ cwd: root })
   try {
     const config = join(root, 'tsconfig.json')
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)
     const file = project?.program.getSourceFile(join(root, 'src/index.ts'))
     const module = file && project?.checker.getSymbolAtLocation(file)
     if (project === undefined || module === undefined) throw new Error(`no library in ${root}`)
@@ -205,7 +205,7 @@ function partsOf(type: Type): readonly Type[] {
 }
 
 function isPrivate({ name }: TypeSymbol): boolean {
-  return name.startsWith('__#')
+  return name.startsWith('#')
 }
 
 function nameOf({ name }: TypeSymbol): string {

@@ -12,7 +12,6 @@ type Listener = (from: PeerId, data: Uint8Array) => void
 type Router = GossipSub & {
   getMeshPeers(topic: string): string[]
   heartbeat(): Promise<void>
-  status?: { heartbeatTimeout?: NodeJS.Timeout }
 }
 
 function assertRouter(pubsub: GossipSub): asserts pubsub is Router {
@@ -93,11 +92,6 @@ export class GossipTopics {
     }
     this.#pubsub.subscribe(topic)
     this.#listeners.set(topic, [listener])
-  }
-
-  /** Call before the host stops. Gossipsub leaves its heartbeat timer running, which would delay the exit of the process. */
-  stopHeartbeat(): void {
-    clearTimeout(this.#pubsub.status?.heartbeatTimeout)
   }
 
   /** Gossipsub has one fixed interval, which is set for an idle peer. This adds the heartbeats of an active one. */

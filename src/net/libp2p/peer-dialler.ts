@@ -318,7 +318,7 @@ export class PeerDialler {
     signal: AbortSignal,
     onProgress: (event: { type: string }) => void,
   ): Promise<Connection> {
-    // Omit the peer id, or libp2p would merge all dials to this peer into one sequential dial.
+    // Without the peer id, libp2p dials only this address, and the check below can name whoever answers there.
     const target = withoutPeer(parseAddress(address))
     // Without `force`, libp2p would discard the new connection for a silent or closing one to the same address.
     const options = { signal, force: true, onProgress }

@@ -338,7 +338,6 @@ export class PeerTransport implements Transport, AsyncDisposable {
     if (this.#closing.signal.aborted) return
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'transport' }, 'the transport is closed'))
     this.#channels.close()
-    this.#gossip.stopHeartbeat()
     using deadline = withDeadline('stop of libp2p', CLOSE_TIMEOUT_MS)
     await raceAbort(Promise.all([this.#relays?.close(), this.host.stop()]), deadline)
   }

@@ -6,8 +6,7 @@ const CLOSE_TIMEOUT_MS = 1_000
 
 /**
  * Makes a libp2p stream the port of a channel. The stream is never paused, as the channel's credit bounds what
- * arrives. When one direction ends, both do. (Iterating the stream instead would have no back-pressure: `onDrain()`
- * resolves at once after its first time, and a killed remote looks like a clean close.)
+ * arrives. When one direction ends, both do.
  */
 export function streamPort(stream: Stream): DuplexPort {
   return {

@@ -25,12 +25,10 @@ export function cacheVersion(
   }
   walk(root)
   if (read.size === 0) return undefined
-  return (
-    shuffles
-      .filter(({ node }) => read.has(node))
-      // Sorted by key, because node ids differ between plans.
-      .sort((a, b) => (a.shuffle < b.shuffle ? -1 : 1))
-      .map(({ version }) => version.toString(36))
-      .join('.')
-  )
+  return shuffles
+    .filter(({ node }) => read.has(node))
+    // Sorted by key, because node ids differ between plans.
+    .sort((a, b) => (a.shuffle < b.shuffle ? -1 : 1))
+    .map(({ version }) => version.toString(36))
+    .join('.')
 }

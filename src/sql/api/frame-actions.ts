@@ -35,6 +35,7 @@ export let partsOf: (frame: FrameActions<object>) => { context: FrameContext; st
  * The actions of a DataFrame. The first one looks up the sources, whose versions this DataFrame and all others over the
  * same sources then keep reading.
  */
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- The loop below defines the interface's actions.
 export abstract class FrameActions<Row extends object> implements AsyncIterable<Row> {
   readonly #context: FrameContext
   readonly #step: FrameStep

@@ -40,10 +40,8 @@ test('packages are uploaded once to peers that lack them, and two programs keep 
     await using mesh = await connect({ onLocalFile: ({ bytes }) => (uploaded = bytes) })
     return { rows: await mesh.range(0, 3, 1, 3).map(f).collect(), uploaded }
   }
-  const [a, b] = await Promise.all([
-    run(await frontAndBack(first, 'a')),
-    run(await frontAndBack(second, 'b')),
-  ])
+  const programs = [await frontAndBack(first, 'a'), await frontAndBack(second, 'b')]
+  const [a, b] = await Promise.all(programs.map(run))
   expect(a.rows).toEqual(['a0', 'a1', 'a2'])
   expect(b.rows).toEqual(['b0', 'b1', 'b2'])
   expect(a.uploaded).toBeGreaterThan(0)

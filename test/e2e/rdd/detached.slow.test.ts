@@ -106,8 +106,8 @@ test('a detached job can read a broadcast after its client has closed', async ()
   names.destroy()
   await expect(named.detached().collect()).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
   await mesh!.close()
-  const result = await other!.detachedJob<[string, number]>(job.jobId).result()
-  expect(result.toSorted()).toEqual([
+  const result = await other!.detachedJob<[string, number][]>(job.jobId).result()
+  expect(result.toSorted(([a], [b]) => a.localeCompare(b))).toEqual([
     ['none', 1],
     ['one', 1],
   ])

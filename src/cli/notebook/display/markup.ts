@@ -54,10 +54,8 @@ export function remark(text: string): Markup {
 function inserted(value: unknown): string {
   if (value instanceof Markup) return value.text
   if (Array.isArray(value)) return value.map(inserted).join('')
-  return (
-    String(value)
-      .replaceAll(/[&<>"']/g, char => `&#${char.charCodeAt(0)};`)
-      // An SVG with a control character in it is not drawn at all.
-      .replaceAll(/[^\P{Cc}\t\n\r]/gu, '\ufffd')
-  )
+  return String(value)
+    .replaceAll(/[&<>"']/g, char => `&#${char.charCodeAt(0)};`)
+    // An SVG with a control character in it is not drawn at all.
+    .replaceAll(/[^\P{Cc}\t\n\r]/gu, '\ufffd')
 }

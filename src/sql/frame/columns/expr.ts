@@ -123,6 +123,7 @@ export class Expr<out T> {
 }
 
 // The methods take their type from `this`. With `T` in conditional types, `Expr` would not be covariant.
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- METHODS implements them.
 export interface Expr<out T> {
   /**
    * Equals. Use `isNull` or `eqNullSafe` to find NULLs.

@@ -168,9 +168,11 @@ function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
         }
       }
       return {
-        inferred: (group.find(([, own]) => own.has(OTHER)) ??
+        inferred: (
+          group.find(([, own]) => own.has(OTHER)) ??
           group.find(([, own]) => own.size > 0) ??
-          group[0]!)[0],
+          group[0]!
+        )[0],
         inferredColumns: group.map(([inferred]) => inferred),
         classes,
         isNoDate: group.some(

@@ -90,7 +90,7 @@ test('mapPartitions computes only the parent rows that it consumes, and closes t
   const events = mesh.accumulator([])
   const endless = one().flatMap(function* () {
     try {
-      for (let n = 0; ; n++) yield ((events.add(n), n))
+      for (let n = 0; ; n++) yield (events.add(n), n)
     } finally {
       events.add('closed')
     }

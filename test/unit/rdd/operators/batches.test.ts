@@ -299,7 +299,7 @@ describe('async generators over partitions', () => {
     const { events, record } = recorder()
     const endless = mesh.range(0, 1, 1, 1).mapPartitions(async function* () {
       try {
-        for (let n = 0; ; n++) yield ((record(n), n))
+        for (let n = 0; ; n++) yield (record(n), n)
       } finally {
         await new Promise(resolve => setTimeout(resolve, 5))
         record('closed')

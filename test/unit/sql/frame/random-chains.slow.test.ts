@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { API } from 'typescript/unstable/sync'
+import { API } from 'typescript/sync'
 import { expect, test } from 'vitest'
 import { checkChains } from '../../../support/frames/check-chains.ts'
 import { firstSeed } from '../../../support/programs/first-seed.ts'
@@ -21,7 +21,7 @@ async function typeErrors(module: string): Promise<string[]> {
   await writeFile(file, module)
   const api = new API({ cwd: ROOT })
   try {
-    const { program } = api.updateSnapshot({ openProjects: [project] }).getProject(project)!
+    const { program } = api.createSnapshot({ openProjects: [project] }).getConfiguredProject(project)!
     return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)].map(
       ({ pos, end, text }) => `${module.slice(module.lastIndexOf('export', pos), end)}\n${text}`,
     )

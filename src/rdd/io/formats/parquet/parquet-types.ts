@@ -1,4 +1,5 @@
 import type { SchemaElement, SchemaTree } from 'hyparquet'
+import type { SchemaElement as WrittenElement } from 'hyparquet-writer'
 import {
   BIGINT,
   BLOB,
@@ -28,7 +29,7 @@ import type { DeclaredScalar } from '../../../../rows/types/declared-types.ts'
 /** With a column's name, the key of Parquet metadata that marks a TIMESTAMP which DuckDB wrote as one of instants. */
 export const INSTANT_KEY = 'shoal.instant.'
 
-type LeafElement = Omit<SchemaElement, 'name'>
+type LeafElement = Omit<WrittenElement, 'name'>
 
 /** By annotation, or else by physical type. */
 const BY_NAME: Readonly<Record<string, DeclaredScalar>> = {

@@ -4,7 +4,7 @@ import { parseJsonLine } from '../json-line.ts'
 import { millisecondsFor } from '../stored-values.ts'
 import type { ParquetOptions } from './parquet-options.ts'
 
-/** The library's parsers strip a byte-order mark from each value, and round large integers in JSON. */
+/** The library's parser rounds large integers in JSON. A byte-order mark is part of a value. */
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
 export const PARSERS = {
   stringFromBytes: (bytes: Uint8Array | undefined) => bytes && UTF8.decode(bytes),

@@ -1,8 +1,8 @@
-import type { ColumnMetaData, PageHeader } from 'hyparquet'
 import { ByteWriter } from 'hyparquet-writer'
 import type { LeafColumn } from './leaf-column.ts'
 import { dictionaryOf, statisticsOf, valueOffsets } from './leaf-summary.ts'
 import { writePageHeader, writeRleBitPackedHybrid } from '../hyparquet-internals.ts'
+import type { ColumnMetaData, PageHeader } from './metadata.ts'
 
 /** Readers hold a page of each column in memory. One ends at the first row boundary after this size. */
 const PAGE_BYTES = 1 << 20

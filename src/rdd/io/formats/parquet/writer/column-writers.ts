@@ -1,5 +1,4 @@
 import { types } from 'node:util'
-import type { SchemaElement } from 'hyparquet'
 import { isScalar, type TypedColumn } from '../../../../../rows/types/data-type.ts'
 import type { DeclaredScalar, DeclaredType } from '../../../../../rows/types/declared-types.ts'
 import { sqlName } from '../../../../../rows/types/duckdb-types.ts'
@@ -7,6 +6,7 @@ import { isRecord } from '../../schema/row-schema.ts'
 import { parquetElement } from '../parquet-types.ts'
 import { LeafColumn } from './leaf-column.ts'
 import { encoderOf } from './leaf-encoders.ts'
+import type { SchemaElement } from './metadata.ts'
 
 /** Splits values into the leaves of their type, with the definition and repetition levels of the Parquet standard. */
 

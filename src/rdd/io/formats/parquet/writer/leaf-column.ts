@@ -1,4 +1,4 @@
-import type { SchemaElement } from 'hyparquet'
+import type { SchemaElement } from './metadata.ts'
 
 const BYTES_MIN = 256
 const LEVELS_MIN = 64

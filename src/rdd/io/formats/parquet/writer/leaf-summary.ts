@@ -1,5 +1,5 @@
-import type { ColumnMetaData, SchemaElement } from 'hyparquet'
 import type { LeafColumn } from './leaf-column.ts'
+import type { ColumnMetaData, SchemaElement } from './metadata.ts'
 
 /** The dictionary and the statistics of a leaf. Both are computed from its bytes, so that 0 and −0 stay apart. */
 

@@ -1,8 +1,8 @@
-import type { RowGroup, SchemaElement } from 'hyparquet'
 import { ByteWriter } from 'hyparquet-writer'
 import { PIECE_BYTES } from '../../../../plan/fragment.ts'
 import type { EncodedGroup } from './row-group.ts'
 import { writeMetadata } from '../hyparquet-internals.ts'
+import type { RowGroup, SchemaElement } from './metadata.ts'
 
 const MAGIC = Buffer.from('PAR1')
 

@@ -1,5 +1,4 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
-import type { SchemaElement } from 'hyparquet'
 import { snappyCompressor } from 'hysnappy'
 import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/declared-types.ts'
 import {
@@ -14,6 +13,7 @@ import { encodeChunk, type Compression, type EncodedChunk } from './column-chunk
 import { Mismatch, recordWriter, writerOf, type ColumnWriter, type SchemaPlace } from './column-writers.ts'
 import type { LeafColumn } from './leaf-column.ts'
 import { rowError, type RowTarget } from './row-errors.ts'
+import type { SchemaElement } from './metadata.ts'
 
 /** A row group ends at the first of these limits. Its bytes are counted before dictionaries and compression. */
 const ROW_GROUP = { rows: 65_536, nestedValues: 500_000, bytes: 32 << 20 } as const
