@@ -31,8 +31,8 @@ const TICKS_PER_SECOND = 100
  */
 export class BenchMesh implements AsyncDisposable {
   readonly directory: string
-  readonly peers: readonly LocalPeer[]
-  readonly mesh: Mesh
+  peers: readonly LocalPeer[]
+  mesh: Mesh
   /** From typing the command until all agree. */
   readonly formedMs: number
   readonly #local: MeshDirectory
@@ -113,6 +113,15 @@ export class BenchMesh implements AsyncDisposable {
   /** Starts the peers that were killed, as a user would. */
   async revive(): Promise<void> {
     await shoal(this.#up, this.#build)
+  }
+
+  /** Replaces the peers' processes and the client, so that the next job finds the stored data but nothing warm. */
+  async restart(): Promise<void> {
+    await this.mesh.close()
+    await this.command('down', '--json')
+    await this.revive()
+    this.peers = await this.localPeers()
+    this.mesh = await this.attach()
   }
 
   /** Runs a `shoal` command against this mesh. @returns its output */

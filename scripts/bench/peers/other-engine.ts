@@ -25,10 +25,9 @@ export const plainNode: Contender = {
 }
 
 export function pythonEngines(ids: readonly string[], threads: number): Contender[] {
-  return installedEngines(ids, threads).map(({ name, args, isSpark }) => ({
+  return installedEngines(ids, threads).map(({ name, args }) => ({
     name,
     start: () => start(name, PYTHON, args),
-    startsOnce: isSpark,
   }))
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { version } from '@duckdb/node-api'
+import { quotedString, version } from '@duckdb/node-api'
 import { sleep } from '../../../src/base/index.ts'
 import { humanBytes } from '../../../src/base/units.ts'
 import { BenchMesh, CHECKOUT, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
@@ -48,13 +48,14 @@ interface Measured extends Question {
 interface Contest {
   bench: BenchMesh
   judge: Judge
+  /** A copy of the stored tables, for the rivals. */
   folder: string
   asked: Question[]
   /** Has the mesh answer, without anything that an earlier query has left. */
   ask: (sql: string) => Promise<Answer>
 }
 
-/** TPC-H beside one DuckDB and Spark SQL, a small query, and the memory of peers. */
+/** TPC-H on stored tables beside one DuckDB and Spark SQL, a small query, and the memory of peers. */
 export async function tables(figures: Figures, options: TablesOptions): Promise<void> {
   console.log(`  The rival is the DuckDB that Shoal uses, ${version()}.`)
   const { peerMemory = PEER_MEMORY } = options
@@ -127,7 +128,7 @@ export async function tablesFirstRun(figures: Figures, options: TablesOptions): 
 }
 
 /**
- * Asks each question once of a mesh that has run no job, and checks the answer. DuckDB is timed warm, in its second run.
+ * Asks each question once of a mesh that has just started, and checks the answer. DuckDB is timed warm, in its second run.
  * @returns the costs and the number of rows of each answer
  */
 async function firstRun(
@@ -244,13 +245,17 @@ async function prepare(
   const bench = stack.use(
     await BenchMesh.start({ peers, workers: 1, memory: options.peerMemory ?? PEER_MEMORY, build }),
   )
-  const folder = await tpchFolder(options.tpch ?? bench.directory, scale)
+  const generated = await tpchFolder(options.tpch ?? bench.directory, scale)
+  const folder = join(bench.directory, 'tables')
   const judge = stack.use(await Judge.open(CORES))
   for (const name of TABLES) {
-    await judge.view(folder, name)
-    await bench.mesh.fs.upload(join(folder, `${name}.parquet`), `/${name}.parquet`)
-    bench.mesh.registerTable(name, `/${name}.parquet`)
+    await bench.mesh.fs.upload(join(generated, `${name}.parquet`), `/${name}.parquet`)
+    await bench.mesh.execute(`create table ${name} as from '/${name}.parquet'`)
   }
+  await bench.mesh.fs.downloadTree('/tables', folder)
+  for (const name of TABLES)
+    await judge.run(`create view ${name} as from ${quotedString(join(folder, name, '**/*.parquet'))}`)
+  await bench.restart()
   return {
     bench,
     judge,

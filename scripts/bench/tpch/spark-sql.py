@@ -18,7 +18,7 @@ spark = (
     .getOrCreate()
 )
 for table in order["tables"]:
-    spark.read.parquet(f"{order['folder']}/{table}.parquet").createTempView(table)
+    spark.read.parquet(f"{order['folder']}/{table}", recursiveFileLookup=True, pathGlobFilter="*.parquet").createTempView(table)
 
 
 def cpu_ms():
