@@ -133,8 +133,6 @@ export function raisedPrefix(condition: Condition): string {
 
 const RAISED = /^SQLSTATE (\w{5}): ([^]*)/
 const IN_VIEWS = /^(?:in the view .*?: )+/
-/** The listener has no such setting. */
-const SETTING_ADVICE = /\s*Use "SET scalar_subquery_error_on_multiple_rows.*/
 /** It is for the author of a query, and does not help one who reads a view. */
 const TABLE_ADVICE = /\. Write a path in quotes, .*/
 
@@ -148,6 +146,6 @@ export function errorFields(error: unknown): ErrorFields {
   const specific = isOfDuckDb ? BY_MESSAGE.find(([pattern]) => pattern.test(cause))?.[1] : undefined
   return {
     sqlstate: SQLSTATE[specific ?? BY_CODE[code] ?? 'systemError'],
-    message: (cause === message ? message : message.replace(TABLE_ADVICE, '')).replace(SETTING_ADVICE, ''),
+    message: cause === message ? message : message.replace(TABLE_ADVICE, ''),
   }
 }

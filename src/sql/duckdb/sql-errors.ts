@@ -4,6 +4,8 @@ import { ShoalError } from '../../base/errors.ts'
 export const FAILURE_MARK = 'Shoal: '
 /** DuckDB's words around such a message. */
 const FAILED_CAST = new RegExp(`^Could not convert string '${FAILURE_MARK}([^]*)' to (?:BOOL|DOUBLE)[^]*`)
+/** Shoal has no such setting. */
+const SETTING_ADVICE = /\s*Use "SET scalar_subquery_error_on_multiple_rows.*/
 
 /** How DuckDB's parser of JSON refuses an escape such as \ud83d that lacks its other half. */
 export const LONE_SURROGATE = /Malformed JSON.*(?:low|high) surrogate in string/
@@ -31,6 +33,7 @@ export class DuckError extends Error {
       .slice(head.length)
       .replace(/\n+LINE \d+: .*\n *\^\s*$/, '')
       .replace(FAILED_CAST, '$1')
+      .replace(SETTING_ADVICE, '')
       .trim()
   }
 }
