@@ -22,7 +22,7 @@ export function givenType({ isInferred, onlyNull }: TypedRows, { name, type }: T
 export function widenerOf(newHost: () => QueryHost): Widener {
   return async widening => {
     const { widenTable } = await import('./query-engine.ts')
-    await widenTable(sessionOf(newHost()), widening)
+    return await widenTable(sessionOf(newHost()), widening)
   }
 }
 

@@ -78,7 +78,7 @@ export async function writeRows(
   const options = { signal: context.signal }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
-  const attempt = async (): Promise<SavedTable> => {
+  const attempt = async (widenedVersions: readonly number[]): Promise<SavedTable> => {
     const base = await existingTable(context.files, path, write, options)
     if (base === undefined && isIncremental(write)) {
       checkMode(path, base, write)
@@ -91,7 +91,8 @@ export async function writeRows(
     checkMode(path, base, write)
     rows ??= stack.use(await open())
     // A writer that loses the race to create the table retries against the existing one.
-    return (await writeOnce(context, path, base, write, rows)) ?? (await attempt())
+    const saved = await writeOnce({ ...context, widenedVersions }, path, base, write, rows)
+    return saved ?? (await attempt(widenedVersions))
   }
   // These options say what is to happen to whatever the table holds by then.
   const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined

@@ -66,6 +66,8 @@ export interface WriteContext extends AbortOptions {
   files: FileResolver
   warn: (message: string) => void
   fences?: Fences | undefined
+  /** The versions in which this write has widened its table. Each has the same rows as the one before it. */
+  widenedVersions?: readonly number[]
 }
 
 /** One atomic change to a version of a table: it writes data files, and then commits them in place of others. */
@@ -305,11 +307,12 @@ export class Transaction implements Disposable {
 
   /** Prevents lost updates: a query may have been bound to a version much older than the base. */
   async #checkReads(base: Snapshot): Promise<void> {
-    const { files, signal } = this.#context
+    const { files, signal, widenedVersions = [] } = this.#context
     const { path } = base
     if (this.reads.some(({ id }) => id !== base.metadata.id))
       throw conflict(path, 'it was dropped and created again after the query had read it')
-    for (const version of new Set(this.reads.map(read => read.version))) {
+    for (let version of new Set(this.reads.map(read => read.version))) {
+      while (widenedVersions.includes(version + 1)) version++
       if (version === base.version) continue
       const snapshot = await loadSnapshot(files, path, { signal, version }).catch(ignoring('NOT_FOUND'))
       if (snapshot === undefined)

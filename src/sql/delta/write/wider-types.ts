@@ -41,7 +41,8 @@ export interface Widening {
   first: readonly TypedColumn[]
 }
 
-export type Widener = (widening: Widening) => Promise<void>
+/** @returns the version that it has committed, if any */
+export type Widener = (widening: Widening) => Promise<number | undefined>
 
 export class NarrowTable extends Error {
   readonly widening: Widening
@@ -52,14 +53,19 @@ export class NarrowTable extends Error {
   }
 }
 
-/** @param attempt Must start from the latest version. */
-export async function withWidening<T>(attempt: () => Promise<T>, widen: Widener): Promise<T> {
+/** @param attempt Must start from the latest version. It gets the versions of the widenings so far. */
+export async function withWidening<T>(
+  attempt: (widenedVersions: readonly number[]) => Promise<T>,
+  widen: Widener,
+): Promise<T> {
+  const widenedVersions: number[] = []
   for (let count = 0; ; count++) {
     try {
-      return await attempt()
+      return await attempt(widenedVersions)
     } catch (error) {
       if (!(error instanceof NarrowTable) || count === WIDENINGS_MAX) throw error
-      await widen(error.widening)
+      const version = await widen(error.widening)
+      if (version !== undefined) widenedVersions.push(version)
     }
   }
 }

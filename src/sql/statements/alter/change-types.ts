@@ -96,7 +96,10 @@ export async function commitTypes(
 }
 
 /** Gives a table the types that a write needs. @throws SQL_FAILED if a stored value would change; WRITE_CONFLICT */
-export async function widenTable(context: QueryContext, { table, wider, first }: Widening): Promise<void> {
+export async function widenTable(
+  context: QueryContext,
+  { table, wider, first }: Widening,
+): Promise<number | undefined> {
   const stored = { table, alias: 'stored', position: 0 }
   // Only a BIGINT that becomes a DOUBLE can fail.
   const advise = (path: TypePath): string =>
@@ -107,10 +110,11 @@ export async function widenTable(context: QueryContext, { table, wider, first }:
   })
   const typed = first.length === 0 ? [] : await firstTypes(context, stored, first)
   try {
-    await commitTypes(context, stored, [...widened, ...typed], true)
+    return await commitTypes(context, stored, [...widened, ...typed], true)
   } catch (error) {
     // Plain appends are not rerun, and several may race to give an empty table its types.
     if (!hasCode(error, 'WRITE_CONFLICT') || table.files.size > 0) throw error
+    return undefined
   }
 }
 

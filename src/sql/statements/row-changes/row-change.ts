@@ -78,7 +78,7 @@ export class RowChangeStatement implements ParsedStatement {
 
   run(session: Session): Promise<Outcome> {
     return withWidening(
-      () => this.#attempt(session),
+      widenedVersions => this.#attempt(session, widenedVersions),
       widening => widenTable(session, widening),
     )
   }
@@ -87,12 +87,13 @@ export class RowChangeStatement implements ParsedStatement {
     return this.command === 'MERGE' && (this.#evolvesSchema || mergeSchema)
   }
 
-  async #attempt(session: Session): Promise<Outcome> {
+  async #attempt(session: Session, widenedVersions: readonly number[]): Promise<Outcome> {
     const target = this.#target
     const { txn } = session
     const snapshot = await target.snapshot(session)
     if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
-    using transaction = new Transaction(session, snapshot.path, snapshot, this.#mergesSchema(session))
+    const context = { ...session, widenedVersions }
+    using transaction = new Transaction(context, snapshot.path, snapshot, this.#mergesSchema(session))
     const run = new ChangeRun(session, transaction, this.#clauses.start)
     const { change, schema, warnings } =
       this.command === 'MERGE'

@@ -47,6 +47,34 @@ describe('mergeSchema widens', () => {
     expect(warnings).toEqual([])
   })
 
+  test('for an overwrite that reads the same table', async () => {
+    await mesh.execute('create table t as select 1 n')
+    await mesh.sql('select n / 2 as n from t').saveAsTable('t', { ...MERGING, mode: 'overwrite' })
+    expect(await rows('from t')).toEqual([[0.5]])
+  })
+
+  test('for a MERGE whose source has read the same table', async () => {
+    await mesh.execute('create table t as select 1 id, 1 n')
+    const halves = mesh.read.table('t').select(e => ({ id: e.id, n: e.n.div(2) }))
+    await halves.collect()
+    await mesh.execute('merge into t using halves using (id) when matched then update set n = halves.n', {
+      tables: { halves },
+      mergeSchema: true,
+    })
+    expect(await rows('from t')).toEqual([[1, 0.5]])
+  })
+
+  test('but an overwrite still conflicts with a row that its query has missed', async () => {
+    await mesh.execute('create table t as select 1 n')
+    const halves = mesh.read.table('t').select(e => ({ n: e.n.div(2) }))
+    await halves.collect()
+    await mesh.execute('insert into t values (3)')
+    await expect(halves.saveAsTable('t', { ...MERGING, mode: 'overwrite' })).rejects.toMatchObject({
+      code: 'WRITE_CONFLICT',
+    })
+    expect(await rows('from t order by n')).toEqual([[1], [3]])
+  })
+
   test('only what the values need, in one commit', async () => {
     await mesh.execute(`create table t partitioned by (b) as select 1 a, 1 b, 1.5 c, {l: [1], n: 1} s`)
     const row = { a: 2, b: 3e9, c: 100.5, s: { l: [0.5], n: 2 } }
