@@ -165,6 +165,20 @@ test.each(['{a: 1}', '[{a: 1}]', 'map {1: 2}'])('a map with the key %s is refuse
   expect(await mesh.parquet('/maps.parquet', { columns: ['lists'] }).first()).toEqual({ lists: { '1,2': 3 } })
 })
 
+test.each(['make_timestamp(2000), make_timestamp(2001)', "['a,b'], ['a', 'b']"])(
+  'a map whose keys %s would become one property is refused, and SQL reads it',
+  async keys => {
+    const path = duck.newPath('.parquet')
+    await duck.query(`copy (select map([${keys}], [1, 2]) as m) to '${path}'`)
+    await using mesh = createLocal({ files: { '/maps.parquet': readFileSync(path) }, onWarning() {} })
+    await expect(mesh.parquet('/maps.parquet').collect()).rejects.toThrow(
+      'column "m" has a map with two keys',
+    )
+    const { m } = await mesh.sql("from '/maps.parquet'").first()
+    expect(Object.values(m)).toEqual([1, 2])
+  },
+)
+
 test('a Parquet save names the fields of a tuple, so that RDDs and SQL can read it', async () => {
   await using mesh = createLocal()
   await mesh.sql(`select (1, ('a', 2::hugeint)) as pair, list_zip([3], ['b']) as pairs`).saveAsParquet('/out')

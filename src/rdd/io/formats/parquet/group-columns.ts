@@ -135,7 +135,9 @@ function presentValues(tree: SchemaTree, scope: Scope): DecodedArray {
   }
   if (isListLike(tree)) return valuesOf(first, { ...scope, name: `${scope.name}[]` }, listItems)
   if (isMapLike(tree))
-    return [...valuesOf(first, { ...scope, name: `${scope.name}{}` }, mapEntries)].map(Object.fromEntries)
+    return [...valuesOf(first, { ...scope, name: `${scope.name}{}` }, mapEntries)].map(entries =>
+      mapObject(entries, first),
+    )
   const names = children.map(child => child.element.name)
   const fields = children.map((child, at) =>
     valuesOf(child, { ...scope, name: `${scope.name}.${names[at]}` }),
@@ -168,9 +170,23 @@ function mapEntries({ path, children }: SchemaTree, scope: Scope): DecodedArray 
     )
   const values = valuesOf(children[1]!, scope)
   const keys = valuesOf(children[0]!, { ...scope, options: { decimals: 'string' } })
+  return [...keys].map((key, index) => [key, values[index]])
+}
+
+/** @param tree The map's repeated group. */
+function mapObject(entries: readonly [unknown, unknown][], { path, children }: SchemaTree): object {
+  if (typeof entries[0]?.[0] !== 'object') return Object.fromEntries(entries)
   const { converted_type: converted, logical_type: logical } = children[0]!.element
   const isDay = (converted ?? logical?.type) === 'DATE'
   // String() of a Date depends on the peer's time zone, and drops milliseconds.
   const textOf = (key: Date): string => (isDay ? key.toISOString().split('T')[0]! : key.toISOString())
-  return [...keys].map((key, index) => [key instanceof Date ? textOf(key) : key, values[index]])
+  const map: object = Object.fromEntries(
+    entries.map(([key, value]) => [key instanceof Date ? textOf(key) : key, value]),
+  )
+  // Different days or bytes never have the same text. Of equal keys, Parquet takes the last.
+  const hasExactKeys = isDay || entries[0][0] instanceof Uint8Array
+  if (hasExactKeys || Object.keys(map).length === entries.length) return map
+  throw new ParquetValueError(
+    `column "${path[0]}" has a map with two keys that become the same property, such as times within one millisecond: read it with SQL`,
+  )
 }
