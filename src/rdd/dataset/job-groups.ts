@@ -5,6 +5,7 @@ import { isCalling } from '../plan/calls.ts'
 import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
+import { writeOrigin } from '../plan/write-origin.ts'
 import { checkOptimize } from '../lineage/arguments.ts'
 import { resultPartitions } from '../lineage/requester.ts'
 import { shuffleOwners } from '../lineage/shuffle-owners.ts'
@@ -84,7 +85,7 @@ export class JobGroups implements JobRunner {
   }: Partial<JobLabels> = {}): JobLabels {
     checkOptimize(optimize)
     const { id, description } = this.#group ?? {}
-    const callSite = actionSite()
+    const callSite = writeOrigin.getStore()?.callSite ?? actionSite()
     return {
       ...(callSite !== undefined && { callSite }),
       ...(name !== undefined && { name }),
@@ -136,6 +137,8 @@ export class JobGroups implements JobRunner {
     const name =
       description === undefined ? options.name : [description, options.name].filter(Boolean).join(': ')
     this.#running.set(stop, labels)
+    const write = writeOrigin.getStore()
+    if (write !== undefined) write.lastQuery = query
     const updates = this.#variables.resultUpdates(resultPartitions(plan))
     try {
       const granted = await this.#files.withAccess(plan, false, { signal })
@@ -156,6 +159,7 @@ export class JobGroups implements JobRunner {
         yield partial
       }
     } catch (error) {
+      if (write !== undefined) write.lastQuery = undefined
       throw this.#files.explainFailure(error)
     } finally {
       this.#running.delete(stop)

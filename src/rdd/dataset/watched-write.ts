@@ -1,3 +1,6 @@
+import { toWire } from '../../base/errors.ts'
+import { actionSite } from '../call-site.ts'
+import { writeOrigin, type WriteOrigin } from '../plan/write-origin.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import type { TableSaveOptions } from './table-sink.ts'
 
@@ -25,21 +28,39 @@ export class WatchedWrite implements Disposable {
   error: unknown
   /** Called when the call has ended, before its caller resumes. */
   readonly onEnd: (() => void)[] = []
+  readonly #runner: DatasetEnvironment['runner']
+  readonly #origin: WriteOrigin = { callSite: writeOrigin.getStore()?.callSite ?? actionSite() }
 
-  constructor({ files }: DatasetEnvironment, target: WriteTarget, options: WriteOptions | undefined) {
+  constructor({ files, runner }: DatasetEnvironment, target: WriteTarget, options: WriteOptions | undefined) {
     this.files = files
+    this.#runner = runner
     this.options = options ?? {}
     this.pending = [target]
     for (const watcher of writeWatchers) watcher(this)
   }
 
+  /** Does the write. It can fail after its jobs have succeeded, as in its commit: the job history then gets the error. */
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await writeOrigin.run(this.#origin, work)
+    } catch (error) {
+      this.error = error
+      const { lastQuery } = this.#origin
+      if (lastQuery !== undefined) this.#runner.endQuery(lastQuery, toWire(error).message, true)
+      throw error
+    }
+  }
+
   /** Records that the first of `pending` has succeeded. */
   advance(): void {
+    this.#origin.lastQuery = undefined
     const target = this.pending.shift()
     if (target !== undefined) this.written.push(target)
   }
 
   [Symbol.dispose](): void {
+    // Sockets and timers that the write has created keep its origin.
+    this.#origin.callSite = this.#origin.lastQuery = undefined
     for (const listener of this.onEnd) listener()
   }
 }
@@ -55,14 +76,9 @@ export function watchSaves<Methods extends object>(
     const kind = key === 'saveAsTable' ? 'table' : 'directory'
     const value = async function (this: Methods, name: string, options?: WriteOptions): Promise<unknown> {
       using write = new WatchedWrite(environmentOf(this), { kind, name }, options)
-      try {
-        const result: unknown = await method.call(this, name, options)
-        write.advance()
-        return result
-      } catch (error) {
-        write.error = error
-        throw error
-      }
+      const result = await write.run<unknown>(() => method.call(this, name, options))
+      write.advance()
+      return result
     }
     Object.defineProperty(methods, key, { ...property, value })
   }

@@ -15,6 +15,7 @@ import type {
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
 import { beginQuery } from '../../rdd/plan/query-trace.ts'
+import { writeOrigin } from '../../rdd/plan/write-origin.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
@@ -84,9 +85,8 @@ export async function execute<Row extends object>(
   const script: WriteTarget = { kind: 'script', name: text }
   using write = new WatchedWrite(environment, script, given)
   try {
-    return await runStatements(environment, registry, text, given, write)
+    return await write.run(() => runStatements(environment, registry, text, given, write))
   } catch (error) {
-    write.error = error
     // A write with an unknown keyword is taken for a query.
     const isMalformed = hasCode(error, 'SQL_INVALID') && error.message.includes('syntax error')
     if (isMalformed) write.pending[0] ??= script
@@ -137,7 +137,7 @@ async function runStatements<Row extends object>(
         if (path !== undefined && needsTxn(report)) warnOfMissingTxn(path)
         if (path !== undefined && DISCARDING.includes(command)) await warnOfRunningLoops(host, path)
         last = { ...report, ...(rows && { table: rows.table }) }
-        if (onResult !== undefined) await onResult(last)
+        if (onResult !== undefined) await writeOrigin.run(undefined, onResult, last)
         else if (!isLast) await rows?.drain()
       },
     })

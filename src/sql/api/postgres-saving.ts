@@ -18,20 +18,17 @@ export async function saveToPostgres(
   const { txnAppId } = options
   using write = new WatchedWrite(environment, target, txnAppId === undefined ? {} : { txnAppId })
   const warnOfMissingTxn = missingTxnWarner(environment.files, options)
-  try {
-    const saved = await withTxn(METHOD, options, async txn => {
+  const saved = await write.run(() =>
+    withTxn(METHOD, options, async txn => {
       const { PostgresSave } = await import('../connectors/index.ts')
       const save = new PostgresSave(environment, url, table, options)
       target.name = save.shown
       const result = await save.run(rows, txn)
       if (!result.skipped) txn?.countRows?.(result.rowCount)
       return result
-    })
-    warnOfMissingTxn(target.name)
-    write.advance()
-    return saved
-  } catch (error) {
-    write.error = error
-    throw error
-  }
+    }),
+  )
+  warnOfMissingTxn(target.name)
+  write.advance()
+  return saved
 }

@@ -80,7 +80,11 @@ export function costsPanel(
         table(small, columns, { kind: 'timed costs' }),
       ),
     spills.length > 0 && el('p.note', sentences(...spills)),
-    lacksJobs === true && el('p.quiet', 'Steps whose jobs have left the history count as planning.'),
+    lacksJobs === true &&
+      el(
+        'p.quiet',
+        'Some steps have no job here: an earlier query ran them, or their jobs have left the history and count as planning.',
+      ),
   )
 }
 

@@ -149,6 +149,40 @@ test('a query whose first step fails is listed as failed, with the reason', asyn
   expect((await listed('failed'))[0]?.reason).toMatch(/no (north|south|west)/)
 })
 
+test('a write that fails after its jobs is listed as failed, unlike the statement before it', async () => {
+  await mesh.execute('create table tallies as select 1 as id, 0 as n')
+  const stale = mesh.read.table('tallies')
+  await stale.collect()
+  await expect(mesh.execute('insert into tallies values (2, 0); drop table missing')).rejects.toThrow(
+    'missing',
+  )
+  await expect(stale.saveAsTable('tallies', { mode: 'overwrite' })).rejects.toThrow('another write')
+  await expect(
+    mesh.execute(
+      'merge into tallies using (values (1), (1)) s(id) using (id) when matched then update set n = 2',
+    ),
+  ).rejects.toThrow('matches 2 rows')
+  const failures = async () =>
+    groupJobs(await mesh.jobs(), Date.now())
+      .filter(({ status, name }) => status === 'failed' && /tallies|saveAsTable/.test(name))
+      .map(({ reason }) => reason)
+  await expect
+    .poll(failures)
+    .toEqual([expect.stringContaining('another write'), expect.stringContaining('matches 2 rows')])
+})
+
+test('a statement has the line of its call, and a query in its callback has its own', async () => {
+  const listed = newGroup()
+  const line = Number(/:(\d+):/.exec(new Error().stack)[1])
+  const onResult = () => mesh.sql(SUMS).collect()
+  const create = () => mesh.execute('create table lines as select 1 as n', { onResult })
+  await create()
+  expect((await listed('done', 2)).map(({ callSite }) => callSite)).toEqual([
+    `queries.slow.test.ts:${line + 2}`,
+    `queries.slow.test.ts:${line + 1}`,
+  ])
+})
+
 test('a query can be cancelled by its id, but only while it runs', async () => {
   const listed = newGroup()
   const ended = mesh
