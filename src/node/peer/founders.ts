@@ -4,7 +4,12 @@ import { asMultiaddr, ClientTransport, isAddress } from '../../net/client.ts'
 import type { PeerTransport } from '../../net/index.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { joinBackoff } from './dial-seeds.ts'
-import { decideFounding, type FounderAnswer, type FoundingDecision } from './founders.machine.ts'
+import {
+  decideFounding,
+  type Answers,
+  type FounderAnswer,
+  type FoundingDecision,
+} from './founders.machine.ts'
 
 const FOUNDERS_MAX = 16
 
@@ -44,17 +49,20 @@ export function serveFounders(transport: PeerTransport, founders: string[]): voi
 /** Asks the founders until one has a mesh, or this peer is to found it. */
 export async function awaitFounders(
   parts: FoundingParts,
-): Promise<Exclude<FoundingDecision, { action: 'wait' }>> {
+): Promise<Extract<FoundingDecision, { action: 'found' | 'join' }>> {
   const { founders, log, signal } = parts
   const backoff = joinBackoff()
+  let earlier: Answers | undefined
   for (;;) {
     const answers = await Promise.all(
       founders.map(async address => [address, await ask(address, parts)] as const),
     )
     signal?.throwIfAborted()
-    const decision = decideFounding(new Map(answers))
-    if (decision.action !== 'wait') return decision
-    log.warn({ reason: decision.reason }, 'waiting for the founders')
+    const decision = decideFounding(new Map(answers), earlier)
+    earlier = new Map(answers)
+    if (decision.action === 'found' || decision.action === 'join') return decision
+    if (decision.action === 'confirm') backoff.reset()
+    else log.warn({ reason: decision.reason }, 'waiting for the founders')
     await backoff.wait({ signal })
   }
 }
@@ -66,7 +74,7 @@ async function ask(address: string, { transport, secret, signal }: FoundingParts
     const peer = await client.dialAddress(address, { signal })
     if (client.meshId !== undefined) return { state: 'member' }
     const { head } = await client.call(peer, listFounders, {}, { signal })
-    return { state: 'waiting', isSelf: peer === transport.self, founders: head.founders }
+    return { state: 'waiting', peerId: peer, isSelf: peer === transport.self, founders: head.founders }
   } catch (error) {
     // Different keys are no reason to exit, because the wrong one may be the other peer's.
     if (hasCode(error, 'CONFIG_INVALID')) throw error

@@ -12,10 +12,14 @@ class Deployment {
   readonly meshOf = new Map<string, number>()
   /** The running peers, with the answers of their current round. */
   readonly #rounds = new Map<string, Map<string, FounderAnswer>>()
+  readonly #earlierRounds = new Map<string, Map<string, FounderAnswer>>()
+  /** An empty disk gives a peer a new id. */
+  readonly #ids = new Map(PEERS.map(peer => [peer, peer]))
   #meshes = 0
 
   stop(peer: string): void {
     this.#rounds.delete(peer)
+    this.#earlierRounds.delete(peer)
   }
 
   /** Does nothing to the last founder that has the mesh. */
@@ -23,6 +27,7 @@ class Deployment {
     if (this.meshOf.has(peer) && !FOUNDERS.some(other => other !== peer && this.meshOf.has(other))) return
     this.stop(peer)
     this.meshOf.delete(peer)
+    this.#ids.set(peer, `${this.#ids.get(peer)}'`)
   }
 
   advance(peer: string): void {
@@ -31,7 +36,8 @@ class Deployment {
     if (this.meshOf.has(peer)) return
     const asked = FOUNDERS[answers.size]
     if (asked !== undefined) return void answers.set(asked, this.#answer(asked, peer))
-    const decision = decideFounding(answers)
+    const decision = decideFounding(answers, this.#earlierRounds.get(peer))
+    this.#earlierRounds.set(peer, new Map(answers))
     answers.clear()
     if (decision.action === 'found') this.meshOf.set(peer, ++this.#meshes)
     if (decision.action === 'join' && this.#answer(decision.seed, peer).state === 'member')
@@ -46,7 +52,7 @@ class Deployment {
     if (!this.#rounds.has(asked)) return { state: 'silent', reason: '' }
     return this.meshOf.has(asked)
       ? { state: 'member' }
-      : { state: 'waiting', isSelf: asked === by, founders: FOUNDERS }
+      : { state: 'waiting', peerId: this.#ids.get(asked), isSelf: asked === by, founders: FOUNDERS }
   }
 }
 
@@ -66,10 +72,29 @@ test('peers that start, stop and lose their disks in any order form exactly one 
   )
 })
 
+test('no second mesh is founded if the mesh moves between two founders while the first asks them', () => {
+  const deployment = new Deployment()
+  const untilMember = (peer: string): void => {
+    while (!deployment.meshOf.has(peer)) deployment.advance(peer)
+  }
+  for (const peer of FOUNDERS) deployment.advance(peer)
+  untilMember('a')
+  untilMember('c')
+  deployment.wipe('a')
+  // It asks itself and b.
+  deployment.advance('a')
+  deployment.advance('a')
+  untilMember('b')
+  deployment.wipe('c')
+  deployment.advance('c')
+  untilMember('a')
+  expect(deployment.meshOf.get('a')).toBe(1)
+})
+
 test('a founder with another list is named, and no mesh is founded', () => {
   const answers = new Map<string, FounderAnswer>([
-    ['a', { state: 'waiting', isSelf: true, founders: ['a', 'b'] }],
-    ['b', { state: 'waiting', isSelf: false, founders: ['b', 'c'] }],
+    ['a', { state: 'waiting', peerId: 'a', isSelf: true, founders: ['a', 'b'] }],
+    ['b', { state: 'waiting', peerId: 'b', isSelf: false, founders: ['b', 'c'] }],
   ])
   expect(decideFounding(answers)).toEqual({
     action: 'wait',
