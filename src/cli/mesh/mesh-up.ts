@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { sleep } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
@@ -17,24 +17,16 @@ import {
   type LocalPeer,
   type PeerStatus,
 } from '../../node/control.ts'
-import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
-import { shifted } from '../peer/machine-shares.ts'
 import { interruptible } from '../terminal/interrupt.ts'
-import { oversubscription, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
+import { exitReason, oversubscription, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
 import { listenAddress } from '../peer/listen-address.ts'
-import type { StartRecord } from '../peer/start-record.ts'
+import { readStartRecord } from '../peer/start-record.ts'
+import { optionsOfPeer, optionWarnings, type UpOptions } from './up-options.ts'
 import { report, type FailedPeer } from './up-report.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { note } from '../terminal/terminal.ts'
 import { counted } from '../../base/units.ts'
-
-/** The options of a start record are passed on to each peer that `up` starts. */
-export interface UpOptions extends Partial<StartRecord> {
-  peers?: number
-  dir?: string
-  foreground?: boolean
-}
 
 const PEERS_DEFAULT = 3
 /** Time allowed without a further member, for an election and for adding the voters one at a time. */
@@ -70,6 +62,13 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
     // Peers that belong to the mesh start first. Another one could only found a new mesh.
     // Voters lead the way, so that the others find a leader and need not retry.
     .sort((a, b) => rank(b) - rank(a))
+  const known = await Promise.all(
+    names.map(async name => ({
+      name,
+      isRunning: !missing.includes(name),
+      lastStart: await readStartRecord(directory, name),
+    })),
+  )
   await makeKey(directory, present)
   const machine = thisMachine()
   const workersOf = (name: string): number =>
@@ -101,12 +100,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         tookMs,
         settings,
       })
-      for (const option of ['resources', 'listen'] as const)
-        if (options[option] !== undefined && running.length > 0)
-          note(
-            `--${option} does not change the peers that already ran (${running.map(({ name }) => name).join(', ')}): ` +
-              'stop them with `shoal stop NAME` or `shoal down` first',
-          )
+      for (const warning of optionWarnings(options, known)) note(warning)
       if (options.peers !== undefined && options.peers < names.length)
         note(
           `this mesh has ${names.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,
@@ -164,7 +158,7 @@ interface StartParts {
  */
 async function start(directory: MeshDirectory, options: UpOptions, parts: StartParts): Promise<FailedPeer[]> {
   const { names, missing, isMember, workersOf, line, signal } = parts
-  const { http, postgres, listen, packages, allowChaos = false } = options
+  const { allowChaos = false } = options
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
@@ -172,11 +166,7 @@ async function start(directory: MeshDirectory, options: UpOptions, parts: StartP
   const one = async (name: string, join: readonly string[]): Promise<void> => {
     try {
       await startPeer(directory, {
-        ...options,
-        ...(http !== undefined && { http: httpOf(http, names.indexOf(name)) }),
-        ...(postgres !== undefined && { postgres: shifted(postgres, names.indexOf(name), '--postgres') }),
-        ...(listen !== undefined && { listen: listenAddress(listen, names.indexOf(name)) }),
-        ...(packages !== undefined && { packages: resolve(packages) }),
+        ...optionsOfPeer(options, names.indexOf(name)),
         allowChaos,
         name,
         workers: workersOf(name),
@@ -211,13 +201,6 @@ async function start(directory: MeshDirectory, options: UpOptions, parts: StartP
   )
   for (const result of started) if (result.status === 'rejected') throw result.reason
   return failures
-}
-
-/** Peers on one machine take consecutive ports. */
-function httpOf(http: string | false, index: number): string | false {
-  if (http === false) return false
-  const { host, port = 0 } = parseHttpAddress(http)
-  return port === 0 ? http : hostAndPort(host, port + index)
 }
 
 /** The web UI's URL on any peer. It polls, because an HTTP server starts shortly after its peer. */
@@ -304,10 +287,11 @@ async function assertRunning(directory: MeshDirectory, names: readonly string[])
   const running = await runningPeers(directory)
   const gone = names.find(name => !running.some(peer => peer.name === name))
   if (gone === undefined) return
+  const reason = await exitReason(directory, gone)
   throw new ShoalError(
     'UNREACHABLE',
     { peer: gone },
-    `peer ${gone} has exited; see its log, ${directory.logFile(gone)}`,
+    `peer ${gone} has exited${reason === undefined ? '' : `: ${reason}`}; see its log, ${directory.logFile(gone)}`,
   )
 }
 

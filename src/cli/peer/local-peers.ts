@@ -136,6 +136,12 @@ async function failureOf(name: string, logFile: string, logStart: number, how: s
   return new ShoalError(code, details, `peer ${name} did not start: ${error.message}${end}`)
 }
 
+/** The error with which a peer's log ends, if any. */
+export async function exitReason(directory: MeshDirectory, name: string): Promise<string | undefined> {
+  const log = (await readFile(directory.logFile(name), 'utf8').catch(() => '')).trimEnd()
+  return wireErrorIn(log.slice(log.lastIndexOf('\n') + 1))?.message
+}
+
 function wireErrorIn(line: string): WireError | undefined {
   const { error } = fieldsOf(line)
   const known = typeof error === 'object' && error !== null && 'code' in error && 'message' in error

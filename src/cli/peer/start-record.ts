@@ -38,6 +38,8 @@ const record = z.object({
 export type StartRecord = z.infer<typeof record>
 
 const placement = record.pick({ listen: true, announce: true, host: true, zone: true })
+/** A peer keeps these when it is started without them. */
+export const PLACEMENT_OPTIONS = Object.keys(placement.shape)
 
 /** Stores and returns the options of a new start. Addresses and failure domains that it omits stay as they were. */
 export async function renewStartRecord(
@@ -59,7 +61,7 @@ export function flagsOf({
   resultCache,
   allowChaos,
   ...values
-}: StartRecord): string[] {
+}: Partial<StartRecord>): string[] {
   const flags = announce.flatMap(address => ['--announce', address])
   for (const [name, value] of Object.entries(values))
     flags.push(`--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`, String(value))
@@ -68,6 +70,16 @@ export function flagsOf({
   else if (http !== undefined) flags.push('--http', http)
   if (resultCache === false) flags.push('--no-result-cache')
   if (allowChaos === true) flags.push('--allow-chaos')
+  return flags
+}
+
+/** The flag and value of each option that needs a flag. */
+export function flagsByOption(options: Partial<StartRecord>): Map<string, string[]> {
+  const flags = new Map<string, string[]>()
+  for (const [option, value] of Object.entries(options)) {
+    const words = option in record.shape ? flagsOf({ [option]: value }) : []
+    if (words.length > 0) flags.set(option, words)
+  }
   return flags
 }
 
