@@ -3,10 +3,10 @@ import { MEMBER_RECONCILER } from '../config.ts'
 import type { PeerTransport } from '../../net/index.ts'
 
 export interface DialSeedsParts {
-  transport: Pick<PeerTransport, 'dialAddress'>
+  transport: Pick<PeerTransport, 'dialAddress' | 'connections'>
   /** The user's seed addresses, with or without peer ids. */
   addresses: readonly string[]
-  /** True when this peer has found its mesh. */
+  /** True once the mesh has admitted this peer. To have heard of a leader is not enough: it may lack its address. */
   isFound: () => boolean
   signal: AbortSignal
   log: Logger
@@ -21,7 +21,19 @@ const ANSWERS_ENOUGH = 3
  * Dials the seeds, with staggered starts, until a few have answered or this peer has found its mesh. A returning peer
  * knows the members, but all their addresses may have changed. Any seed that answers supplies the current ones.
  */
-export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsParts): Promise<void> {
+export async function dialSeeds(parts: DialSeedsParts): Promise<void> {
+  const { transport, isFound, signal } = parts
+  const backoff = joinBackoff()
+  let answers = await dialSome(parts)
+  // The seeds that have answered may stop before they have named the members.
+  while (answers > 0 && !isFound() && !signal.aborted) {
+    await backoff.wait({ signal }).catch(() => {})
+    if (!transport.connections().some(({ role }) => role === 'peer')) answers = await dialSome(parts)
+  }
+}
+
+/** @returns how many seeds have answered */
+async function dialSome({ transport, addresses, ...parts }: DialSeedsParts): Promise<number> {
   const { isFound, signal, log } = parts
   const answered = new Set<PeerId>()
   const isDone = (): boolean => answered.size >= ANSWERS_ENOUGH || isFound() || signal.aborted
@@ -48,6 +60,7 @@ export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsPar
     dials.push(dial(address))
   }
   await Promise.all(dials)
+  return answered.size
 }
 
 /** Spaces a peer's attempts to reach its mesh and to be admitted. */

@@ -119,7 +119,7 @@ export class PeerMembership {
 
   /** Contacts the saved addresses, the members and the seeds or founders. Searches the LAN while `isLost`. */
   discover(isLost: () => boolean): void {
-    const { state, log } = this.#meshLog
+    const { state } = this.#meshLog
     const seeds = [...this.#knownBefore]
     for (const member of state.members.members()) {
       if (member.peerId !== this.#transport.self) seeds.push(...member.addresses)
@@ -128,7 +128,7 @@ export class PeerMembership {
     void dialSeeds({
       transport: this.#transport,
       addresses: [...(this.#options.join ?? []), ...(this.#options.founders ?? [])],
-      isFound: () => log.status().leader !== undefined,
+      isFound: () => this.#admitted,
       signal: this.#closing,
       log: this.#log,
     })

@@ -8,6 +8,10 @@ test('only a few of many seeds are dialled, and one that fails is replaced by th
   onTestFinished(() => stop.abort())
   await dialSeeds({
     transport: {
+      connections() {
+        stop.abort()
+        return [{ role: 'peer' }]
+      },
       async dialAddress(address) {
         dialled.add(address)
         if (address === 'p1') throw new Error('refused')
@@ -20,4 +24,23 @@ test('only a few of many seeds are dialled, and one that fails is replaced by th
     log: silentLogger,
   })
   expect([...dialled]).toEqual(['p0', 'p1', 'p2', 'p3'])
+})
+
+test('further seeds are dialled if those that have answered stop before the peer is admitted', async () => {
+  const answered = new Set<string>()
+  await dialSeeds({
+    transport: {
+      connections: () => [],
+      async dialAddress(address) {
+        if (answered.has(address)) throw new Error('refused')
+        answered.add(address)
+        return asPeerId(address)
+      },
+    },
+    addresses: ['p1', 'p2', 'p3', 'p4'],
+    isFound: () => answered.has('p4'),
+    signal: AbortSignal.timeout(30_000),
+    log: silentLogger,
+  })
+  expect([...answered]).toEqual(['p1', 'p2', 'p3', 'p4'])
 })
