@@ -96,6 +96,17 @@ test.for([
   expect(await filesRead(`select n from t where ${condition} order by n`)).toBe(files)
 })
 
+test.for([
+  [`'3.4' = n`, []],
+  [`n < '3.4'`, [0, 1, 2, 3]],
+  [`n > '11.5'`, [12, 13, 14]],
+  [`n between '2.4' and '5.5'`, [3, 4, 5]],
+  [`n > '2.5' and n < 5`, [3, 4]],
+] as const)('where %s does not round the text', async ([condition, values]) => {
+  const rows = await mesh.sql(`select n from '/t' where ${condition} order by n`).collect()
+  expect(rows.map(({ n }) => n)).toEqual(values)
+})
+
 test('each reference to a table skips files separately, and only where the result is unaffected', async () => {
   expect(
     await filesRead('select a.n from t a left join t b on a.n = b.n and a.n = 1 and b.n = 4 order by 1'),
@@ -118,18 +129,22 @@ test(
   async () => {
     for (let seed = 0; seed < runs(20, 600); seed++) {
       const dice = new Dice(seed)
-      const number = (text: string): string =>
-        dice.one(text, text, `'${text}'`, `${text}::double`, `${text}::float`)
+      const unquoted = (text: string): string => dice.one(text, text, `${text}::double`, `${text}::float`)
+      const number = (text: string): string => dice.one(unquoted(text), unquoted(text), `'${text}'`)
       const time = (day: number, hour: number): string =>
         `${dice.one('', 'date', 'timestamp', 'timestamptz')} '2024-01-${day} ${hour}:00:00${dice.one('', '.000999', '.0005')}'`
       const constants: Record<string, (k: number) => string> = {
-        n: k => number(`${k}${dice.one('', '.4', '.5')}`),
+        // DuckDB rounds a text to the column's type, so that '3.4' equals 3. Shoal compares it exactly.
+        n: k => dice.one(number(`${k}`), unquoted(`${k}${dice.one('.4', '.5')}`)),
         sparse: k => dice.one(`${k}`, 'null'),
         part: k => `${k % 3}`,
         big: k => number(`${9007199254740990n + BigInt(k)}`),
         d: k => dice.one(number(`${k / 2}`), `'nan'::double`, `'inf'::double`),
         f: k => number(`${k / 10}`),
-        m: k => number(`1000000000000000000.${String(k).padStart(2, '0')}${dice.one('', '5')}`),
+        m: k => {
+          const cents = `1000000000000000000.${String(k).padStart(2, '0')}`
+          return dice.one(number(cents), unquoted(`${cents}5`))
+        },
         s: () => `'${dice.one('', 'abc', 'abcy', 'abcz', 'b', 'é', '\uFFFD', '\uFFFF', '😀', '😀a', '😂')}'`,
         day: k => time(k + 1, dice.one(0, 12, 23)),
         ts: k => time(1, k),
