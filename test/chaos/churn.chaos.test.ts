@@ -112,7 +112,11 @@ async function leave(
   const mesh = await cluster.connect(...stayingOf(cluster).reverse())
   await mesh.drain(peer.id)
   await mesh.close()
-  await peer.drained()
+  await peer.drained().catch(async (cause: unknown) => {
+    await using other = await cluster.connect(...stayingOf(cluster))
+    const progress = JSON.stringify(await other.drainStatus(peer.id))
+    throw new Error(`${peer.name} has not left: ${progress}\n${peer.logTail(20)}`, { cause })
+  })
   took('a peer has left', performance.now() - startMs)
 }
 
