@@ -18,6 +18,7 @@ import {
 interface Scope {
   leaves: ReadonlyMap<SchemaTree, Leaf>
   unread: GroupReading['unread']
+  warn: GroupReading['warn']
   options: ParquetValueOptions
   parsers: ParquetParsers
   /** The field's name in errors. */
@@ -38,6 +39,7 @@ export interface GroupReading {
   checksums: boolean
   options: ParquetValueOptions
   parsersOf: (column: string) => Partial<ParquetParsers>
+  warn: (topic: string, text: string) => void
 }
 
 /** Yields the columns of a row group, in batches of `count` rows. */
@@ -45,7 +47,7 @@ export async function* groupColumns(
   group: RowGroup,
   reading: GroupReading,
 ): AsyncGenerator<{ count: number; columns: Map<string, DecodedArray> }, void, undefined> {
-  const { file, root, unread, options } = reading
+  const { file, root, unread, warn, options } = reading
   root.children.filter(({ path }) => reading.columns?.includes(path[0]!) ?? true).forEach(checkFieldNames)
   const chunks = chunksOf(group, reading)
   const trees = new Map(chunks.map(({ leaf }) => [leaf.schemaPath[1]!, leaf.parsers]))
@@ -56,7 +58,7 @@ export async function* groupColumns(
       const { name } = tree.element
       columns.set(
         name,
-        valuesOf(tree, { leaves, unread, options, parsers, name, definition: 0, repetition: 0 }),
+        valuesOf(tree, { leaves, unread, warn, options, parsers, name, definition: 0, repetition: 0 }),
       )
     }
     yield { count: batch.count, columns }
@@ -136,7 +138,7 @@ function presentValues(tree: SchemaTree, scope: Scope): DecodedArray {
   if (isListLike(tree)) return valuesOf(first, { ...scope, name: `${scope.name}[]` }, listItems)
   if (isMapLike(tree))
     return [...valuesOf(first, { ...scope, name: `${scope.name}{}` }, mapEntries)].map(entries =>
-      mapObject(entries, first),
+      mapObject(entries, first, scope),
     )
   const names = children.map(child => child.element.name)
   const fields = children.map((child, at) =>
@@ -174,7 +176,11 @@ function mapEntries({ path, children }: SchemaTree, scope: Scope): DecodedArray 
 }
 
 /** @param tree The map's repeated group. */
-function mapObject(entries: readonly [unknown, unknown][], { path, children }: SchemaTree): object {
+function mapObject(
+  entries: readonly [unknown, unknown][],
+  { path, children }: SchemaTree,
+  { warn }: Scope,
+): object {
   if (typeof entries[0]?.[0] !== 'object') return Object.fromEntries(entries)
   const { converted_type: converted, logical_type: logical } = children[0]!.element
   const isDay = (converted ?? logical?.type) === 'DATE'
@@ -183,10 +189,11 @@ function mapObject(entries: readonly [unknown, unknown][], { path, children }: S
   const map: object = Object.fromEntries(
     entries.map(([key, value]) => [key instanceof Date ? textOf(key) : key, value]),
   )
-  // Different days or bytes never have the same text. Of equal keys, Parquet takes the last.
-  const hasExactKeys = isDay || entries[0][0] instanceof Uint8Array
-  if (hasExactKeys || Object.keys(map).length === entries.length) return map
-  throw new ParquetValueError(
-    `column "${path[0]}" has a map with two keys that become the same property, such as times within one millisecond: read it with SQL`,
-  )
+  if (Object.keys(map).length < entries.length)
+    warn(
+      `merged keys in ${path[0]}`,
+      `column "${path[0]}" has a map with two keys that become the same property, such as times within one millisecond. ` +
+        'Only the last entry is kept: read it with SQL to keep different keys apart',
+    )
+  return map
 }

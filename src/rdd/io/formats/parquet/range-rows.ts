@@ -38,6 +38,7 @@ export async function* rangeRows(
     checksums: input.drops?.ignoresCorruptFiles === true,
     options,
     parsersOf: column => parsersOf(column, options, input),
+    warn: (topic, text) => input.warn(topic, text),
   }
   for (const group of matchingGroups(groups, layout, input)) yield* groupRows(group, opened, layout, reading)
 }
