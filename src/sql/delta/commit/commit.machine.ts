@@ -19,7 +19,7 @@ export const COMMIT = {
 } as const
 
 export type CommitRequest =
-  /** Moves the folder with the data and the pending commit into the table. */
+  /** Moves the folder with the data and the pending commit into the table, and its deletion vectors on to the root. */
   | { type: 'move' }
   /** Loads the latest version, and fails if the write conflicts with it. */
   | { type: 'validate'; heedsReservations: boolean }
@@ -32,7 +32,7 @@ export type CommitRequest =
   | { type: 'withdraw' }
   /** Checks whether that version is this write's commit. */
   | { type: 'read'; version: number }
-  /** Removes the data. */
+  /** Removes the data and the deletion vectors. */
   | { type: 'discard' }
 
 export type CommitEvent =

@@ -1,9 +1,11 @@
+import { posix } from 'node:path'
 import { z } from 'zod'
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { actionsOf } from '../log/actions.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
+import { inBatches } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { CommitMachine, type CommitEvent, type CommitOutcome, type CommitRequest } from './commit.machine.ts'
 import { checkConflicts, conflict, type ReadSet } from './conflicts.ts'
@@ -22,6 +24,8 @@ export interface PendingWrite {
   /** The `txnId` of its commit. */
   id: string
   staged: StagedWrite
+  /** The files of deletion vectors in the write's folder, relative to the table. The commit names them in its root. */
+  vectorFiles: readonly string[]
   /** Undefined for a new table. */
   readSet: ReadSet | undefined
 }
@@ -69,13 +73,18 @@ async function perform(
   options: AbortOptions,
 ): Promise<CommitEvent> {
   const { store } = files
-  const { path, staged, readSet } = write
+  const { path, staged, vectorFiles, readSet } = write
+  const inRoot = (file: string): string => `${path}/${posix.basename(file)}`
   const folder = `${path}/${staged.folder}`
   const pending = readSet === undefined ? staged.table : `${folder}/${PENDING_COMMIT}`
   switch (request.type) {
     case 'move':
       // An earlier attempt may have succeeded, or the table may be gone. The next steps detect both.
       await renamed(store.rename(`${staged.table}/${staged.folder}`, folder, options), 'ALREADY_EXISTS')
+      // Vectors follow the pending commit, which makes VACUUM spare them however old they are.
+      await inBatches(vectorFiles, file =>
+        renamed(store.rename(`${path}/${file}`, inRoot(file), options), 'ALREADY_EXISTS'),
+      )
       await readSet?.checkPending?.()
       return { type: 'done' }
     case 'validate': {
@@ -106,7 +115,9 @@ async function perform(
     case 'read':
       return { type: 'read', found: await ownerOf(files, write, request.version, options) }
     case 'discard':
+      // The folder goes first, so that no delayed rename moves a vector to the root afterwards.
       await store.remove(folder, { ...options, skipTrash: true })
+      await inBatches(vectorFiles, file => store.remove(inRoot(file), { ...options, skipTrash: true }))
       return { type: 'done' }
   }
 }

@@ -13,6 +13,12 @@ export const PENDING_COMMIT = '_commit.json'
 /** The folder of one write in its table. */
 export const DATA_FOLDER = /^data-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
 
+/** The folder of the write that a path below the table belongs to. Empty for other files. */
+export function writeFolderOf(path: string): string {
+  const [first = ''] = path.split('/', 1)
+  return first !== path && DATA_FOLDER.test(first) ? first : ''
+}
+
 /** CANCELLED without a cancellation by the caller comes from a peer that is shutting down. */
 const TRANSIENT: readonly ErrorCode[] = [
   'CONNECTION_LOST',

@@ -29,18 +29,15 @@ export function vectorFileName(uuid: string): string {
   return `deletion_vector_${uuid}.bin`
 }
 
-/** The inverse of `vectorPath`. @param folder Relative to the table. */
-export function vectorLocation(
-  folder: string,
-  uuid: string,
-): { storageType: string; pathOrInlineDv: string } {
+/** The inverse of `vectorPath`, for a file in the table's root. Trino refuses a folder whose name is not alphanumeric. */
+export function vectorLocation(uuid: string): { storageType: string; pathOrInlineDv: string } {
   const words = uuid.replaceAll('-', '').match(/.{8}/g) ?? []
   const digits = words.flatMap(word =>
     [4, 3, 2, 1, 0].map(
       power => Z85[Math.floor(Number.parseInt(word, 16) / Z85.length ** power) % Z85.length],
     ),
   )
-  return { storageType: 'u', pathOrInlineDv: folder + digits.join('') }
+  return { storageType: 'u', pathOrInlineDv: digits.join('') }
 }
 
 /** Decodes Z85, in which five characters stand for four bytes. @param path The data file, for the error. */

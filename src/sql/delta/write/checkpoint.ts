@@ -5,6 +5,7 @@ import { parseColumns } from '../../../rows/types/duckdb-types.ts'
 import { Database } from '../../duckdb/database.ts'
 import { columnsOption, literal } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { writeFolderOf } from '../commit/staged-write.ts'
 import type { Action } from '../log/actions.ts'
 import { checkpointName, LAST_CHECKPOINT, LOG_FOLDER } from '../log/log-files.ts'
 import type { Snapshot } from '../log/snapshot.ts'
@@ -37,8 +38,7 @@ const COLUMNS = Object.entries({
 /**
  * Writes a checkpoint if one is due after a commit.
  * @param base The table before the write.
- * @param folder The write's data folder. Files are renamed from there into the log, which fails if the table was
- * dropped.
+ * @param folder The write's data folder.
  */
 export async function checkpointIfDue(
   files: FileResolver,
@@ -51,10 +51,21 @@ export async function checkpointIfDue(
     version - checkpointVersion >= Math.max(CHECKPOINT_VERSIONS, tombstones.size / TOMBSTONES_PER_VERSION)
   if (version % TRY_EVERY_VERSIONS !== 0 || !isDue(base)) return
   const snapshot = await loadSnapshot(files, base.path, options)
-  if (snapshot !== undefined && isDue(snapshot)) await writeCheckpoint(files, snapshot, folder, options)
+  if (snapshot === undefined || !isDue(snapshot)) return
+  // The folder of a write that has only deleted rows is empty, so VACUUM may remove it at any time.
+  await writeCheckpoint(files, snapshot, liveFolderOf(snapshot) ?? folder, options)
 }
 
-/** Does nothing for a table whose checkpoints Shoal cannot write. @param folder Any data folder of the table. */
+/** The folder of some write that still has a data file in this version. */
+export function liveFolderOf({ files }: Snapshot): string | undefined {
+  return files.keys().map(writeFolderOf).find(folder => folder !== '')
+}
+
+/**
+ * Does nothing for a table whose checkpoints Shoal cannot write.
+ * @param folder Any data folder of the table. Files are renamed from there into the log, which fails if the table was
+ * dropped.
+ */
 export async function writeCheckpoint(
   files: FileResolver,
   snapshot: Snapshot,

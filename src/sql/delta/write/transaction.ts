@@ -80,6 +80,8 @@ export class Transaction implements Disposable {
   readonly keptTexts: StoredText[] = []
   /** The files that have got a new deletion vector. */
   readonly #marked: Add[] = []
+  /** The files with those vectors, by their staged paths relative to the table. */
+  readonly #vectorFiles: string[] = []
   readonly #id = randomUUID()
   readonly #context: WriteContext
   readonly #path: string
@@ -186,7 +188,8 @@ export class Transaction implements Disposable {
       ...(deletionVector && { deletionVector }),
     }))
     const { folder, written } = await this.#runJob(rows, { format: 'vectors', files })
-    const descriptors = descriptorsOf(folder, written)
+    for (const { path } of written) this.#vectorFiles.push(`${folder}/${path}`)
+    const descriptors = descriptorsOf(written)
     for (const [at, { add, changed }] of touched.entries()) {
       const vector = descriptors.get(files[at]!.path)
       const expected = (add.deletionVector?.cardinality ?? 0) + changed
@@ -279,7 +282,7 @@ export class Transaction implements Disposable {
       await change.stamp?.check(latest)
     }
     const readSet = base && { ...change, snapshot: base, checkLatest }
-    const version = await commit(files, { path, id, staged, readSet }, options)
+    const version = await commit(files, { path, id, staged, vectorFiles: this.#vectorFiles, readSet }, options)
     if (version === undefined) return undefined
 
     const ofText = this.adds.length > 0 ? this.#textWarnings.values() : []
@@ -290,7 +293,7 @@ export class Transaction implements Disposable {
     await checkpointIfDue(files, base, version, staged.folder, options).catch((error: unknown) =>
       warn(`version ${version} of ${path} was written, but its checkpoint was not: ${String(error)}`),
     )
-    if (this.adds.length + this.#marked.length === 0)
+    if (this.adds.length === 0)
       await files.store.remove(`${path}/${staged.folder}`, { signal, skipTrash: true }).catch(() => undefined)
     return version
   }

@@ -10,10 +10,10 @@ import { LogReplay, pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { inBatches } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { locateFiles, type DataFile } from '../read/data-files.ts'
-import { writeCheckpoint } from './checkpoint.ts'
+import { liveFolderOf, writeCheckpoint } from './checkpoint.ts'
 import { putVacuumMarker, removeFromLog, vacuumMarkers } from '../commit/log-markers.ts'
 import { DAY_MS, logRetentionMs, RETENTION_PROPERTY, retentionMs } from '../log/retention.ts'
-import { DATA_FOLDER, PENDING_COMMIT } from '../commit/staged-write.ts'
+import { DATA_FOLDER, PENDING_COMMIT, writeFolderOf } from '../commit/staged-write.ts'
 import { noTable } from './table-write.ts'
 import { checkWriterProtocol } from './writer-features.ts'
 
@@ -98,7 +98,7 @@ export async function vacuum(
   const single = garbage.filter(({ path }) => writeFolderOf(path) === '' || inUse.has(writeFolderOf(path)))
   const expired = await expiredLogFiles(files, before, unfinished, expiredMs, options)
   // A copy of the table can begin its log at the checkpoint, and so never shows a version whose data is gone.
-  const folder = [...live].map(writeFolderOf).find(name => name !== '')
+  const folder = liveFolderOf(snapshot)
   const isDue = garbage.length > 0 && snapshot.checkpointVersion !== snapshot.version
   if (!dryRun && isDue && folder !== undefined) await writeCheckpoint(files, snapshot, folder, options)
   if (!dryRun) {
@@ -243,10 +243,4 @@ async function everythingBelow(
 /** The name of a partition column may begin with an underscore. The change data feed expires like other data. */
 function isHidden(name: string): boolean {
   return name !== '_change_data' && /^[._][^=]*$/.test(name)
-}
-
-/** Empty for the files of other writers. */
-function writeFolderOf(path: string): string {
-  const [first = ''] = path.split('/', 1)
-  return first !== path && DATA_FOLDER.test(first) ? first : ''
 }

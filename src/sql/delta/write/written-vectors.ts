@@ -16,13 +16,13 @@ export type WrittenVectors = z.output<typeof writtenVectors>
 
 type Descriptor = NonNullable<Add['deletionVector']>
 
-/** The new vector of each data file, by its path. @param folder That of the files, relative to the table. */
-export function descriptorsOf(folder: string, files: readonly WrittenFile[]): Map<string, Descriptor> {
+/** The new vector of each data file, by its path. The vectors' files must move to the table's root. */
+export function descriptorsOf(files: readonly WrittenFile[]): Map<string, Descriptor> {
   const descriptors = new Map<string, Descriptor>()
   for (const { statistics } of files) {
     const { id, vectors } = writtenVectors.parse(JSON.parse(statistics.json))
     for (const { path, offset, sizeBytes, cardinality } of vectors)
-      descriptors.set(path, { ...vectorLocation(folder, id), offset, sizeInBytes: sizeBytes, cardinality })
+      descriptors.set(path, { ...vectorLocation(id), offset, sizeInBytes: sizeBytes, cardinality })
   }
   return descriptors
 }
