@@ -10,6 +10,7 @@ export const COMMITS: Record<string, string> = {
   '0.4.0': '41714c5f',
   '0.5.0': '627a0f17',
   '0.6.0': '2ae96c56',
+  '0.7.0': '6b0d4c45',
 }
 export const PREVIOUS = '0.6.0'
 
