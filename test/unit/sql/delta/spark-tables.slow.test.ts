@@ -145,9 +145,11 @@ test.for([
 ] as const)('a DELETE %s', async ([, path, writesVector]) => {
   const mesh = start()
   const expected = await mesh.sql(`from '${path}' where id % 11 <> 2 order by id`).collect()
+  const vectorCount = () => mesh.files.list(path).filter(file => file.endsWith('.bin')).length
+  const before = vectorCount()
   await mesh.execute(`delete from '${path}' where id % 11 = 2`)
   expect(await mesh.sql(`from '${path}' order by id`).collect()).toEqual(expected)
-  expect(mesh.files.list(path).some(file => /data-.*deletion_vector/.test(file))).toBe(writesVector)
+  expect(vectorCount() > before).toBe(writesVector)
 })
 
 test('a checkpoint preserves the deletion vectors of files and tombstones', async () => {
