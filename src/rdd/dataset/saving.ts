@@ -1,5 +1,5 @@
 import { hasCode } from '../../base/errors.ts'
-import { cannotAppend, SAVE_MODES, type SaveMode } from '../../base/output-layout.ts'
+import { SAVE_MODES, type SaveMode } from '../../base/output-layout.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
@@ -15,6 +15,7 @@ import { isRemotePath } from '../plan/remote-access.ts'
 import { checkPlainAppend, fittedToFolders } from './appending.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
+import { refuseAppendToTable, warnOfOverwrittenTables } from './table-outputs.ts'
 
 /**
  * Every save to the mesh takes three steps. It creates a staging directory. Each task stores its part there, and the
@@ -84,31 +85,24 @@ export async function checkOutput(
     )
   }
   if (mode === 'append') {
-    // The path may be the folder of one of its partitions.
-    const roots = new Set([path, path.replace(/(?:\/[^/=]*=[^/]*)+\/*$/, '')])
-    if (
-      (
-        await Promise.all([...roots].map(root => environment.tableSink.isTable(files, root, { signal })))
-      ).includes(true)
-    )
-      throw cannotAppend(
-        path,
-        `it belongs to a Delta table, whose readers would not see these files: use saveAsTable() with mode: 'append', or INSERT`,
-      )
+    await refuseAppendToTable(environment, path, { signal })
     await files.checkOutput(path, { signal, append: layout })
     if (layout.format === 'plain')
       await checkPlainAppend(files, path, operator === 'saveAsObjectFile', { signal })
     return true
   }
   // In the mesh, tasks write to a staging directory, so none of them would notice an invalid path.
-  if (mode === 'overwrite' && isRemotePath(path)) return true
   try {
-    await files.checkOutput(path, { signal })
-    return true
+    if (mode !== 'overwrite' || !isRemotePath(path)) {
+      await files.checkOutput(path, { signal })
+      return true
+    }
   } catch (error) {
     if (mode === 'errorIfExists' || !hasCode(error, 'ALREADY_EXISTS')) throw error
-    return mode === 'overwrite'
   }
+  if (mode !== 'overwrite') return false
+  await warnOfOverwrittenTables(environment, operator, path, { signal })
+  return true
 }
 
 /**

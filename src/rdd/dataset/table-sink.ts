@@ -8,7 +8,7 @@ import type { ActionOptions } from './run.ts'
 export interface TableSink {
   /** Implements `RDD.saveAsTable`. */
   save(dataset: Dataset, name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable>
-  /** Whether the directory is a table, whose readers would miss files that a plain save appends. */
+  /** Whether the directory is a table, which a plain save would damage or delete. */
   isTable(files: FileResolver, path: string, options: AbortOptions): Promise<boolean>
 }
 
