@@ -184,7 +184,8 @@ export class SqlContext extends DatasetContext {
   ): AsyncIterable<ChangeBatch<StoredRow<Name>, ChangeType>>
   /**
    * Yields a stored table's content as inserts, and then the rows that its commits insert and delete, in batches. The
-   * checkpoint records the progress. A batch shuffles only for commits that both add and remove files.
+   * checkpoint records the progress. A batch shuffles only for commits that both add and remove files. The table may
+   * also be a path, in the mesh or in S3.
    * @example
    * await mesh.execute('create table changed_shops as select 1 as id')
    * for await (const batch of mesh.tableChanges('changed_shops', { checkpoint: 'shops' }))

@@ -1,3 +1,4 @@
+import { isS3Path } from '../../rdd/plan/remote-access.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
 import { findStored, tablePath } from '../sources/catalog/catalog.ts'
@@ -121,7 +122,10 @@ function parseDescribe(cursor: Cursor): ParsedStatement {
 
 async function storedPath(session: Session, name: string): Promise<string | undefined> {
   if (session.isRegistered(name)) return undefined
-  if (isPathName(name)) return /^\/[^\\*?[{]+$/.test(name) ? name.replace(/\/+$/, '') : undefined
+  if (isPathName(name)) {
+    const isAvailable = name.startsWith('/') || (isS3Path(name) && !session.meshOnly)
+    return isAvailable && /^.[^\\*?[{]+$/.test(name) ? name.replace(/\/+$/, '') : undefined
+  }
   const { view, isTable } = await findStored(session.files, name, { signal: session.signal })
   return isTable && view === undefined ? tablePath(name) : undefined
 }

@@ -1,5 +1,7 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withReruns } from '../delta/commit/conflicts.ts'
+import { asVacuumConflict } from '../delta/commit/vacuum-conflicts.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
 import { Database } from '../duckdb/database.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
@@ -16,7 +18,7 @@ import { parseStatement } from './parse-statement.ts'
 import { replaceWhere } from './row-changes/replace-where.ts'
 import { Script } from './script.ts'
 import type { Binding } from './select/pins.ts'
-import type { ParsedStatement, ScriptQuery, Session, StatementReport } from './session.ts'
+import type { Outcome, ParsedStatement, ScriptQuery, Session, StatementReport } from './session.ts'
 
 /** The context of a query within a script. */
 export interface QueryOrigin extends Binding {
@@ -104,7 +106,7 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const { rows, values, ...report } = await withReruns(() => statement.run(this.session), this.session)
+        const { rows, values, ...report } = await withReruns(() => this.#attempt(statement), this.session)
         if (statement.writes !== undefined && report.version !== undefined && !report.skipped)
           await maintainTable(this.session, { path: statement.writes, version: report.version })
         const bound =
@@ -115,6 +117,15 @@ class ScriptRun<Query extends ScriptQuery> {
           index === statements.length - 1,
         )
       })
+  }
+
+  async #attempt(statement: ParsedStatement): Promise<Outcome> {
+    let base: Snapshot | undefined
+    try {
+      return await statement.run({ ...this.session, onTarget: table => (base = table) })
+    } catch (error) {
+      throw await asVacuumConflict(error, base, this.session)
+    }
   }
 
   /** With a `txn`, a script must have its effect once, however often it runs. @throws SQL_REFUSED */

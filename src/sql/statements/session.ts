@@ -1,4 +1,5 @@
 import type { TypedColumn } from '../../rows/types/data-type.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
 import type { TouchedFile, Transaction, WriteContext } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
@@ -97,6 +98,8 @@ export interface Session extends WriteContext {
   /** For the commit of an UPDATE, DELETE or MERGE. */
   stamp?: CommitStamp
   meshOnly: boolean
+  /** Gets each version of its target that the statement loads in order to change it. */
+  onTarget?: (table: Snapshot) => void
   /** MERGE, and INSERT by name, add the columns that the table lacks. */
   mergeSchema?: boolean
   isRegistered(name: string): boolean

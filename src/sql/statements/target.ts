@@ -1,23 +1,24 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import { targetPath, writablePath } from '../sources/catalog/catalog.ts'
+import { isExternal, readablePath, readPath, targetPath } from '../sources/catalog/catalog.ts'
+import { checkInMesh } from '../sources/catalog/named-tables.ts'
 import { located, withPosition } from '../parser/source-text.ts'
 import { isSign } from '../parser/tokens.ts'
 import type { Cursor } from './cursor.ts'
 import type { Script } from './script.ts'
 import type { Outcome, Session } from './session.ts'
 
-/** The table or view that a statement creates, changes or drops. */
+/** The table or view that a statement creates, changes, drops or describes. */
 export class Target {
-  /** A name, or a path of the mesh. */
+  /** A name, or a path. */
   readonly name: string
   readonly path: string
   readonly position: number
   readonly #script: Script
 
-  /** @throws SQL_INVALID, SQL_REFUSED */
-  constructor(cursor: Cursor) {
+  /** @param access A table that is only read may be outside the mesh. @throws SQL_INVALID, SQL_REFUSED */
+  constructor(cursor: Cursor, access: 'read' | 'write' = 'write') {
     this.#script = cursor.script
     this.position = cursor.position
     // Queries would read it as a number.
@@ -26,14 +27,14 @@ export class Target {
     this.name = cursor.name('the name of a table')
     if (isSign(cursor.next, '.')) throw cursor.refused('there are no schemas: a table has a plain name')
     try {
-      this.path = targetPath(this.name)
+      this.path = access === 'read' ? readPath(this.name) : targetPath(this.name)
     } catch (error) {
       throw error instanceof ShoalError ? located(error, cursor.script.text, this.position) : error
     }
   }
 
   get isPath(): boolean {
-    return this.name.startsWith('/')
+    return this.name.startsWith('/') || isExternal(this.name)
   }
 
   /** The target's fields in a `StatementReport`. */
@@ -75,8 +76,12 @@ export class Target {
     const { files, signal } = session
     const { name, path } = this
     this.checkNotRegistered(session)
-    const snapshot = await loadSnapshot(files, await writablePath(files, name, { signal }), { signal })
-    if (snapshot !== undefined) return snapshot
+    if (session.meshOnly) checkInMesh(path)
+    const snapshot = await loadSnapshot(files, await readablePath(files, name, { signal }), { signal })
+    if (snapshot !== undefined) {
+      session.onTarget?.(snapshot)
+      return snapshot
+    }
     if (!this.isPath) throw this.invalid(`there is no table ${name}`)
     throw withPosition(
       new ShoalError('NOT_FOUND', { path }, `there is no Delta table at ${path}`),

@@ -22,7 +22,7 @@ const HISTORY = `
 /** `DESCRIBE HISTORY t [LIMIT n]`, after its first word. */
 export function parseHistory(cursor: Cursor): ParsedStatement {
   cursor.expect('history')
-  const target = new Target(cursor)
+  const target = new Target(cursor, 'read')
   const limit = cursor.accept('limit') ? cursor.wholeNumber('a number of versions') : null
   cursor.end()
   return {

@@ -131,11 +131,12 @@ export async function withReruns<T>(
   }
 }
 
-export function conflict(path: string, reason: string): ShoalError<'WRITE_CONFLICT'> {
+export function conflict(path: string, reason: string, options?: ErrorOptions): ShoalError<'WRITE_CONFLICT'> {
   return new ShoalError(
     'WRITE_CONFLICT',
     { path, expiresAtMs: Date.now() },
     `nothing was written to ${path}: ${reason}. Run the query and the write again`,
+    options,
   )
 }
 

@@ -58,7 +58,10 @@ export async function checkpointIfDue(
 
 /** The folder of some write that still has a data file in this version. */
 export function liveFolderOf({ files }: Snapshot): string | undefined {
-  return files.keys().map(writeFolderOf).find(folder => folder !== '')
+  return files
+    .keys()
+    .map(writeFolderOf)
+    .find(folder => folder !== '')
 }
 
 /**

@@ -10,6 +10,7 @@ import { fieldNamed } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { withReruns, type ReadSet } from '../commit/conflicts.ts'
+import { asVacuumConflict } from '../commit/vacuum-conflicts.ts'
 import { partitionKey } from './partition-values.ts'
 import { overwriteWarning, skipWarning } from './save-warnings.ts'
 import {
@@ -76,10 +77,14 @@ export async function writeRows(
   const path = posix.resolve('/', given)
   const { txn } = write
   const options = { signal: context.signal }
+  // These options say what is to happen to whatever the table holds by then.
+  const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
   using stack = new DisposableStack()
+  let lastBase: Snapshot | undefined
   let rows: TableRows | undefined
   const attempt = async (widenedVersions: readonly number[]): Promise<SavedTable> => {
     const base = await existingTable(context.files, path, write, options)
+    lastBase = base
     if (base === undefined && isIncremental(write)) {
       checkMode(path, base, write)
       rows ??= stack.use(await open())
@@ -94,9 +99,10 @@ export async function writeRows(
     const saved = await writeOnce({ ...context, widenedVersions }, path, base, write, rows)
     return saved ?? (await attempt(widenedVersions))
   }
-  // These options say what is to happen to whatever the table holds by then.
-  const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
-  const widening = (): Promise<SavedTable> => withWidening(attempt, widen)
+  const widening = (): Promise<SavedTable> =>
+    withWidening(attempt, widen).catch(async (error: unknown) => {
+      throw isRerun || write.isStatement ? await asVacuumConflict(error, lastBase, context) : error
+    })
   return await (isRerun && !write.isStatement ? withReruns(widening, context) : widening())
 }
 

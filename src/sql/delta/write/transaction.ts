@@ -282,7 +282,11 @@ export class Transaction implements Disposable {
       await change.stamp?.check(latest)
     }
     const readSet = base && { ...change, snapshot: base, checkLatest }
-    const version = await commit(files, { path, id, staged, vectorFiles: this.#vectorFiles, readSet }, options)
+    const version = await commit(
+      files,
+      { path, id, staged, vectorFiles: this.#vectorFiles, readSet },
+      options,
+    )
     if (version === undefined) return undefined
 
     const ofText = this.adds.length > 0 ? this.#textWarnings.values() : []

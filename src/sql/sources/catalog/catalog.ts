@@ -7,7 +7,7 @@ import { isDeltaTable } from '../../delta/read/delta-path.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import { shownPath } from '../../../rdd/plan/remote-access.ts'
+import { isS3Path, shownPath } from '../../../rdd/plan/remote-access.ts'
 import { isPathName } from '../../parser/table-names.ts'
 
 /**
@@ -61,10 +61,25 @@ export function checkName(name: string): void {
     throw sqlInvalid(`${JSON.stringify(shownPath(name))} cannot name a table or view: ${fault}`)
 }
 
+/** Whether the name of a table is a URL, and so not in the mesh. */
+export function isExternal(name: string): boolean {
+  return /^(?:file:|\w+:\/\/)/i.test(name)
+}
+
+/** As `targetPath`, for a table that is only read. It may also be in S3, or on this machine. */
+export function readPath(name: string): string {
+  if (!isExternal(name)) return targetPath(name)
+  if (!isS3Path(name) && !/^file:/i.test(name))
+    throw sqlRefused(`tables are read in the mesh, in S3 or at a file: path, not at ${shownPath(name)}`)
+  if (shownPath(name) !== name)
+    throw sqlInvalid(`the path of a table has no credentials: name it as ${shownPath(name)}`)
+  return name.replace(/\/+$/, '')
+}
+
 /** Checks the name or path of a table that is written, without a lookup. @throws SQL_INVALID, SQL_REFUSED */
 export function targetPath(name: string): string {
   if (typeof name !== 'string') throw sqlInvalid('the name of a table is a string')
-  if (/^(?:file:|\w+:\/\/)/i.test(name))
+  if (isExternal(name))
     throw sqlRefused(
       `tables are written in the mesh, not at ${shownPath(name)}: use a name, or a path such as '/lake/events'`,
     )
@@ -90,6 +105,15 @@ export async function writablePath(
   if ((await findStored(files, name, options)).view !== undefined)
     throw sqlInvalid(`${name} is a view, not a table`)
   return path
+}
+
+/** As `writablePath`, for a table that is only read. */
+export async function readablePath(
+  files: FileResolver,
+  name: string,
+  options: AbortOptions,
+): Promise<string> {
+  return isExternal(name) ? readPath(name) : await writablePath(files, name, options)
 }
 
 export async function findStored(

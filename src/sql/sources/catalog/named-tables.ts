@@ -333,7 +333,7 @@ function isLocal(path: string): boolean {
 }
 
 /** For the option `meshOnly`. @throws SQL_REFUSED */
-function checkInMesh(path: string): void {
+export function checkInMesh(path: string): void {
   if (isLocal(path) || isRemotePath(path))
     throw sqlRefused(
       `only files of the mesh are available here, not ${shownPath(path)}: store it first, with \`shoal fs put\``,

@@ -91,7 +91,7 @@ async function commitProperties(
 
 /** `SHOW TBLPROPERTIES t [(key)]`, after its first two words. */
 export function parseShowProperties(cursor: Cursor): ParsedStatement {
-  const target = new Target(cursor)
+  const target = new Target(cursor, 'read')
   const keys = cursor.next === undefined ? undefined : parseList(cursor, parseKey)
   cursor.end()
   return {

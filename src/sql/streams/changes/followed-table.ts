@@ -1,22 +1,29 @@
 import { hash } from 'node:crypto'
 import { ShoalError } from '../../../base/errors.ts'
-import type { AbortOptions } from '../../../base/time/deadline.ts'
+import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { commitName, LOG_FOLDER } from '../../delta/log/log-files.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
-import { isMissing } from '../../delta/log/table-files.ts'
+import { contentsOf, filesBelow, isMissing } from '../../delta/log/table-files.ts'
 import { loadSnapshot } from '../../delta/log/table-log.ts'
-import { commitsAfter } from '../../delta/read/commits.ts'
+import { commitsAfter, type Commit } from '../../delta/read/commits.ts'
 import { noTable } from '../../delta/write/table-write.ts'
+import { isExternal } from '../../sources/catalog/catalog.ts'
 import { changeDataNote, takenChangeName } from '../../sources/changes-source.ts'
 import type { TablePosition } from '../checkpoint-record.ts'
+import type { Retry } from '../outages.ts'
 import { awaitsTable, BEFORE_CREATION } from '../waiting-versions.ts'
 import type { TableChangesOptions } from './options.ts'
 import { contentOf, fileCountOf, type Unit } from './units.ts'
 
+/** Only the mesh reports changes, so a log elsewhere is read again after this pause. */
+const POLL_MS = 1_000
+
 /** Reads the log of a loop's table from a position on, and says what to do when that is impossible. */
 export class FollowedTable {
   readonly path: string
+  /** Outlasts an outage of S3, if the loop follows the table. */
+  readonly retry: Retry
   readonly #files: FileResolver
   readonly #options: TableChangesOptions
   readonly #abort: AbortOptions
@@ -24,9 +31,11 @@ export class FollowedTable {
   #lastRead: Snapshot | undefined
   /** The state of the log's directory when `changed` last returned. */
   #revision: Awaited<ReturnType<FileResolver['store']['watch']>> | undefined
+  #hasPolled = false
 
-  constructor(files: FileResolver, path: string, options: TableChangesOptions) {
+  constructor(files: FileResolver, path: string, options: TableChangesOptions, retry: Retry) {
     this.path = path
+    this.retry = retry
     this.#files = files
     this.#options = options
     this.#abort = { signal: options.signal }
@@ -34,20 +43,36 @@ export class FollowedTable {
 
   /** @param version By default, the latest. */
   load(version?: number): Promise<Snapshot | undefined> {
-    return loadSnapshot(this.#files, this.path, { ...this.#abort, version })
+    return this.retry(() => loadSnapshot(this.#files, this.path, { ...this.#abort, version }))
   }
 
   /** Resolves when the log may have changed since the previous call. The first call does not wait. */
   async changed(): Promise<void> {
+    if (isExternal(this.path)) {
+      if (this.#hasPolled) await sleep(POLL_MS, this.#abort)
+      this.#hasPolled = true
+      return
+    }
     this.#revision = await this.#files.store.watch(`${this.path}/${LOG_FOLDER}`, this.#revision, this.#abort)
   }
 
   async positionAt(version: number, doneFiles?: number): Promise<TablePosition> {
-    const commit = await this.#files.store.read(
-      `${this.path}/${LOG_FOLDER}/${commitName(version)}`,
-      this.#abort,
-    )
+    const commit = await this.retry(() => this.#readCommit(version))
     return { version, doneFiles, digest: commit && hash('sha256', commit) }
+  }
+
+  /** Undefined if the log lacks it. */
+  async #readCommit(version: number): Promise<Uint8Array | undefined> {
+    const name = `${LOG_FOLDER}/${commitName(version)}`
+    if (!isExternal(this.path)) return await this.#files.store.read(`${this.path}/${name}`, this.#abort)
+    try {
+      const found = await filesBelow(this.#files, this.path, [name], this.#abort)
+      const [commit] = await Array.fromAsync(contentsOf(this.#files, found, this.#abort))
+      return commit?.content
+    } catch (error) {
+      if (isMissing(error)) return undefined
+      throw error
+    }
   }
 
   /** The position at which a `startingVersion` comes next. @throws NOT_FOUND */
@@ -84,14 +109,30 @@ export class FollowedTable {
 
   /** What follows a position, up to the version `last`. */
   async *unitsFrom({ version, doneFiles }: TablePosition, last: number): AsyncGenerator<Unit> {
-    const { path, overtaken } = this
+    const { overtaken } = this
     if (this.#lastRead?.version !== version) this.#lastRead = await this.load(version).catch(overtaken)
     const base = this.#lastRead
     if (base === undefined) throw this.#stopped('it was dropped')
     if (doneFiles !== undefined) yield* contentOf(base, doneFiles)
-    const options = { ...this.#abort, overtaken }
-    for await (const commit of commitsAfter(this.#files, base, { path, version: last }, options)) {
-      this.#lastRead = commit.table
+    yield* this.#commitsAfter(base, last)
+  }
+
+  async *#commitsAfter(base: Snapshot, last: number): AsyncGenerator<Commit> {
+    const { path, overtaken } = this
+    const commitsFrom = (table: Snapshot): AsyncGenerator<Commit, void> =>
+      commitsAfter(this.#files, table, { path, version: last }, { ...this.#abort, overtaken })
+    let table = base
+    let commits = commitsFrom(table)
+    // An error ends a generator, so the next try needs a new one.
+    const restart = (error: unknown): never => {
+      commits = commitsFrom(table)
+      throw error
+    }
+    for (;;) {
+      const { done, value: commit } = await this.retry(() => commits.next().catch(restart))
+      if (done) return
+      table = commit.table
+      this.#lastRead = table
       yield commit
     }
   }

@@ -4,7 +4,7 @@ import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { noTable } from '../../delta/write/table-write.ts'
 import type { WriteContext } from '../../delta/write/transaction.ts'
-import { writablePath } from '../../sources/catalog/catalog.ts'
+import { readablePath } from '../../sources/catalog/catalog.ts'
 import { changesSource, checkChangeNames, checkedKeys, keyColumns } from '../../sources/changes-source.ts'
 import type { ChangeFeed } from '../../sources/table-source.ts'
 import { Pins, type Binding } from '../../statements/select/pins.ts'
@@ -12,6 +12,7 @@ import { batchLoop, limitsOf, type BatchLimits } from '../batch-loop.ts'
 import type { Batch } from '../batch.ts'
 import type { CheckpointHead, Step } from '../checkpoint-record.ts'
 import { sequencesOf } from '../checkpoint-store.ts'
+import { outageRetry } from '../outages.ts'
 import type { Progress, StreamSource } from '../source.ts'
 import { FollowedTable } from './followed-table.ts'
 import type { TableChangesOptions } from './options.ts'
@@ -32,7 +33,8 @@ export async function* tableChanges<Rows extends Countable>(
 ): AsyncGenerator<{ rows: Rows } & Batch, void, undefined> {
   const { files, frameOf } = context
   const { checkpoint, follow, startingVersion, signal } = options
-  const table = new FollowedTable(files, await writablePath(files, name, { signal }), options)
+  const path = await readablePath(files, name, { signal })
+  const table = new FollowedTable(files, path, options, outageRetry(options, context.warn))
   const source = new TableChanges(table, frameOf, options)
   const mayWait = follow && (typeof startingVersion !== 'number' || startingVersion === 0)
   // A mistyped name must not leave a checkpoint that belongs to it.
@@ -127,7 +129,8 @@ class TableChanges<Rows extends Countable> implements StreamSource<{ rows: Rows 
     await this.#table.check(head.position)
     // Keys would cost a shuffle, and do not change the number of rows.
     const withoutKeys = { ...this.#feed, keys: undefined }
-    const isBatch = group.hasRows() ?? (await this.#rowsOf(group, withoutKeys).count({ signal })) > 0
+    const count = (): Promise<number> => this.#rowsOf(group, withoutKeys).count({ signal })
+    const isBatch = group.hasRows() ?? (await this.#table.retry(count)) > 0
     this.#planned = group
     return { isBatch, position, size: group.units.length, remaining: latest.version - position.version }
   }
