@@ -98,7 +98,7 @@ export interface Session extends WriteContext {
   /** For the commit of an UPDATE, DELETE or MERGE. */
   stamp?: CommitStamp
   meshOnly: boolean
-  /** Gets each version of its target that the statement loads in order to change it. */
+  /** Gets each version of its target that the statement loads. */
   onTarget?: (table: Snapshot) => void
   /** MERGE, and INSERT by name, add the columns that the table lacks. */
   mergeSchema?: boolean

@@ -78,10 +78,8 @@ export class Target {
     this.checkNotRegistered(session)
     if (session.meshOnly) checkInMesh(path)
     const snapshot = await loadSnapshot(files, await readablePath(files, name, { signal }), { signal })
-    if (snapshot !== undefined) {
-      session.onTarget?.(snapshot)
-      return snapshot
-    }
+    if (snapshot !== undefined) session.onTarget?.(snapshot)
+    if (snapshot !== undefined) return snapshot
     if (!this.isPath) throw this.invalid(`there is no table ${name}`)
     throw withPosition(
       new ShoalError('NOT_FOUND', { path }, `there is no Delta table at ${path}`),
