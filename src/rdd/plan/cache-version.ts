@@ -1,4 +1,4 @@
-import { narrowInputs, type PartitionOf } from './plan-graph.ts'
+import { narrowAncestry, type PartitionOf } from './plan-graph.ts'
 import type { Plan } from './plan.ts'
 import type { ShuffleInput } from './task.ts'
 
@@ -15,15 +15,7 @@ export function cacheVersion(
 ): string | undefined {
   if (shuffles.length === 0) return undefined
   const read = new Set<number>()
-  const seen = new Set<string>()
-  const walk = ({ node, partition }: PartitionOf): void => {
-    const key = `${node} ${partition}`
-    if (seen.has(key)) return
-    seen.add(key)
-    if (plan.nodes[node]!.op === 'shuffle') read.add(node)
-    for (const input of narrowInputs(plan, node, partition)) walk(input)
-  }
-  walk(root)
+  for (const { node } of narrowAncestry(plan, root)) if (plan.nodes[node]!.op === 'shuffle') read.add(node)
   if (read.size === 0) return undefined
   return shuffles
     .filter(({ node }) => read.has(node))

@@ -63,6 +63,28 @@ export function narrowInputs(plan: Plan, id: NodeId, partition: number): Partiti
   }
 }
 
+/**
+ * A partition and those that it is computed from, back to the nearest shuffles, in the order in which a task first reads
+ * them. Each comes once: in a loop that reads its state twice, the paths to a partition double with each iteration.
+ * @param isLast Whether to leave out the inputs of a partition.
+ */
+export function* narrowAncestry(
+  plan: Plan,
+  root: PartitionOf,
+  isLast: (each: PartitionOf) => boolean = () => false,
+): Generator<PartitionOf, undefined> {
+  const seen = new Set<number>()
+  const stack = [root]
+  for (let each = stack.pop(); each !== undefined; each = stack.pop()) {
+    const key = each.partition * plan.nodes.length + each.node
+    if (seen.has(key)) continue
+    seen.add(key)
+    yield each
+    if (isLast(each)) continue
+    for (const input of narrowInputs(plan, each.node, each.partition).reverse()) stack.push(input)
+  }
+}
+
 /** Maps a partition of a union to its parent's partition. */
 function unionInput(plan: Plan, parents: readonly NodeId[], partition: number): PartitionOf[] {
   let rest = partition

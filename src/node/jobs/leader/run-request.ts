@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import {
   JOBS,
   cachedBlockId,
-  narrowInputs,
+  narrowAncestry,
   partitionInputs,
   type PartitionOf,
   type Plan,
@@ -83,11 +83,14 @@ function withPrefetch(
 }
 
 /** The shuffle partitions that a partition depends on, excluding those upstream of a cached partition. */
-function* bucketsRead(plan: Plan, of: PartitionOf, cache: CacheTracker): Generator<PartitionOf, undefined> {
-  const { op, cached, fingerprint } = plan.nodes[of.node]!
-  if (cached && cache.peers(fingerprint, of.partition).length > 0) return
-  if (op === 'shuffle') yield of
-  for (const input of narrowInputs(plan, of.node, of.partition)) yield* bucketsRead(plan, input, cache)
+function bucketsRead(plan: Plan, root: PartitionOf, cache: CacheTracker): IteratorObject<PartitionOf> {
+  const isCached = ({ node, partition }: PartitionOf): boolean => {
+    const { cached, fingerprint } = plan.nodes[node]!
+    return cached && cache.peers(fingerprint, partition).length > 0
+  }
+  return narrowAncestry(plan, root, isCached).filter(
+    each => plan.nodes[each.node]!.op === 'shuffle' && !isCached(each),
+  )
 }
 
 /** Where and in which format result tasks write their part files. */

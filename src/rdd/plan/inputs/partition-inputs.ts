@@ -1,4 +1,4 @@
-import { narrowInputs } from '../plan-graph.ts'
+import { narrowAncestry } from '../plan-graph.ts'
 import { blocksRead, blocksWithin } from './file-layout.ts'
 import { ofPart } from '../fragment.ts'
 import type { NodeId, Plan, StoredFile } from '../plan.ts'
@@ -20,7 +20,7 @@ export interface PartitionInputs {
 /** The inputs of one partition of `root`, back to the nearest shuffles. The leader places its task near them. */
 export function partitionInputs(plan: Plan, root: NodeId, partition: number): PartitionInputs {
   const inputs: PartitionInputs = { blocks: [], cached: [] }
-  const walk = (id: NodeId, index: number): void => {
+  for (const { node: id, partition: index } of narrowAncestry(plan, { node: root, partition })) {
     const node = plan.nodes[id]!
     if (node.cached) inputs.cached.push({ fingerprint: node.fingerprint, partition: index })
     if (node.op === 'parallelize') inputs.blocks.push(...blockIdsOf(node.slices[index]))
@@ -45,9 +45,7 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
         inputs.blocks.push(...blocksRead(file, range), ...footer.map(({ blockId }) => blockId))
       }
     }
-    for (const input of narrowInputs(plan, id, index)) walk(input.node, input.partition)
   }
-  walk(root, partition)
   inputs.blocks = inputs.blocks.filter(blockId => !isRemoteBlock(blockId))
   return inputs
 }

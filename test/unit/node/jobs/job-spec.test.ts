@@ -24,3 +24,19 @@ it('lists block holders for a partition with few blocks, and only preferred peer
   expect(Object.values(holders)).toEqual([{ 0: { b0: ['ada'] } }])
   expect(Object.values(preferred)).toEqual([{ 0: ['ada'], 1: ['bob', 'cy'] }])
 })
+
+it('visits a shared node once in the plan of an older client, which refuses no uncached loop', () => {
+  const maker = new PlanMaker()
+  const files = [{ path: '/a', fileId: 'f', blocks: [{ blockId: 'b', bytes: 1 }] }]
+  const parts = [[{ file: 0, start: 0, end: 1 }]]
+  let state = maker.node({ op: 'files', path: '/', files, parts, partitions: 1, read: maker.fn(() => []) })
+  for (let i = 0; i < 10_000; i++)
+    state = maker.node({ op: 'cogroup', parents: [state, state], partitions: 1 })
+  const requester = { client: asPeerId('ada'), relay: asPeerId('ada'), epoch: 0 }
+  const { preferred } = jobSpec(
+    { jobId: 'job', name: 'count', session: 'session', requester, accepted: [] },
+    maker.plan({ kind: 'count' }),
+    { cache: new CacheTracker(), holdersOf: () => ['bob'] },
+  )
+  expect(Object.values(preferred)).toEqual([{ 0: ['bob'] }])
+})
