@@ -99,7 +99,7 @@ export interface ErrorDetails {
   TASK_TIMEOUT: { peer: string; stage: number; partition: number; timeoutMs: number; elements?: string[] }
   TASK_NONDETERMINISTIC: { job: string; shuffle: string }
   TASK_POISON: { stage: number; partition: number; peers: string[]; elements?: string[] }
-  /** No peer has the locally checkpointed partition any more, and its lineage was truncated. */
+  /** A partition of a checkpoint is gone, from its directory or from the peers' caches, and its lineage was truncated. */
   CHECKPOINT_LOST: { partition: number; operator: string }
   CACHE_FULL: { partition: number; bytes: number }
   KEPT_DAMAGED: { reason: string }

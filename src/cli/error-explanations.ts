@@ -293,8 +293,8 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'Check what your code does with the element or partition that the message names.',
   ),
   CHECKPOINT_LOST: explain(
-    'A partition of a local checkpoint was lost with its peers. It has no lineage from which it could be recomputed.',
-    'Build the RDD again. Use `checkpoint()`, or persist it with two replicas first.',
+    'A file of a checkpoint is gone, or a partition of a local checkpoint was lost with its peers. It has no lineage from which it could be recomputed.',
+    'Restore the file, or build the RDD again. A local checkpoint survives the loss of a peer if you persist the RDD with two replicas first.',
   ),
   CACHE_FULL: explain(
     "A partition of a local checkpoint does not fit into a peer's cache.",

@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { escapeGlob } from '../../base/glob.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { origin } from '../lineage/builders.ts'
 import { redirectToCheckpoint } from '../lineage/freeze.ts'
-import { builtin, givenPartitioner, type Lineage } from '../lineage/lineage.ts'
+import { givenPartitioner, type Lineage } from '../lineage/lineage.ts'
 import { objectSink } from '../lineage/saved-lineage.ts'
 import { releaseSnapshot } from '../lineage/snapshots.ts'
 import {
@@ -17,6 +16,7 @@ import type { Dataset } from './dataset.ts'
 import { cacheAll } from './cache-all.ts'
 import { frozen, type ActionOptions } from './run.ts'
 import { save } from './saving.ts'
+import { checkpointSource } from './stored-parts.ts'
 
 /** Caching and checkpoints. They change the marks of a lineage, never its elements. */
 
@@ -56,11 +56,7 @@ export async function checkpoint(
   await save(dataset, directory, { ...objectSink(), name: 'checkpoint' }, options, plan.labels)
   if (path === undefined) dataset.environment.checkpoints.add(directory)
   const lineage: Lineage = {
-    op: 'files',
-    ...origin('checkpoint'),
-    paths: [escapeGlob(directory)],
-    layout: { by: 'file' },
-    read: builtin('readObjects'),
+    ...(await checkpointSource(dataset.environment.files, directory, options)),
     ...(partitioner !== undefined && { partitioner }),
   }
   const { marks } = dataset.lineage

@@ -1749,7 +1749,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * directory from then on. Unlike in PySpark, this happens immediately. It preserves the partitioner, and changes
    * nothing if it fails. Action; does not shuffle.
    * @param path A new directory, which you must remove yourself. The default is one in `/.checkpoints`, which is moved
-   * to the trash when the context closes.
+   * to the trash when the context closes. An action that cannot read one of its files fails with CHECKPOINT_LOST.
    * @example
    * const squares = await mesh.range(4).map(n => n * n).checkpoint()
    * await squares.collect() // → [ 0, 1, 4, 9 ]

@@ -8,6 +8,7 @@ import type { PlanNode } from '../../rdd/plan/plan.ts'
 import type { ActionContext } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { writeParts } from '../../rdd/dataset/saving.ts'
+import { STORED_RESULT } from '../../rdd/dataset/stored-parts.ts'
 
 /**
  * Stores nondeterministic results as replicated files of the session. Any lazy query or RDD that the program still
@@ -45,7 +46,7 @@ export async function storeResult(
   const saving = { signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) }
   const stored: Lineage = {
     op: 'files',
-    ...origin('stored result'),
+    ...origin(STORED_RESULT),
     paths: [path],
     layout: { by: 'file' },
     read: builtin('readObjects'),

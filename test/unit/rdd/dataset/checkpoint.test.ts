@@ -38,3 +38,46 @@ test('a failed checkpoint leaves the RDD unchanged', async () => {
   expect(numbers.isCheckpointed()).toBe(false)
   expect(await numbers.collect()).toEqual([0, 1, 2])
 })
+
+function numbersOf(local: ReturnType<typeof createLocal>) {
+  return local.range(0, 1000, 1, 4).map(n => n + 1)
+}
+
+test('a checkpoint that has lost a part fails until the file is restored', async () => {
+  const local = createLocal()
+  const numbers = await numbersOf(local).checkpoint('/saved')
+  const part = local.files.read('/saved/part-00002')
+  await local.files.store.remove('/saved/part-00002')
+  await expect(numbers.count()).rejects.toMatchObject({
+    code: 'CHECKPOINT_LOST',
+    details: { partition: 2 },
+    message: expect.stringContaining('/saved/part-00002 was removed'),
+  })
+  local.files.write('/saved/part-00002', part)
+  expect(await numbers.sum()).toBe(500_500)
+})
+
+test('a checkpoint whose directory was removed or overwritten fails', async () => {
+  const local = createLocal()
+  const numbers = await numbersOf(local).checkpoint('/saved')
+  await local.files.store.remove('/saved')
+  await expect(numbers.count()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
+  await local.range(0, 8, 1, 4).saveAsObjectFile('/saved')
+  await expect(numbers.count()).rejects.toThrow('/saved/part-00000 was replaced')
+})
+
+test('a checkpoint ignores files that were added to its directory', async () => {
+  const local = createLocal()
+  const numbers = await numbersOf(local).checkpoint('/saved')
+  await local.range(5).saveAsObjectFile('/saved', { mode: 'append' })
+  expect(await numbers.count()).toBe(1000)
+})
+
+test('the checkpoint of a query that has lost a part fails, and queries over it miss no row', async () => {
+  const local = createLocal()
+  const table = await local.sql('from range(1000)').checkpoint('/saved')
+  await local.files.store.remove('/saved/part-00000')
+  await expect(table.collect()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
+  local.registerTable('saved', table)
+  expect(await local.sql('select count(*)::int as n from saved').collect()).toEqual([{ n: 1000 }])
+})
