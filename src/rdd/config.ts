@@ -187,6 +187,10 @@ export const JOBS = {
   partitionsMax: 100_000,
   /** The same limit for all RDDs of a plan together. */
   planPartitionsMax: 1_000_000,
+  /** The most partitions of an RDD that `explain()` accepts. The planner lists them in a `Set`, which holds no more. */
+  explainedPartitionsMax: 2 ** 24,
+  /** How often one task may read a partition of a source, shuffle or cache. So many reads take an hour without any rows. */
+  taskReadsMax: 2 ** 28,
   /** The longest task timeout: the limit of Node's timers. */
   taskTimeoutMaxMs: 2 ** 31 - 1,
   /** The longest that a peer holds a long poll for the end of a detached job. */

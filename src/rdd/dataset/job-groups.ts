@@ -13,6 +13,8 @@ import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropTracker } from './drop-tracker.ts'
+import { explainLostPart } from './stored-parts.ts'
+import { RepeatedReads } from './repeated-reads.ts'
 import { subjectOf } from './job-subjects.ts'
 import { CallWarnings } from './calls/call-warnings.ts'
 import { CopyJobs } from './calls/copy-jobs.ts'
@@ -43,6 +45,7 @@ export class JobGroups implements JobRunner {
   readonly drops: DropTracker
   readonly copies: CopyJobs
   readonly calls: CallWarnings
+  readonly repeatedReads: RepeatedReads
   /** Aborts the work of `cancellable` when the context closes. */
   readonly closed = new AbortController()
   limits: JobLimits = {}
@@ -64,6 +67,7 @@ export class JobGroups implements JobRunner {
     this.#variables = variables
     this.copies = new CopyJobs(text => variables.warn(text))
     this.calls = new CallWarnings(runner, variables)
+    this.repeatedReads = new RepeatedReads(runner, text => variables.warn(text))
     this.drops = new DropTracker({ run: (plan, options) => this.#runCalls(plan, options) }, variables)
   }
 
@@ -107,10 +111,14 @@ export class JobGroups implements JobRunner {
 
   /** Other plans pay nothing for what guards the calls. */
   #runCalls(plan: Plan, options: RunOptions): AsyncIterable<PartialResult> {
-    if (!plan.nodes.some(isCalling)) return this.#runOptimized(plan, options)
+    if (!plan.nodes.some(isCalling)) return this.#runChecked(plan, options)
     return this.copies.run(plan, options, each =>
-      this.calls.run(each, options, (...job) => this.#runOptimized(...job)),
+      this.calls.run(each, options, (...job) => this.#runChecked(...job)),
     )
+  }
+
+  #runChecked(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
+    return this.repeatedReads.run(plan, checked => this.#runOptimized(checked, options))
   }
 
   /** The drop tracker's own scans have no labels, and run as they are. */
@@ -160,7 +168,7 @@ export class JobGroups implements JobRunner {
       }
     } catch (error) {
       if (write !== undefined) write.lastQuery = undefined
-      throw this.#files.explainFailure(error)
+      throw this.#files.explainFailure(explainLostPart(error, plan))
     } finally {
       this.#running.delete(stop)
       updates.flush()

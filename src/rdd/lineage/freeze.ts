@@ -4,6 +4,7 @@ import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { partsOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
+import { checkPartitions } from '../plan/partition-limit.ts'
 import type { Action, CombineSpec, FunctionRef, PartitionerSpec, Plan, Step } from '../plan/plan.ts'
 import { beginQuery } from '../plan/query-trace.ts'
 import { invalid } from './arguments.ts'
@@ -140,6 +141,9 @@ class Freezer {
 
   #register(lineage: Lineage, node: FrozenNode): void {
     const { marks } = lineage
+    // A loop can multiply the partitions beyond what this process could list, so the leader's check comes too late.
+    if (this.#options.sample !== false && (node.draft.op === 'union' || node.draft.op === 'cartesian'))
+      checkPartitions({ ...node.draft, label: node.label, at: node.at }, JOBS.partitionsMax)
     node.owners.add(marks)
     if (marks.level !== undefined && marks.snapshot === undefined && this.#options.sample !== false) {
       marks.snapshot = { node, state: 'untried' }

@@ -1,4 +1,6 @@
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
+import { JOBS } from '../config.ts'
+import { checkPartitions } from './partition-limit.ts'
 import { narrowInputs } from './plan-graph.ts'
 import type { NodeId, Plan, PlanNode } from './plan.ts'
 import type { Stage } from './task.ts'
@@ -11,6 +13,7 @@ type Needs = Pick<Stage, 'reads' | 'resources'>
  * written once, and one that no requested partition reads is not written at all.
  */
 export function planStages(plan: Plan): Stage[] {
+  for (const node of plan.nodes) checkPartitions(node, JOBS.explainedPartitionsMax)
   const last = plan.nodes.length - 1
   const result = plan.nodes[last]!
   const partitions = plan.only ?? all(result.partitions)

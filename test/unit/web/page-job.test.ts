@@ -2,11 +2,15 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { JobEvent } from '../../../src/index.ts'
 import { noSums } from '../../../src/rdd/events/job-viewer.ts'
+import { insideOf, plannedStages, planStages, sketch } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
+import { planLayout } from '../../../src/web/page/drawings/plan-layout.ts'
 import { chaptersOf } from '../../../src/web/page/model/chapters.ts'
 import { JobRecorder } from '../../../src/web/page/model/job-recorder.ts'
 import { leaderAt, runningAt, tasksAt } from '../../../src/web/page/model/replay.ts'
 import { workerTimeOf, jobSummary } from '../../../src/web/page/model/job-summary.ts'
 import { JobScript } from '../../support/rdd/job-script.ts'
+import { initialState, iterated, ITERATIONS, SHUFFLED_STEPS } from '../../support/rdd/loops.ts'
 import { runs } from '../../support/seeds.ts'
 
 function replayOf(events: JobEvent[], workers = 1, nowMs = 0) {
@@ -120,4 +124,11 @@ test('timeline bars of one worker never overlap, and no finished or failed attem
       )
   })
   fc.assert(property, { seed: 16, numRuns: runs(60, 2_000) })
+})
+
+test('the plan of a loop that joins its state with itself has one box for each stage', async () => {
+  const plan = await sketch(insideOf(iterated(initialState(createLocal()), SHUFFLED_STEPS.join)))
+  const stages = plannedStages(plan, { stages: planStages(plan), cachedAt: {} })
+  const events = new JobScript([]).leads(0, 'p1', { stages }).events()
+  expect(planLayout(replayOf(events).stages, 1_000).boxes).toHaveLength(2 * ITERATIONS + 1)
 })

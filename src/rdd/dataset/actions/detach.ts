@@ -136,7 +136,7 @@ async function submit<R>(
   const granted = await environment.files.withAccess(plan, true, { signal })
   // Nobody could restart a detached job without a stored copy that has refused a row.
   const direct = withoutCopies(granted)
-  const unoptimized = withSpeculation(direct.plan, labels)
+  const unoptimized = withSpeculation(runner.repeatedReads.checked(direct.plan), labels)
   runner.calls.beforeDetaching(unoptimized, direct.originals)
   const optimizer = await runner.optimizer(labels)
   const optimized = await optimizer?.optimizeJob(unoptimized, { isHelper: false })

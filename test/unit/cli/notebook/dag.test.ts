@@ -3,6 +3,7 @@ import { bundleOf } from '../../../../src/cli/notebook/display/bundle.ts'
 import { dagOf } from '../../../../src/cli/notebook/display/dag.ts'
 import { insideOf, sketch } from '../../../../src/rdd/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { initialState, iterated, ITERATIONS, joined } from '../../../support/rdd/loops.ts'
 
 const mesh = createLocal()
 afterAll(() => mesh.close())
@@ -98,4 +99,9 @@ test('a table shows its rows and its shuffles, and gives the same rows afterward
   expect(bundle['text/html']).toMatch(/<table>.*<img alt="A DAG of/s)
   expect(imageOf(bundle)).toContain('>shuffle<')
   expect((await table.collect()).map(row => Number(row.many))).toEqual([50, 50])
+})
+
+test('a loop that joins its state with itself has one box for each operator', async () => {
+  const { boxes } = await dag(iterated(initialState(createLocal()), joined))
+  expect(boxes.filter(({ title }) => title === 'mapValues')).toHaveLength(2 * ITERATIONS)
 })

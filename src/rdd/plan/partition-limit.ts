@@ -1,0 +1,17 @@
+import { ShoalError } from '../../base/errors.ts'
+import { JOBS } from '../config.ts'
+
+interface Partitioned {
+  label: string
+  at?: string | undefined
+  partitions: number
+}
+
+/** @throws PLAN_INVALID if the RDD has more than `most` partitions */
+export function checkPartitions({ label, at, partitions }: Partitioned, most: number): void {
+  if (partitions <= most) return
+  const reason =
+    `${label}${at === undefined ? '' : ` (${at})`} has ${partitions} partitions, but ${JOBS.partitionsMax} are the most ` +
+    `that a job can have in one RDD. If a loop multiplies them, call repartition(n) in each iteration`
+  throw new ShoalError('PLAN_INVALID', { reason }, reason)
+}
