@@ -11,6 +11,7 @@ import type { Plan, StoredFile } from '../plan/plan.ts'
 
 const CHECKPOINT = 'checkpoint'
 export const STORED_RESULT = 'stored result'
+const RESTORE = 'Restore it (`shoal fs undelete`), or build the RDD again from its sources'
 
 /**
  * Reads the checkpoint that has just been saved in a directory. Like any source, it finds its files at the first read. It
@@ -29,13 +30,14 @@ export async function checkpointSource(
     paths,
     layout: { by: 'file' },
     read: builtin('readObjects'),
-    find: async resolve => ({ files: savedAmong(await resolve().catch(noneIfGone), saved) }),
+    find: async resolve => ({ files: savedAmong(await resolve().catch(explainLostDirectory), saved) }),
   }
 }
 
-function noneIfGone(error: unknown): FoundFile[] {
-  if (hasCode(error, 'NOT_FOUND')) return []
-  throw error
+function explainLostDirectory(error: unknown): never {
+  if (!hasCode(error, 'NOT_FOUND')) throw error
+  const message = `a checkpoint is lost, and its lineage was truncated: ${error.message}. ${RESTORE}`
+  throw new ShoalError(error.code, error.details, message, { cause: error })
 }
 
 function savedAmong(found: readonly FoundFile[], saved: readonly FoundFile[]): FoundFile[] {
@@ -44,10 +46,11 @@ function savedAmong(found: readonly FoundFile[], saved: readonly FoundFile[]): F
     const file = byPath.get(part.path)
     // A file that was restored from a copy has another id, so only the size is compared.
     if (file !== undefined && sizeOf(file) === sizeOf(part)) return file
-    throw checkpointLost(
-      partition,
-      `${part.path} was ${file === undefined ? 'removed' : 'replaced'}`,
-      'Restore the file (`shoal fs undelete`), or build the RDD again from its sources',
+    const problem = `${part.path} was ${file === undefined ? 'removed' : 'replaced'}`
+    throw new ShoalError(
+      'CHECKPOINT_LOST',
+      { partition, operator: CHECKPOINT },
+      `partition ${partition} of a checkpoint is lost, and its lineage was truncated: ${problem}. ${RESTORE}`,
     )
   })
 }
@@ -56,35 +59,20 @@ function sizeOf({ blocks }: StoredFile): number {
   return blocks.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** Names the cause if a job has failed because it could not read such a part. Otherwise it returns the same error. */
+/** Names the cause if a job has failed because it could not read such a part. The error keeps its code. */
 export function explainLostPart(error: unknown, { nodes }: Plan): unknown {
   if (!hasCode(error, 'BLOCK_UNAVAILABLE')) return error
   // The error names the file, or a block, whose id begins with that of its file.
   const named = error.details.path
   for (const node of nodes) {
     if (node.op !== 'files' || (node.label !== CHECKPOINT && node.label !== STORED_RESULT)) continue
-    const partition = node.files.findIndex(({ path, fileId }) => named === path || named.startsWith(fileId))
-    if (partition < 0) continue
-    const problem = `${node.files[partition]!.path} cannot be read (${error.message})`
-    const remedy = 'If peers are down, start them; otherwise build'
-    if (node.label === CHECKPOINT)
-      return checkpointLost(partition, problem, `${remedy} the RDD again from its sources`, { cause: error })
-    const message = `a part of a query's stored result is lost: ${problem}. ${remedy} the query again`
+    const part = node.files.find(({ path, fileId }) => named === path || named.startsWith(fileId))
+    if (part === undefined) continue
+    const owner = node.label === CHECKPOINT ? 'a checkpoint' : "a query's stored result"
+    const message =
+      `a part of ${owner} is lost: ${part.path} cannot be read (${error.message}). ` +
+      'If peers are down, start them; otherwise build the dataset again from its sources'
     return new ShoalError(error.code, error.details, message, { cause: error })
   }
   return error
-}
-
-function checkpointLost(
-  partition: number,
-  problem: string,
-  remedy: string,
-  options?: ErrorOptions,
-): ShoalError<'CHECKPOINT_LOST'> {
-  return new ShoalError(
-    'CHECKPOINT_LOST',
-    { partition, operator: CHECKPOINT },
-    `partition ${partition} of a checkpoint is lost, and its lineage was truncated: ${problem}. ${remedy}`,
-    options,
-  )
 }

@@ -25,7 +25,7 @@ test.concurrent('a part that is destroyed after the first read is an error, and 
   // Peers serve the replicas until they have deleted them.
   await expect
     .poll(() => numbers.count().catch((error: unknown) => error), { timeout: 60_000 })
-    .toMatchObject({ code: 'CHECKPOINT_LOST', message: expect.stringContaining(`${part} cannot be read`) })
+    .toMatchObject({ code: 'BLOCK_UNAVAILABLE', message: expect.stringContaining(`${part} cannot be read`) })
   expect(await (await build()).count()).toBe(1000)
 })
 

@@ -61,7 +61,10 @@ test('a checkpoint whose directory was removed or overwritten fails', async () =
   const local = createLocal()
   const numbers = await numbersOf(local).checkpoint('/saved')
   await local.files.store.remove('/saved')
-  await expect(numbers.count()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
+  await expect(numbers.count()).rejects.toMatchObject({
+    code: 'NOT_FOUND',
+    message: expect.stringContaining('a checkpoint is lost'),
+  })
   await local.range(0, 8, 1, 4).saveAsObjectFile('/saved')
   await expect(numbers.count()).rejects.toThrow('/saved/part-00000 was replaced')
 })

@@ -103,7 +103,7 @@ test('partitions that multiply are refused, unless each iteration repartitions',
   expect(await state.getNumPartitions()).toBe(2 ** 41)
   expect(await state.toDebugString()).toContain('drawn above')
   const refused = {
-    code: 'PLAN_INVALID',
+    code: 'BAD_MESSAGE',
     message: expect.stringContaining('call repartition(n) in each iteration'),
   }
   await expect(state.explain()).rejects.toMatchObject(refused)
