@@ -11,6 +11,8 @@ export interface WriteTarget {
   name: string
   /** The command of a statement that cannot add rows. Only the same command counts as its retry. */
   command?: string
+  /** The statement is a DELETE or an UPDATE, and has failed because its table does not exist. */
+  isMissing?: boolean
 }
 
 type WriteOptions = Pick<TableSaveOptions, 'txnAppId' | 'mode'>

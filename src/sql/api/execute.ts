@@ -126,6 +126,10 @@ async function runStatements<Row extends object>(
       ...host,
       txn,
       mergeSchema,
+      onMissingTarget: () => {
+        const [target] = write.pending
+        if (target?.command === 'DELETE' || target?.command === 'UPDATE') target.isMissing = true
+      },
       onStart: statements => {
         write.pending = statements.map(statement => targetOf(statement, text))
         return onStart?.(statements.map(({ command }) => command))

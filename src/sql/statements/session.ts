@@ -103,6 +103,8 @@ export interface Session extends WriteContext {
   /** MERGE, and INSERT by name, add the columns that the table lacks. */
   mergeSchema?: boolean
   isRegistered(name: string): boolean
+  /** Called before a statement fails because the table that it changes does not exist. */
+  onMissingTarget?: () => void
   /**
    * Computes the RDD of this name, if there is one.
    * @param isNested Whether the statement converts a JSON column to a nested type, so that it needs no warning.

@@ -80,6 +80,7 @@ export class Target {
     const snapshot = await loadSnapshot(files, await readablePath(files, name, { signal }), { signal })
     if (snapshot !== undefined) session.onTarget?.(snapshot)
     if (snapshot !== undefined) return snapshot
+    session.onMissingTarget?.()
     if (!this.isPath) throw this.invalid(`there is no table ${name}`)
     throw withPosition(
       new ShoalError('NOT_FOUND', { path }, `there is no Delta table at ${path}`),

@@ -15,9 +15,16 @@ export class WriteOutcomes implements Disposable {
   readonly #appId: string
   /** The error of each target that lacks its rows. */
   readonly #errors = new Map<string, unknown>()
+  /**
+   * The error of a DELETE or UPDATE whose table does not exist, which had no rows to change. It counts only if no
+   * write has succeeded: then it may have made the body skip its load.
+   */
+  #ofMissingTable: unknown
   readonly #running = new Set<WatchedWrite>()
   readonly #events = new EventEmitter()
   #hasWritten = false
+  /** Unlike `#hasWritten`, it counts a COPY too. */
+  #hasSucceeded = false
 
   constructor(files: FileResolver, appId: string) {
     this.#files = files
@@ -27,8 +34,9 @@ export class WriteOutcomes implements Disposable {
 
   /** The first line of the error of a write that has failed, unless a retry has succeeded. */
   get failure(): string | undefined {
-    const [error] = this.#errors.values()
-    return this.#errors.size === 0 ? undefined : toWire(error).message.split('\n')[0]
+    const errors = [...this.#errors.values()]
+    if (this.#ofMissingTable !== undefined && !this.#hasSucceeded) errors.push(this.#ofMissingTable)
+    return errors.length === 0 ? undefined : toWire(errors[0]).message.split('\n')[0]
   }
 
   get hasWritten(): boolean {
@@ -60,6 +68,7 @@ export class WriteOutcomes implements Disposable {
 
   #record({ options, written, pending, error }: WatchedWrite): void {
     for (const target of written) {
+      this.#hasSucceeded = true
       this.#hasWritten ||= target.kind !== 'script'
       // Any other write may be one of several that each add a part of the batch.
       const isWhole =
@@ -68,7 +77,10 @@ export class WriteOutcomes implements Disposable {
           : options.txnAppId === this.#appId
       if (isWhole) this.#errors.delete(keyOf(target))
     }
-    for (const target of pending) if (target !== undefined) this.#errors.set(keyOf(target), error)
+    for (const target of pending) {
+      if (target?.isMissing) this.#ofMissingTable = error
+      else if (target !== undefined) this.#errors.set(keyOf(target), error)
+    }
   }
 }
 

@@ -200,3 +200,58 @@ describe('the files of a table stay', () => {
     expect(await readdir(`${folder.path}/link`)).toEqual(['0'])
   })
 })
+
+describe('a caught error for a table that does not exist', () => {
+  const GOOD = { '/in/a': '{"id":1}\n' }
+  const beforeAppend =
+    (statement: string): Body =>
+    async (mesh, batch) => {
+      await expect(mesh.execute(statement)).rejects.toThrow(/typo|u\b/)
+      await append(mesh, batch)
+    }
+
+  test.each([
+    'delete from u',
+    'update u set id = 1',
+    `delete from '/lake/u' where id in (from t)`,
+    'with old as (from t) delete from u using old where u.id = old.id',
+    'delete from t where id < 0; update u set id = 1',
+  ])('is harmless in %s', async statement => {
+    const { run, left, ids, warnings } = await inbox(DELETE, GOOD)
+    await run(beforeAppend(statement))
+    expect([left(), await ids()]).toEqual([[], [1]])
+    expect(warnings.filter(text => text.includes('sets aside'))).toEqual([])
+  })
+
+  test('is harmless with the txn of the batch, which then creates the table', async () => {
+    const { mesh, run, left } = await inbox(ARCHIVE, GOOD)
+    await run(async (_, { paths, txn }) => {
+      await mesh.execute('delete from u', txn).catch(nothing)
+      await mesh.read.json(paths).saveAsTable('u', { mode: 'append', ...txn })
+    })
+    expect([left(), await mesh.sql('from u').count()]).toEqual([[], 1])
+  })
+
+  test.each([
+    'delete from t where id in (from u)',
+    `update t set id = (select max(id) from '/lake/u')`,
+    'delete from t using u where t.id = u.id',
+    'delete from t where typo',
+    'truncate u',
+    'insert into u values (1)',
+    'merge into u using t using (id) when matched then delete',
+    'delete from u; insert into v values (1)',
+    'delete from u; delete from t',
+    'alter table u add column n int; delete from u',
+  ])('keeps the files in %s', async statement => {
+    const { run, left, ids } = await inbox(DELETE, GOOD)
+    await run(beforeAppend(statement))
+    expect([left(), await ids()]).toEqual([['/in/a'], [1]])
+  })
+
+  test('keeps the files if it has made the body skip its load', async () => {
+    const { run, left, statuses } = await inbox(DELETE, GOOD)
+    await run((mesh, batch) => mesh.execute('delete from u').then(() => append(mesh, batch)))
+    expect([left(), await statuses()]).toEqual([['/in/a'], ['bad']])
+  })
+})
