@@ -8,14 +8,14 @@ import {
 import { lacksValues } from '../delta/write/wider-types.ts'
 import { asDates } from '../duckdb/instants.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { ValueLineage } from '../lineage/flows.ts'
 import type { Column } from '../lineage/scope.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Query } from '../parser/tree.ts'
-import type { ChangeFeed, TableColumn } from '../sources/table-source.ts'
+import type { TableColumn } from '../sources/table-source.ts'
 import { passesDates } from './day-conversion.ts'
 import { withInstants } from './result-instants.ts'
 import type { TableSchemas } from './typed-lineage.ts'
+import { feedOf } from './update-warning.ts'
 
 /** DuckDB's types have no `meaning`, so the columns of a result take theirs from their sources. */
 
@@ -50,7 +50,7 @@ export async function withMeanings(
     if (readsNumbers) type = withJsNumbers(type)
     if ((type.kind === 'text' || type.kind === 'json') && hasNoValues(lineage))
       type = { ...type, meaning: 'no-values' }
-    const feedWithoutKeys = type.kind === 'text' ? feedOf(value, tables) : undefined
+    const feedWithoutKeys = containsKind(type, 'text') ? feedOf(value, tables) : undefined
     return {
       name: column.name,
       type,
@@ -73,13 +73,4 @@ function objectFields(lineages: readonly Column[], tables: TableSchemas): Set<st
   const expanded = new Set(lineages.flatMap(({ expandedTable }) => expandedTable ?? []))
   const columns = [...expanded].flatMap(table => tables.get(table) ?? [])
   return new Set(columns.filter(({ isField }) => isField).map(({ name }) => folded(name)))
-}
-
-/** The changes whose `_change_type` a value may hold. */
-function feedOf(value: ValueLineage, tables: TableSchemas): ChangeFeed | undefined {
-  return value
-    .map(({ source }) =>
-      source.kind === 'column' ? tables.get(source.table)![source.index]!.feedWithoutKeys : undefined,
-    )
-    .find(feed => feed !== undefined)
 }

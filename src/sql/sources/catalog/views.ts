@@ -1,4 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
+import { NO_ORIGINS, type ColumnOrigins, type FileValue } from '../../duckdb/file-values.ts'
 import type { TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
@@ -58,6 +59,16 @@ export class View implements TableSource {
     return this.#query.relation(action).catch((error: unknown) => {
       throw this.#isSecret ? withoutViewDetails(error) : error
     })
+  }
+
+  /** Only a view that is not inlined is asked. The origins of a secret one would name its files. */
+  async origins(action: ActionContext): Promise<ColumnOrigins> {
+    return (this.#isSecret ? undefined : await this.#query.origins?.(action)) ?? NO_ORIGINS
+  }
+
+  async withText(texts: readonly FileValue[], action: ActionContext): Promise<TableSource> {
+    const query = (await this.#query.withText?.(texts, action)) ?? this.#query
+    return query === this.#query ? this : new View(this.name, this.sql, this.scope, query, this.#isSecret)
   }
 }
 

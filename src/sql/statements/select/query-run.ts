@@ -17,7 +17,7 @@ import { withZones, zonedValue } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableColumn, TableSource } from '../../sources/table-source.ts'
 import { dateColumnsOf, warnOfUnconvertedDays } from '../../meanings/date-columns.ts'
-import { feedWithoutKeysIn, warnOfUpdateTypes } from '../../meanings/update-warning.ts'
+import { feedWithoutKeysIn, warnOfUpdateTypes, withFeedAsWritten } from '../../meanings/update-warning.ts'
 import { UdfCosts } from './udf-costs.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
@@ -344,7 +344,7 @@ class QueryRun {
     await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
     const query = { sql, tables: schemas, binder: this.#binder }
     const marked = await withInstantsAsWritten(withUniqueNames(columns), query, this.#spec)
-    return this.#bound(marked, NO_ORIGINS, undefined, step)
+    return this.#bound(withFeedAsWritten(marked, schemas), NO_ORIGINS, undefined, step)
   }
 
   #bound(
