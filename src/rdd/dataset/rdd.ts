@@ -44,6 +44,7 @@ import type {
   Truth,
   Widen,
 } from './dataset.ts'
+import type { Forwarded } from './forwarded-options.ts'
 import { DetachedActions } from './actions/detached-actions.ts'
 import * as actions from './actions/element-actions.ts'
 import type { DatasetEnvironment } from './environment.ts'
@@ -227,6 +228,11 @@ export class RDD<T> implements AsyncIterable<T> {
     fn: (element: T, call: external.CallContext) => PromiseLike<U> | U,
     options: external.AsyncOptions<T, PromiseLike<E> | E> & { timeoutMs: number },
   ): RDD<U | E>
+  /** For options whose type was taken from a signature. Their `onError` does not change the type of the rows. */
+  mapAsync<U extends Row, Options>(
+    fn: (element: T) => PromiseLike<U> | U,
+    options: Forwarded<Options>,
+  ): RDD<U>
   /**
    * Applies an async function to each element, with up to `concurrency` calls at once in each partition. The results
    * keep the order of the elements. Not in Spark. Lazy; does not shuffle.
@@ -249,6 +255,8 @@ export class RDD<T> implements AsyncIterable<T> {
     fn: (element: T, call: external.CallContext) => Rows<U>,
     options: external.AsyncOptions<T, Rows<E>> & { timeoutMs: number },
   ): RDD<U | E>
+  /** For options whose type was taken from a signature. Their `onError` does not change the type of the rows. */
+  flatMapAsync<U extends Row, Options>(fn: (element: T) => Rows<U>, options: Forwarded<Options>): RDD<U>
   /**
    * Like {@link RDD.mapAsync}, but `fn` returns any number of results, as an iterable or an async iterable. The results
    * of one call must fit in memory. Not in Spark. Lazy; does not shuffle.
@@ -272,6 +280,11 @@ export class RDD<T> implements AsyncIterable<T> {
     ) => Rows<U | PromiseLike<U>>,
     options: external.BatchOptions<Resource, T, Rows<E | PromiseLike<E>>> & { timeoutMs: number },
   ): RDD<U | E>
+  /** For options whose type was taken from a signature. Their `onError` does not change the type of the rows. */
+  mapBatches<U extends Row, Options, Resource = undefined>(
+    fn: (rows: T[], resource: NoInfer<Awaited<Resource>>) => Rows<U | PromiseLike<U>>,
+    options: Forwarded<Options> & ({ setup?: () => Resource } | undefined),
+  ): RDD<U>
   /**
    * Calls `fn` with arrays of consecutive rows and the result of `setup`, by default one call at a time in each partition, like
    * `mapInPandas` of Spark's DataFrames. `fn` may be async, and returns any number of results as an iterable or an
@@ -1517,6 +1530,11 @@ export class RDD<T> implements AsyncIterable<T> {
   forEachAsync(
     fn: (element: T, call: external.CallContext) => unknown,
     options: ActionOptions & external.AsyncOptions<T, unknown> & { timeoutMs: number },
+  ): FutureAction<void>
+  /** For options whose type was taken from a signature, which may be that of another RDD. */
+  forEachAsync<Options>(
+    fn: (element: T) => unknown,
+    options: Forwarded<Options> & (ActionOptions | undefined),
   ): FutureAction<void>
   /**
    * Like {@link RDD.forEach}, but it takes the options of {@link RDD.mapAsync}, and the promise has `cancel()`. From Spark's

@@ -38,7 +38,11 @@ interface CallOptions<Input, Replacement> {
   onError?: (error: unknown, input: Input) => Replacement
 }
 
-/** Options of `mapAsync`, `flatMapAsync` and `forEachAsync`. */
+/**
+ * Options of `mapAsync`, `flatMapAsync` and `forEachAsync`.
+ * @typeParam Element What `onError` gets: an element of the RDD.
+ * @typeParam Replacement What `onError` returns: a row for `mapAsync`, and an iterable of rows for `flatMapAsync`.
+ */
 export interface AsyncOptions<Element = unknown, Replacement = never> extends CallOptions<
   Element,
   Replacement
@@ -47,7 +51,12 @@ export interface AsyncOptions<Element = unknown, Replacement = never> extends Ca
   concurrency?: number
 }
 
-/** Options of `mapBatches`. `retries` applies to `setup` too. */
+/**
+ * Options of `mapBatches`. `retries` applies to `setup` too.
+ * @typeParam Resource What `setup` returns.
+ * @typeParam Element An element of the RDD. `onError` gets an array of them.
+ * @typeParam Replacement What `onError` returns: an iterable of rows.
+ */
 export interface BatchOptions<Resource = unknown, Element = unknown, Replacement = never> extends CallOptions<
   Element[],
   Replacement
