@@ -15,12 +15,18 @@ export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-gra
 export { isPlainData } from './capture/plain-data.ts'
 export { withoutHelperNames } from './deserialize/parsing-calls.ts'
 export { deserializeClosure, deserializeValue, type DeserializeContext } from './deserialize/deserialize.ts'
+export { isCaptured, recordCaptured } from './deserialize/captured-objects.ts'
 export { pure, pureNodes } from './pure.ts'
 export { PLAIN_VALUE, SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
 export { packagesInBytes } from './package-dependency.ts'
 export { distinctDependencies, packageMissing, Packages, usePackagesOf } from './packages/packages.ts'
 export type { PackageDependency } from './package-dependency.ts'
-export { assignsCaptured, completedAfterYield, mayReuseObjects } from './syntax/closure-traits.ts'
+export {
+  assignsCaptured,
+  capturesObjects,
+  completedAfterYield,
+  mayReuseObjects,
+} from './syntax/closure-traits.ts'
 export { isGenerator, mayWait } from './syntax/may-wait.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { returnsCollection } from './syntax/sync-result.ts'

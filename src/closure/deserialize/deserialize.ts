@@ -13,6 +13,7 @@ import type {
   Property,
   Value,
 } from '../closure-graph.ts'
+import { recordCaptured } from './captured-objects.ts'
 import { importedValue } from '../imported-values.ts'
 import { rebuildable } from '../native-objects.ts'
 import { threadPackages } from '../packages/packages.ts'
@@ -93,7 +94,16 @@ class Deserializer {
     // Published last, so that other closures never see half-built values.
     for (const [id, key] of links.objects) if (this.#built.has(id)) made.set(key, this.#built.get(id))
     for (const [key, each] of made) state.set(key, each)
+    this.#recordCaptures()
     return value
+  }
+
+  #recordCaptures(): void {
+    for (const node of this.#nodes) {
+      if (node.kind !== 'function') continue
+      for (const { value } of node.captures)
+        if (value.kind === 'node') recordCaptured(this.#built.get(value.id))
+    }
   }
 
   /** Returns the cells of the closure's shared variables, by key. */

@@ -51,6 +51,15 @@ export function assignsCaptured(closure: Uint8Array): boolean {
   )
 }
 
+/** Whether it has other objects than functions and packages, or a variable in which it could keep one. */
+export function capturesObjects(closure: Uint8Array): boolean {
+  return decodeClosure(closure).nodes.some(node =>
+    node.kind === 'function'
+      ? node.captures.some(({ assigned }) => assigned)
+      : node.kind !== 'package' && node.kind !== 'declared',
+  )
+}
+
 function functionsOf(closure: Uint8Array): FunctionNode[] {
   // Deserialization reports a damaged closure.
   const nodes = orUndefined(() => decodeClosure(closure).nodes) ?? []

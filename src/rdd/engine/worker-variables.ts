@@ -5,7 +5,7 @@ import {
   type AccumulatorKind,
   type AccumulatorUpdates,
 } from '../shared/accumulator.ts'
-import type { SharedPort, ShippedHandle } from '../../closure/index.ts'
+import { recordCaptured, type SharedPort, type ShippedHandle } from '../../closure/index.ts'
 import { takeUndeclared } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { CALL_TIMES_ID, type CallTimes } from '../shared/call-times.ts'
@@ -116,7 +116,10 @@ class TaskBroadcast {
   }
 
   get value(): unknown {
-    this.#value ??= { is: this.#read() }
+    if (this.#value === undefined) {
+      this.#value = { is: this.#read() }
+      recordCaptured(this.#value.is)
+    }
     return this.#value.is
   }
 

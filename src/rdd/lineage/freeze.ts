@@ -129,7 +129,7 @@ class Freezer {
       ...computed.flatMap(lineage => functionsOf(lineage).map(fn => [fn, lineage.label] as const)),
       ...(action !== undefined && 'fn' in action ? [[action.fn, target.label] as const] : []),
     ])
-    const copyIfShared = this.#copies.forReadersOf(target, action)
+    const copyIfShared = this.#copies.forReadersOf(target, action, fn => this.#functions.capturesObjects(fn))
     for (const lineage of all) {
       this.#options.signal?.throwIfAborted()
       if (!this.#nodes.has(lineage)) this.#register(lineage, await this.#freeze(lineage))
@@ -316,7 +316,8 @@ class Freezer {
       run: async (parent, action, what, only) => {
         const rows: unknown[][] = Array.from({ length: nodeOf(parent).partitions }, () => [])
         if (!runsJobs || rows.length === 0 || only?.length === 0) return rows
-        this.#nodes.set(parent, await this.#copies.of(this.#nodeOf(parent)))
+        const use = this.#copies.useOf(parent)
+        this.#nodes.set(parent, await this.#copies.of(this.#nodeOf(parent), { use }))
         const sealed = this.plan(this.#nodeOf(parent), action, lineage.label)
         const plan = only === undefined ? sealed : { ...sealed, only: [...only] }
         const { signal, labels } = this.#options
@@ -348,7 +349,7 @@ class Freezer {
       lineage.by.kind === 'range' &&
       lineage.marks.bounds === undefined &&
       wantedPartitions(lineage.by, [given.draft]) > 1
-    const parent = isSampled ? await this.#copies.of(given, { keepsClasses: false }) : given
+    const parent = isSampled ? await this.#copies.of(given, { use: undefined }) : given
     const combine = this.#functions.ofCombine(lineage.combine, lineage.label)
     const by = await this.#partitioner(lineage.by, [parent], lineage)
     if (!samePartitioner(parent.draft.partitioner, by)) return this.#shuffle(parent, by, combine, lineage)

@@ -1,6 +1,7 @@
 import { getOrInsert } from '../../base/maps.ts'
 import {
   captureJob,
+  capturesObjects,
   encodeClosure,
   linkClosures,
   pureNodes,
@@ -70,6 +71,12 @@ export class PlanFunctions {
     return this.#captured.get(fn)!.closure
   }
 
+  /** True also for a function that was not passed to `captureAll`. */
+  capturesObjects(fn: UserFunction): boolean {
+    const captured = this.#captured.get(fn)
+    return captured === undefined || capturesObjects(captured.closure.bytes)
+  }
+
   take(fn: LineageFn, operator: string): FunctionRef {
     if (fn.kind === 'user') {
       this.captureAll([[fn, operator]])
@@ -130,7 +137,7 @@ function stateOf({ nodes, packages }: TracedClosure, { workers }: GroupModules):
   return [...calls, ...(isImporting ? workers.copies : [])]
 }
 
-function usersOf(fn: LineageFn): UserFn[] {
+export function usersOf(fn: LineageFn): UserFn[] {
   return fn.kind === 'user' ? [fn] : fn.kind === 'builtin' ? (fn.fns ?? []).flatMap(usersOf) : []
 }
 

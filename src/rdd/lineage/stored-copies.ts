@@ -1,10 +1,11 @@
 import { getOrInsert } from '../../base/maps.ts'
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import { storeRows } from '../plan/calls.ts'
+import { storeRows, type RowUse } from '../plan/calls.ts'
 import type { FileResolver, JobLabels } from '../plan/job-runner.ts'
 import { callsWhenRead, frozenNode, type FrozenNode, type RddMarks } from './frozen-node.ts'
 import { ancestry, parentsOf, type Lineage, type LineageAction } from './lineage.ts'
+import { RowUses, type CapturesObjects } from './row-use.ts'
 
 /**
  * If an action reads the results of `mapAsync`, `flatMapAsync` or `mapBatches` more than once, it reads a *stored copy*: a
@@ -26,12 +27,17 @@ interface Action {
   copies: Map<string, FrozenNode>
   /** Those that several of its plans read. */
   shared: WeakMap<Lineage, Resources>
+  rowUses: RowUses
 }
 
 const actions = new WeakMap<object, Action>()
 
 function actionOf(labels: object): Action {
-  return getOrInsert(actions, labels, () => ({ copies: new Map(), shared: new WeakMap() }))
+  return getOrInsert(actions, labels, () => ({
+    copies: new Map(),
+    shared: new WeakMap(),
+    rowUses: new RowUses(),
+  }))
 }
 
 /** Announces that an action may compute these lineages in separate jobs. @param earlier Actions whose copies it may read. */
@@ -40,7 +46,9 @@ export function expectReads(
   targets: readonly Lineage[],
   earlier: readonly JobLabels[] = [],
 ): void {
-  const { shared, copies } = actionOf(labels)
+  const { shared, copies, rowUses } = actionOf(labels)
+  // Their functions have not been captured yet.
+  for (const target of targets) rowUses.add(target, undefined, () => true)
   for (const [lineage, resources] of sharedLineages(targets)) shared.set(lineage, resources)
   for (const each of earlier) for (const [original, copy] of actionOf(each).copies) copies.set(original, copy)
 }
@@ -58,19 +66,26 @@ export class StoredCopies {
   /** Returns a function that gives the node for the readers of each ancestor of `target`: a copy if they are several. */
   forReadersOf(
     target: Lineage,
-    action?: LineageAction,
+    action: LineageAction | undefined,
+    capturesObjects: CapturesObjects,
   ): (lineage: Lineage, node: FrozenNode) => Promise<FrozenNode> {
     let shared: SharedLineages | undefined
     return async (lineage, node) => {
+      if (shared === undefined) this.#action.rowUses.add(target, action, capturesObjects)
       shared ??= sharedLineages([target], action?.kind === 'take' && action.count <= PREVIEW_ROWS_MAX)
       const resources = shared.get(lineage) ?? this.#action.shared.get(lineage)
-      if (resources !== undefined) return await this.of(node, { resources })
+      if (resources !== undefined) return await this.of(node, { resources, use: this.useOf(lineage) })
       return this.#action.copies.get(node.fingerprint) ?? node
     }
   }
 
+  /** What the action can notice of the rows of a lineage that makes calls, once `forReadersOf` has seen it. */
+  useOf(lineage: Lineage): RowUse {
+    return this.#action.rowUses.of(lineage)
+  }
+
   /** The node to read more than once in place of this one: itself, unless that would repeat calls. */
-  async of(node: FrozenNode, options: CopyOptions = {}): Promise<FrozenNode> {
+  async of(node: FrozenNode, options: CopyOptions): Promise<FrozenNode> {
     const { sample, signal } = this.#options
     if (sample === false || !callsWhenRead(node)) return node
     const { partitions } = node.draft
@@ -113,17 +128,17 @@ function sharedLineages(targets: readonly Lineage[], isPreview = false): SharedL
 interface CopyOptions {
   /** Those of the stage that would have computed the rows. */
   resources?: Resources | undefined
-  /** False if the rows are about to be shuffled anyway. @default true */
-  keepsClasses?: boolean
+  /** Undefined if the rows are about to be shuffled anyway. */
+  use: RowUse | undefined
 }
 
 /** A node with the elements, partitions and partitioner of `original`. */
-function storedCopy(original: FrozenNode, { resources = {}, keepsClasses = true }: CopyOptions): FrozenNode {
+function storedCopy(original: FrozenNode, { resources = {}, use }: CopyOptions): FrozenNode {
   const { fingerprint, label, at } = original
   const { partitions, partitioner } = original.draft
   const marks: RddMarks = { cachedAs: new Set() }
   const origin = { label, ...(at !== undefined && { at }), marks }
-  const store = { op: 'stream', fn: storeRows(fingerprint, keepsClasses) } as const
+  const store = { op: 'stream', fn: storeRows(fingerprint, use) } as const
   const pairs = frozenNode(
     { op: 'steps', steps: [store], partitions, ...(hasLabels(resources) && { resources }) },
     [original],

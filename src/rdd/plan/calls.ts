@@ -11,9 +11,26 @@ export function isCalling(node: {
   return node.steps?.some(step => step.op === 'stream' && CALLING.has(step.fn.name ?? '')) === true
 }
 
-/** The step that encodes the rows of a stored copy (lineage/stored-copies.ts). @param original Their node's fingerprint. */
-export function storeRows(original: string, keepsClasses: boolean): FunctionRef {
-  return { kind: 'builtin', name: 'storeRows', args: [original, keepsClasses] }
+/**
+ * What the readers of rows can notice of them, in ascending order:
+ * - `values`: they only encode or write them
+ * - `objects`: a user function gets each row
+ * - `identities`: it may also compare an object of one row with those of other rows, or with a captured one
+ */
+export const ROW_USES = ['values', 'objects', 'identities'] as const
+export type RowUse = (typeof ROW_USES)[number]
+
+/**
+ * The step that encodes the rows of a stored copy (lineage/stored-copies.ts).
+ * @param original Their node's fingerprint.
+ * @param use Undefined if the rows are about to be shuffled anyway. Peers of 0.7.0 read only the first two arguments.
+ */
+export function storeRows(original: string, use: RowUse | undefined): FunctionRef {
+  return {
+    kind: 'builtin',
+    name: 'storeRows',
+    args: use === undefined ? [original, false] : [original, true, use],
+  }
 }
 
 /** The fingerprint of the node whose rows this step stores, if it is such a step. */

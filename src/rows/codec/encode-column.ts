@@ -48,6 +48,18 @@ export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array
   return writer.copy()
 }
 
+/**
+ * Encodes a batch of one row that also keeps its shared references, the stacks of its errors, and all its non-enumerable
+ * properties. Every decoder reads it, but equal rows may have different bytes. @throws VALUE_REFUSED
+ */
+export function encodeExactRow(row: unknown): Uint8Array {
+  writer.reset()
+  begin(0, 1)
+  writeAny([row], 1, true)
+  end(0)
+  return writer.copy()
+}
+
 /** Encodes one batch of [key, value] rows from separate columns. */
 export function encodePairBatch(keys: ColumnValues, values: ColumnValues, count: number): Uint8Array {
   writer.reset()
@@ -383,10 +395,10 @@ function isClosed(value: unknown): boolean {
   return types.isDate(value) || ArrayBuffer.isView(value)
 }
 
-function writeAny(values: readonly unknown[], count: number): void {
+function writeAny(values: readonly unknown[], count: number, isExact = false): void {
   writer.byte(COLUMN.any)
   try {
-    if (writeTagged(writer, values, count).isExtended) isExtended = true
+    if (writeTagged(writer, values, count, isExact).isExtended) isExtended = true
   } catch (error) {
     if (hasCode(error, 'TOO_LARGE')) throw error
     throw refusedRow(count === values.length ? values : values.slice(0, count), error)

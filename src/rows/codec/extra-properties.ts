@@ -52,6 +52,19 @@ export function extraNames(value: object, isRecord: boolean): readonly string[] 
   return names.filter(name => isEnumerable(value, name) && !isIndex(name))
 }
 
+/** Listing the keys of a longer array costs more than encoding it. */
+export const LISTED_LENGTH_MAX = 256
+
+/** Like `extraNames` for a value that is no record, but with the non-enumerable properties, unless it is a long array. */
+export function allExtraNames(value: object): readonly string[] {
+  const isList = Array.isArray(value) || types.isTypedArray(value)
+  if (isList && value.length > LISTED_LENGTH_MAX) return extraNames(value, false)
+  const isIndexed = isList || types.isStringObject(value)
+  // The `length` of an array and the `lastIndex` of a regular expression cannot be redefined.
+  const builtIn = types.isRegExp(value) ? 'lastIndex' : isIndexed ? 'length' : undefined
+  return Object.getOwnPropertyNames(value).filter(name => name !== builtIn && !(isIndexed && isIndex(name)))
+}
+
 export function isEnumerable(value: object, name: string): boolean {
   return Object.prototype.propertyIsEnumerable.call(value, name)
 }

@@ -1,5 +1,5 @@
 import { BATCH_ROWS_MAX, BATCH_TARGET_BYTES } from './batch-format.ts'
-import { encodeBatch, encodePairBatch, encodePairBatches } from './encode-column.ts'
+import { encodeBatch, encodeExactRow, encodePairBatch, encodePairBatches } from './encode-column.ts'
 import { estimateBytes } from './estimate-bytes.ts'
 import { ColumnBuilder } from './column-builder.ts'
 import { encodeTextPairs } from './text-pairs.ts'
@@ -38,6 +38,12 @@ export class RowEncoder {
     this.#open[count] = row
     if (count % SAMPLE_EVERY === 0) this.#estimate += SAMPLE_EVERY * estimateBytes(row)
     if (count + 1 === BATCH_ROWS_MAX || this.#estimate >= BATCH_TARGET_BYTES) this.flush()
+  }
+
+  /** Encodes a row at once, as a batch of its own (see `encodeExactRow`). */
+  appendExact(row: unknown): void {
+    this.flush()
+    this.#add(encodeExactRow(row), 1)
   }
 
   /** Appends many rows. Cuts whole batches out of the array without copying row by row. */

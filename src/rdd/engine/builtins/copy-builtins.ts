@@ -1,30 +1,41 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { copyRow, decodeRows, RowEncoder, takeUndeclared } from '../../../rows/index.ts'
+import { copyRow, decodeRows, RowEncoder } from '../../../rows/index.ts'
+import type { RowUse } from '../../plan/calls.ts'
 import type { BuiltinFactory, StreamFunction } from '../../task/stream-step.ts'
+import { CopyCheck, type Obstacle } from '../calls/copy-check.ts'
+
+/** Rows with a batch of their own are gathered into pairs of at least this size. */
+const PAIR_BYTES_MIN = 16 * 1024
 
 /** The two ends of the shuffle that holds a stored copy (lineage/stored-copies.ts). */
 export const COPY_BUILTINS: Record<string, BuiltinFactory> = {
-  /** Pairs [partition, encoded rows]. @param keepsClasses Refuses instances that would become plain objects. */
-  storeRows: (original: string, keepsClasses: boolean): StreamFunction =>
+  /**
+   * Pairs [partition, encoded rows].
+   * @param isChecked Refuses rows whose copy its readers could tell from the original.
+   * @param use Absent in the plans of 0.7.0.
+   */
+  storeRows: (original: string, isChecked: boolean, use: RowUse = 'objects'): StreamFunction =>
     async function* (chunks, partition) {
       const encoder = new RowEncoder()
+      const check = isChecked ? new CopyCheck(use) : undefined
       const encode = (work: () => void): void => {
         try {
           work()
         } catch (error) {
-          throw hasCode(error, 'VALUE_REFUSED') ? unstorable(original, error.message) : error
+          if (!hasCode(error, 'VALUE_REFUSED')) throw error
+          throw unstorable(original, { reason: error.message, remedy: 'map them to plain objects' })
         }
-        const [name] = keepsClasses && encoder.encodedBytes > 0 ? takeUndeclared() : []
-        if (name !== undefined)
-          throw unstorable(original, `instances of ${name || 'a class'} would lose their class`)
       }
       for await (const rows of chunks) {
         for (const row of rows) {
+          const obstacle = check?.obstacleIn(row)
+          if (obstacle !== undefined) throw unstorable(original, obstacle)
+          if (check?.needsExactEncoding) encode(() => encoder.appendExact(row))
           // The encoder holds rows for a while, and a function may reuse its object.
-          encode(() => encoder.append(copyRow(row)))
+          else encode(() => encoder.append(copyRow(row)))
           // A refusal of the first row wastes the fewest calls.
           if (encoder.rows === 1) encode(() => encoder.flush())
-          if (encoder.encodedBytes > 0) yield [[partition, encoder.take()]]
+          if (encoder.encodedBytes >= PAIR_BYTES_MIN) yield [[partition, encoder.take()]]
         }
       }
       encode(() => encoder.flush())
@@ -34,10 +45,10 @@ export const COPY_BUILTINS: Record<string, BuiltinFactory> = {
 }
 
 /** The requester finds the copy by the `value`. */
-function unstorable(original: string, reason: string): ShoalError<'VALUE_REFUSED'> {
+function unstorable(original: string, { reason, remedy }: Obstacle): ShoalError<'VALUE_REFUSED'> {
   return new ShoalError(
     'VALUE_REFUSED',
     { value: original, reason },
-    `rows that are read twice cannot be stored (${reason}): map them to plain objects, or declare their class with mesh.registerClass()`,
+    `rows that are read twice cannot be stored (${reason}): ${remedy}`,
   )
 }

@@ -37,6 +37,19 @@ export class CycleWriter {
   }
 }
 
+/** Like `CycleWriter`, but every repeated object becomes a back-reference. */
+export class SharingWriter {
+  readonly #numbers = new Map<object, number>()
+
+  enter(value: object): number | undefined {
+    const known = this.#numbers.get(value)
+    if (known === undefined) this.#numbers.set(value, this.#numbers.size)
+    return known
+  }
+
+  leave(): void {}
+}
+
 /**
  * Finds the strongly connected components of a row with Tarjan's algorithm. Unlike the sharing of acyclic objects, they
  * do not depend on how the row was built.

@@ -1,8 +1,8 @@
 import { types } from 'node:util'
 import type { ByteWriter } from '../byte-writer.ts'
-import { CycleWriter } from './cycle-writer.ts'
+import { CycleWriter, SharingWriter } from './cycle-writer.ts'
 import { classOf } from '../declared-classes.ts'
-import { extraNames, isBare, isEnumerable, isForOlderReaders } from '../extra-properties.ts'
+import { allExtraNames, extraNames, isBare, isEnumerable, isForOlderReaders } from '../extra-properties.ts'
 import { isRecord } from '../record-value.ts'
 import { isSame, ShapeTable } from './shape-table.ts'
 import {
@@ -24,13 +24,15 @@ const CYCLE = new Error('the row holds a cycle')
 /**
  * Writes values of mixed types (tagged-format.ts). Throws what structured clone would throw, and RangeError where
  * values are nested too deep.
+ * @param isExact Writes each repeated container as a back-reference, and all properties of errors and other built-in types.
  */
 export function writeTagged(
   writer: ByteWriter,
   values: readonly unknown[],
   count: number,
+  isExact = false,
 ): { isExtended: boolean } {
-  const encoder = new TaggedEncoder(writer)
+  const encoder = new TaggedEncoder(writer, isExact)
   for (let i = 0; i < count; i++) encoder.row(values, i)
   return encoder
 }
@@ -47,9 +49,11 @@ class TaggedEncoder {
   #shape = -1
   /** The ancestors of the current value. */
   readonly #path: object[] = []
-  #cycles: CycleWriter | undefined
+  readonly #isExact: boolean
+  #cycles: CycleWriter | SharingWriter | undefined
 
-  constructor(writer: ByteWriter) {
+  constructor(writer: ByteWriter, isExact: boolean) {
+    this.#isExact = isExact
     this.#writer = writer
   }
 
@@ -57,6 +61,7 @@ class TaggedEncoder {
     const value = values[index]
     if (value === undefined && !(index in values)) return this.#writer.byte(TAG.hole)
     if (typeof value !== 'object' || value === null) return this.#value(value)
+    if (this.#isExact) return this.#cyclicRow(value)
     const start = this.#writer.length
     const shapes = this.#shapes.size
     const classes = this.#classes.size
@@ -75,7 +80,7 @@ class TaggedEncoder {
 
   #cyclicRow(row: object): void {
     this.#writer.byte(TAG.cyclic)
-    this.#cycles = new CycleWriter(row)
+    this.#cycles = this.#isExact ? new SharingWriter() : new CycleWriter(row)
     this.#value(row)
     this.#cycles = undefined
   }
@@ -141,7 +146,8 @@ class TaggedEncoder {
       types.isNativeError(value)
     if (isContainer && !this.#enter(value)) return
     if (isContainer && !isPlain && id === undefined) noteSubclass(value)
-    let extra = extraNames(value, isPlain || id !== undefined)
+    const hasFields = isPlain || id !== undefined
+    let extra = this.#isExact && !hasFields ? allExtraNames(value) : extraNames(value, hasFields)
     if (!isPlain && hasInheritedName(value)) extra = ['name', ...extra]
     if (extra.length > 0) this.#writer.byte(TAG.extended)
     if (Array.isArray(value)) this.#array(value)
@@ -266,7 +272,9 @@ class TaggedEncoder {
   #error(value: Error): void {
     const message = typeof value.message === 'string' && value.message !== '' ? value.message : undefined
     const hasCause = Object.hasOwn(value, 'cause')
-    const type = (ERROR_NAMES as readonly string[]).indexOf(value.name)
+    const type = (ERROR_NAMES as readonly string[]).indexOf(
+      this.#isExact ? value.constructor.name : value.name,
+    )
     this.#writer.byte(TAG.error)
     this.#writer.byte(Math.max(type, 0))
     this.#writer.byte((message === undefined ? 0 : ERROR_HAS.message) | (hasCause ? ERROR_HAS.cause : 0))

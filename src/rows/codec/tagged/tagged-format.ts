@@ -14,11 +14,11 @@
  *     map, set = count of entries, then (key and value) or member
  *     error   = index in ERROR_NAMES u8, flags u8 (1 message, 2 cause), message, cause
  *     bytes   = index in VIEW_NAMES u8, count of bytes, bytes; NaN always with the same bits
- *     again   = back-reference to an array, record, map, set or error of this row, in start order: cyclic rows only
+ *     again   = back-reference to an array, record, map, set or error of this row, in start order: only after `cyclic`
  *     instance = class, then a record; a class that is not known yet follows its number as a text (declared-classes.ts)
  *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): version 3 only
  *     bare    = a record without a prototype, such as the result of Object.groupBy: version 3 only
- *     cyclic  = before a row that holds cycles
+ *     cyclic  = before a row that holds back-references: one with cycles, or any row of `encodeExactRow`, which is not canonical
  */
 export const TAG = {
   undefined: 0,
