@@ -30,6 +30,22 @@ describe('on three peers', () => {
     })
   }
 
+  test('rows that are read twice keep their references, to their own parts and to a broadcast', async () => {
+    const path = file
+    const ids = mesh.range(0, 4, 1, 4)
+    const scored = ids.mapAsync(async id => {
+      appendFileSync(path, '.')
+      const labels = [{ id }, { id }]
+      return { labels, best: labels[1]! }
+    })
+    const places = scored.zipWithIndex().map(([{ labels, best }]) => labels.indexOf(best))
+    expect([await places.collect(), callsIn(file)]).toEqual([[1, 1, 1, 1], 4])
+
+    const known = mesh.broadcast([{ name: 'spam' }, { name: 'ham' }])
+    const chosen = ids.mapAsync(async id => known.value[id % 2]!).zipWithIndex()
+    expect(await chosen.map(([label]) => known.value.indexOf(label)).collect()).toEqual([0, 1, 0, 1])
+  })
+
   test.each(TWO_PASSES)('%s computes and counts each row once', async (_name, action) => {
     const counted = mesh.accumulator(0)
     const rows = countedRows(mesh, file).map(row => (counted.add(1), row))
