@@ -68,6 +68,14 @@ export function fixedOrigins({ values }: ColumnOrigins): ColumnOrigins {
   return { ...NO_ORIGINS, values }
 }
 
+/** Lists each value once. A query that combines a table with itself passes on all its values twice. */
+export function distinctValues(values: readonly PassedValue[]): PassedValue[] {
+  const placeOf = ({ path, nestedAt = [] }: PassedValue): string => JSON.stringify([path, nestedAt])
+  return [...Map.groupBy(values, ({ column }) => column).values()].flatMap(ofColumn => [
+    ...new Map(ofColumn.map(value => [placeOf(value), value])).values(),
+  ])
+}
+
 /** Those of the values whose columns are among the origins. */
 export function valuesFrom(origins: ColumnOrigins, values: readonly FileValue[]): FileValue[] {
   const columns = new Set(origins.values.flat().map(({ column }) => column))

@@ -106,6 +106,9 @@ export function isPreserved(occurrence: TableOccurrence, scope: Scope | undefine
   )
 }
 
+/** The parts that an expression may gain from derived tables. Each one that mentions a column twice doubles them. */
+const SUBSTITUTED_PARTS_MAX = 5_000
+
 /** Undefined unless the expression is a function of one table's row. It must have no aggregate, and nothing volatile. */
 export function termOf(written: Expression, scope: Scope): Term | undefined {
   const expression = withoutMethodCalls(written)
@@ -119,6 +122,8 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
   const [occurrence, ...others] = new Set([...terms.values()].map(term => term?.occurrence))
   // `coalesce(b.x, 0)` is 0 in rows that have no row of b.
   if (occurrence === undefined || others.length > 0 || !isPreserved(occurrence, scope)) return undefined
+  const substituted = [...terms.values()].flatMap(term => (term && !isOrigin(term) ? term.own : []))
+  if (ownExpressions(substituted).length > SUBSTITUTED_PARTS_MAX) return undefined
   const own = rewritten(expression, each => {
     const term = terms.get(each)
     return term && (isOrigin(term) ? column(term.column.name) : term.own)

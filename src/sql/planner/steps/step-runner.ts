@@ -19,7 +19,7 @@ import { fragmentOf, type StepLineage } from './fragment-of.ts'
 import { reportOf, tablesOf } from './loads.ts'
 import type { StepOutline } from './step-outline.ts'
 import { bytesOf, hasLongRows, type Exchange } from './relation.ts'
-import { plannedPeers, type ProfiledStep, type Step } from './step.ts'
+import { plannedPeers, type ProfiledStep, type SqlStep, type Step } from './step.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
@@ -31,6 +31,8 @@ export interface ActionContext extends Pick<Probe, 'runsJobs'> {
     mergesFrames?: boolean | undefined
     /** Steps run even if peers have their output, and their reports get profiles. */
     isProfiled?: boolean | undefined
+    /** The results of the queries that a dry run has planned so far. Several of its queries may read the same one. */
+    estimates?: WeakMap<object, { relation: Exchange; steps: SqlStep[] }> | undefined
   }
 }
 

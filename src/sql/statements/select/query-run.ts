@@ -99,7 +99,8 @@ export async function withBound<T>(
     const mayUse = tree && !part && !spec.isZoned ? mayUseColumn.bind(undefined, tree) : undefined
     const mergesSchema = spec.mergesSchema || given.options.mergesSchema
     const mergesFrames = spec.mergesFrames || given.options.mergesFrames
-    const options = { ...given.options, signal, mayUse, mergesSchema, mergesFrames }
+    const { estimates = new WeakMap() } = given.options
+    const options = { ...given.options, signal, mayUse, mergesSchema, mergesFrames, estimates }
     const action = { runsJobs: given.runsJobs, options }
     await database.applySettings(spec.settings)
     const before: SqlStep[] = []
@@ -399,7 +400,9 @@ class QueryRun {
       return emptyTable(await this.#columnsOf(source))
     const { relation, steps } = await source.relation(this.#action)
     if (relation.kind === 'exchange') this.#runner.expectChanges()
-    this.#runner.reports.push(...steps)
+    // Its steps include those of its own tables, which it may have in common with other sources.
+    const reported = new Set(this.#runner.reports)
+    this.#runner.reports.push(...steps.filter(step => !reported.has(step)))
     const converted = await this.#converted(relation, await source.columns(this.#action))
     this.#relations.set(source, converted)
     return converted

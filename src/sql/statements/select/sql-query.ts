@@ -44,6 +44,7 @@ import { seemsCheap } from '../../udf/cheapness.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import { QueryFunctions } from '../../udf/query-functions.ts'
 import {
+  distinctValues,
   fixedOrigins,
   NO_ORIGINS,
   valuesFrom,
@@ -208,7 +209,7 @@ export class SqlQuery implements ComputedSource {
   async origins(action: ActionContext): Promise<ColumnOrigins> {
     const { values } = await this.ownOrigins(action)
     return {
-      values,
+      values: values.map(distinctValues),
       isFixed: async (value, later) => {
         const own = await this.ownOrigins(later)
         return (
@@ -400,7 +401,9 @@ export class SqlQuery implements ComputedSource {
   }
 
   async #exchanged(action: ActionContext): Promise<ComputedResult> {
-    if (this.#result !== undefined) return this.#result
+    const { estimates } = action.options
+    const known = this.#result ?? (action.runsJobs ? undefined : estimates?.get(this))
+    if (known !== undefined) return known
     const { before, last } = await this.#plan(action)
     const { environment, settings, tuning } = this.#spec
     // A single-task step may call volatile functions, so its output must not be reused.
@@ -414,7 +417,9 @@ export class SqlQuery implements ComputedSource {
       reason => Promise.reject(sqlInvalid(`${reason}: cast them to another type`)),
     )
     const result = { relation, steps: [...before, ...runner.reports] }
-    return action.runsJobs ? (this.#result ??= result) : result
+    if (action.runsJobs) return (this.#result ??= result)
+    estimates?.set(this, result)
+    return result
   }
 
   /** Concurrent actions all use the plan that finished first. */
