@@ -1,5 +1,5 @@
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { columnNode, type CallNode, type ExpressionNode } from '../compiler/expression-tree.ts'
+import { columnNode, replacing, type CallNode, type ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
 import { alternatives } from '../methods/choices.ts'
 import { constantLike } from '../methods/conditions.ts'
@@ -152,17 +152,18 @@ export function pivotColumns(
 }
 
 /** An expression whose aggregates see only the rows for which a condition holds. */
-function restricted(node: ExpressionNode, condition: ExpressionNode): ExpressionNode {
-  if (node.kind === 'element') return { ...node, list: restricted(node.list, condition) }
-  if (node.kind !== 'call') return node
-  if (node.isTemplate)
-    throw sqlInvalid(
-      'pivot() cannot tell which rows an sql template aggregates: ' +
-        'compute it with groupBy() on the keys and the pivot column, and then pivot its first()',
-    )
-  if (node.role !== 'aggregate')
-    return { ...node, operands: node.operands.map(each => restricted(each, condition)) }
-  const render: CallNode['render'] = ([filter, ...operands], context) =>
-    node.render(operands, { ...context, filter: filter!.sql })
-  return { ...node, operands: [condition, ...node.operands], render }
+function restricted(expression: ExpressionNode, condition: ExpressionNode): ExpressionNode {
+  const restrict = replacing(node => {
+    if (node.kind !== 'call') return undefined
+    if (node.isTemplate)
+      throw sqlInvalid(
+        'pivot() cannot tell which rows an sql template aggregates: ' +
+          'compute it with groupBy() on the keys and the pivot column, and then pivot its first()',
+      )
+    if (node.role !== 'aggregate') return undefined
+    const render: CallNode['render'] = ([filter, ...operands], context) =>
+      node.render(operands, { ...context, filter: filter!.sql })
+    return { ...node, operands: [condition, ...node.operands], render }
+  })
+  return restrict(expression)
 }

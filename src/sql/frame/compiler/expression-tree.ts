@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/maps.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import type { Direction, OrderKey, Select } from '../tree/query.ts'
@@ -77,6 +78,19 @@ export function partsOf(nodes: readonly ExpressionNode[]): ExpressionNode[] {
   const parts = new Set(nodes)
   for (const node of parts) if (node.kind === 'call') for (const operand of node.operands) parts.add(operand)
   return [...parts]
+}
+
+export type Rewrite = (node: ExpressionNode) => ExpressionNode
+
+/** Copies expressions, replacing the outermost parts for which `replace` gives a node. Shared parts stay shared. */
+export function replacing(replace: (node: ExpressionNode) => ExpressionNode | undefined): Rewrite {
+  const copies = new Map<ExpressionNode, ExpressionNode>()
+  const rewrite: Rewrite = node => getOrInsert(copies, node, () => replace(node) ?? copy(node))
+  const copy: Rewrite = node => {
+    if (node.kind === 'element') return { ...node, list: rewrite(node.list) }
+    return node.kind === 'call' ? { ...node, operands: node.operands.map(rewrite) } : node
+  }
+  return rewrite
 }
 
 export function callsIn(nodes: readonly ExpressionNode[]): CallNode[] {

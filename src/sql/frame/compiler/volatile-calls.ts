@@ -1,13 +1,16 @@
 import { getOrInsert } from '../../../base/maps.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
+import { DEPTH_MAX, tooManySteps } from '../tree/print.ts'
 import { unusedName, type Select } from '../tree/query.ts'
 import { sql, type Sql, type Term } from '../tree/sql.ts'
 import {
   callsIn,
   columnNode,
   hasTemplateCall,
+  replacing,
   type CallNode,
   type ExpressionNode,
+  type Rewrite,
 } from './expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from './step.ts'
 
@@ -22,8 +25,10 @@ export type IsVolatile = (udf: UdfDefinition) => boolean
 
 /** The condition under which an expression is evaluated. Undefined for all rows. */
 type Guard = ExpressionNode | undefined
-type Rewrite = (node: ExpressionNode) => ExpressionNode
 type Aggregation = Extract<UnaryOperation, { op: 'agg' }>
+
+/** A shared part is rewritten for each guard that it is under. No query has the characters for more parts than this. */
+const REWRITES_MAX = 200_000
 
 /** Operations that give the result of a step, and evaluate each of its volatile calls at most once for a row. */
 export function hoistVolatileCalls(
@@ -80,8 +85,10 @@ class Hoister {
   readonly #calls: ReadonlySet<CallNode>
   readonly #newName: () => string
   /** The column of each call, and the rows for which it has been computed so far. */
-  readonly #hoisted = new Map<CallNode, { column: ExpressionNode; guard: Guard }>()
+  readonly #hoisted = new Map<CallNode, { column: ExpressionNode; guard: Guard; depth: number }>()
   readonly #rewritten = new Map<Guard, Map<CallNode, ExpressionNode>>()
+  readonly #containsCall = new Map<ExpressionNode, boolean>()
+  #rewriteCount = 0
 
   constructor(calls: ReadonlySet<CallNode>, newName: () => string) {
     this.#calls = calls
@@ -91,14 +98,18 @@ class Hoister {
   rewrite(node: ExpressionNode, guard: Guard): ExpressionNode {
     if (node.kind !== 'call' || !this.#hasCall([node])) return node
     const known = getOrInsert(this.#rewritten, guard, () => new Map<CallNode, ExpressionNode>())
-    return getOrInsert(known, node, () =>
-      this.#calls.has(node) ? this.#hoist(node, guard) : { ...node, operands: this.#operands(node, guard) },
-    )
+    return getOrInsert(known, node, () => {
+      if (++this.#rewriteCount > REWRITES_MAX) throw tooManySteps()
+      return this.#calls.has(node) ? this.#hoist(node, guard) : { ...node, operands: this.#operands(node, guard) }
+    })
   }
 
   #hoist(call: CallNode, guard: Guard): ExpressionNode {
     const earlier = this.#hoisted.get(call)
     if (earlier !== undefined && earlier.guard === undefined) return earlier.column
+    // Each further column reads the earlier one, from a subquery.
+    const depth = earlier === undefined ? 0 : earlier.depth + 1
+    if (depth > DEPTH_MAX) throw tooManySteps()
     const value = guarded({ ...call, operands: this.#operands(call, guard) }, guard)
     const hoisted =
       earlier?.guard === undefined
@@ -107,7 +118,7 @@ class Hoister {
             column: this.#addColumn(ifElse(earlier.guard, earlier.column, value)),
             guard: guard && condition([earlier.guard, guard], (a, b) => sql`(${a} OR ${b})`),
           }
-    this.#hoisted.set(call, hoisted)
+    this.#hoisted.set(call, { ...hoisted, depth })
     return hoisted.column
   }
 
@@ -158,7 +169,9 @@ class Hoister {
   }
 
   #hasCall(nodes: readonly ExpressionNode[]): boolean {
-    return callsIn(nodes).some(call => this.#calls.has(call))
+    return nodes.some(node =>
+      getOrInsert(this.#containsCall, node, () => callsIn([node]).some(call => this.#calls.has(call))),
+    )
   }
 
   #addColumn(node: ExpressionNode): ExpressionNode {
@@ -185,17 +198,6 @@ function splitAggregation(step: Aggregation, newName: () => string): UnaryOperat
     { ...step, columns: aggregates },
     { op: 'select', columns: [...keys, ...results] },
   ]
-}
-
-/** Copies expressions, replacing the outermost parts for which `replace` gives a node. Shared parts stay shared. */
-function replacing(replace: (node: ExpressionNode) => ExpressionNode | undefined): Rewrite {
-  const copies = new Map<ExpressionNode, ExpressionNode>()
-  const rewrite: Rewrite = node => getOrInsert(copies, node, () => replace(node) ?? copy(node))
-  const copy: Rewrite = node => {
-    if (node.kind === 'element') return { ...node, list: rewrite(node.list) }
-    return node.kind === 'call' ? { ...node, operands: node.operands.map(rewrite) } : node
-  }
-  return rewrite
 }
 
 function expressionsOf(step: UnaryOperation): ExpressionNode[] {

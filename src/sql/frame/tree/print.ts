@@ -25,7 +25,7 @@ export interface PrintedQuery {
 type Reads = Map<string, number>
 
 /** DuckDB refuses 500 levels of subqueries, and tasks add a few. */
-const DEPTH_MAX = 490
+export const DEPTH_MAX = 490
 /** The size to which a condition may grow by being pushed into subqueries. */
 const PUSHED_CHARS_MAX = 20_000
 
