@@ -50,14 +50,19 @@ export interface SharedLookup {
   tables: Map<string, (lookup: TableLookup, viewOf: ViewOf) => Promise<TableSource>>
 }
 
+/** The views that one view of a query reads, directly or through others. */
+interface Expansion {
+  count: number
+  byName: Map<string, View>
+}
+
 /** Resolves the table names of a query. Each is resolved once, so all actions read the same file versions. */
 export class NamedTables {
   readonly #names: TableNames
   readonly #shared: SharedLookup
   /** The views that this query is part of, the outermost first. */
   readonly #views: readonly string[]
-  readonly #expanded: { count: number }
-  /** Views are not shared between queries: a cycle would go unnoticed. */
+  readonly #expanded: Expansion
   readonly #found = new Map<string, TableSource>()
   /** Whether a table found so far is a name of this program, or a file outside the mesh. */
   needsProgram = false
@@ -66,7 +71,7 @@ export class NamedTables {
     names: TableNames,
     shared: SharedLookup,
     views: readonly string[] = [],
-    expanded = { count: 0 },
+    expanded: Expansion = { count: 0, byName: new Map() },
   ) {
     this.#names = names
     this.#shared = shared
@@ -208,14 +213,19 @@ export class NamedTables {
       return undefined
     }
     viewUsers.add(lookup.resolver)
-    const expanded = this.#views.length === 0 ? { count: 0 } : this.#expanded
+    const expanded: Expansion = this.#views.length === 0 ? { count: 0, byName: new Map() } : this.#expanded
+    const earlier = expanded.byName.get(name)
+    // A view that is not bound yet may be part of a cycle, which would go unnoticed.
+    if (earlier?.isBound) return earlier
     if (views.length > VIEWS.depthMax || ++expanded.count > VIEWS.countMax)
       throw sqlRefused(
-        `a view reads at most ${VIEWS.countMax} other views, nested at most ${VIEWS.depthMax} deep`,
+        `a view reads at most ${VIEWS.countMax} other views, nested at most ${VIEWS.depthMax} deep: store one of them with CREATE TABLE AS`,
       )
     const tables = new NamedTables(new Map(), this.#shared, views, expanded)
     const sql = fixedViewSql(lookup.resolver, tablePath(name), viewSql(name, view))
-    return this.#view(name, sql, tables, grantOf(lookup.resolver) !== undefined)
+    const source = this.#view(name, sql, tables, grantOf(lookup.resolver) !== undefined)
+    expanded.byName.set(name, source)
+    return source
   }
 
   #view(name: string, sql: string, tables: NamedTables, isSecret = false): View {

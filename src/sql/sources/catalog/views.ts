@@ -28,6 +28,8 @@ export class View implements TableSource {
   readonly name: string
   readonly sql: string
   readonly scope: Scope
+  /** Whether `columns` has resolved all that it reads. */
+  isBound = false
   readonly #query: TableSource
   /** A reader may see its rows, but nothing of how they come about. */
   readonly #isSecret: boolean
@@ -42,7 +44,9 @@ export class View implements TableSource {
 
   async columns(action: ActionContext): ReturnType<TableSource['columns']> {
     try {
-      return await this.#query.columns(action)
+      const columns = await this.#query.columns(action)
+      this.isBound = true
+      return columns
     } catch (error) {
       if (!(error instanceof ShoalError) || error === action.options.signal?.reason) throw error
       const named = new ShoalError(
