@@ -9,6 +9,7 @@ import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { rewriteFaults } from '../../parser/faults/rewrite-faults.ts'
+import { checkLateralAliases } from '../../parser/lateral-aliases.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
@@ -36,6 +37,7 @@ type BindingPass = (query: DeclaredQuery) => Promise<void> | void
 
 /** These run before the tree is first bound, which may fail without them. */
 export const BEFORE_BINDING: readonly BindingPass[] = [
+  ({ tree, schemas }) => checkLateralAliases(tree, [...schemas.values()].flat()),
   pinClocks,
   useTwinsInTry,
   // It asks DuckDB for types, so all else must bind by now.
