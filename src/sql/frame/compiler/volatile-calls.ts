@@ -100,7 +100,9 @@ class Hoister {
     const known = getOrInsert(this.#rewritten, guard, () => new Map<CallNode, ExpressionNode>())
     return getOrInsert(known, node, () => {
       if (++this.#rewriteCount > REWRITES_MAX) throw tooManySteps()
-      return this.#calls.has(node) ? this.#hoist(node, guard) : { ...node, operands: this.#operands(node, guard) }
+      return this.#calls.has(node)
+        ? this.#hoist(node, guard)
+        : { ...node, operands: this.#operands(node, guard) }
     })
   }
 

@@ -14,6 +14,7 @@ import { rewriteListParameters } from '../../parser/list-parameters.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
 import { forTry } from '../../planner/for-try.ts'
+import { fenceGrowingConditions } from '../../planner/pushed-conditions.ts'
 import type { QuerySpec } from './query-spec.ts'
 
 /** The passes over a query's tree between the resolution of its tables and planning. They change it in place. */
@@ -57,6 +58,7 @@ export const AFTER_BINDING: readonly BindingPass[] = [
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
   // It hides the operands of comparisons, also from the other passes.
   async ({ tree, binder }) => void (await rewriteFaults(tree, binder)),
+  ({ tree }) => fenceGrowingConditions(tree),
 ]
 
 /** `now()` becomes `'2026-03-02 14:30:00+00'::TIMESTAMPTZ`. */
