@@ -21,7 +21,7 @@ export type { ReaderDirectory } from './peer/reader-service.ts'
 
 export interface ReaderAdmin extends AsyncDisposable {
   list(): Promise<ListedReader[]>
-  /** @throws ALREADY_EXISTS, NO_QUORUM, TOO_OLD */
+  /** @throws ALREADY_EXISTS, NO_QUORUM */
   change(command: ReadersCommand): Promise<void>
 }
 

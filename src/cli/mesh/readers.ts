@@ -1,12 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { hasCode, invalidOption, ShoalError } from '../../base/index.ts'
+import { invalidOption, ShoalError } from '../../base/index.ts'
 import { findMesh } from '../../node/control.ts'
 import {
   connectReaderAdmin,
   PATTERNS_MAX,
   READER_NAME,
   TIMEOUT_MAX_MS,
-  type Reader,
   type ReaderAdmin,
 } from '../../node/readers.ts'
 import { DATABASES, type Dialect } from '../../postgres/config.ts'
@@ -23,8 +22,6 @@ interface UrlOptions {
   dialect?: Dialect
 }
 
-/** The mesh version of 0.7.0. An earlier peer takes any database for that of Shoal's dialect. */
-const DIALECT_MESH_VERSION = 6
 const DIALECT_ADVICE = `This URL has Shoal's SQL. For BI tools and ORMs, pass --dialect postgres, or change its database to ${DATABASES.postgres}.`
 const NO_LISTENER =
   'no peer serves PostgreSQL clients: restart the peers with --postgres, as in `shoal down; shoal up --postgres`'
@@ -68,26 +65,13 @@ export async function addReader(
     ...(timeoutMs !== undefined && { timeoutMs }),
   }
   const url = await urlFor(name, password, options, settings)
-  await withAdmin(settings, admin => add(admin, reader))
+  const type = timeoutMs === undefined ? 'add-reader' : 'add-reader-with-timeout'
+  await withAdmin(settings, admin => admin.change({ type, reader }))
   if (settings.json) return printJson({ name, tables, timeoutMs, password, url })
   print(url ?? `${name}:${password}`)
   note('The password is shown only this once.')
   if (url === undefined) note(`It works for SQL over HTTP, but ${NO_LISTENER}`)
   else if (options.dialect === undefined) note(DIALECT_ADVICE)
-}
-
-async function add(admin: ReaderAdmin, reader: Reader): Promise<void> {
-  if (reader.timeoutMs === undefined) return await admin.change({ type: 'add-reader', reader })
-  try {
-    await admin.change({ type: 'add-reader-with-timeout', reader })
-  } catch (error) {
-    // To a peer of 0.6.0, the command is malformed.
-    if (!hasCode(error, 'BAD_MESSAGE') && !hasCode(error, 'TOO_OLD')) throw error
-    throw invalidOption(
-      '--timeout',
-      'peers of 0.6.0 cannot enforce it: upgrade all peers first (`shoal report` shows their versions)',
-    )
-  }
 }
 
 /** `shoal reader list` */
@@ -144,16 +128,7 @@ async function urlFor(
   const ordered = peers.toSorted(
     (a, b) => Number(b.peerId === status.peerId) - Number(a.peerId === status.peerId),
   )
-  const listening = ordered.flatMap(({ vitals }) => (vitals?.postgres === undefined ? [] : vitals))
-  const able = listening.filter(
-    ({ meshVersion = 1 }) => dialect === 'shoal' || meshVersion >= DIALECT_MESH_VERSION,
-  )
-  if (able.length === 0 && listening.length > 0)
-    throw invalidOption(
-      '--dialect',
-      "peers of 0.6.0 lack PostgreSQL's dialect: upgrade one that runs with --postgres (`shoal report` shows their versions)",
-    )
-  const urls = able.flatMap(({ postgres }) => URL.parse(postgres ?? '') ?? [])
+  const urls = ordered.flatMap(({ vitals }) => URL.parse(vitals?.postgres ?? '') ?? [])
   const [first] = urls
   if (first === undefined) return undefined
   const hosts = allPeers ? urls.map(({ host }) => host).join(',') : first.host

@@ -4,8 +4,8 @@ import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
-/** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.6.0, so they need 5. */
-const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 5, 3: 5 }
+/** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.7.0, so they need 6. */
+const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 6, 3: 6 }
 /** The mesh version from which tasks have each feature. */
 export const FEATURES_SINCE = {
   /** They write deletion vectors, and read the difference of two. */

@@ -8,10 +8,10 @@ import { invariant, ShoalError } from '../../base/index.ts'
 export const MESH_VERSION = 6
 
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
-export const MESH_VERSION_MIN = 5
+export const MESH_VERSION_MIN = 6
 
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'readers.add-reader-with-timeout': 6 }
+const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
 
 export interface VersionCommand {
   type: 'raise-version'

@@ -41,7 +41,7 @@ export const findFiles = message({
   reply: z.object({
     version: z.string().max(64),
     listBytes: count,
-    /** The first hidden paths that may hold data. Peers up to 0.6.0 omit them. */
+    /** The first hidden paths that may hold data. */
     skipped: z.array(z.string()).max(SKIPPED_MAX).exactOptional(),
   }),
 })

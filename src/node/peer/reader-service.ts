@@ -24,8 +24,6 @@ export function readerDirectory(meshLog: MeshLog): ReaderDirectory {
 
 export function serveReaders(transport: Transport, meshLog: MeshLog, log: Logger): void {
   transport.handle(changeReaders, async ({ head: command, signal }) => {
-    // An older leader would only call the entry malformed.
-    meshLog.state.version.requireAllowed('readers', command.type)
     const result = await meshLog.proposeReaders(command, { signal })
     if (!result.ok) throw fromWire(result.error)
     if (command.type === 'remove-reader') log.info({ reader: command.name }, 'removed a reader')

@@ -10,7 +10,7 @@ export interface CallTimes {
   totalMs: number
 }
 
-/** Finds and checks the report in a task's updates. Peers of 0.6.0 send none. */
+/** Finds and checks the report in a task's updates. */
 export function callTimesIn(updates: Uint8Array | undefined): CallTimes | undefined {
   const sent = updates && decodeUpdates(updates).find(([id]) => id === CALL_TIMES_ID)?.[1]
   const { root, calls, totalMs }: Partial<Record<keyof CallTimes, unknown>> = Object(sent)

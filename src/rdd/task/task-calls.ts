@@ -23,8 +23,7 @@ export class TaskCalls {
     this.hasOtherPeers = peers > 1
     this.tasksAtOnce = Math.max(1, Math.min(tasks, slots))
     this.slot = (tasks <= slots ? id.partition : firstSlot + worker) % this.tasksAtOnce
-    // A leader that sends no capacity is of 0.6.0, and takes no reports.
-    this.#ports = capacity === undefined ? {} : ports
+    this.#ports = ports
     if (this.#ports.reportCalls !== undefined)
       this.#timer = setInterval(() => this.#report(performance.now()), ASYNC_CALLS.reportEveryMs).unref()
   }

@@ -17,7 +17,7 @@ import { waitFor } from '../../support/wait-for.ts'
 /** Allows for eight peer starts for each release while other test files run. */
 const TEST_MS = 1_500_000
 
-const released = useReleases(['0.2.0', '0.5.0', PREVIOUS])
+const released = useReleases(['0.2.0', '0.6.0', PREVIOUS])
 
 /** The change time of a directory and of everything in it. */
 async function changeTimes(directory: string): Promise<Record<string, number>> {
@@ -34,7 +34,7 @@ async function expectStartRefused({ cwd }: CliMesh, advice: string): Promise<voi
 }
 
 describe('peers of earlier releases', () => {
-  const versions = ['0.2.0', '0.5.0']
+  const versions = ['0.2.0', '0.6.0']
   const advice = 'upgrade one release at a time, or stop all peers first'
 
   test('make new peers and clients fail with upgrade advice, before anything changes on disk', async () => {
@@ -111,11 +111,11 @@ describe('peers of earlier releases', () => {
   }
 })
 
-test('a peer of 0.6.0 cannot be upgraded while a peer of 0.5.0 runs, and starts again with 0.6.0', async () => {
+test('a peer of 0.7.0 cannot be upgraded while a peer of 0.6.0 runs, and starts again with 0.7.0', async () => {
   await using mesh = new CliMesh('older-peers')
-  await run(released['0.5.0'], mesh, ...UP, '--peers', '2')
+  await run(released['0.6.0'], mesh, ...UP, '--peers', '2')
   await restart(mesh, 'p2', released[PREVIOUS])
   await run(released[PREVIOUS], mesh, 'stop', 'p2')
-  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.5.0')
+  await expectStartRefused(mesh, 'peer p1 runs Shoal 0.6.0')
   await run(released[PREVIOUS], mesh, ...UP)
 })

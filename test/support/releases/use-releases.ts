@@ -12,7 +12,7 @@ export const COMMITS: Record<string, string> = {
   '0.6.0': '2ae96c56',
   '0.7.0': '6b0d4c45',
 }
-export const PREVIOUS = '0.6.0'
+export const PREVIOUS = '0.7.0'
 
 export const PEERS = ['p1', 'p2', 'p3']
 /** Two workers, because a detached job occupies one for a whole rolling upgrade. */

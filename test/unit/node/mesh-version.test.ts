@@ -8,15 +8,15 @@ import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.
 const context = { index: 1, term: 1, timeMs: 0 }
 
 test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
-  ['all support a newer version', [7, 6, 6], [6]],
-  ['one supports only the current version', [6, 5, 6], []],
-  ['one does not answer', [6, undefined, 6], []],
+  ['all support a newer version', [8, 7, 7], [7]],
+  ['one supports only the current version', [7, 6, 7], []],
+  ['one does not answer', [7, undefined, 7], []],
 ])('the leader raises the version to the highest all peers support: %s', async (_claim, known, proposed) => {
   const version = new MeshVersion()
-  version.apply({ type: 'raise-version', version: 5, program: '0.6.0' })
+  version.apply({ type: 'raise-version', version: 6, program: '0.7.0' })
   const heard: number[] = []
   const keeper = new VersionMonitor({
-    newest: 7,
+    newest: 8,
     current: () => version.logged,
     known: () => Promise.resolve(known.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
     propose: async command => {
@@ -30,58 +30,58 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   expect(heard).toEqual(proposed)
 })
 
-test('a mesh stored by an old release uses version 5 at once, and logs it without asking its peers', async () => {
+test('a mesh stored by an old release uses version 6 at once, and logs it without asking its peers', async () => {
   const version = new MeshVersion()
-  expect([version.number, version.logged]).toEqual([5, 1])
+  expect([version.number, version.logged]).toEqual([6, 1])
   const keeper = new VersionMonitor({
-    newest: 5,
+    newest: 6,
     current: () => version.logged,
     known: () => Promise.reject(new Error('a peer was asked')),
     propose: command => Promise.resolve(version.apply(command)),
     log: silentLogger,
   })
   await keeper.raise()
-  expect(version.logged).toBe(5)
+  expect(version.logged).toBe(6)
 })
 
 test('the leader reports the version while it still waits for a silent peer', async () => {
   const version = new MeshVersion()
   const peers = Promise.withResolvers<KnownVersion[]>()
   const monitor = new VersionMonitor({
-    newest: 6,
+    newest: 7,
     current: () => version.logged,
     known: () => peers.promise,
     propose: async command => version.apply(command),
     log: silentLogger,
   })
   const raised = monitor.raise()
-  expect(monitor.status()).toEqual({ version: 5, outdated: [], silent: [] })
+  expect(monitor.status()).toEqual({ version: 6, outdated: [], silent: [] })
   peers.resolve([
-    { name: 'p1', version: 5 },
+    { name: 'p1', version: 6 },
     { name: 'p2', version: undefined },
   ])
   await raised
-  expect(monitor.status()).toEqual({ version: 5, outdated: ['p1'], silent: ['p2'] })
+  expect(monitor.status()).toEqual({ version: 6, outdated: ['p1'], silent: ['p2'] })
 })
 
 test('a peer that is down delays a version upgrade only as long as a restart may take', async () => {
   using now = vi.spyOn(performance, 'now').mockReturnValue(0)
   const version = new MeshVersion()
   const monitor = new VersionMonitor({
-    newest: 6,
+    newest: 7,
     current: () => version.logged,
     known: async () => [
-      { name: 'p1', version: 6 },
+      { name: 'p1', version: 7 },
       { name: 'p2', version: undefined, isDown: true },
     ],
     propose: async command => version.apply(command),
     log: silentLogger,
   })
   await monitor.raise()
-  expect(monitor.status()).toMatchObject({ version: 5, silent: ['p2'] })
+  expect(monitor.status()).toMatchObject({ version: 6, silent: ['p2'] })
   now.mockReturnValue(120_000)
   await monitor.raise()
-  expect(monitor.status()).toMatchObject({ version: 6, silent: [] })
+  expect(monitor.status()).toMatchObject({ version: 7, silent: [] })
 })
 
 /** A client's gate, and a leader whose peers p1, p2, … support these versions at each request. */

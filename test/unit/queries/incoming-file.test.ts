@@ -1,11 +1,10 @@
-import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { IncomingFile } from '../../../src/rdd/dataset/actions/incoming-file.ts'
 
 /** @param attempts The pieces of each, between bars. A bar at the end marks the end of the file. */
-async function received(attempts: string[], result: string[] = []): Promise<string> {
+async function received(attempts: string[]): Promise<string> {
   const file = new IncomingFile()
   const all = text(file.bytes).catch(String)
   for (const attempt of attempts) {
@@ -15,7 +14,7 @@ async function received(attempts: string[], result: string[] = []): Promise<stri
       before += piece
     }
   }
-  await file.complete(Readable.from(result.map(piece => Buffer.from(piece))))
+  await file.complete(Promise.resolve())
   return await all
 }
 
@@ -31,8 +30,7 @@ test('a file that is complete stays as it is', async () => {
   expect(await received(['ab|', 'xyz|'])).toBe('ab')
 })
 
-test('the whole file from an older peer counts as an attempt', async () => {
-  expect(await received([], ['abc', 'd'])).toBe('abcd')
-  expect(await received(['ab'], ['abc', 'd'])).toBe('abcd')
-  expect(await received(['ab'], ['a'])).toMatch('gave other rows')
+test('a task that sends nothing has an empty file, which contradicts an earlier attempt', async () => {
+  expect(await received([])).toBe('')
+  expect(await received(['ab'])).toMatch('gave other rows')
 })

@@ -41,11 +41,8 @@ async function* streamed(
     ordered: true,
     onFilePiece: piece => file.offer(piece),
   }
-  async function* result(): AsyncGenerator<Uint8Array, void> {
-    const single = { ...plan, only: [partition], resultFiles: 'streamed' as const }
-    for await (const { rows } of partials(environment.runner, single, options)) yield* bytesIn(rows)
-  }
-  const completed = file.complete(result())
+  const single = { ...plan, only: [partition], resultFiles: 'streamed' as const }
+  const completed = file.complete(Array.fromAsync(partials(environment.runner, single, options)))
   try {
     yield* file.bytes
   } finally {

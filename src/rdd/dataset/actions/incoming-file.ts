@@ -33,21 +33,12 @@ export class IncomingFile {
     return true
   }
 
-  /**
-   * Ends the bytes as the job ends. Never rejects.
-   * @param result Empty, unless the task ran on a peer of 0.6.0, which returns its whole file.
-   */
-  async complete(result: AsyncIterable<Uint8Array>): Promise<void> {
-    let at = 0
-    let checksum = 0
-    const put = async (bytes: Uint8Array): Promise<void> => {
-      for (let isTaken = false; !isTaken;) isTaken = await this.offer({ at, checksum, bytes })
-      at += bytes.length
-      checksum = crc32(bytes, checksum)
-    }
+  /** Ends the bytes as the job ends. Never rejects. */
+  async complete(job: Promise<unknown>): Promise<void> {
     try {
-      for await (const bytes of result) await put(bytes)
-      if (!this.#hasEnded) await put(new Uint8Array())
+      await job
+      // A task that skips its whole input sends no piece.
+      if (!this.#hasEnded && this.#sizeBytes > 0) throw changedRows()
       this.#queue.end()
     } catch (error) {
       this.#queue.destroy(error instanceof Error ? error : new Error(String(error)))

@@ -26,7 +26,7 @@ const REMEDIES = {
 interface History {
   /** Those that a job has computed to their end. */
   partitions: Set<number>
-  /** Absent if no task has reported any, as those of 0.6.0 and those that run for a detached job. */
+  /** Absent if no task has reported any, as those that run for a detached job. */
   times?: { calls: number; totalMs: number }
 }
 

@@ -18,7 +18,7 @@ import { resultOfSetup } from './setup-cache.ts'
 
 /** Builtins of `stream` steps, which process a whole partition asynchronously. */
 
-/** A user's function. `withPolicy` attaches the options that peers of 0.6.0 lack, so that they cannot ignore them. */
+/** A user's function. `withPolicy` attaches the options that are not among the settings of its step. */
 type Called = ((...args: unknown[]) => unknown) & { [POLICY]?: NewerOptions }
 type NewerOptions = Omit<CallPolicy, 'retries'> & { concurrency?: number }
 const POLICY = Symbol('policy')

@@ -123,7 +123,7 @@ export function mapBatches(
   ])
 }
 
-/** Attaches the options that 0.6.0 lacks to the function. Without any, its peers can run the plan. */
+/** Attaches the options that are not among the step's settings to the function, which is where stored plans have them. */
 function withPolicy(
   parent: Operand,
   operator: string,

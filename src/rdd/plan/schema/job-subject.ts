@@ -13,7 +13,7 @@ const jobBatch = documented({
 })
 export type JobBatch = z.infer<typeof jobBatch>
 
-/** What a job works on, so that the web UI can find it. Releases up to 0.6.0 neither send nor keep these fields. */
+/** What a job works on, so that the web UI can find it. Clients up to 0.6.0 omit these fields, and so do the records that those releases stored. */
 export const jobSubject = documented({
   /** The path that it saves to, and up to eight in all with those that it reads. Many files are listed by their directories. */
   paths: z.array(z.string().max(JOBS.pathChars)).max(JOBS.pathsMax).exactOptional(),

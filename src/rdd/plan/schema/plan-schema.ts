@@ -368,12 +368,9 @@ export const plan = z.object({
   only: z.array(count).exactOptional(),
   /** @default no limit */
   taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
-  /** The jobs of a pool are scheduled as one program. Peers of 0.6.0 ignore it. @default the session */
+  /** The jobs of a pool are scheduled as one program. @default the session */
   pool: text.exactOptional(),
-  /**
-   * For fragments that write a file as their result: each stops at a size, or sends its file while it writes it. Peers of
-   * 0.6.0 ignore this, and return the whole file.
-   */
+  /** For fragments that write a file as their result: each stops at a size, or sends its file while it writes it. */
   resultFiles: z.object({ bytesMax: count }).or(z.literal('streamed')).exactOptional(),
   /** False disables speculative attempts. */
   speculation: z.boolean().exactOptional(),

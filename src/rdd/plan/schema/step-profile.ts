@@ -34,9 +34,9 @@ export const stepProfile = documented({
   udfs: z.array(udfProfile).max(QUERIES.operatorsMax),
   /** The peak size of DuckDB's spill files, summed over the tasks. */
   spilledBytes: amount,
-  /** The time in which tasks fetched their input and prepared it for DuckDB. Peers of 0.6.0 omit it. */
+  /** The time in which tasks fetched their input and prepared it for DuckDB. Events that 0.6.0 or older stored lack it. */
   fetchMs: amount.exactOptional(),
-  /** The time in which tasks waited for their peer to grant memory. Peers of 0.6.0 omit it. */
+  /** The time in which tasks waited for their peer to grant memory. Events that 0.6.0 or older stored lack it. */
   memoryWaitMs: amount.exactOptional(),
 })
 /** Where the tasks of a query's step spent their time. */

@@ -29,7 +29,8 @@ const COMPARISON = ['=', '<', '>', 'between', 'in', 'distinct from', 'case', 'nu
 export const FAULTS = {
   // The input of a window is computed twice, with other values of random() and volatile udfs (duckdb/duckdb#24302).
   windowInputTwice: { optimizer: 'window_self_join', remedy: 'disable' },
-  // A bound on row_number() keeps the wrong rows if the sort column has NULLs.
+  // A bound on row_number() keeps the wrong rows if the sort column has NULLs. One on
+  // `row_number(ORDER BY x) OVER (ORDER BY y)` becomes a top-N by y (duckdb/duckdb#23678).
   firstRowAmongNulls: { optimizer: 'top_n_window_elimination', remedy: 'disable' },
   // Groups still count as unique after unnest(), so an outer join to them is dropped, with the rows that it multiplies.
   joinToUnnested: { optimizer: 'join_elimination', remedy: 'disable' },
@@ -109,9 +110,6 @@ export const FAULTS = {
       ['( rows', '( groups'],
     ],
   },
-  // A bound on `row_number(ORDER BY x) OVER (ORDER BY y)` becomes a top-N by y (duckdb/duckdb#23678). Only the planner
-  // rewrites it, for peers of 0.6.0, which use this optimizer.
-  orderedRowNumber: { optimizer: 'top_n_window_elimination', remedy: 'rewrite' },
 } as const satisfies Record<string, Fault>
 
 export type FaultName = keyof typeof FAULTS

@@ -90,18 +90,6 @@ const REWRITES: Record<FaultWith<'rewrite'>, Rewrite> = {
       return { ...window, type: 'WINDOW_NTH_VALUE', function_name: 'nth_value', children }
     },
   },
-
-  /**
-   *   row_number(ORDER BY x) OVER (ORDER BY y)
-   *   coalesce(row_number(ORDER BY x) OVER (ORDER BY y), NULL)
-   */
-  orderedRowNumber: {
-    find: call =>
-      call.class === 'WINDOW' && call.type === 'WINDOW_ROW_NUMBER' && call.arg_orders.length > 0
-        ? [call]
-        : [],
-    replace: opaque,
-  },
 }
 
 /**

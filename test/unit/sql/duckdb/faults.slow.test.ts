@@ -26,6 +26,8 @@ const CASES: Record<FaultName, [string, ...string[]]> = {
   firstRowAmongNulls: [
     `from (values ('draft', 0, null), ('paid', 0, 9), ('open', 0, 2)) v(state, k, ts)
       qualify row_number() over (partition by k order by ts desc) = 1`,
+    `select id from t qualify row_number(order by id desc)
+      over (partition by k order by id rows between unbounded preceding and unbounded following) <= 1`,
   ],
   joinToUnnested: [
     `select u.id from u left join (select k, unnest(list(ts)) from t group by k) g on u.id = g.k`,
@@ -73,10 +75,6 @@ const CASES: Record<FaultName, [string, ...string[]]> = {
     `select id, first(id) over (rows between unbounded preceding and 1 preceding) as f from t`,
     `select id, last_value(n ignore nulls) over w as n, last_value(d ignore nulls) over w as d from t
       window w as (rows unbounded preceding)`,
-  ],
-  orderedRowNumber: [
-    `select id from t qualify row_number(order by id desc)
-      over (partition by k order by id rows between unbounded preceding and unbounded following) <= 1`,
   ],
 }
 
