@@ -5,7 +5,7 @@ import { librarySurface } from '../../scripts/surface/library.ts'
 import { complaint, released, SurfaceList } from '../../scripts/surface/list.ts'
 import { program } from '../../src/cli/main.ts'
 
-/** docs/reference/compatibility.md: the public API stays stable. Command output is checked in test/e2e/releases/compatibility.slow.test.ts. */
+/** docs/reference/compatibility.md: the public API stays stable. Command output is checked in test/e2e/releases/stored-mesh-0.3.slow.test.ts. */
 
 test('the library keeps every released API, and its surface list includes all additions', () => {
   expect(complaint('library', librarySurface(fileURLToPath(new URL('../..', import.meta.url))))).toBe('')
