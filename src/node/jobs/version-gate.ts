@@ -1,5 +1,5 @@
 import { hasCode, ignoring, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
-import type { FunctionRef, Plan } from '../../rdd/client.ts'
+import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
@@ -10,43 +10,16 @@ const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 6, 3: 6 }
 export const FEATURES_SINCE = {
   /** They write deletion vectors, and read the difference of two. */
   vectors: 6,
-  /** They honour `isAggregation` in the cut of an exchange. */
-  aggregationWriter: 6,
   /** They have the builtins `storeRows` and `storedRows`. */
   storedCopies: 6,
 } as const
-/** The mesh version from which tasks have each builtin function that 0.6.0 lacks. */
-const BUILTINS_SINCE: ReadonlyMap<string, number> = new Map([
-  ['bySourceKey', 6],
-  ['withPolicy', 6],
-  ['storeRows', 6],
-])
 
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
  * older clients must be able to decode a stored plan to resume its job.
  */
-export function meshVersionFor({ version, nodes }: Plan): number {
-  const vectors = nodes.some(usesVectors) ? FEATURES_SINCE.vectors : 0
-  const functions = nodes
-    .flatMap(node => (node.op === 'steps' ? node.steps : []))
-    .reduce((most, step) => Math.max(most, step.op === 'sort' ? 0 : sinceOf(step.fn)), 0)
-  return Math.max(PLANS_SINCE[version], vectors, functions)
-}
-
-function sinceOf(fn: FunctionRef): number {
-  if (fn.kind !== 'builtin') return 0
-  return Math.max(BUILTINS_SINCE.get(fn.name) ?? 0, ...(fn.fns ?? []).map(sinceOf))
-}
-
-function usesVectors(node: Plan['nodes'][number]): boolean {
-  if (node.op !== 'fragment') return false
-  const { inputs, output } = node.fragment
-  const scans = inputs.flatMap(({ source }) => (source.kind === 'files' ? source.scan : []))
-  return (
-    output.kind === 'vectors' ||
-    scans.some(scan => scan.rowNumber !== undefined || scan.files.some(file => file.onlyRows))
-  )
+export function meshVersionFor({ version }: Plan): number {
+  return PLANS_SINCE[version]
 }
 
 /**

@@ -197,7 +197,7 @@ export const cut = z.discriminatedUnion('by', [
     hash: text,
     buckets: count.min(1),
     rowsMin: count,
-    /** Tunes the writer for many narrow rows. Since mesh version 6. */
+    /** Tunes the writer for many narrow rows. Plans up to 0.6.0 lack it. */
     isAggregation: z.literal(true).exactOptional(),
   }),
   /** By how many of the ascending hexadecimal `bounds` are at most `key`, a BLOB expression. */

@@ -120,7 +120,7 @@ async function planMerge(
   const cut: Cut =
     keys.length === 0
       ? { by: 'nothing' }
-      : await runner.forAggregation(hashCut(keys, buckets, planning, mode !== 'rows'))
+      : { ...hashCut(keys, buckets, planning, mode !== 'rows'), isAggregation: true }
   const what = `${mode === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
   const sql = await binder.print(first)
   const parts = await runner.exchange(

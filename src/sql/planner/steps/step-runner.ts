@@ -118,13 +118,6 @@ export class StepRunner {
     }
   }
 
-  /** Selects the writer for aggregations once all peers have it, because all attempts must write the same bytes. */
-  async forAggregation(cut: Cut & { by: 'hash' }): Promise<Cut> {
-    const { signal } = this.#action.options
-    const isSupported = await this.#environment.files.supports('aggregationWriter', { signal })
-    return isSupported ? { ...cut, isAggregation: true } : cut
-  }
-
   /** Makes later steps batch their rows for this memory, so that a larger peer recomputes an exchange byte for byte. */
   assumeTaskBytes(taskBytes: number): void {
     if (Number.isFinite(taskBytes)) this.#settings = { ...this.#settings, taskBytes: Math.floor(taskBytes) }

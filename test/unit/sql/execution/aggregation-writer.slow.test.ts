@@ -4,7 +4,7 @@ import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { writeExchange } from '../../../../src/sql/execution/written-files.ts'
 import { measurements } from '../../../support/sql/measurements.ts'
 
-const { mesh, checked } = measurements()
+const { checked } = measurements()
 
 test.for([5, 5_000])(
   'both writers put %i rows into the same buckets, and leave out empty ones',
@@ -32,9 +32,8 @@ test.for([5, 5_000])(
   },
 )
 
-test.for([true, false])('partial groups avoid a partitioned COPY if all peers can: %s', async isSupported => {
-  using _supports = vi.spyOn(mesh.files, 'supports').mockResolvedValue(isSupported)
+test('partial groups avoid a partitioned COPY', async () => {
   using run = vi.spyOn(Database.prototype, 'run')
   await checked('select n, sum(id) from m group by n', { parts: 3, wholeBytes: 0, mergeRows: 30 })
-  expect(run.mock.calls.some(([sql]) => sql.includes('partition_by'))).toBe(!isSupported)
+  expect(run.mock.calls.some(([sql]) => sql.includes('partition_by'))).toBe(false)
 })

@@ -1,5 +1,4 @@
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { meshVersionFor } from '../../../../src/node/jobs/version-gate.ts'
 import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { CHECKPOINTS, recordName } from '../../../../src/sql/streams/checkpoint-record.ts'
@@ -163,12 +162,6 @@ describe('newRows', () => {
     for await (const { rows } of loop(ids(5))) await rows.saveAsTable('other', APPEND)
     expect(warnings.splice(0)).toEqual([expect.stringContaining('has left 1 of its 1 keys')])
     expect(await fill(ids(5))).toEqual([1])
-  })
-
-  it('runs no job on the peers of 0.6.0, which lack its builtins', async () => {
-    const run = vi.spyOn(environmentOf(mesh).runner, 'run')
-    await fill(ids(1))
-    expect(meshVersionFor(run.mock.calls[0]![0])).toBe(6)
   })
 
   it('reads only the new files of the table to check a batch', async () => {
