@@ -18,6 +18,9 @@ export const PEERS = ['p1', 'p2', 'p3']
 /** Two workers, because a detached job occupies one for a whole rolling upgrade. */
 export const UP = ['up', '--workers', '2', '--no-http']
 
+/** For each release, which may have to install its dependencies. */
+const EXTRACT_MS = 240_000
+
 /** Extracts releases for the tests of a file. @returns the `shoal` command of each, once the tests run */
 export function useReleases(versions: readonly string[]): Record<string, string> {
   const folders = new AsyncDisposableStack()
@@ -28,7 +31,7 @@ export function useReleases(versions: readonly string[]): Record<string, string>
         folders.use(await tempFolder('release')).path,
         COMMITS[version]!,
       )
-  })
+  }, versions.length * EXTRACT_MS)
   afterAll(() => folders.disposeAsync())
   return released
 }
