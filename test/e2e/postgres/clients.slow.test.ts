@@ -186,6 +186,16 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
     await mesh.json('reader', 'remove', 'orm')
   })
 
+  test('--timeout is stored with a reader', async () => {
+    await mesh.json('reader', 'add', 'timed', '--tables', 'north', '--timeout', '2m')
+    expect(await mesh.json('reader', 'list')).toContainEqual({
+      name: 'timed',
+      tables: ['north'],
+      timeoutMs: 120_000,
+    })
+    await mesh.json('reader', 'remove', 'timed')
+  })
+
   test('removing a reader ends its connections on all peers', async () => {
     const all = await urlOf('reader', 'add', 'finance', '--tables', 'north,report_*', '--all-peers')
     const [hosts] = /(?<=@)[^/]+/.exec(all)
