@@ -63,7 +63,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { modules: 'everywhere job-modules', worker: 'module-runner' },
     {
       capture: 'capture capture-origins environment-reads function-location link-closures plain-data refusal',
-      deserialize: 'deserialize parsing-calls preload',
+      deserialize: 'captured-objects deserialize parsing-calls preload',
     },
     { program: '*' },
     { syntax: '*' },
@@ -152,7 +152,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions actions/file-bytes appending context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names rdd row-types run save-check saved-columns saving table-sink watched-write',
+        'actions/element-actions actions/file-bytes appending context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names rdd row-types run save-check saved-columns saving stored-parts table-sink watched-write',
     },
     { optimizer: '*' },
     {
@@ -253,7 +253,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       write:
         'checked-cast file-text save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types written-vectors write-txn writer-features',
     },
-    { commit: 'commit conflicts log-markers staged-write' },
+    { commit: 'commit conflicts log-markers staged-write vacuum-conflicts' },
     {
       read: 'commits data-files delta-path known-table parquet-source partition-values small-files stale-reads statistics vacuumed-files',
     },
