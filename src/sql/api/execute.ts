@@ -22,7 +22,7 @@ import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
 import { NamedResult } from './named-result.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { tableRows, writeToTable, type JobOptions } from './table-saving.ts'
-import { holdQuery, rowsOf, type Table } from './table.ts'
+import { holdQuery, queryOf, rowsOf, type Table } from './table.ts'
 import { WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
 
 /** The result of a statement that `execute` has run. */
@@ -190,9 +190,19 @@ export function queryHost<Row extends object>(
         // Its last step runs in a later query.
         if (lineage.op === 'deferred') beginQuery(labelled, lineage.sql ?? sql, false)
         const { nodes } = await freeze(lineage, { kind: 'collect' }, environment, labelled)
-        const { isStored } = await held.source.get(labelled)
-        const reads = tablesReadBy(environment.files, nodes)
-        return { source: new NamedResult(held, false), isDeterministic: !isStored, reads }
+        // A udf that seems deterministic may still read the clock through a package.
+        if (nodes.some(node => node.op === 'fragment' && node.fragment.settings.functions !== undefined))
+          await (await held.source.get(labelled)).store({ runsJobs: true, options: labelled })
+        return { source: new NamedResult(held, false), reads: tablesReadBy(environment.files, nodes) }
+      },
+      store: async () => {
+        const { storeRows } = await import('./query-engine.ts')
+        const labelled = { ...action, labels: environment.runner.labels(action) }
+        const { lineage } = insideOf(table)
+        if (lineage.op === 'deferred') beginQuery(labelled, lineage.sql ?? sql, false)
+        const query = await queryOf(table, labelled)
+        const { nodes, ...rows } = await storeRows(query, { runsJobs: true, options: labelled })
+        return { ...rows, reads: tablesReadBy(environment.files, nodes) }
       },
       save: (path, saved, mode) => {
         if (saved.format === 'csv') return table.saveAsCsv(path, { ...saved, ...action, mode })

@@ -10,6 +10,7 @@ import type { TableVersion } from '../../rdd/plan/fragment.ts'
 import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
+import type { StoredRows } from './select/stored-rows.ts'
 import type { EditedText } from '../parser/source-text.ts'
 import type { RowOrigins } from '../duckdb/file-values.ts'
 import type { Query } from '../parser/tree.ts'
@@ -69,7 +70,9 @@ export interface ScriptQuery {
   origins(): Promise<RowOrigins>
   rows(): Promise<object[]>
   /** Runs all steps but the last. Afterwards it always gives the same rows, also to queries that read `source`. */
-  prepare(): Promise<{ source: TableSource; isDeterministic: boolean; reads: TableVersion[] }>
+  prepare(): Promise<{ source: TableSource; reads: TableVersion[] }>
+  /** Runs it, and stores its rows where no task computes them again. */
+  store(): Promise<StoredRows & { reads: TableVersion[] }>
   explain(analyze: boolean): Promise<string>
   write(path: string, how: TableWrite): Promise<SavedTable>
   /** Writes the rows as data files of a transaction. @returns their number */

@@ -1,38 +1,21 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import type { ShoalError } from '../../../base/errors.ts'
 import type { Add } from '../../delta/log/actions.ts'
 import { dataTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { liveRowCountOf } from '../../delta/read/statistics.ts'
 import { schemaOf } from '../../delta/write/table-layout.ts'
 import type { TouchedFile, Transaction } from '../../delta/write/transaction.ts'
-import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
-import { folded, identifier } from '../../duckdb/sql-text.ts'
+import { identifier } from '../../duckdb/sql-text.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import { generated } from '../script.ts'
 import { Pins, type Binding } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
-import {
-  checkQuery,
-  clashQuery,
-  FILE,
-  newRowsQuery,
-  CHANGED,
-  ROW,
-  TOTALS_QUERY,
-  VECTORS_QUERY,
-  type Clause,
-  joinedQuery,
-  namesIn,
-  readQuery,
-  rewriteQuery,
-  SOURCE,
-  TARGET,
-  TOUCHED,
-  touchedQuery,
-  type RowChange,
-} from './change-queries.ts'
+import { assignmentsOf, checkQuery, FILE, joinedQuery, readQuery, ROW, SOURCE, TARGET, type RowChange } from './change-queries.ts'
+import { clausesOf } from './decision-queries.ts'
+import { Decisions } from './decisions.ts'
+import { checkRowCounts, sumOf, type CountedFile, type RowCounts } from './row-counts.ts'
+import { COUNTS_QUERY, insertedQuery, rewriteQuery, TOUCHED, updatedQuery, vectorsQuery } from './write-queries.ts'
 import { joinKeys, refuseHiddenAliases, type Parser } from './clause-lineage.ts'
 import type { Assignment } from './assignments.ts'
 import { isWorthSkipping, withMatchingFiles } from './key-skipping.ts'
@@ -42,18 +25,18 @@ import { TUNING } from '../../planner/steps/tuning.ts'
 /** How often one attempt searches the files of concurrent writes, which may commit faster than that. */
 const CONFLICT_CHECKS_MAX = 20
 
-const count = z.coerce.number()
-const touchedRow = z.object({ file: z.string(), changed: count, deleted: count, matches: count })
-const clashRow = z.object({ __key: z.string(), __matches: count })
+const countRows = z.array(z.object({ file: z.string(), rows: z.coerce.number() }))
+
+type TableFile = Pick<TouchedFile, 'path' | 'add'>
 
 export interface StagedChange {
   removes: Add[]
-  counts: Record<'updated' | 'deleted' | 'inserted', number>
+  counts: RowCounts
 }
 
 /**
- * One attempt of a row change. It finds the files with rows to change. It then rewrites each (copy-on-write), or marks
- * those rows in its deletion vector and appends their new versions (merge-on-read).
+ * One attempt of a row change. It decides which rows change. It then rewrites each of their files (copy-on-write), or marks
+ * them in its deletion vector and appends their new versions (merge-on-read).
  */
 export class ChangeRun {
   readonly pins = new Pins()
@@ -91,30 +74,31 @@ export class ChangeRun {
     return (await this.#query(`SELECT 1 FROM ${SOURCE} LIMIT 1`, query => query.rows())).length === 0
   }
 
-  /** Writes the new files to the transaction. */
-  async stage(change: RowChange, table: Snapshot): Promise<StagedChange> {
-    const snapshot = await this.#withoutUnmatchedFiles(change, table)
+  /** Writes the new files to the transaction. @throws INTERNAL if their rows do not add up */
+  async stage(written: RowChange, table: Snapshot): Promise<StagedChange> {
+    const snapshot = await this.#withoutUnmatchedFiles(written, table)
+    const { change, touched } = await this.#decide(written, snapshot)
     const withVectors = await writesVectors(this.#session, table)
-    const touched = await this.#touchedFiles(change, snapshot, withVectors)
-    const counts = { updated: 0, deleted: 0, inserted: 0 }
-    for (const { changed, deleted } of touched) {
-      counts.updated += changed - deleted
-      counts.deleted += deleted
-    }
-    const remaining = touched.filter(({ add, deleted }) => deleted !== liveRowCountOf(add))
-    const { marked, rewritten } = Object.groupBy(remaining, file =>
+    const remaining = touched.filter(({ rows, deleted }) => deleted !== rows)
+    const { marked = [], rewritten = [] } = Object.groupBy(remaining, file =>
       withVectors && takesVector(file) ? 'marked' : 'rewritten',
     )
-    if (marked !== undefined) await this.#mark(change, snapshot, marked)
-    if (rewritten !== undefined) {
-      await this.#rewrite(change, snapshot, rewritten)
-      adviseVectors(this.#session, table, rewritten)
-    }
-    this.pins.bind(TARGET, snapshot, FILE)
-    for (const clause of change.clauses)
-      if (clause.side === 'source' && clause.action !== 'delete')
-        counts.inserted += await this.#append(change, clause, clause.action, snapshot)
+    const addedBefore = this.#transaction.adds.length
+    if (marked.length > 0) await this.#mark(change, snapshot, marked)
+    if (rewritten.length > 0) await this.#rewrite(change, snapshot, rewritten)
+    const deleted = sumOf(touched, file => file.deleted)
+    const updated = sumOf(touched, file => file.changed) - deleted
+    const counts = { updated, deleted, inserted: await this.#insert(change, snapshot) }
+    checkRowCounts(table.path, { touched, marked, added: this.#transaction.adds.slice(addedBefore) }, counts)
+    adviseVectors(this.#session, table, rewritten)
     return { removes: touched.map(({ add }) => add), counts }
+  }
+
+  /** Whether some files have a row that the change selects or joins. */
+  async selectsAny(change: RowChange, files: Snapshot): Promise<boolean> {
+    if (++this.#conflictChecks > CONFLICT_CHECKS_MAX) return true
+    this.pins.bind(TARGET, files, FILE)
+    return (await this.#query(readQuery(change), query => query.rows())).length > 0
   }
 
   async #withoutUnmatchedFiles(change: RowChange, table: Snapshot): Promise<Snapshot> {
@@ -124,20 +108,51 @@ export class ChangeRun {
     return await withMatchingFiles(table, keys, sql => this.#query(sql, query => query.rows()))
   }
 
+  /** @returns the files with rows to change, and the change as the later queries must see it */
+  async #decide(written: RowChange, snapshot: Snapshot): Promise<{ change: RowChange; touched: CountedFile[] }> {
+    const { join, clauses } = written
+    if (join === undefined && clauses[0]!.guard === 'true' && clauses[0]!.action === 'delete') {
+      const all = Array.from(snapshot.files, ([path, add]) => ({ path, add }))
+      const counted = await this.#withRowCounts(snapshot, all)
+      const touched = counted.map(file => ({ ...file, changed: file.rows, deleted: file.rows }))
+      return { change: written, touched }
+    }
+    this.pins.bind(TARGET, snapshot, FILE, ROW)
+    const decisions = new Decisions(this.#transaction, this.pins, (sql, use, binding) =>
+      this.#query(sql, use, binding),
+    )
+    const { change, touched } = await decisions.make(written, snapshot, this.#source)
+    return { change, touched: await this.#withRowCounts(snapshot, touched) }
+  }
+
+  /** Adds the number of live rows. A job counts those of the files without statistics. */
+  async #withRowCounts<File extends TableFile>(
+    snapshot: Snapshot,
+    files: readonly File[],
+  ): Promise<(File & { rows: number })[]> {
+    const unknown = files.filter(({ add }) => liveRowCountOf(add) === undefined)
+    this.#bindTouched(snapshot, unknown)
+    const found = unknown.length === 0 ? [] : await this.#query(COUNTS_QUERY, query => query.rows())
+    const counts = new Map(countRows.parse(found).map(({ file, rows }) => [file, rows]))
+    return files.map(file => ({
+      ...file,
+      rows: liveRowCountOf(file.add) ?? counts.get(posix.join(snapshot.path, file.path)) ?? 0,
+    }))
+  }
+
   async #rewrite(change: RowChange, snapshot: Snapshot, files: readonly TouchedFile[]): Promise<void> {
     // With a join, one query would pass all unchanged rows through an exchange, to unite them with the updated ones.
-    const isLarge = files.reduce((sum, { add }) => sum + add.size, 0) > TUNING.wholeBytes
+    const isLarge = sumOf(files, ({ add }) => add.size) > TUNING.wholeBytes
     const updatesLater = change.join !== undefined && isLarge
-    const deletes = change.clauses.map((clause): Clause => ({ ...clause, action: 'delete' }))
-    const { sql, updates } = rewriteQuery(updatesLater ? { ...change, clauses: deletes } : change)
+    const { sql, updates } = rewriteQuery(change, !updatesLater)
     this.#bindTouched(snapshot, files)
     await this.#query(sql, query => query.stage(this.#transaction, schemaOf(snapshot), { updates }))
     if (updatesLater) await this.#appendUpdated(change, snapshot, files)
   }
 
   async #mark(change: RowChange, snapshot: Snapshot, files: readonly TouchedFile[]): Promise<void> {
-    const values = { files: JSON.stringify(files.map(({ path }) => posix.join(snapshot.path, path))) }
-    await this.#query(VECTORS_QUERY, query => query.markDeleted(this.#transaction, files), values)
+    const values = { files: JSON.stringify(pathsOf(snapshot, files)) }
+    await this.#query(vectorsQuery(change), query => query.markDeleted(this.#transaction, files), { values })
     await this.#appendUpdated(change, snapshot, files)
   }
 
@@ -152,76 +167,37 @@ export class ChangeRun {
       const kept = snapshot.fields
         .filter(field => !assigned.has(field))
         .map(({ name }) => ({ column: name, value: `${change.alias}.${identifier(name)}` }))
-      await this.#append(change, clause, [...clause.action, ...kept], snapshot)
+      const values = [...clause.action, ...kept]
+      await this.#append(updatedQuery(change, clause, values, pathsOf(snapshot, updated)), values, snapshot)
     }
   }
 
   /** @returns the number of rows */
-  #append(
-    change: RowChange,
-    clause: Clause,
-    values: readonly Assignment[],
-    snapshot: Snapshot,
-  ): Promise<number> {
+  async #insert(change: RowChange, snapshot: Snapshot): Promise<number> {
+    let inserted = 0
+    for (const clause of clausesOf(change, 'source')) {
+      const sql = insertedQuery(change, clause, this.#source)
+      inserted += await this.#append(sql, assignmentsOf(clause), snapshot)
+    }
+    return inserted
+  }
+
+  /** @returns the number of rows */
+  #append(sql: string, values: readonly Assignment[], snapshot: Snapshot): Promise<number> {
     const names = values.map(({ column }) => column)
-    return this.#query(newRowsQuery(change, clause, values), query =>
-      query.stage(this.#transaction, schemaOf(snapshot), names),
-    )
+    return this.#query(sql, query => query.stage(this.#transaction, schemaOf(snapshot), names))
   }
 
-  #bindTouched(snapshot: Snapshot, files: readonly TouchedFile[]): void {
-    this.pins.bind(TOUCHED, { ...snapshot, files: new Map(files.map(({ path, add }) => [path, add])) }, FILE)
+  #bindTouched(snapshot: Snapshot, files: readonly TableFile[]): void {
+    const some = { ...snapshot, files: new Map(files.map(({ path, add }) => [path, add])) }
+    this.pins.bind(TOUCHED, some, FILE, ROW)
   }
 
-  /** Whether some files have a row that the change selects or joins. */
-  async selectsAny(change: RowChange, files: Snapshot): Promise<boolean> {
-    if (++this.#conflictChecks > CONFLICT_CHECKS_MAX) return true
-    this.pins.bind(TARGET, files, FILE)
-    return (await this.#query(readQuery(change), query => query.rows())).length > 0
+  #query<T>(sql: string, use: (query: ScriptQuery) => Promise<T>, binding?: Binding): Promise<T> {
+    return this.#session.withQuery(generated(sql, this.#position), use, { pins: this.pins, ...binding })
   }
+}
 
-  /** @param withRows Also keeps the numbers of the rows in the mesh, as the table `CHANGED`. */
-  async #touchedFiles(change: RowChange, snapshot: Snapshot, withRows: boolean): Promise<TouchedFile[]> {
-    const { join, clauses } = change
-    if (clauses.every(({ side }) => side === 'source')) return []
-    const all = Array.from(snapshot.files, ([path, add]) => {
-      const rows = liveRowCountOf(add) ?? NaN
-      return { path, add, changed: rows, deleted: rows }
-    })
-    const isTruncation = join === undefined && clauses[0]!.guard === 'true' && clauses[0]!.action === 'delete'
-    if (isTruncation && all.every(({ deleted }) => deleted >= 0)) return all
-    this.pins.bind(TARGET, snapshot, FILE, withRows ? ROW : undefined)
-    const rows = await this.#query(touchedQuery(change, withRows), async query => {
-      const { source, isDeterministic, reads } = await query.prepare()
-      if (!isDeterministic)
-        throw sqlRefused(
-          'the condition is evaluated twice, and may select other rows each time, as with random(), LIMIT, row_number() or a sum of ' +
-            'DOUBLE values: move that query into the source of a MERGE, which is computed once. In place of COLLATE, compare lower(a) with lower(b)',
-        )
-      this.#transaction.addReads(reads)
-      if (!withRows) return await query.rows()
-      this.pins.tables.set(CHANGED, async () => source)
-      return await this.#query(TOTALS_QUERY, totals => totals.rows())
-    })
-    const byPath = new Map(all.map(file => [posix.join(snapshot.path, file.path), file]))
-    const touched = rows.map(row => touchedRow.parse(row))
-    if (touched.some(({ matches }) => matches > 1)) throw await this.#ambiguity(change, snapshot)
-    return touched.map(({ file, changed, deleted }) => ({ ...byPath.get(file)!, changed, deleted }))
-  }
-
-  /** The error for a row with several matches, which it identifies by the columns of the join's condition. */
-  async #ambiguity(change: RowChange, { path, fields }: Snapshot): Promise<ShoalError> {
-    const [names, joined] = [fields.map(({ name }) => name), namesIn([change.join!.on])]
-    const keys = names.filter(name => joined.has(folded(name)))
-    const sql = clashQuery(change, keys.length > 0 ? keys : names.slice(0, 1))
-    const [row] = await this.#query(sql, query => query.rows())
-    const { __key: key, __matches: matches } = clashRow.parse(row)
-    return sqlInvalid(
-      `the row of ${path} with ${key} matches ${matches} rows of the source, so its new values are ambiguous: keep one source row for each key`,
-    )
-  }
-
-  #query<T>(sql: string, use: (query: ScriptQuery) => Promise<T>, values?: Binding['values']): Promise<T> {
-    return this.#session.withQuery(generated(sql, this.#position), use, { pins: this.pins, values })
-  }
+function pathsOf(snapshot: Snapshot, files: readonly TableFile[]): string[] {
+  return files.map(({ path }) => posix.join(snapshot.path, path))
 }

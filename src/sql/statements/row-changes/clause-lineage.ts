@@ -8,7 +8,7 @@ import { callQualifiers, conjuncts, nameParts } from '../../parser/nodes.ts'
 import { outerTables } from '../../parser/table-names.ts'
 import { tokensOf } from '../../parser/tokens.ts'
 import { expressionsIn, type Query } from '../../parser/tree.ts'
-import { SOURCE, TARGET, type RowChange } from './change-queries.ts'
+import { assignmentsOf, conditionsOf, SOURCE, TARGET, type RowChange } from './change-queries.ts'
 import type { JoinKey } from './key-skipping.ts'
 
 /** What the conditions and values of a row change do with the columns of its two sides. */
@@ -29,9 +29,9 @@ export async function sourceTargets(
   parse: Parser,
 ): Promise<(Field | undefined)[]> {
   const { alias, join, clauses } = change
-  const assignments = clauses.flatMap(({ action }) => (action === 'delete' ? [] : action))
+  const assignments = clauses.flatMap(assignmentsOf)
   const items = [...assignments.map(({ value }) => `(${value})`), join!.on]
-  const conditions = [join!.on, ...clauses.map(({ guard }) => guard)]
+  const conditions = [join!.on, ...clauses.flatMap(conditionsOf)]
   const tree = await parse(
     `SELECT ${items.join(', ')} FROM ${join!.from}, ${TARGET} AS ${alias} WHERE ${conditions.join(' AND ')}`,
   )
@@ -111,7 +111,7 @@ export async function refuseHiddenAliases(
 ): Promise<void> {
   if (join === undefined) return
   if (clauses.some(({ side }) => side !== 'source')) {
-    const guards = clauses.filter(({ side }) => side === 'matched').map(({ guard }) => guard)
+    const guards = clauses.filter(({ side }) => side === 'matched').flatMap(conditionsOf)
     await refuseHidden(
       [join.on, ...guards].join(' AND '),
       { role: 'table', sql: alias, columns: target },

@@ -50,24 +50,27 @@ export function parseMerge(cursor: Cursor, alias: string, source: Tokens, column
     keys?.map(key => `${alias}.${key} = ${sourceAlias}.${key}`).join(' AND ') ??
     textOf(cursor, cursor.skip(indexOfWord(cursor.rest, 'when')))
   const clauses: Clause[] = []
-  const earlier: Record<Clause['side'], string[]> = { matched: [], source: [], target: [] }
+  const skipped: Record<Clause['side'], string[]> = { matched: [], source: [], target: [] }
   do {
     cursor.expect('when')
     const isMatched = !cursor.accept('not')
     cursor.expect('matched')
     const side = isMatched ? 'matched' : cursor.accept('by', 'source') ? 'target' : 'source'
     if (side === 'source') cursor.accept('by', 'target')
-    const condition = cursor.accept('and')
+    const guard = cursor.accept('and')
       ? `(${textOf(cursor, cursor.skip(indexOfWord(cursor.rest, 'then')))})`
       : 'true'
     cursor.expect('then')
-    const guard = [...earlier[side].map(each => `${each} IS NOT TRUE`), condition].join(' AND ')
-    earlier[side].push(condition)
     const rest = cursor.over(cursor.skip(indexOfWord(cursor.rest, 'when')))
-    if (rest.accept('do', 'nothing')) rest.end()
-    else clauses.push({ side, guard, action: parseAction(rest, side, { alias, sourceAlias }, columns) })
+    if (rest.accept('do', 'nothing')) {
+      rest.end()
+      skipped[side].push(guard)
+    } else {
+      const action = parseAction(rest, side, { alias, sourceAlias }, columns)
+      clauses.push({ side, guard, unless: skipped[side].splice(0), action })
+    }
   } while (cursor.next !== undefined)
-  return { join: { from: `${SOURCE} AS ${sourceAlias}`, on: `(${on})` }, clauses }
+  return { join: { from: `${SOURCE} AS ${sourceAlias}`, on: `(${on})`, sourceAlias }, clauses }
 }
 
 function parseAction(

@@ -17,7 +17,7 @@ import { mergedSpellingWarnings } from '../spellings/spelling-warnings.ts'
 import { withTargetTypes } from '../target-types.ts'
 import { Target } from '../target.ts'
 import { textOf } from './assignments.ts'
-import { checkQuery, namesIn, SOURCE, type RowChange } from './change-queries.ts'
+import { assignmentsOf, checkQuery, expressionsOf, namesIn, SOURCE, type RowChange } from './change-queries.ts'
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
 import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'
@@ -243,7 +243,7 @@ export class RowChangeStatement implements ParsedStatement {
     const { table, target, mergesSchema, warnings } = columns
     refuseWholeRow(this.#clauses, this.#alias, [...target, ...source.map(({ name }) => name)])
     const change = isEmpty ? withoutMatches(this.#parse(undefined)) : this.#parse(columns)
-    const assigned = change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action))
+    const assigned = change.clauses.flatMap(assignmentsOf)
     const names = new Set(assigned.map(({ column }) => folded(column)))
     const added = source.filter(({ name }) => mergesSchema && names.has(folded(name)))
     const schema = mergedSchema(schemaOf(snapshot), added)
@@ -251,13 +251,6 @@ export class RowChangeStatement implements ParsedStatement {
     if (unknown !== undefined) throw this.#target.invalid(`${table} has no column "${unknown.column}"`)
     await run.check(change, { ...snapshot, fields: schema.fields }, source)
     return { change, schema, warnings }
-  }
-}
-
-function expressionsOf({ join, clauses }: RowChange): Record<'conditions' | 'values', string[]> {
-  return {
-    conditions: [join?.on ?? '', ...clauses.map(({ guard }) => guard)],
-    values: clauses.flatMap(({ action }) => (action === 'delete' ? [] : action.map(({ value }) => value))),
   }
 }
 

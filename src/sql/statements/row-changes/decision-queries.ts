@@ -1,0 +1,236 @@
+import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
+import { isSign, tokensOf } from '../../parser/tokens.ts'
+import type { TableColumn } from '../../sources/table-source.ts'
+import {
+  assignmentsOf,
+  conditionsOf,
+  expressionsOf,
+  FILE,
+  namesIn,
+  ROW,
+  rowsOf,
+  SOURCE,
+  TARGET,
+  type Clause,
+  type RowChange,
+} from './change-queries.ts'
+
+/**
+ * The queries that decide what happens to each row. Only they evaluate conditions, and each has a condition in only one
+ * place, because it may answer differently each time. Their results are stored as the tables below. In all of them,
+ * `__clause` is the index of the clause that a row takes, or NULL.
+ */
+
+/** The pairs that match: `__in_file`, `__at_row`, `__clause`, and what the new values need of the source. */
+export const MATCHES = '__matches'
+/** Rows of the table that need nothing of the source: `__in_file`, `__clause`, and as `__bits` those of a `__word` of 64. */
+export const SELECTED = '__selected'
+/** The rows of the source without a match: `__clause`, and what the new values need of them. */
+export const UNMATCHED = '__unmatched'
+
+const SHOWN_KEY_CHARACTERS_MAX = 80
+
+/** The bit of a row in its word. The first row has the highest. */
+export function bitOf(row: string): string {
+  return `(${1n << 63n}::UBIGINT >> (${row} & 63)::UBIGINT)`
+}
+
+export function clausesOf({ clauses }: RowChange, wanted: Clause['side']): Clause[] {
+  return clauses.filter(({ side }) => side === wanted)
+}
+
+export function updatesMatches(change: RowChange): boolean {
+  return clausesOf(change, 'matched').some(({ action }) => action !== 'delete')
+}
+
+/** Whether it needs the pairs: for new values, or so that the clauses of all sides agree on which rows have a match. */
+export function needsMatches(change: RowChange): boolean {
+  return updatesMatches(change) || new Set(change.clauses.map(({ side }) => side)).size > 1
+}
+
+/** The index of the clause that a row of this side takes, or NULL. */
+function choiceOf({ clauses }: RowChange, wanted: Clause['side']): string {
+  const cases = clauses.flatMap(({ side, guard, unless = [] }, index) =>
+    side === wanted ? [...unless.map(each => `WHEN ${each} THEN NULL`), `WHEN ${guard} THEN ${index}`] : [],
+  )
+  return cases.length === 0 ? 'NULL::INTEGER' : `CASE ${cases.join(' ')} END`
+}
+
+/** Chooses the clauses of one side, in a query that needs only the rows that take one. A filter lets it skip files. */
+export function choose(change: RowChange, side: Clause['side']): { filter: string; clause: string } {
+  const [first, second] = clausesOf(change, side)
+  if (first === undefined || second !== undefined) return { filter: 'true', clause: choiceOf(change, side) }
+  return { filter: anyApplies(change, side), clause: String(change.clauses.indexOf(first)) }
+}
+
+function anyApplies(change: RowChange, side: Clause['side']): string {
+  const [only, other] = clausesOf(change, side).flatMap(conditionsOf)
+  return only !== undefined && other === undefined ? only : `${choiceOf(change, side)} IS NOT NULL`
+}
+
+/** The columns of a MERGE's source that these expressions may read. Its alias alone is the whole row, as one more column. */
+function sourceColumnsIn(
+  expressions: readonly string[],
+  { join }: RowChange,
+  source: readonly TableColumn[],
+): string[] {
+  const names = namesIn(expressions)
+  const columns = source.filter(({ name }) => names.has(folded(name))).map(({ name }) => identifier(name))
+  const isAlias = (name: string): boolean => folded(identifier(name)) === folded(join!.sourceAlias!)
+  const readsRow = expressions
+    .map(sql => tokensOf(sql))
+    .some(tokens =>
+      tokens.some(
+        ({ kind, value }, at) =>
+          kind !== 'text' && isAlias(value) && !isSign(tokens[at - 1], '.') && !isSign(tokens[at + 1], '.', '('),
+      ),
+    )
+  return readsRow && !source.some(({ name }) => isAlias(name)) ? [...columns, join!.sourceAlias!] : columns
+}
+
+/** The select item of one of `sourceColumnsIn`. */
+function sourceValue({ join }: RowChange, column: string, source: readonly TableColumn[]): string {
+  return source.some(({ name }) => identifier(name) === column) ? `${join!.sourceAlias}.${column}` : column
+}
+
+function valuesOf(change: RowChange, side: Clause['side']): string[] {
+  return expressionsOf({ ...change, clauses: clausesOf(change, side) }).values
+}
+
+/** Gives `MATCHES` for a MERGE. */
+export function matchesQuery(change: RowChange, source: readonly TableColumn[]): string {
+  const { prefix, alias, clauses } = change
+  const { on, sourceAlias } = change.join!
+  const matched = clausesOf(change, 'matched')
+  const keys = clausesOf(change, 'source').length > 0 ? sourceColumnsIn([on], change, source) : []
+  const others = sourceColumnsIn(valuesOf(change, 'matched'), change, source).filter(
+    column => !keys.includes(column),
+  )
+  // A pair that takes no clause still keeps both of its rows from the clauses of the other sides.
+  const { filter, clause } =
+    matched.length === clauses.length
+      ? choose(change, 'matched')
+      : { filter: 'true', clause: choiceOf(change, 'matched') }
+  const items = [
+    `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, ${clause} AS __clause`,
+    ...[...keys, ...others].map(column => `${sourceValue(change, column, source)} AS ${column}`),
+  ]
+  const from = updatesMatches(change) ? SOURCE : distinctSource(change, source)
+  const pairs = `SELECT ${items.join(', ')} FROM ${TARGET} AS ${alias}, ${from} AS ${sourceAlias} WHERE ${on} AND ${filter}`
+  if (others.length === 0 || filter !== 'true' || matched[0]!.guard === 'true') return `${prefix} ${pairs}`
+  // A source that repeats the whole table, to change few rows, is not stored again.
+  const needed = others.map(column => `CASE WHEN __clause IS NOT NULL THEN ${column} END AS ${column}`)
+  return `${prefix} SELECT ${['__in_file, __at_row, __clause', ...keys, ...needed].join(', ')} FROM (${pairs})`
+}
+
+/** Only an update makes several matches an error. Other keys may repeat on both sides, which would multiply the pairs. */
+function distinctSource(change: RowChange, source: readonly TableColumn[]): string {
+  const conditions = [change.join!.on, ...clausesOf(change, 'matched').flatMap(conditionsOf)]
+  const columns = sourceColumnsIn(conditions, change, source)
+  if (columns.includes(change.join!.sourceAlias!)) return SOURCE
+  return `(SELECT DISTINCT ${columns.join(', ') || '1 AS __any'} FROM ${SOURCE})`
+}
+
+/** The column of `MATCHES` with a new value of an UPDATE with FROM. */
+export function valueColumn(index: number): string {
+  return `__new${index}`
+}
+
+/**
+ * Gives `MATCHES` for an UPDATE with FROM. Its tables have several aliases, so the pairs hold the new values themselves.
+ * @param conversions Select items that replace some of those.
+ */
+export function updatesQuery(change: RowChange, conversions: readonly string[] = []): string {
+  const { prefix, alias } = change
+  const values = valuesOf(change, 'matched').map((value, at) => `(${value}) AS ${valueColumn(at)}`)
+  const pairs = `SELECT ${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, 0 AS __clause, ${values.join(', ')} ${rowsOf(change, 'matched')}`
+  return `${prefix} ${conversions.length === 0 ? pairs : `SELECT * REPLACE (${conversions.join(', ')}) FROM (${pairs})`}`
+}
+
+/** Gives `SELECTED`: the rows without a match that take a clause, or else the matched rows to delete. */
+export function selectedQuery(change: RowChange): string {
+  const { prefix, alias, join } = change
+  const place = `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row`
+  const { filter, clause } = choose(change, 'target')
+  // It does not matter which of several matches deletes a row, or by which clause.
+  const rows =
+    clausesOf(change, 'target').length === 0
+      ? `SELECT ${place}, 0 AS __clause FROM ${TARGET} AS ${alias} WHERE EXISTS (FROM ${join!.from} WHERE ${join!.on} AND ${anyApplies(change, 'matched')})`
+      : `SELECT ${place}, ${clause} AS __clause ${unmatchedTargets(change)} AND ${filter}`
+  return `${prefix} SELECT __in_file, __at_row >> 6 AS __word, __clause, bit_or(${bitOf('__at_row')}) AS __bits FROM (${rows}) GROUP BY 1, 2, 3`
+}
+
+function unmatchedTargets(change: RowChange): string {
+  const { alias } = change
+  if (!needsMatches(change)) return rowsOf(change, 'target')
+  return `FROM ${TARGET} AS ${alias} WHERE NOT EXISTS (${pairsOf(alias)})`
+}
+
+/** The pairs of a row of the table. */
+function pairsOf(alias: string): string {
+  return `SELECT 1 FROM (SELECT __in_file, __at_row FROM ${MATCHES}) AS __pair WHERE __pair.__in_file = ${alias}.${FILE} AND __pair.__at_row = ${alias}.${ROW}`
+}
+
+/**
+ * The FROM and WHERE clauses for the rows of the source that have no match. They have no numbers, so a row counts as
+ * matched if a pair has its values in all columns of the join's condition.
+ */
+export function unmatchedSources(change: RowChange, source: readonly TableColumn[]): string {
+  if (!needsMatches(change)) return rowsOf(change, 'source')
+  const { from, on } = change.join!
+  const keys = sourceColumnsIn([on], change, source)
+  const items = keys.map((column, at) => `${column} AS __key${at}`)
+  const tests = keys.map(
+    (column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceValue(change, column, source)}`,
+  )
+  const pairs = `(SELECT ${items.join(', ') || '__at_row'} FROM ${MATCHES}) AS __pair`
+  return `FROM ${from} WHERE NOT EXISTS (SELECT 1 FROM ${pairs} WHERE ${tests.join(' AND ') || 'true'})`
+}
+
+/** Gives `UNMATCHED`. */
+export function unmatchedQuery(change: RowChange, source: readonly TableColumn[]): string {
+  const columns = sourceColumnsIn(valuesOf(change, 'source'), change, source)
+  const items = [
+    `${choiceOf(change, 'source')} AS __clause`,
+    ...columns.map(column => `${sourceValue(change, column, source)} AS ${column}`),
+  ]
+  return `${change.prefix} SELECT ${items.join(', ')} ${unmatchedSources(change, source)}`
+}
+
+/** The rows of a stored decision that take a clause, in the columns of `SELECTED`. A word may come in several parts. */
+export function wordsIn(table: typeof MATCHES | typeof SELECTED): string {
+  const word = table === SELECTED ? '__word, __bits' : `__at_row >> 6 AS __word, ${bitOf('__at_row')} AS __bits`
+  return `SELECT __in_file, __clause, ${word} FROM ${table} WHERE __clause IS NOT NULL`
+}
+
+/** For each file of a decision: its changed rows, the deleted ones, and how often it names a row beyond the first time. */
+export function totalsQuery({ clauses }: RowChange, table: typeof MATCHES | typeof SELECTED): string {
+  const deletes = clauses.flatMap((clause, index) => (clause.action === 'delete' ? index : []))
+  const isDeleted = deletes.length === 0 ? 'false' : `__clause IN (${deletes.join(', ')})`
+  const words = `SELECT __in_file, bit_count(bit_or(__bits)) AS changed, sum(bit_count(__bits))::BIGINT AS named,
+    bit_count(bit_or(CASE WHEN ${isDeleted} THEN __bits ELSE 0::UBIGINT END)) AS deleted FROM (${wordsIn(table)}) GROUP BY __in_file, __word`
+  return `SELECT __in_file, sum(changed)::BIGINT AS changed, sum(deleted)::BIGINT AS deleted, sum(named - changed)::BIGINT AS repeated FROM (${words}) GROUP BY __in_file`
+}
+
+/** One row of the table that several source rows would change: the values of these columns, and its matches. */
+export function clashQuery(keys: readonly string[]): string {
+  const values = keys.map(name => {
+    const text = `left(${TARGET}.${identifier(name)}::VARCHAR, ${SHOWN_KEY_CHARACTERS_MAX})`
+    return `${literal(`${name} = `)} || coalesce(${text}, 'NULL')`
+  })
+  const clash = `SELECT __in_file, __at_row, count(*) AS __count FROM ${MATCHES} WHERE __clause IS NOT NULL GROUP BY 1, 2 HAVING count(*) > 1 ORDER BY 1, 2 LIMIT 1`
+  return `SELECT concat_ws(', ', ${values.join(', ')}) AS __key, __clash.__count AS __matches FROM ${TARGET}, (${clash}) AS __clash
+    WHERE __clash.__in_file = ${FILE} AND __clash.__at_row = ${ROW}`
+}
+
+/** The change with the values of an UPDATE with FROM as `updatesQuery` stores them. */
+export function withStoredValues(change: RowChange): RowChange {
+  const clauses = change.clauses.map(clause => ({
+    ...clause,
+    action: assignmentsOf(clause).map(({ column }, at) => ({
+      column,
+      value: `${MATCHES}.${valueColumn(at)}`,
+    })),
+  }))
+  return { ...change, prefix: '', join: { ...change.join!, sourceAlias: MATCHES }, clauses }
+}

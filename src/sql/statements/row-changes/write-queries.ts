@@ -1,0 +1,135 @@
+import type { Updates } from '../../delta/write/table-layout.ts'
+import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
+import { isSign, tokensOf } from '../../parser/tokens.ts'
+import type { TableColumn } from '../../sources/table-source.ts'
+import type { Assignment } from './assignments.ts'
+import { assignmentsOf, FILE, ROW, type Clause, type RowChange } from './change-queries.ts'
+import {
+  bitOf,
+  choose,
+  clausesOf,
+  MATCHES,
+  needsMatches,
+  SELECTED,
+  UNMATCHED,
+  unmatchedSources,
+  wordsIn,
+} from './decision-queries.ts'
+
+/** The queries that write what has been decided. They join on the stored decisions, by each row's file and number. */
+
+/** Some of the table's files with rows to change. */
+export const TOUCHED = '__touched'
+
+/** The number of rows in each file. */
+export const COUNTS_QUERY = `SELECT ${FILE} AS file, count(*) AS rows FROM ${TOUCHED} GROUP BY 1`
+
+/** The stored decisions that may change rows of the table. */
+export function decisionsOf(change: RowChange): (typeof MATCHES | typeof SELECTED)[] {
+  const hasMatched = clausesOf(change, 'matched').length > 0
+  const hasUnmatched = clausesOf(change, 'target').length > 0
+  if (!needsMatches(change)) return hasMatched || hasUnmatched ? [SELECTED] : []
+  return [...(hasMatched ? ([MATCHES] as const) : []), ...(hasUnmatched ? ([SELECTED] as const) : [])]
+}
+
+/** All changed rows, with one row for each word: `__in_file`, `__word` and `__bits`. */
+function changedWords(change: RowChange): string {
+  const tables = decisionsOf(change)
+  if (change.clauses.length === 1 && tables[0] === SELECTED) return SELECTED
+  const parts = tables.map(wordsIn).join(' UNION ALL ')
+  return `(SELECT __in_file, __word, bit_or(__bits) AS __bits FROM (${parts}) GROUP BY 1, 2)`
+}
+
+/** The changed words of each file in the JSON array `$files`, by its index there. */
+export function vectorsQuery(change: RowChange): string {
+  return `SELECT position, list({'word': __word::INTEGER, 'bits': __bits}) AS words FROM ${changedWords(change)}
+    JOIN (SELECT unnest(paths) AS __in_file, unnest(range(len(paths))) AS position FROM (SELECT from_json($files, '["VARCHAR"]') AS paths))
+    USING (__in_file) GROUP BY position`
+}
+
+/** Joins each row of the table with its word, if there is one. */
+function onWord(alias: string): string {
+  return `AS __words ON __words.__in_file = ${alias}.${FILE} AND __words.__word = ${alias}.${ROW} >> 6`
+}
+
+function isInWord(alias: string): string {
+  return `(__words.__bits & ${bitOf(`${alias}.${ROW}`)} <> 0)`
+}
+
+/**
+ * The rows that remain of the touched files. New values are columns of their own, so that no UNION converts them.
+ * @param withUpdated False leaves out the updated rows.
+ */
+export function rewriteQuery(change: RowChange, withUpdated: boolean): Updates & { sql: string } {
+  const { prefix, alias, join, clauses } = change
+  const updates = clauses.flatMap((each, clause) =>
+    withUpdated && each.side !== 'source' ? assignmentsOf(each).map(update => ({ ...update, clause })) : [],
+  )
+  const old = `SELECT ${alias}.* EXCLUDE (${FILE}, ${ROW})`
+  const from = `FROM ${TOUCHED} AS ${alias} LEFT JOIN ${changedWords(change)} ${onWord(alias)}`
+  if (join === undefined && updates.length > 0) {
+    const items = ['0', ...updates.map(({ value }) => value)].map(
+      (value, at) => `CASE WHEN ${isInWord(alias)} THEN (${value}) END AS __value${at}`,
+    )
+    return { updates, sql: `${prefix} ${old}, ${items.join(', ')} ${from}` }
+  }
+  const selects = [`${old}, NULL::INTEGER AS __clause ${from} WHERE ${isInWord(alias)} IS NOT TRUE`]
+  for (const [index, clause] of clauses.entries()) {
+    const items = updates.flatMap((each, at) =>
+      each.clause === index ? `(${each.value}) AS __value${at}` : [],
+    )
+    if (items.length > 0)
+      selects.push(`${old}, ${index} AS __clause, ${items.join(', ')} ${updatedRows(change, clause)}`)
+  }
+  return { updates, sql: `${updates.length > 0 ? prefix : ''} ${selects.join(' UNION ALL BY NAME ')}` }
+}
+
+/** The FROM and WHERE clauses for the rows of the touched files that a clause updates. */
+function updatedRows({ alias, join, clauses }: RowChange, clause: Clause): string {
+  const index = clauses.indexOf(clause)
+  if (clause.side === 'target')
+    return `FROM ${TOUCHED} AS ${alias} JOIN ${SELECTED} ${onWord(alias)} WHERE __words.__clause = ${index} AND ${isInWord(alias)}`
+  const pair = join!.sourceAlias!
+  return `FROM ${TOUCHED} AS ${alias} JOIN ${MATCHES} AS ${pair} ON ${pair}.__in_file = ${alias}.${FILE} AND ${pair}.__at_row = ${alias}.${ROW}
+    WHERE ${pair}.__clause = ${index}`
+}
+
+/**
+ * The new versions of the rows that a clause updates in the touched files.
+ * @param values One for each column of the table.
+ * @param paths Those of the touched files.
+ */
+export function updatedQuery(
+  change: RowChange,
+  clause: Clause,
+  values: readonly Assignment[],
+  paths: readonly string[],
+): string {
+  const pair = change.join?.sourceAlias
+  if (clause.side === 'target' || !values.every(({ value }) => isColumnOf(pair!, value)))
+    return selectValues(change, values, updatedRows(change, clause))
+  // The pairs have all that is needed, as with SET *, so the table is not read again.
+  const isTouched = `__in_file IN (${paths.map(literal).join(', ')})`
+  const rows = `FROM ${MATCHES} AS ${pair} WHERE __clause = ${change.clauses.indexOf(clause)} AND ${isTouched}`
+  return selectValues(change, values, rows)
+}
+
+function isColumnOf(alias: string, value: string): boolean {
+  const [table, dot, _column, more] = tokensOf(value)
+  const isQualified = table !== undefined && isSign(dot, '.') && more === undefined
+  return isQualified && [identifier(table.value), table.value].map(folded).includes(folded(alias))
+}
+
+/** The rows that a clause inserts. The only such clause decides as it writes, because no other query needs its answers. */
+export function insertedQuery(change: RowChange, clause: Clause, source: readonly TableColumn[]): string {
+  const rows =
+    clausesOf(change, 'source').length === 1
+      ? `${unmatchedSources(change, source)} AND ${choose(change, 'source').filter}`
+      : `FROM ${UNMATCHED} AS ${change.join!.sourceAlias} WHERE __clause = ${change.clauses.indexOf(clause)}`
+  return selectValues(change, assignmentsOf(clause), rows)
+}
+
+function selectValues({ prefix }: RowChange, values: readonly Assignment[], rows: string): string {
+  const items = values.map(({ value }, at) => `(${value}) AS __value${at}`)
+  return `${prefix} SELECT ${items.join(', ')} ${rows}`
+}
