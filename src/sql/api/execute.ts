@@ -4,6 +4,7 @@ import { parseColumns } from '../../rows/types/duckdb-types.ts'
 import { currentFences, missingTxnWarner, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
+  ActionContext,
   ParsedStatement,
   QueryHost,
   QueryOptions,
@@ -159,6 +160,13 @@ export function queryHost<Row extends object>(
   const fences = currentFences(environment.files)
   const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
     const table = scope.query<Row>(sql, options, origin)
+    /** Starts the trace of a query whose rows later queries read. */
+    const begin = (): ActionContext['options'] => {
+      const labelled = { ...action, labels: environment.runner.labels(action) }
+      const { lineage } = insideOf(table)
+      if (lineage.op === 'deferred') beginQuery(labelled, lineage.sql ?? sql, false)
+      return labelled
+    }
     return {
       table,
       columns: async () => parseColumns(await table.columns(action)),
@@ -185,21 +193,21 @@ export function queryHost<Row extends object>(
       rows: () => table.collect(action),
       prepare: async () => {
         const held = holdQuery(table)
-        const labelled = { ...action, labels: environment.runner.labels(action) }
-        const { lineage } = insideOf(table)
-        // Its last step runs in a later query.
-        if (lineage.op === 'deferred') beginQuery(labelled, lineage.sql ?? sql, false)
-        const { nodes } = await freeze(lineage, { kind: 'collect' }, environment, labelled)
+        const labelled = begin()
+        const { nodes } = await freeze(insideOf(table).lineage, { kind: 'collect' }, environment, labelled)
         // A udf that seems deterministic may still read the clock through a package.
         if (nodes.some(node => node.op === 'fragment' && node.fragment.settings.functions !== undefined))
           await (await held.source.get(labelled)).store({ runsJobs: true, options: labelled })
         return { source: new NamedResult(held, false), reads: tablesReadBy(environment.files, nodes) }
       },
+      isWorthStoring: async () => {
+        const { isWorthStoring } = await import('./query-engine.ts')
+        const labelled = { ...action, labels: environment.runner.labels(action) }
+        return await isWorthStoring(await queryOf(table, labelled), { runsJobs: true, options: labelled })
+      },
       store: async () => {
         const { storeRows } = await import('./query-engine.ts')
-        const labelled = { ...action, labels: environment.runner.labels(action) }
-        const { lineage } = insideOf(table)
-        if (lineage.op === 'deferred') beginQuery(labelled, lineage.sql ?? sql, false)
+        const labelled = begin()
         const query = await queryOf(table, labelled)
         const { nodes, ...rows } = await storeRows(query, { runsJobs: true, options: labelled })
         return { ...rows, reads: tablesReadBy(environment.files, nodes) }

@@ -9,7 +9,7 @@ export type { DeclaredColumns, DeclaredRow, QueryOptions } from '../statements/s
 export type { ComputedSource } from '../statements/select/computed-source.ts'
 export { datasetSource, type DatasetSource } from '../statements/select/dataset-source.ts'
 export { SqlQuery, type QueryContext } from '../statements/select/sql-query.ts'
-export { storeRows } from '../statements/select/stored-rows.ts'
+export { isWorthStoring, storeRows } from '../statements/select/stored-rows.ts'
 export {
   maintainAfterSave,
   rowReplacer,

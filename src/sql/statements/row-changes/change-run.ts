@@ -12,7 +12,7 @@ import { generated } from '../script.ts'
 import { Pins, type Binding } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
 import { assignmentsOf, checkQuery, FILE, joinedQuery, readQuery, ROW, SOURCE, TARGET, type RowChange } from './change-queries.ts'
-import { clausesOf } from './decision-queries.ts'
+import { clausesOf, MATCHES, UNMATCHED } from './decision-queries.ts'
 import { Decisions } from './decisions.ts'
 import { checkRowCounts, sumOf, type CountedFile, type RowCounts } from './row-counts.ts'
 import { COUNTS_QUERY, insertedQuery, rewriteQuery, TOUCHED, updatedQuery, vectorsQuery } from './write-queries.ts'
@@ -53,6 +53,9 @@ export class ChangeRun {
     this.#session = session
     this.#transaction = transaction
     this.#position = position
+    // Whether a column of `Date` values holds only days depends on the whole source, and not on the stored part of it.
+    const days = new Map<string, boolean>()
+    for (const name of [SOURCE, MATCHES, UNMATCHED]) this.pins.days.set(name, days)
   }
 
   /** Binds all expressions of the change. @param source Empty except in a MERGE. @throws SQL_INVALID, SQL_REFUSED */

@@ -11,7 +11,7 @@ import { isSign, isWord, tokensOf } from '../../parser/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import { widenTable } from '../alter/change-types.ts'
 import type { Cursor } from '../cursor.ts'
-import { generated, indexOfWord, itemsOf, type Tokens } from '../script.ts'
+import { generated, indexOfWord, type Tokens } from '../script.ts'
 import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
 import { mergedSpellingWarnings } from '../spellings/spelling-warnings.ts'
 import { withTargetTypes } from '../target-types.ts'
@@ -21,6 +21,7 @@ import { assignmentsOf, checkQuery, expressionsOf, namesIn, SOURCE, type RowChan
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
 import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'
+import { mentions, storeVolatileTables } from './with-clause.ts'
 import type { MergeColumns } from './all-columns.ts'
 import type { FileValue } from '../../duckdb/file-values.ts'
 import type { EditedText } from '../../parser/source-text.ts'
@@ -43,8 +44,10 @@ export class RowChangeStatement implements ParsedStatement {
   readonly writes: string
   readonly #target: Target
   readonly #alias: string
-  readonly #prefix: string
-  /** A WITH clause for the source alone need not be deterministic. */
+  readonly #withClause: Tokens
+  /** The WITH clause as the current attempt runs it. */
+  #prefix: string
+  /** False if the WITH clause is only for the source. */
   readonly #usesPrefix: boolean
   readonly #evolvesSchema: boolean
   readonly #source: Tokens
@@ -67,6 +70,7 @@ export class RowChangeStatement implements ParsedStatement {
     this.#source = command === 'MERGE' ? parseSource(cursor) : []
     this.#clauses = cursor
     refuseUnsupported(cursor)
+    this.#withClause = prefix
     this.#prefix = prefix.length === 0 ? '' : textOf(cursor, prefix)
     this.#usesPrefix = mentions(cursor.rest, prefix)
     const source = command === 'MERGE' ? ` UNION ALL FROM ${textOf(cursor, this.#source)}` : ''
@@ -95,6 +99,11 @@ export class RowChangeStatement implements ParsedStatement {
     const context = { ...session, widenedVersions }
     using transaction = new Transaction(context, snapshot.path, snapshot, this.#mergesSchema(session))
     const run = new ChangeRun(session, transaction, this.#clauses.start)
+    if (this.#usesPrefix) {
+      const readers = [...this.#source, ...this.#clauses.rest]
+      const attempt = { session, transaction, pins: run.pins }
+      this.#prefix = await storeVolatileTables(attempt, this.#clauses, this.#withClause, readers)
+    }
     const { change, schema, warnings } =
       this.command === 'MERGE'
         ? await this.#bindMerge(session, run, transaction, snapshot)
@@ -293,13 +302,6 @@ function refuseWholeRow({ script, rest }: Cursor, alias: string, columns: readon
   })
   if (row !== undefined && !columns.some(isAlias))
     throw script.refused(row.start, `the row ${alias} cannot be used as one value: name its columns`)
-}
-
-/** Whether the tokens may read a table of the WITH clause. */
-function mentions(tokens: Tokens, prefix: Tokens): boolean {
-  const tables = itemsOf(prefix.slice(isWord(prefix[1], 'recursive') ? 2 : 1))
-  const names = new Set(tables.map(([name]) => folded(name?.value ?? '')))
-  return tokens.some(({ value }, index) => names.has(folded(value)) && !isSign(tokens[index + 1], '.'))
 }
 
 /** With Delta's names. */

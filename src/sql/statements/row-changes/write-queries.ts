@@ -47,13 +47,13 @@ export function vectorsQuery(change: RowChange): string {
     USING (__in_file) GROUP BY position`
 }
 
-/** Joins each row of the table with its word, if there is one. */
-function onWord(alias: string): string {
-  return `AS __words ON __words.__in_file = ${alias}.${FILE} AND __words.__word = ${alias}.${ROW} >> 6`
-}
-
-function isInWord(alias: string): string {
-  return `(__words.__bits & ${bitOf(`${alias}.${ROW}`)} <> 0)`
+/**
+ * The rows of the touched files, with `__is_changed`. A scalar subquery keeps their order, which an outer join would not.
+ * It is correlated by plain columns, so that DuckDB needs no copy of the rows.
+ */
+function flaggedRows(change: RowChange): string {
+  const bits = `SELECT __bits FROM ${changedWords(change)} AS __words WHERE __words.__in_file = __rows.${FILE} AND __words.__word = __rows.__own_word`
+  return `(SELECT *, (${bits}) & ${bitOf(ROW)} <> 0 AS __is_changed FROM (SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows)`
 }
 
 /**
@@ -66,14 +66,15 @@ export function rewriteQuery(change: RowChange, withUpdated: boolean): Updates &
     withUpdated && each.side !== 'source' ? assignmentsOf(each).map(update => ({ ...update, clause })) : [],
   )
   const old = `SELECT ${alias}.* EXCLUDE (${FILE}, ${ROW})`
-  const from = `FROM ${TOUCHED} AS ${alias} LEFT JOIN ${changedWords(change)} ${onWord(alias)}`
+  const flagged = `SELECT ${alias}.* EXCLUDE (${FILE}, ${ROW}, __own_word, __is_changed)`
+  const from = `FROM ${flaggedRows(change)} AS ${alias}`
   if (join === undefined && updates.length > 0) {
     const items = ['0', ...updates.map(({ value }) => value)].map(
-      (value, at) => `CASE WHEN ${isInWord(alias)} THEN (${value}) END AS __value${at}`,
+      (value, at) => `CASE WHEN ${alias}.__is_changed THEN (${value}) END AS __value${at}`,
     )
-    return { updates, sql: `${prefix} ${old}, ${items.join(', ')} ${from}` }
+    return { updates, sql: `${prefix} ${flagged}, ${items.join(', ')} ${from}` }
   }
-  const selects = [`${old}, NULL::INTEGER AS __clause ${from} WHERE ${isInWord(alias)} IS NOT TRUE`]
+  const selects = [`${flagged}, NULL::INTEGER AS __clause ${from} WHERE __is_changed IS NOT TRUE`]
   for (const [index, clause] of clauses.entries()) {
     const items = updates.flatMap((each, at) =>
       each.clause === index ? `(${each.value}) AS __value${at}` : [],
@@ -88,7 +89,8 @@ export function rewriteQuery(change: RowChange, withUpdated: boolean): Updates &
 function updatedRows({ alias, join, clauses }: RowChange, clause: Clause): string {
   const index = clauses.indexOf(clause)
   if (clause.side === 'target')
-    return `FROM ${TOUCHED} AS ${alias} JOIN ${SELECTED} ${onWord(alias)} WHERE __words.__clause = ${index} AND ${isInWord(alias)}`
+    return `FROM ${TOUCHED} AS ${alias} JOIN ${SELECTED} AS __words ON __words.__in_file = ${alias}.${FILE} AND __words.__word = ${alias}.${ROW} >> 6
+      WHERE __words.__clause = ${index} AND __words.__bits & ${bitOf(`${alias}.${ROW}`)} <> 0`
   const pair = join!.sourceAlias!
   return `FROM ${TOUCHED} AS ${alias} JOIN ${MATCHES} AS ${pair} ON ${pair}.__in_file = ${alias}.${FILE} AND ${pair}.__at_row = ${alias}.${ROW}
     WHERE ${pair}.__clause = ${index}`

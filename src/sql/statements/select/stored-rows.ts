@@ -6,6 +6,7 @@ import { parallelize } from '../../../rdd/lineage/sources.ts'
 import type { ExchangeSizes, FragmentOutput, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import type { PlanNode } from '../../../rdd/plan/plan.ts'
 import { Database } from '../../duckdb/database.ts'
+import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { fixedOrigins } from '../../duckdb/file-values.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, reader } from '../../duckdb/sql-text.ts'
@@ -40,6 +41,16 @@ interface StoredExchange {
   relation: Exchange
   /** The Parquet files of a collected result, in pieces. An empty piece ends a file. */
   pieces?: Uint8Array[]
+}
+
+/** A udf that seems deterministic may still read the clock through a package. */
+export function isWorthStoring(query: SqlQuery, action: ActionContext): Promise<boolean> {
+  const callsUdf = query.spec.settings.functions !== undefined
+  return query.inspect(
+    action,
+    async bound =>
+      bound.columns.every(({ type }) => isExchangeable(type)) && (callsUdf || !(await bound.isDeterministic())),
+  )
 }
 
 /** @returns also the plan that has computed the rows @throws SQL_INVALID for types that cannot be shuffled */

@@ -216,6 +216,16 @@ test('a MERGE opens only the files that its keys may match', async () => {
   expect(await changed('range(3) s(id) on t.id = s.id when not matched by source then delete')).toBe(145)
 })
 
+test('a MERGE with more keys than it lists finds the files of the later ones', async () => {
+  await mesh.execute(
+    `create table t partitioned by (p) as select i as id, i // 1000 as p, 'old' as v from range(20000) r(i)`,
+  )
+  const source = `(select i as id, i // 1000 as p, 'new' as v from range(20000) r(i))`
+  const { rowCounts } = await mesh.execute(`merge into t using ${source} s using (id) ${UPSERT}`)
+  expect(rowCounts).toEqual({ updated: 20_000, deleted: 0, inserted: 0 })
+  expect(await rows('select v, count(*) from t group by v')).toEqual([['new', 20_000]])
+})
+
 test.runIf(hasDeltalake)('deltalake reads the vectors, also from a checkpoint', async () => {
   await create(200_000)
   await mesh.execute(
@@ -231,13 +241,14 @@ print([[len(found), sum(found)]])`
   expect(JSON.parse(await python(script, folder.path))).toEqual(await rows('select count(*), sum(id) from t'))
 })
 
-test('COLLATE is named where a MERGE cannot apply it', async () => {
+test('a MERGE applies COLLATE in its condition, and warns of one in its source', async () => {
   await create(1)
   const merge = (value, on) =>
     mesh.execute(`merge into t using (select ${value} as v) s on ${on} when matched then delete`)
-  await expect(merge(`'OLD'`, 't.v = s.v collate nocase')).rejects.toThrow('lower(a)')
   await merge(`'OLD' collate nocase`, 't.v = s.v')
   expect((await merge(`'OLD'`, 'lower(t.v) = lower(s.v)')).rowCount).toBe(1)
+  await mesh.execute(`insert into t values (0, 'old')`)
+  expect((await merge(`'OLD'`, 't.v = s.v collate nocase')).rowCount).toBe(1)
   expect(warnings).toEqual([expect.stringContaining('lower(a)')])
 })
 

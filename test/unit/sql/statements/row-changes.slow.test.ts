@@ -201,7 +201,6 @@ describe('row changes', () => {
     ['truncate t where id = 1', 'SQL_INVALID', 'expected the end'],
     ['delete from t where', 'SQL_INVALID', 'expected an expression'],
     ['delete from t; delete from t where id = = 1', 'SQL_INVALID', 'syntax error'],
-    ['delete from t where random() < 0.5', 'SQL_REFUSED', 'source of a MERGE'],
     ['delete from t where columns(*) > 1', 'SQL_REFUSED', 'COLUMNS()'],
     ['delete from t using t u where id = 1', 'SQL_INVALID', /ambiguous/i],
     ['delete from u', 'SQL_INVALID', 'there is no table u'],
