@@ -41,18 +41,28 @@ function statementOf(dice: Dice, step: number, source: readonly number[]): Volat
   const age = `update set step = ${step}, origin = null`
   const clauses = (kind: string, table: string, ...actions: string[]): string =>
     [
-      ...dice.several(0, 2, () => `when ${kind} and ${conditionOn(dice, table)} then ${dice.one(...actions)}`),
+      ...dice.several(
+        0,
+        2,
+        () => `when ${kind} and ${conditionOn(dice, table)} then ${dice.one(...actions)}`,
+      ),
       `when ${kind} then ${actions[0]}`,
     ].join(' ')
   const merge = `merge into t using ${from} on t.id = s.id ${maybeAnd('s')}`
   const statements: VolatileStatement[] = [
-    { sql: `update t set step = ${step}, origin = null where ${conditionOn(dice, 't')}`, mayChange: () => true },
+    {
+      sql: `update t set step = ${step}, origin = null where ${conditionOn(dice, 't')}`,
+      mayChange: () => true,
+    },
     { sql: `delete from t where id % 3 = 0 and ${conditionOn(dice, 't')}`, mayChange: id => id % 3 === 0 },
     {
       sql: `update t set step = ${step}, origin = s.id from ${from} where t.id = s.id and ${conditionOn(dice, 't')}`,
       mayChange: inSource,
     },
-    { sql: `delete from t using ${from} where t.id = s.id and ${conditionOn(dice, 's')}`, mayChange: inSource },
+    {
+      sql: `delete from t using ${from} where t.id = s.id and ${conditionOn(dice, 's')}`,
+      mayChange: inSource,
+    },
     {
       sql: `${merge} ${clauses('matched', 't', update)} ${clauses('not matched', 's', insert)}`,
       mayChange: inSource,
@@ -72,7 +82,12 @@ function statementOf(dice: Dice, step: number, source: readonly number[]): Volat
 }
 
 /** Runs random statements with volatile conditions on a new table `t`, and checks what must hold whatever they answer. */
-export async function checkVolatileChanges(mesh, seed: number, steps: number, properties = ''): Promise<void> {
+export async function checkVolatileChanges(
+  mesh,
+  seed: number,
+  steps: number,
+  properties = '',
+): Promise<void> {
   const dice = new Dice(seed)
   const read = (): Promise<Row[]> => mesh.sql('from t', { integers: 'number' }).collect()
   await mesh.execute(`create or replace table t (id bigint, step int, origin bigint) ${properties};

@@ -11,11 +11,28 @@ import type { TableColumn } from '../../sources/table-source.ts'
 import { generated } from '../script.ts'
 import { Pins, type Binding } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
-import { assignmentsOf, checkQuery, FILE, joinedQuery, readQuery, ROW, SOURCE, TARGET, type RowChange } from './change-queries.ts'
+import {
+  assignmentsOf,
+  checkQuery,
+  FILE,
+  joinedQuery,
+  readQuery,
+  ROW,
+  SOURCE,
+  TARGET,
+  type RowChange,
+} from './change-queries.ts'
 import { clausesOf, MATCHES, UNMATCHED } from './decision-queries.ts'
 import { Decisions } from './decisions.ts'
 import { checkRowCounts, sumOf, type CountedFile, type RowCounts } from './row-counts.ts'
-import { COUNTS_QUERY, insertedQuery, rewriteQuery, TOUCHED, updatedQuery, vectorsQuery } from './write-queries.ts'
+import {
+  COUNTS_QUERY,
+  insertedQuery,
+  rewriteQuery,
+  TOUCHED,
+  updatedQuery,
+  vectorsQuery,
+} from './write-queries.ts'
 import { joinKeys, refuseHiddenAliases, type Parser } from './clause-lineage.ts'
 import type { Assignment } from './assignments.ts'
 import { isWorthSkipping, withMatchingFiles } from './key-skipping.ts'
@@ -112,7 +129,10 @@ export class ChangeRun {
   }
 
   /** @returns the files with rows to change, and the change as the later queries must see it */
-  async #decide(written: RowChange, snapshot: Snapshot): Promise<{ change: RowChange; touched: CountedFile[] }> {
+  async #decide(
+    written: RowChange,
+    snapshot: Snapshot,
+  ): Promise<{ change: RowChange; touched: CountedFile[] }> {
     const { join, clauses } = written
     if (join === undefined && clauses[0]!.guard === 'true' && clauses[0]!.action === 'delete') {
       const all = Array.from(snapshot.files, ([path, add]) => ({ path, add }))

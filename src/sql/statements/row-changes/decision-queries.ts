@@ -82,7 +82,10 @@ function sourceColumnsIn(
     .some(tokens =>
       tokens.some(
         ({ kind, value }, at) =>
-          kind !== 'text' && isAlias(value) && !isSign(tokens[at - 1], '.') && !isSign(tokens[at + 1], '.', '('),
+          kind !== 'text' &&
+          isAlias(value) &&
+          !isSign(tokens[at - 1], '.') &&
+          !isSign(tokens[at + 1], '.', '('),
       ),
     )
   return readsRow && !source.some(({ name }) => isAlias(name)) ? [...columns, join!.sourceAlias!] : columns
@@ -199,7 +202,8 @@ export function unmatchedQuery(change: RowChange, source: readonly TableColumn[]
 
 /** The rows of a stored decision that take a clause, in the columns of `SELECTED`. A word may come in several parts. */
 export function wordsIn(table: typeof MATCHES | typeof SELECTED): string {
-  const word = table === SELECTED ? '__word, __bits' : `__at_row >> 6 AS __word, ${bitOf('__at_row')} AS __bits`
+  const word =
+    table === SELECTED ? '__word, __bits' : `__at_row >> 6 AS __word, ${bitOf('__at_row')} AS __bits`
   return `SELECT __in_file, __clause, ${word} FROM ${table} WHERE __clause IS NOT NULL`
 }
 

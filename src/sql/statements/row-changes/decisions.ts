@@ -83,7 +83,9 @@ export class Decisions {
   /** Like a write, it reads the values of CSV and JSON files as text if their columns are text. */
   #storeUpdates(change: RowChange, { fields }: Snapshot): Promise<void> {
     const assignments = assignmentsOf(change.clauses[0]!)
-    const targets = new Map(assignments.map(({ column }, at) => [valueColumn(at), fieldNamed(fields, column)!]))
+    const targets = new Map(
+      assignments.map(({ column }, at) => [valueColumn(at), fieldNamed(fields, column)!]),
+    )
     return this.#query(updatesQuery(change), async query => {
       const columns = await query.givenColumns()
       const texts = await this.#transaction.chooseTexts(
@@ -102,8 +104,12 @@ export class Decisions {
   async #touchedFiles(change: RowChange, table: Snapshot): Promise<TouchedFile[]> {
     const totals = new Map<string, { changed: number; deleted: number }>()
     for (const name of decisionsOf(change)) {
-      for (const [file, changed, deleted, repeated] of await this.#totalsOf(name, totalsQuery(change, name))) {
-        if (name === MATCHES && repeated > 0 && updatesMatches(change)) throw await this.#ambiguity(change, table)
+      for (const [file, changed, deleted, repeated] of await this.#totalsOf(
+        name,
+        totalsQuery(change, name),
+      )) {
+        if (name === MATCHES && repeated > 0 && updatesMatches(change))
+          throw await this.#ambiguity(change, table)
         const earlier = totals.get(file) ?? { changed: 0, deleted: 0 }
         totals.set(file, { changed: earlier.changed + changed, deleted: earlier.deleted + deleted })
       }

@@ -17,7 +17,14 @@ import { mergedSpellingWarnings } from '../spellings/spelling-warnings.ts'
 import { withTargetTypes } from '../target-types.ts'
 import { Target } from '../target.ts'
 import { textOf } from './assignments.ts'
-import { assignmentsOf, checkQuery, expressionsOf, namesIn, SOURCE, type RowChange } from './change-queries.ts'
+import {
+  assignmentsOf,
+  checkQuery,
+  expressionsOf,
+  namesIn,
+  SOURCE,
+  type RowChange,
+} from './change-queries.ts'
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
 import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'

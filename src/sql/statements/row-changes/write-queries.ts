@@ -53,7 +53,7 @@ export function vectorsQuery(change: RowChange): string {
  */
 function flaggedRows(change: RowChange): string {
   const bits = `SELECT __bits FROM ${changedWords(change)} AS __words WHERE __words.__in_file = __rows.${FILE} AND __words.__word = __rows.__own_word`
-  return `(SELECT *, (${bits}) & ${bitOf(ROW)} <> 0 AS __is_changed FROM (SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows)`
+  return `(SELECT *, coalesce((${bits}) & ${bitOf(ROW)} > 0, false) AS __is_changed FROM (SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows)`
 }
 
 /**
@@ -74,7 +74,7 @@ export function rewriteQuery(change: RowChange, withUpdated: boolean): Updates &
     )
     return { updates, sql: `${prefix} ${flagged}, ${items.join(', ')} ${from}` }
   }
-  const selects = [`${flagged}, NULL::INTEGER AS __clause ${from} WHERE __is_changed IS NOT TRUE`]
+  const selects = [`${flagged}, NULL::INTEGER AS __clause ${from} WHERE __is_changed = false`]
   for (const [index, clause] of clauses.entries()) {
     const items = updates.flatMap((each, at) =>
       each.clause === index ? `(${each.value}) AS __value${at}` : [],

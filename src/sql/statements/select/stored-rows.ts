@@ -49,12 +49,16 @@ export function isWorthStoring(query: SqlQuery, action: ActionContext): Promise<
   return query.inspect(
     action,
     async bound =>
-      bound.columns.every(({ type }) => isExchangeable(type)) && (callsUdf || !(await bound.isDeterministic())),
+      bound.columns.every(({ type }) => isExchangeable(type)) &&
+      (callsUdf || !(await bound.isDeterministic())),
   )
 }
 
 /** @returns also the plan that has computed the rows @throws SQL_INVALID for types that cannot be shuffled */
-export async function storeRows(query: SqlQuery, action: ActionContext): Promise<StoredRows & { nodes: PlanNode[] }> {
+export async function storeRows(
+  query: SqlQuery,
+  action: ActionContext,
+): Promise<StoredRows & { nodes: PlanNode[] }> {
   const { last } = await query.inspect(action, bound => bound.plan())
   const origins = fixedOrigins(await query.ownOrigins(action))
   const { relation, pieces } = await withFallback(
@@ -67,7 +71,12 @@ export async function storeRows(query: SqlQuery, action: ActionContext): Promise
     relation: async () => ({ relation, steps: [] }),
   }
   const { settings, environment } = query.spec
-  const { nodes } = await freeze(fragmentOf(last, ONE_BUCKET, settings), { kind: 'collect' }, environment, action.options)
+  const { nodes } = await freeze(
+    fragmentOf(last, ONE_BUCKET, settings),
+    { kind: 'collect' },
+    environment,
+    action.options,
+  )
   if (pieces === undefined) return { source, nodes }
   return { source, nodes, queryLocally: (name, sql) => queryPieces(pieces, name, sql, action) }
 }

@@ -32,7 +32,9 @@ describe.each(TABLES)('%s', (_, properties) => {
   })
 
   test('a decision that is too large for the client survives the loss of all outputs', async () => {
-    await mesh.execute(`create table t ${properties} as select i as id, 0 as n, '' as v from range(3000) r(i)`)
+    await mesh.execute(
+      `create table t ${properties} as select i as id, 0 as n, '' as v from range(3000) r(i)`,
+    )
     loseOutputs()
     const source = `(select i as id, 1 as n, list_reduce([sha256(i || '/' || k) for k in range(200)], (a, b) -> a || b) as v from range(1000, 4000) r(i))`
     const stored = vi.spyOn(mesh.files, 'newResultPath')
@@ -68,7 +70,9 @@ test('files are skipped by the keys that the source keeps, if a udf computes the
   await mesh.execute('create table t partitioned by (id) as select i as id, 0 as n from range(40) r(i)')
   loseOutputs()
   const source = '(select 2 * i + coin(i)::int as id, 1 as n from range(20) r(i))'
-  const { rowCounts } = await mesh.execute(`merge into t using ${source} s using (id) ${UPSERT}`, { functions })
+  const { rowCounts } = await mesh.execute(`merge into t using ${source} s using (id) ${UPSERT}`, {
+    functions,
+  })
   expect([rowCounts, await counts()]).toEqual([{ updated: 20, deleted: 0, inserted: 0 }, [40, 40, 20]])
 })
 
@@ -111,7 +115,8 @@ test('new values may have types that cannot be shuffled, or read a whole row of 
 
 test('a MERGE that deletes and inserts does not pair all rows with the same key', async () => {
   await create(200_000)
-  const { rowCounts } = await mesh.execute(`merge into t using (select i as id, i % 2 as n from range(200000) r(i)) s
+  const { rowCounts } =
+    await mesh.execute(`merge into t using (select i as id, i % 2 as n from range(200000) r(i)) s
     using (n) when matched then delete when not matched then insert *`)
   expect(rowCounts).toEqual({ updated: 0, deleted: 200_000, inserted: 100_000 })
 })
