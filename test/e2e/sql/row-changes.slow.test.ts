@@ -14,7 +14,7 @@ test.each([
 ])(
   'a MERGE writes each row once if its tasks run twice: vectors %s, values of %i characters',
   async (hasVectors, length) => {
-    await using mesh = await cluster().connect({ onWarning: () => undefined })
+    await using mesh = await cluster().connect()
     await using folder = await tempFolder('crashes')
     const { path } = folder
     // The first call for each place ends its worker.

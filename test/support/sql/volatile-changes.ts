@@ -111,6 +111,7 @@ export async function checkVolatileChanges(
     expect(kept, sql).toEqual(changesAll ? [] : kept.map(({ id }) => before.get(id)))
     expect([...updated, ...deleted].every(mayChange), sql).toBe(true)
     const origins = written.flatMap(({ origin }) => origin ?? [])
-    expect(origins.toSorted(), sql).toEqual((writesSource ? source : [...new Set(origins)]).toSorted())
+    expect(new Set(origins).size, sql).toBe(origins.length)
+    if (writesSource) expect(new Set(origins), sql).toEqual(new Set(source))
   }
 }

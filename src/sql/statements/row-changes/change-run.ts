@@ -97,7 +97,10 @@ export class ChangeRun {
   /** Writes the new files to the transaction. @throws INTERNAL if their rows do not add up */
   async stage(written: RowChange, table: Snapshot): Promise<StagedChange> {
     const snapshot = await this.#withoutUnmatchedFiles(written, table)
-    const { change, touched } = await this.#decide(written, snapshot)
+    using decisions = new Decisions(this.#transaction, this.pins, (sql, use, binding) =>
+      this.#query(sql, use, binding),
+    )
+    const { change, touched } = await this.#decide(decisions, written, snapshot)
     const withVectors = await writesVectors(this.#session, table)
     const remaining = touched.filter(({ rows, deleted }) => deleted !== rows)
     const { marked = [], rewritten = [] } = Object.groupBy(remaining, file =>
@@ -130,6 +133,7 @@ export class ChangeRun {
 
   /** @returns the files with rows to change, and the change as the later queries must see it */
   async #decide(
+    decisions: Decisions,
     written: RowChange,
     snapshot: Snapshot,
   ): Promise<{ change: RowChange; touched: CountedFile[] }> {
@@ -141,9 +145,6 @@ export class ChangeRun {
       return { change: written, touched }
     }
     this.pins.bind(TARGET, snapshot, FILE, ROW)
-    const decisions = new Decisions(this.#transaction, this.pins, (sql, use, binding) =>
-      this.#query(sql, use, binding),
-    )
     const { change, touched } = await decisions.make(written, snapshot, this.#source)
     return { change, touched: await this.#withRowCounts(snapshot, touched) }
   }
@@ -167,7 +168,8 @@ export class ChangeRun {
     // With a join, one query would pass all unchanged rows through an exchange, to unite them with the updated ones.
     const isLarge = sumOf(files, ({ add }) => add.size) > TUNING.wholeBytes
     const updatesLater = change.join !== undefined && isLarge
-    const { sql, updates } = rewriteQuery(change, !updatesLater)
+    const hasVectors = files.some(({ add }) => add.deletionVector !== undefined)
+    const { sql, updates } = rewriteQuery(change, { withUpdated: !updatesLater, hasVectors })
     this.#bindTouched(snapshot, files)
     await this.#query(sql, query => query.stage(this.#transaction, schemaOf(snapshot), { updates }))
     if (updatesLater) await this.#appendUpdated(change, snapshot, files)

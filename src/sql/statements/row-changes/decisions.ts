@@ -38,7 +38,7 @@ const clashRow = z.object({ __key: z.string(), __matches: count })
 type QueryRunner = <T>(sql: string, use: (query: ScriptQuery) => Promise<T>, binding?: Binding) => Promise<T>
 
 /** Decides once what a change does to each row, and pins the stored answers as tables for its later queries. */
-export class Decisions {
+export class Decisions implements Disposable {
   readonly #transaction: Transaction
   readonly #pins: Pins
   readonly #query: QueryRunner
@@ -67,6 +67,10 @@ export class Decisions {
     const touched = await this.#touchedFiles(change, table)
     if (clausesOf(change, 'source').length > 1) await this.#store(UNMATCHED, unmatchedQuery(change, source))
     return { change: storesValues ? withStoredValues(change) : change, touched }
+  }
+
+  [Symbol.dispose](): void {
+    for (const { discard } of this.#stored.values()) discard?.()
   }
 
   #store(name: string, sql: string, binding?: Binding): Promise<void> {

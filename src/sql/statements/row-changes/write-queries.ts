@@ -48,26 +48,34 @@ export function vectorsQuery(change: RowChange): string {
 }
 
 /**
- * The rows of the touched files, with `__is_changed`. A scalar subquery keeps their order, which an outer join would not.
- * It is correlated by plain columns, so that DuckDB needs no copy of the rows.
+ * The rows of the touched files, with `__is_changed`. A scalar subquery keeps their order, whereas an outer join moves some
+ * within each batch. But DuckDB would copy all rows for that subquery if a deletion vector filters them.
  */
-function flaggedRows(change: RowChange): string {
-  const bits = `SELECT __bits FROM ${changedWords(change)} AS __words WHERE __words.__in_file = __rows.${FILE} AND __words.__word = __rows.__own_word`
-  return `(SELECT *, coalesce((${bits}) & ${bitOf(ROW)} > 0, false) AS __is_changed FROM (SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows)`
+function flaggedRows(change: RowChange, hasVectors: boolean): string {
+  const rows = `(SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows`
+  const words = `${changedWords(change)} AS __words`
+  const isOwn = `__words.__in_file = __rows.${FILE} AND __words.__word = __rows.__own_word`
+  const [bits, from] = hasVectors
+    ? ['__words.__bits', `${rows} LEFT JOIN ${words} ON ${isOwn}`]
+    : [`(SELECT __words.__bits FROM ${words} WHERE ${isOwn})`, rows]
+  return `(SELECT __rows.*, coalesce(${bits} & ${bitOf(ROW)} > 0, false) AS __is_changed FROM ${from})`
 }
 
 /**
  * The rows that remain of the touched files. New values are columns of their own, so that no UNION converts them.
- * @param withUpdated False leaves out the updated rows.
+ * Without `withUpdated`, it leaves out the updated rows.
  */
-export function rewriteQuery(change: RowChange, withUpdated: boolean): Updates & { sql: string } {
+export function rewriteQuery(
+  change: RowChange,
+  { withUpdated, hasVectors }: Record<'withUpdated' | 'hasVectors', boolean>,
+): Updates & { sql: string } {
   const { prefix, alias, join, clauses } = change
   const updates = clauses.flatMap((each, clause) =>
     withUpdated && each.side !== 'source' ? assignmentsOf(each).map(update => ({ ...update, clause })) : [],
   )
   const old = `SELECT ${alias}.* EXCLUDE (${FILE}, ${ROW})`
   const flagged = `SELECT ${alias}.* EXCLUDE (${FILE}, ${ROW}, __own_word, __is_changed)`
-  const from = `FROM ${flaggedRows(change)} AS ${alias}`
+  const from = `FROM ${flaggedRows(change, hasVectors)} AS ${alias}`
   if (join === undefined && updates.length > 0) {
     const items = ['0', ...updates.map(({ value }) => value)].map(
       (value, at) => `CASE WHEN ${alias}.__is_changed THEN (${value}) END AS __value${at}`,

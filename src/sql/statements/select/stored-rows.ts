@@ -33,6 +33,8 @@ const ONE_BUCKET = { kind: 'exchange', cut: { by: 'nothing' }, sizesBucket: 1 } 
 
 export interface StoredRows {
   source: TableSource
+  /** Removes the files of many rows at once. Otherwise they stay until the garbage collector finds them. */
+  discard?: () => void
   /** Runs a query that reads only these rows, as the table `name`, without a job. It gives nothing for no rows. Absent if they are many. */
   queryLocally?: (name: string, sql: string) => Promise<unknown[][]>
 }
@@ -77,7 +79,10 @@ export async function storeRows(
     environment,
     action.options,
   )
-  if (pieces === undefined) return { source, nodes }
+  const { lineage } = relation
+  const paths = lineage.op === 'files' ? lineage.paths : []
+  if (pieces === undefined)
+    return { source, nodes, discard: () => paths.forEach(path => environment.files.discard(path)) }
   return { source, nodes, queryLocally: (name, sql) => queryPieces(pieces, name, sql, action) }
 }
 

@@ -43,6 +43,7 @@ describe.each(TABLES)('%s', (_, properties) => {
       { functions },
     )
     expect(stored).toHaveBeenCalled()
+    expect(mesh.files.list('/.sessions')).toEqual([])
     expect(await counts()).toEqual([4000, 4000, rowCounts.updated + 1000])
     expect(await rows('select count(*) from t where length(v) <> 12800 * n')).toEqual([[0]])
   })
