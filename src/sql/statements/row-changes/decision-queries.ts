@@ -1,6 +1,5 @@
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { isSign, tokensOf } from '../../parser/tokens.ts'
-import type { TableColumn } from '../../sources/table-source.ts'
 import {
   assignmentsOf,
   conditionsOf,
@@ -29,6 +28,10 @@ export const SELECTED = '__selected'
 export const UNMATCHED = '__unmatched'
 
 const SHOWN_KEY_CHARACTERS_MAX = 80
+
+interface Named {
+  name: string
+}
 
 /** The bit of a row in its word. The first row has the highest. */
 export function bitOf(row: string): string {
@@ -68,32 +71,44 @@ function anyApplies(change: RowChange, side: Clause['side']): string {
   return only !== undefined && other === undefined ? only : `${choiceOf(change, side)} IS NOT NULL`
 }
 
-/** The columns of a MERGE's source that these expressions may read. Its alias alone is the whole row, as one more column. */
-function sourceColumnsIn(
-  expressions: readonly string[],
-  { join }: RowChange,
-  source: readonly TableColumn[],
-): string[] {
-  const names = namesIn(expressions)
-  const columns = source.filter(({ name }) => names.has(folded(name))).map(({ name }) => identifier(name))
+/** Whether the expressions may read a row of a MERGE's source as one value, as in `to_json(s)`. */
+function mayReadRow(expressions: readonly string[], { join }: RowChange, columns: readonly Named[]): boolean {
   const isAlias = (name: string): boolean => folded(identifier(name)) === folded(join!.sourceAlias!)
-  const readsRow = expressions
-    .map(sql => tokensOf(sql))
-    .some(tokens =>
-      tokens.some(
-        ({ kind, value }, at) =>
-          kind !== 'text' &&
-          isAlias(value) &&
-          !isSign(tokens[at - 1], '.') &&
-          !isSign(tokens[at + 1], '.', '('),
-      ),
-    )
-  return readsRow && !source.some(({ name }) => isAlias(name)) ? [...columns, join!.sourceAlias!] : columns
+  const tokens = expressions.flatMap(sql => tokensOf(sql))
+  const isNamedAlone = tokens.some(
+    ({ kind, value }, at) =>
+      kind !== 'text' && isAlias(value) && !isSign(tokens[at - 1], '.') && !isSign(tokens[at + 1], '.'),
+  )
+  return isNamedAlone && !columns.some(({ name }) => isAlias(name))
 }
 
-/** The select item of one of `sourceColumnsIn`. */
-function sourceValue({ join }: RowChange, column: string, source: readonly TableColumn[]): string {
-  return source.some(({ name }) => identifier(name) === column) ? `${join!.sourceAlias}.${column}` : column
+/** The quoted names of the source's columns that the expressions may name. */
+function columnsIn(expressions: readonly string[], source: readonly Named[]): string[] {
+  const names = namesIn(expressions)
+  return source.filter(({ name }) => names.has(folded(name))).map(({ name }) => identifier(name))
+}
+
+/** The quoted names of the source's columns on which the conditions may depend. */
+function keysIn(conditions: readonly string[], change: RowChange, source: readonly Named[]): string[] {
+  return mayReadRow(conditions, change, source)
+    ? source.map(({ name }) => identifier(name))
+    : columnsIn(conditions, source)
+}
+
+/**
+ * What the new values of one side read of the source: SQL by its quoted name. The whole row is named like the alias.
+ * @param target The table's columns, if the values see them.
+ */
+function inputsOf(
+  change: RowChange,
+  side: Clause['side'],
+  source: readonly Named[],
+  target: readonly Named[] = [],
+): Map<string, string> {
+  const alias = change.join!.sourceAlias!
+  const values = valuesOf(change, side)
+  const inputs = new Map(columnsIn(values, source).map(column => [column, `${alias}.${column}`]))
+  return mayReadRow(values, change, [...source, ...target]) ? inputs.set(alias, alias) : inputs
 }
 
 function valuesOf(change: RowChange, side: Clause['side']): string[] {
@@ -101,14 +116,13 @@ function valuesOf(change: RowChange, side: Clause['side']): string[] {
 }
 
 /** Gives `MATCHES` for a MERGE. */
-export function matchesQuery(change: RowChange, source: readonly TableColumn[]): string {
+export function matchesQuery(change: RowChange, source: readonly Named[], target: readonly Named[]): string {
   const { prefix, alias, clauses } = change
   const { on, sourceAlias } = change.join!
   const matched = clausesOf(change, 'matched')
-  const keys = clausesOf(change, 'source').length > 0 ? sourceColumnsIn([on], change, source) : []
-  const others = sourceColumnsIn(valuesOf(change, 'matched'), change, source).filter(
-    column => !keys.includes(column),
-  )
+  const keys = clausesOf(change, 'source').length > 0 ? keysIn([on], change, source) : []
+  const inputs = inputsOf(change, 'matched', source, target)
+  const others = [...inputs.keys()].filter(column => !keys.includes(column))
   // A pair that takes no clause still keeps both of its rows from the clauses of the other sides.
   const { filter, clause } =
     matched.length === clauses.length
@@ -116,7 +130,8 @@ export function matchesQuery(change: RowChange, source: readonly TableColumn[]):
       : { filter: 'true', clause: choiceOf(change, 'matched') }
   const items = [
     `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, ${clause} AS __clause`,
-    ...[...keys, ...others].map(column => `${sourceValue(change, column, source)} AS ${column}`),
+    ...keys.map(column => `${sourceAlias}.${column}`),
+    ...others.map(column => `${inputs.get(column)} AS ${column}`),
   ]
   const from = updatesMatches(change) ? SOURCE : distinctSource(change, source)
   const pairs = `SELECT ${items.join(', ')} FROM ${TARGET} AS ${alias}, ${from} AS ${sourceAlias} WHERE ${on} AND ${filter}`
@@ -127,10 +142,9 @@ export function matchesQuery(change: RowChange, source: readonly TableColumn[]):
 }
 
 /** Only an update makes several matches an error. Other keys may repeat on both sides, which would multiply the pairs. */
-function distinctSource(change: RowChange, source: readonly TableColumn[]): string {
+function distinctSource(change: RowChange, source: readonly Named[]): string {
   const conditions = [change.join!.on, ...clausesOf(change, 'matched').flatMap(conditionsOf)]
-  const columns = sourceColumnsIn(conditions, change, source)
-  if (columns.includes(change.join!.sourceAlias!)) return SOURCE
+  const columns = keysIn(conditions, change, source)
   return `(SELECT DISTINCT ${columns.join(', ') || '1 AS __any'} FROM ${SOURCE})`
 }
 
@@ -178,24 +192,21 @@ function pairsOf(alias: string): string {
  * The FROM and WHERE clauses for the rows of the source that have no match. They have no numbers, so a row counts as
  * matched if a pair has its values in all columns of the join's condition.
  */
-export function unmatchedSources(change: RowChange, source: readonly TableColumn[]): string {
+export function unmatchedSources(change: RowChange, source: readonly Named[]): string {
   if (!needsMatches(change)) return rowsOf(change, 'source')
-  const { from, on } = change.join!
-  const keys = sourceColumnsIn([on], change, source)
+  const { from, on, sourceAlias } = change.join!
+  const keys = keysIn([on], change, source)
   const items = keys.map((column, at) => `${column} AS __key${at}`)
-  const tests = keys.map(
-    (column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceValue(change, column, source)}`,
-  )
+  const tests = keys.map((column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${column}`)
   const pairs = `(SELECT ${items.join(', ') || '__at_row'} FROM ${MATCHES}) AS __pair`
   return `FROM ${from} WHERE NOT EXISTS (SELECT 1 FROM ${pairs} WHERE ${tests.join(' AND ') || 'true'})`
 }
 
 /** Gives `UNMATCHED`. */
-export function unmatchedQuery(change: RowChange, source: readonly TableColumn[]): string {
-  const columns = sourceColumnsIn(valuesOf(change, 'source'), change, source)
+export function unmatchedQuery(change: RowChange, source: readonly Named[]): string {
   const items = [
     `${choiceOf(change, 'source')} AS __clause`,
-    ...columns.map(column => `${sourceValue(change, column, source)} AS ${column}`),
+    ...Array.from(inputsOf(change, 'source', source), ([name, value]) => `${value} AS ${name}`),
   ]
   return `${change.prefix} SELECT ${items.join(', ')} ${unmatchedSources(change, source)}`
 }

@@ -114,6 +114,23 @@ test('new values may have types that cannot be shuffled, or read a whole row of 
   expect(await rows('from t')).toEqual([[1, [1, 7], '{"id":1,"v":"a"}']])
 })
 
+test('a column of the table may be named like the source', async () => {
+  await mesh.execute(`create table t as select 1 as id, 'a' as s;
+    merge into t using (values (1), (2)) s(id) on t.id = s.id and s = 'a'
+    when matched then update set s = s || '!' when not matched then insert values (s.id, 'b')`)
+  expect(await rows('from t order by id')).toEqual([
+    [1, 'a!'],
+    [2, 'b'],
+  ])
+})
+
+test('an UPDATE from a CSV file stores its values as they are written', async () => {
+  mesh.files.write('/prices.csv', 'id,price\n1,1.50\n')
+  await mesh.execute(`create table t as select 1 as id, '' as price;
+    update t set price = s.price from '/prices.csv' s where t.id = s.id`)
+  expect(await rows('from t')).toEqual([[1, '1.50']])
+})
+
 test('a MERGE that deletes and inserts does not pair all rows with the same key', async () => {
   await create(200_000)
   const { rowCounts } =
