@@ -1,4 +1,4 @@
-import { hasCode, ignoring, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -6,13 +6,6 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.7.0, so they need 6. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 6, 3: 6 }
-/** The mesh version from which tasks have each feature. */
-export const FEATURES_SINCE = {
-  /** They write deletion vectors, and read the difference of two. */
-  vectors: 6,
-  /** They have the builtins `storeRows` and `storedRows`. */
-  storedCopies: 6,
-} as const
 
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
@@ -34,12 +27,6 @@ export class VersionGate {
 
   constructor(access: Pick<MeshAccess, 'callLeader'>) {
     this.#access = access
-  }
-
-  /** For a feature that has a fallback. */
-  async allows(needed: number, options: AbortOptions): Promise<boolean> {
-    await this.admit(needed, options).catch(ignoring('TOO_OLD'))
-    return this.#version >= needed
   }
 
   /** @throws TOO_OLD */

@@ -113,7 +113,7 @@ class Freezer {
     this.#environment = environment
     this.#options = options
     this.#functions = new PlanFunctions(environment)
-    this.#copies = new StoredCopies(environment.files, options)
+    this.#copies = new StoredCopies(options)
   }
 
   /** Freezes a lineage with its ancestors. It captures all functions before it waits for anything. */
@@ -134,7 +134,7 @@ class Freezer {
       this.#options.signal?.throwIfAborted()
       if (!this.#nodes.has(lineage)) this.#register(lineage, await this.#freeze(lineage))
       const node = this.#nodeOf(lineage)
-      if (callsWhenRead(node)) this.#nodes.set(lineage, await copyIfShared(lineage, node))
+      if (callsWhenRead(node)) this.#nodes.set(lineage, copyIfShared(lineage, node))
     }
     return this.#nodeOf(target)
   }
@@ -317,7 +317,7 @@ class Freezer {
         const rows: unknown[][] = Array.from({ length: nodeOf(parent).partitions }, () => [])
         if (!runsJobs || rows.length === 0 || only?.length === 0) return rows
         const use = this.#copies.useOf(parent)
-        this.#nodes.set(parent, await this.#copies.of(this.#nodeOf(parent), { use }))
+        this.#nodes.set(parent, this.#copies.of(this.#nodeOf(parent), { use }))
         const sealed = this.plan(this.#nodeOf(parent), action, lineage.label)
         const plan = only === undefined ? sealed : { ...sealed, only: [...only] }
         const { signal, labels } = this.#options
@@ -349,7 +349,7 @@ class Freezer {
       lineage.by.kind === 'range' &&
       lineage.marks.bounds === undefined &&
       wantedPartitions(lineage.by, [given.draft]) > 1
-    const parent = isSampled ? await this.#copies.of(given, { use: undefined }) : given
+    const parent = isSampled ? this.#copies.of(given, { use: undefined }) : given
     const combine = this.#functions.ofCombine(lineage.combine, lineage.label)
     const by = await this.#partitioner(lineage.by, [parent], lineage)
     if (!samePartitioner(parent.draft.partitioner, by)) return this.#shuffle(parent, by, combine, lineage)

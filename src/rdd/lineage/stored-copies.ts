@@ -1,8 +1,7 @@
 import { getOrInsert } from '../../base/maps.ts'
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
-import type { AbortOptions } from '../../base/time/deadline.ts'
 import { storeRows, type RowUse } from '../plan/calls.ts'
-import type { FileResolver, JobLabels } from '../plan/job-runner.ts'
+import type { JobLabels } from '../plan/job-runner.ts'
 import { callsWhenRead, frozenNode, type FrozenNode, type RddMarks } from './frozen-node.ts'
 import { ancestry, parentsOf, type Lineage, type LineageAction } from './lineage.ts'
 import { RowUses, type CapturesObjects } from './row-use.ts'
@@ -55,11 +54,9 @@ export function expectReads(
 
 /** Makes the copies while one plan is frozen. */
 export class StoredCopies {
-  readonly #files: FileResolver
-  readonly #options: AbortOptions & { labels?: JobLabels; sample?: boolean }
+  readonly #options: { labels?: JobLabels; sample?: boolean }
 
-  constructor(files: FileResolver, options: AbortOptions & { labels?: JobLabels; sample?: boolean }) {
-    this.#files = files
+  constructor(options: { labels?: JobLabels; sample?: boolean }) {
     this.#options = options
   }
 
@@ -68,13 +65,13 @@ export class StoredCopies {
     target: Lineage,
     action: LineageAction | undefined,
     capturesObjects: CapturesObjects,
-  ): (lineage: Lineage, node: FrozenNode) => Promise<FrozenNode> {
+  ): (lineage: Lineage, node: FrozenNode) => FrozenNode {
     let shared: SharedLineages | undefined
-    return async (lineage, node) => {
+    return (lineage, node) => {
       if (shared === undefined) this.#action.rowUses.add(target, action, capturesObjects)
       shared ??= sharedLineages([target], action?.kind === 'take' && action.count <= PREVIEW_ROWS_MAX)
       const resources = shared.get(lineage) ?? this.#action.shared.get(lineage)
-      if (resources !== undefined) return await this.of(node, { resources, use: this.useOf(lineage) })
+      if (resources !== undefined) return this.of(node, { resources, use: this.useOf(lineage) })
       return this.#action.copies.get(node.fingerprint) ?? node
     }
   }
@@ -85,12 +82,11 @@ export class StoredCopies {
   }
 
   /** The node to read more than once in place of this one: itself, unless that would repeat calls. */
-  async of(node: FrozenNode, options: CopyOptions): Promise<FrozenNode> {
-    const { sample, signal } = this.#options
+  of(node: FrozenNode, options: CopyOptions): FrozenNode {
+    const { sample } = this.#options
     if (sample === false || !callsWhenRead(node)) return node
     const { partitions } = node.draft
     if (partitions === 0 || partitions > PARTITIONS_MAX) return node
-    if (!(await this.#files.supports('storedCopies', { signal }))) return node
     return getOrInsert(this.#action.copies, node.fingerprint, () => storedCopy(node, options))
   }
 

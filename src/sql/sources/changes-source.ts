@@ -92,8 +92,7 @@ async function rangeSource(range: Changes, lookup: TableLookup, view: ViewOf): P
   const hasVectors = range.commits.some(({ added, removed }) =>
     [...added, ...removed].some(add => add.deletionVector),
   )
-  const isNarrowed = hasVectors && (await lookup.resolver.supports('vectors', { signal: lookup.signal }))
-  const commits = isNarrowed ? range.commits.map(withChangedRowsOnly) : range.commits
+  const commits = hasVectors ? range.commits.map(withChangedRowsOnly) : range.commits
   const keys = keyColumns(table, feed.keys)
   const isMixed = ({ added, removed }: Commit): boolean => added.length > 0 && removed.length > 0
   const plain = await scanOf({ ...range, commits: commits.filter(commit => !isMixed(commit)) }, lookup)

@@ -36,7 +36,7 @@ import {
 import { joinKeys, refuseHiddenAliases, type Parser } from './clause-lineage.ts'
 import type { Assignment } from './assignments.ts'
 import { isWorthSkipping, withMatchingFiles } from './key-skipping.ts'
-import { adviseVectors, takesVector, writesVectors } from './merge-on-read.ts'
+import { adviseVectors, hasChosenVectors, takesVector } from './merge-on-read.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 
 /** How often one attempt searches the files of concurrent writes, which may commit faster than that. */
@@ -101,7 +101,7 @@ export class ChangeRun {
       this.#query(sql, use, binding),
     )
     const { change, touched } = await this.#decide(decisions, written, snapshot)
-    const withVectors = await writesVectors(this.#session, table)
+    const withVectors = hasChosenVectors(table)
     const remaining = touched.filter(({ rows, deleted }) => deleted !== rows)
     const { marked = [], rewritten = [] } = Object.groupBy(remaining, file =>
       withVectors && takesVector(file) ? 'marked' : 'rewritten',

@@ -19,12 +19,8 @@ const ADVISED = { bytes: 64 * 2 ** 20, changedShare: 0.01 } as const
 /** The ids of the tables that each connection has been advised of. */
 const advised = new WeakMap<FileResolver, Set<string>>()
 
-export async function writesVectors({ files, signal }: Session, table: Snapshot): Promise<boolean> {
-  return hasChosenVectors(table) && (await files.supports('vectors', { signal }))
-}
-
 /** Some writers enable vectors in every table, whose other readers may work only as long as there is none. */
-function hasChosenVectors({ metadata, protocol, files, tombstones }: Snapshot): boolean {
+export function hasChosenVectors({ metadata, protocol, files, tombstones }: Snapshot): boolean {
   if (!isEnabled(metadata, DELETION_VECTORS) || !protocol.writerFeatures?.includes('deletionVectors'))
     return false
   return (
