@@ -1,20 +1,10 @@
 /** The parts of `.ci/run` that run a subset of the slow tests and of the chaos scenarios. */
 import { Command } from 'commander'
+import { CORE, SHARE_SECONDS } from './ci-budget.ts'
 import { costOf, readCostTable } from './cost-table.ts'
-import { headCommit, objectIds } from './git.ts'
-import { selectFiles } from './select-files.ts'
+import { headCommit, latestCodeChange, objectIds } from './git.ts'
+import { GROUPS, selectFiles } from './select-files.ts'
 import { leaderScenario, rotationOffset, runStep, type Step } from './steps.ts'
-
-/** Three files run at once, so they take a third of this time. */
-const BUDGET_SECONDS = 3_000
-
-const CORE = [
-  'test/e2e/releases/compatibility.slow.test.ts',
-  'test/e2e/releases/rolling-upgrade.slow.test.ts',
-  'test/e2e/releases/package.slow.test.ts',
-  'test/unit/sql/random-selects.slow.test.ts',
-  'test/unit/sql/api/round-trips.slow.test.ts',
-]
 
 /** Prints the selection for the present commit, and returns the step that runs it. */
 function selectedStep(): Step {
@@ -22,10 +12,11 @@ function selectedStep(): Step {
   const table = readCostTable()
   const selection = selectFiles({
     commit,
+    commitPaths: latestCodeChange(),
     ids: objectIds(commit),
     table,
     core: CORE,
-    budgetSeconds: BUDGET_SECONDS,
+    shareSeconds: SHARE_SECONDS,
   })
   for (const [reason, files] of Object.entries(selection)) {
     const seconds = files.reduce((sum, file) => sum + costOf(table, file), 0)
@@ -34,7 +25,7 @@ function selectedStep(): Step {
   }
   const env = { SHOAL_ROTATION: rotationOffset() }
   console.log(`variants: SHOAL_ROTATION=${env.SHOAL_ROTATION}`)
-  const files = [...selection.core, ...selection.changed, ...selection.mirrored, ...selection.rotated]
+  const files = GROUPS.flatMap(group => selection[group])
   return { name: 'slow', command: ['vitest', 'run', '--project', 'slow'], env, files }
 }
 

@@ -11,6 +11,12 @@ export function headCommit(): string {
   return git(['rev-parse', 'HEAD'])
 }
 
+/** The files that the latest commit to `src` or `test` has changed there. A merge changes all that it brings in. */
+export function latestCodeChange(): string[] {
+  const options = ['-1', '--first-parent', '--no-renames', '--name-only', '--format=']
+  return git(['log', ...options, '--', 'src', 'test']).split('\n')
+}
+
 /** The id of the tree that a commit of all present files but one would have. The user's index is left alone. */
 export function workingTree(excluded: string): string {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-index-'))

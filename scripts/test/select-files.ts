@@ -1,30 +1,38 @@
 import { hash } from 'node:crypto'
-import { costOf, isSlow, type CostTable } from './cost-table.ts'
+import { posix } from 'node:path'
+import { COST_TABLE, costOf, isSlow, type CostTable } from './cost-table.ts'
+
+/** The groups of files that CI runs, in the order in which they are filled. */
+export const GROUPS = ['core', 'commit', 'changed', 'rotated'] as const
+export type Group = (typeof GROUPS)[number]
 
 export interface SelectionInput {
   commit: string
+  /** The files that this commit changes. */
+  commitPaths: readonly string[]
   /** The commit's source folders and test files, with their object ids. */
   ids: ReadonlyMap<string, string>
   table: CostTable
   /** Files that always run. */
   core: readonly string[]
-  budgetSeconds: number
+  /** Each group's share of the budget. A group also gets what those before it have left, but never what is meant for later ones. */
+  shareSeconds: Readonly<Record<Group, number>>
 }
 
-export type Selection = Record<'core' | 'changed' | 'mirrored' | 'rotated' | 'deferred', string[]>
+export type Selection = Record<Group | 'deferred', string[]>
+
+type Cost = (file: string) => number
 
 /** Decides which slow files CI runs for a commit, and why. */
-export function selectFiles({ commit, ids, table, core, budgetSeconds }: SelectionInput): Selection {
-  const cost = (file: string): number => costOf(table, file)
-  const hasChanged = (path: string): boolean => ids.get(path) !== table.get(path)?.id
-  const closeness = (file: string): number => mirroredFolders(file).filter(hasChanged).length
-  const lot = (file: string): number => Number.parseInt(hash('sha256', commit + file).slice(0, 8), 16)
+export function selectFiles(input: SelectionInput): Selection {
+  const { ids, table, shareSeconds } = input
+  const cost: Cost = file => costOf(table, file)
   const cheapestFirst = [...ids.keys()].filter(isSlow).toSorted((a, b) => cost(a) - cost(b))
   const remaining = new Set(cheapestFirst)
-  const reservedSeconds = budgetSeconds / 3
-  let leftSeconds = budgetSeconds - reservedSeconds
+  let leftSeconds = 0
 
-  function take(candidates: readonly string[], neededSeconds = cost): string[] {
+  function fill(group: Group, candidates: readonly string[], neededSeconds = cost): string[] {
+    leftSeconds += shareSeconds[group]
     const taken: string[] = []
     for (const file of candidates) {
       if (neededSeconds(file) > leftSeconds || !remaining.delete(file)) continue
@@ -34,25 +42,58 @@ export function selectFiles({ commit, ids, table, core, budgetSeconds }: Selecti
     return taken
   }
 
-  for (const file of core) {
-    if (!remaining.delete(file)) throw new Error(`the core names ${file}, which is not a committed slow file`)
-    leftSeconds -= cost(file)
-  }
-  const changed = take(cheapestFirst.filter(hasChanged))
-  const mirrored = take(
-    cheapestFirst.filter(file => closeness(file) > 0).toSorted((a, b) => closeness(b) - closeness(a)),
-  )
-  leftSeconds = Math.max(leftSeconds, 0) + reservedSeconds
+  checkCore(input)
+  const core = fill('core', input.core)
+
+  const commitChanges = input.commitPaths.map(path => (isSlow(path) ? path : posix.dirname(path)))
+  const commit = fill('commit', testsOfChanges(commitChanges, cheapestFirst, cost))
+
+  const changesSinceTable = [...ids.keys()].filter(path => ids.get(path) !== table.get(path)?.id)
+  const changed = fill('changed', testsOfChanges(changesSinceTable, cheapestFirst, cost))
+
+  const lot = (file: string): number => Number.parseInt(hash('sha256', input.commit + file).slice(0, 8), 16)
+  const shuffled = [...remaining].toSorted((a, b) => lot(a) - lot(b))
   // One costly file may overdraw the budget. If it had to fit, its turn would seldom or never come.
-  const rotated = take(
-    [...remaining].toSorted((a, b) => lot(a) - lot(b)),
-    file => Math.min(cost(file), reservedSeconds / 4),
-  )
-  return { core: [...core], changed, mirrored, rotated, deferred: [...remaining].toSorted() }
+  const rotated = fill('rotated', shuffled, file => Math.min(cost(file), shareSeconds.rotated / 4))
+
+  return { core, commit, changed, rotated, deferred: [...remaining].toSorted() }
 }
 
-/** `test/unit/sql/delta/read.slow.test.ts` mirrors `src/sql` and `src/sql/delta`. */
-function mirroredFolders(file: string): string[] {
-  const names = file.split('/').slice(2, -1)
-  return names.map((_, at) => ['src', ...names.slice(0, at + 1)].join('/'))
+function checkCore({ core, ids, table, shareSeconds }: SelectionInput): void {
+  const missing = core.find(file => !ids.has(file))
+  if (missing !== undefined) throw new Error(`the core names ${missing}, which is not a committed slow file`)
+  const seconds = core.reduce((sum, file) => sum + costOf(table, file), 0)
+  if (seconds > shareSeconds.core)
+    throw new Error(
+      `the core takes ${seconds} s by ${COST_TABLE}, but its share is ${shareSeconds.core} s. ` +
+        'Move tests out of its files, or record the table again if the machine was busy.',
+    )
+}
+
+/**
+ * Orders the tests for some changed slow files and source folders. The changed tests come first. Then the folders share the time
+ * evenly, so that one with many tests does not crowd out another: a test's rank is the time that some folder needs to reach it.
+ */
+function testsOfChanges(changes: readonly string[], cheapestFirst: readonly string[], cost: Cost): string[] {
+  const changed = new Set(changes)
+  const ranks = new Map(cheapestFirst.filter(file => changed.has(file)).map(file => [file, 0]))
+  for (const folder of changed) {
+    let seconds = 0
+    for (const file of nearestFirst(folder, cheapestFirst)) {
+      seconds += cost(file)
+      ranks.set(file, Math.min(seconds, ranks.get(file) ?? Infinity))
+    }
+  }
+  return [...ranks].toSorted(([, a], [, b]) => a - b).map(([file]) => file)
+}
+
+/**
+ * For `src/sql/delta/write`, the tests below `test/unit/sql/delta/write`, then the others below `test/unit/sql/delta`, and then the
+ * rest of `test/unit/sql`. Those in `test/e2e` count alike. A path outside `src` has none.
+ */
+function nearestFirst(folder: string, files: readonly string[]): string[] {
+  if (!folder.startsWith('src/')) return []
+  const mirrored = folder.slice('src/'.length)
+  const below = files.filter(file => file.split('/').slice(2).join('/').startsWith(`${mirrored}/`))
+  return [...new Set([...below, ...nearestFirst(posix.dirname(folder), files)])]
 }
