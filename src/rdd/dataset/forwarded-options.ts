@@ -7,6 +7,7 @@ import type { Row, Rows } from './dataset.ts'
  */
 export type Forwarded<Options> = Options & IfForwarded<NonNullable<Options>>
 
+/** `unknown` if these are options of a call whose `onError` says nothing about its rows. Otherwise `never`. */
 type IfForwarded<Options> = [Options] extends [AsyncOptions<never, unknown>]
   ? 'onError' extends keyof Options
     ? IfUnspecific<Options['onError']>
