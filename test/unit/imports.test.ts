@@ -226,7 +226,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { connectors: 'index options', frame: '*', streams: '*' },
     {
       statements:
-        'alter/change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query session spellings/spelling-warnings',
+        'alter/change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query select/stored-rows session spellings/spelling-warnings',
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
@@ -319,7 +319,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { maintenance: '*', spellings: 'spelling-warnings' },
     {
       select:
-        'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query',
+        'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query stored-rows',
     },
   ],
   'src/web': [
