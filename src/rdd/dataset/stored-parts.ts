@@ -44,8 +44,8 @@ function savedAmong(found: readonly FoundFile[], saved: readonly FoundFile[]): F
   const byPath = new Map(found.map(file => [file.path, file]))
   return saved.map((part, partition) => {
     const file = byPath.get(part.path)
-    // A file that was restored from a copy has another id, so only the size is compared.
-    if (file !== undefined && sizeOf(file) === sizeOf(part)) return file
+    // An append keeps the file's id.
+    if (file?.fileId === part.fileId && sizeOf(file) === sizeOf(part)) return file
     const problem = `${part.path} was ${file === undefined ? 'removed' : 'replaced'}`
     throw new ShoalError(
       'CHECKPOINT_LOST',

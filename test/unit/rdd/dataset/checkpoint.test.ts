@@ -84,3 +84,10 @@ test('the checkpoint of a query that has lost a part fails, and queries over it 
   local.registerTable('saved', table)
   expect(await local.sql('select count(*)::int as n from saved').collect()).toEqual([{ n: 1000 }])
 })
+
+test('a checkpoint whose directory now holds other rows of the same size fails', async () => {
+  const local = createLocal()
+  const numbers = await local.parallelize([1, 2, 3, 4], 2).checkpoint('/saved')
+  await local.parallelize([5, 6, 7, 8], 2).saveAsObjectFile('/saved', { mode: 'overwrite' })
+  await expect(numbers.collect()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
+})
