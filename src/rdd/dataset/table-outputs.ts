@@ -9,6 +9,9 @@ import type { DatasetEnvironment } from './environment.ts'
 /** The search for tables below an overwritten path lists at most this many directories, and this many names of each. */
 const SEARCH = { directoriesMax: 64, namesMax: 1_000, requestsAtOnce: 16 } as const
 
+/** The end of a path that lies in a table's log, or in the folder of one of its writes. */
+const INNER_FOLDER = /\/(?:_delta_log|data-[\da-f-]{36})(?:\/.*)?$/
+
 /** @throws the error of `cannotAppend` if the path belongs to a table */
 export async function refuseAppendToTable(
   environment: DatasetEnvironment,
@@ -33,7 +36,7 @@ export async function warnOfOverwrittenTables(
 ): Promise<void> {
   const directory = path.replace(/\/+$/, '')
   const [owner, below] = await Promise.all([
-    owningTable(environment, directory, options),
+    owningTable(environment, directory.replace(INNER_FOLDER, ''), options),
     tablesBelow(environment, directory, options),
   ])
   const tables = owner === undefined ? below : [owner]
@@ -42,7 +45,7 @@ export async function warnOfOverwrittenTables(
   const loss =
     owner === undefined || owner === directory
       ? `${names}, with the log and all versions`
-      : `files of ${names}, which can then no longer be read`
+      : `any files that ${names} has there, which breaks that table. Its readers will not see the new files`
   const advice = isRemotePath(path)
     ? 'S3 has no trash. Save to another path to keep a table there'
     : `To replace only the rows of a table, use saveAsTable() with mode: 'overwrite'`
