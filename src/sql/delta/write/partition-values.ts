@@ -1,7 +1,7 @@
 import { FLOAT, isAnyTimestamp } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { literal } from '../../duckdb/sql-text.ts'
+import { identifier, literal } from '../../duckdb/sql-text.ts'
 import { atUtc } from '../../duckdb/instants.ts'
 import type { Add } from '../log/actions.ts'
 import { dataTypeOf, duckTypeOf, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
@@ -10,8 +10,12 @@ import { castFailure } from './checked-cast.ts'
 
 /** The values of partition columns, which a log holds as text. */
 
-/** SQL that serializes a partition value. @throws SQL_INVALID for an unsupported type */
-export function partitionText(value: string, field: Field): string {
+/**
+ * SQL that serializes a partition value.
+ * @param warn Gives SQL that raises a warning for a row, and is true.
+ * @throws SQL_INVALID for an unsupported type
+ */
+export function partitionText(value: string, field: Field, warn: (text: string) => string): string {
   switch (scalarOf(field.type)?.kind) {
     case 'boolean':
     case 'integer':
@@ -22,7 +26,7 @@ export function partitionText(value: string, field: Field): string {
       return String.raw`regexp_replace(${value}::VARCHAR, '^(-?)\.', '\10.')`
     case 'text':
     case 'json':
-      return checkedText(value, field)
+      return checkedText(value, field, warn)
     case 'date':
       return timeText(value, '%Y-%m-%d', field)
     case 'timestamp':
@@ -47,10 +51,15 @@ function timeText(time: string, format: string, { name, type }: Field): string {
   return `CASE WHEN year(${time}) NOT BETWEEN 1 AND 9999 THEN ${failure} ELSE strftime(${time}, '${format}') END`
 }
 
-function checkedText(value: string, { name, nullable }: Field): string {
+function checkedText(value: string, { name, nullable }: Field, warn: (text: string) => string): string {
   const failure = (reason: string): string => `error(${literal(`partition column "${name}" ${reason}`)})`
   // The protocol reads an empty text as NULL.
-  const empty = nullable ? 'NULL' : failure('is NOT NULL, and an empty text would be stored as NULL')
+  const warning =
+    `partition column "${name}" got an empty text, which Delta Lake stores as NULL, so it no longer equals '': ` +
+    `write nullif(${identifier(name)}, '') to say so, or another text in its place`
+  const empty = nullable
+    ? `CASE WHEN ${warn(warning)} THEN NULL END`
+    : failure('is NOT NULL, and an empty text would be stored as NULL')
   return (
     `CASE WHEN strlen(${value}) = 0 THEN ${empty} ` +
     `WHEN contains(${value}, chr(0)) THEN ${failure('has a value with a NUL character')} ELSE ${value} END`

@@ -153,7 +153,7 @@ export function tableFiles(
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
   const localized = new Set<string>()
-  const { warnings, widenings, options } = castMessages(table, match)
+  const { warnings, widenings, options, warn } = castMessages(table, match)
   const fitted = fields.map(field => {
     const at = targets.indexOf(field)
     if (at < 0 && !field.nullable)
@@ -174,7 +174,7 @@ export function tableFiles(
   })
   const items = [
     ...stored.map(({ name }) => identifier(name)),
-    ...partitionFields.map(field => partitionText(`__fitted.${identifier(field.name)}`, field)),
+    ...partitionFields.map(field => partitionText(`__fitted.${identifier(field.name)}`, field, warn)),
   ]
   const given = columns.map((_, at) => `__c${at}`).join(', ')
   return {
@@ -200,14 +200,12 @@ export function tableFiles(
 function castMessages(
   table: string,
   match: ColumnMatch,
-): Pick<TableFiles, 'warnings' | 'widenings'> & { options: CastOptions } {
+): Pick<TableFiles, 'warnings' | 'widenings'> & { options: CastOptions; warn: (text: string) => string } {
   const warnings: string[] = []
   const widenings = new Map<string, NewType>()
+  const warn = (text: string): string => raiseWarning(warnings.push(text) - 1)
   const options: CastOptions = {
-    warnOfCode(name, path) {
-      warnings.push(codeWarning(table, name, path))
-      return raiseWarning(warnings.length - 1)
-    },
+    warnOfCode: (name, path) => warn(codeWarning(table, name, path)),
     advise: (path, type) =>
       `: convert the value, or change the type, as in ${alterStatement(table, { path, type })}`,
     adviseWider(wider) {
@@ -216,7 +214,7 @@ function castMessages(
       return advice
     },
   }
-  return { warnings, widenings, options }
+  return { warnings, widenings, options, warn }
 }
 
 /** Whether the `Date` values of a query outside UTC go to a column of wall-clock times. */

@@ -7,7 +7,7 @@ import { checkTyped, withWidening } from '../../delta/write/wider-types.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
-import { isSign, isWord, tokensOf } from '../../parser/tokens.ts'
+import { isSign, isWord } from '../../parser/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import { widenTable } from '../alter/change-types.ts'
 import type { Cursor } from '../cursor.ts'
@@ -31,8 +31,6 @@ import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'
 import { mentions, storeVolatileTables } from './with-clause.ts'
 import type { MergeColumns } from './all-columns.ts'
 import type { FileValue } from '../../duckdb/file-values.ts'
-import type { EditedText } from '../../parser/source-text.ts'
-import { queriesIn } from '../../parser/tree.ts'
 
 export const ROW_CHANGES = ['UPDATE', 'DELETE', 'MERGE', 'TRUNCATE'] as const
 
@@ -189,7 +187,6 @@ export class RowChangeStatement implements ParsedStatement {
           : session.withQuery(typed, pin, { pins, texts, mergesSchema }))
       }
       const source = await session.withQuery(typed, pinWithText, { pins, mergesSchema })
-      await warnOfCollation(session, typed)
       const bound = await this.#bind(session, run, snapshot, source, isGuessed && (await run.isSourceEmpty()))
       const merged = { name: SOURCE, columns: source, pins, joined: namesIn([written.join!.on]) }
       const ofSpelling = await mergedSpellingWarnings(session, transaction.keptTexts, merged, snapshot)
@@ -268,18 +265,6 @@ export class RowChangeStatement implements ParsedStatement {
     await run.check(change, { ...snapshot, fields: schema.fields }, source)
     return { change, schema, warnings }
   }
-}
-
-/** A computed source has lost the collations of its columns. */
-async function warnOfCollation(session: Session, source: EditedText): Promise<void> {
-  if (!tokensOf(source.sql).some(token => isWord(token, 'collate'))) return
-  const items = queriesIn(await session.parse(source)).flatMap(query =>
-    query.type === 'SELECT_NODE' ? query.select_list : [],
-  )
-  if (items.some(item => item.class === 'COLLATE'))
-    session.warn(
-      `a COLLATE on a column of its source has no effect on a MERGE's conditions: compare lower(a) with lower(b) there`,
-    )
 }
 
 /** What remains of a MERGE whose source has no rows. */

@@ -40,6 +40,7 @@ import {
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
+import { collatesColumns, LOST_COLLATION } from '../../meanings/lost-collations.ts'
 import { seemsCheap } from '../../udf/cheapness.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import { QueryFunctions } from '../../udf/query-functions.ts'
@@ -77,6 +78,7 @@ export class SqlQuery implements ComputedSource {
   #result: ComputedResult | undefined
   #isDeterministic: boolean | undefined
   #isStored = false
+  #collatesColumns = false
   /** A result with types that cannot be shuffled is stored as JavaScript rows instead. */
   #storedRows: Lineage | undefined
 
@@ -359,6 +361,7 @@ export class SqlQuery implements ComputedSource {
   /** The result as an input of other queries. Every call returns the same rows. */
   async relation(action: ActionContext): Promise<ComputedResult> {
     if (await this.#needsStoring(action)) await this.store(action)
+    if (this.#collatesColumns && action.runsJobs) this.#spec.environment.onWarning(LOST_COLLATION)
     return await this.#exchanged(action)
   }
 
@@ -437,6 +440,7 @@ export class SqlQuery implements ComputedSource {
       checkColumns(query.columns, this.options)
       this.#columns = query.columns
       this.#origins = query.origins
+      this.#collatesColumns = query.tree !== undefined && collatesColumns(query.tree)
       return use(query)
     })
   }

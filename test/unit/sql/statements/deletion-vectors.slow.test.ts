@@ -249,7 +249,7 @@ test('a MERGE applies COLLATE in its condition, and warns of one in its source',
   expect((await merge(`'OLD'`, 'lower(t.v) = lower(s.v)')).rowCount).toBe(1)
   await mesh.execute(`insert into t values (0, 'old')`)
   expect((await merge(`'OLD'`, 't.v = s.v collate nocase')).rowCount).toBe(1)
-  expect(warnings).toEqual([expect.stringContaining('lower(a)')])
+  expect(warnings).toEqual([expect.stringContaining('put it on the comparison')])
 })
 
 test('a MERGE that rewrites a large file keeps, updates and deletes its rows', async () => {
