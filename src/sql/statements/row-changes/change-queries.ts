@@ -29,6 +29,8 @@ export interface RowChange {
   /** Without it, there is exactly one clause. Only a MERGE has a `sourceAlias`. */
   join?: { from: string; on: string; sourceAlias?: string }
   clauses: Clause[]
+  /** It is known that the conditions of `conditionsQuery` give the same answers each time, so several queries may have them. */
+  isRepeatable?: boolean
 }
 
 export function conditionsOf({ guard, unless = [] }: Clause): string[] {
@@ -65,6 +67,13 @@ export function checkQuery(change: RowChange): string {
   // In a subquery, an ambiguous name of the join's condition would silently mean the inner table.
   const pairs = join === undefined ? '' : `FROM ${TARGET} AS ${alias}, ${join.from} WHERE ${join.on}`
   return `${prefix} ${[`SELECT 1 ${pairs}`, ...selects].join(' UNION ALL ')}`
+}
+
+/** Only for binding: the condition of a change without a join, or else all conditions on pairs of rows. */
+export function conditionsQuery(change: RowChange): string {
+  const side = change.join === undefined ? 'target' : 'matched'
+  const conditions = change.clauses.filter(clause => clause.side === side).flatMap(conditionsOf)
+  return [`SELECT 1 ${rowsOf(change, side)}`, ...conditions].join(' AND ')
 }
 
 /** Only for binding: the columns of what the table is joined with, which may refer to the table. */

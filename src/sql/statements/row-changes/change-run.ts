@@ -7,6 +7,7 @@ import { liveRowCountOf } from '../../delta/read/statistics.ts'
 import { schemaOf } from '../../delta/write/table-layout.ts'
 import type { TouchedFile, Transaction } from '../../delta/write/transaction.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
+import { queriesIn } from '../../parser/tree.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import { generated } from '../script.ts'
 import { Pins, type Binding } from '../select/pins.ts'
@@ -14,6 +15,7 @@ import type { ScriptQuery, Session } from '../session.ts'
 import {
   assignmentsOf,
   checkQuery,
+  conditionsQuery,
   FILE,
   joinedQuery,
   readQuery,
@@ -22,7 +24,7 @@ import {
   TARGET,
   type RowChange,
 } from './change-queries.ts'
-import { clausesOf, MATCHES, UNMATCHED } from './decision-queries.ts'
+import { clausesOf, MATCHES, prefersJoins, UNMATCHED } from './decision-queries.ts'
 import { Decisions } from './decisions.ts'
 import { checkRowCounts, sumOf, type CountedFile, type RowCounts } from './row-counts.ts'
 import {
@@ -145,8 +147,16 @@ export class ChangeRun {
       return { change: written, touched }
     }
     this.pins.bind(TARGET, snapshot, FILE, ROW)
-    const { change, touched } = await decisions.make(written, snapshot, this.#source)
+    const isRepeatable = prefersJoins(written) && (await this.#isRepeatable(written))
+    const { change, touched } = await decisions.make({ ...written, isRepeatable }, snapshot, this.#source)
     return { change, touched: await this.#withRowCounts(snapshot, touched) }
+  }
+
+  /** A subquery never counts as repeatable, because it may read a view or a dataset that is computed again. */
+  async #isRepeatable(change: RowChange): Promise<boolean> {
+    const sql = conditionsQuery(change)
+    if (queriesIn(await this.#parse(sql)).length > 1) return false
+    return !(await this.#query(sql, query => query.isWorthStoring()))
   }
 
   /** Adds the number of live rows. A job counts those of the files without statistics. */

@@ -15,9 +15,9 @@ import {
 } from './change-queries.ts'
 
 /**
- * The queries that decide what happens to each row. Only they evaluate conditions, and each has a condition in only one
- * place, because it may answer differently each time. Their results are stored as the tables below. In all of them,
- * `__clause` is the index of the clause that a row takes, or NULL.
+ * The queries that decide what happens to each row. Unless a change is repeatable, each of its conditions is evaluated in
+ * only one place, because it may answer differently each time. The results are stored as the tables below. In all of
+ * them, `__clause` is the index of the clause that a row takes, or NULL.
  */
 
 /** The pairs that match: `__in_file`, `__at_row`, `__clause`, and what the new values need of the source. */
@@ -46,9 +46,25 @@ export function updatesMatches(change: RowChange): boolean {
   return clausesOf(change, 'matched').some(({ action }) => action !== 'delete')
 }
 
-/** Whether it needs the pairs: for new values, or so that the clauses of all sides agree on which rows have a match. */
+/** Whether the clauses of all sides read the stored pairs, so that they agree on which rows have a match. */
+function sharesMatches({ clauses, isRepeatable }: RowChange): boolean {
+  return !isRepeatable && new Set(clauses.map(({ side }) => side)).size > 1
+}
+
 export function needsMatches(change: RowChange): boolean {
-  return updatesMatches(change) || new Set(change.clauses.map(({ side }) => side)).size > 1
+  return updatesMatches(change) || sharesMatches(change)
+}
+
+/**
+ * Whether a MERGE should rather join again than store all its pairs. They may be as many as the product of both sides,
+ * unless each changes its row, which only one may do.
+ */
+export function prefersJoins(change: RowChange): boolean {
+  if (change.join?.sourceAlias === undefined || !needsMatches(change)) return false
+  const matched = clausesOf(change, 'matched')
+  const changesAll =
+    matched.some(({ guard }) => guard === 'true') && matched.every(({ unless = [] }) => unless.length === 0)
+  return !(updatesMatches(change) && changesAll)
 }
 
 /** The index of the clause that a row of this side takes, or NULL. */
@@ -62,8 +78,10 @@ function choiceOf({ clauses }: RowChange, wanted: Clause['side']): string {
 /** Chooses the clauses of one side, in a query that needs only the rows that take one. A filter lets it skip files. */
 export function choose(change: RowChange, side: Clause['side']): { filter: string; clause: string } {
   const [first, second] = clausesOf(change, side)
-  if (first === undefined || second !== undefined) return { filter: 'true', clause: choiceOf(change, side) }
-  return { filter: anyApplies(change, side), clause: String(change.clauses.indexOf(first)) }
+  if (first !== undefined && second === undefined)
+    return { filter: anyApplies(change, side), clause: String(change.clauses.indexOf(first)) }
+  const mayAskTwice = side === 'matched' && change.isRepeatable
+  return { filter: mayAskTwice ? anyApplies(change, side) : 'true', clause: choiceOf(change, side) }
 }
 
 function anyApplies(change: RowChange, side: Clause['side']): string {
@@ -117,17 +135,17 @@ function valuesOf(change: RowChange, side: Clause['side']): string[] {
 
 /** Gives `MATCHES` for a MERGE. */
 export function matchesQuery(change: RowChange, source: readonly Named[], target: readonly Named[]): string {
-  const { prefix, alias, clauses } = change
+  const { prefix, alias } = change
   const { on, sourceAlias } = change.join!
   const matched = clausesOf(change, 'matched')
-  const keys = clausesOf(change, 'source').length > 0 ? keysIn([on], change, source) : []
+  const keys =
+    sharesMatches(change) && clausesOf(change, 'source').length > 0 ? keysIn([on], change, source) : []
   const inputs = inputsOf(change, 'matched', source, target)
   const others = [...inputs.keys()].filter(column => !keys.includes(column))
   // A pair that takes no clause still keeps both of its rows from the clauses of the other sides.
-  const { filter, clause } =
-    matched.length === clauses.length
-      ? choose(change, 'matched')
-      : { filter: 'true', clause: choiceOf(change, 'matched') }
+  const { filter, clause } = sharesMatches(change)
+    ? { filter: 'true', clause: choiceOf(change, 'matched') }
+    : choose(change, 'matched')
   const items = [
     `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, ${clause} AS __clause`,
     ...keys.map(column => `${sourceAlias}.${column}`),
@@ -164,22 +182,27 @@ export function updatesQuery(change: RowChange, conversions: readonly string[] =
   return `${prefix} ${conversions.length === 0 ? pairs : `SELECT * REPLACE (${conversions.join(', ')}) FROM (${pairs})`}`
 }
 
-/** Gives `SELECTED`: the rows without a match that take a clause, or else the matched rows to delete. */
+/** Gives `SELECTED`: the rows without a match that take a clause, and the matched rows to delete unless `MATCHES` has them. */
 export function selectedQuery(change: RowChange): string {
   const { prefix, alias, join } = change
   const place = `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row`
   const { filter, clause } = choose(change, 'target')
+  const selects: string[] = []
   // It does not matter which of several matches deletes a row, or by which clause.
-  const rows =
-    clausesOf(change, 'target').length === 0
-      ? `SELECT ${place}, 0 AS __clause FROM ${TARGET} AS ${alias} WHERE EXISTS (FROM ${join!.from} WHERE ${join!.on} AND ${anyApplies(change, 'matched')})`
-      : `SELECT ${place}, ${clause} AS __clause ${unmatchedTargets(change)} AND ${filter}`
+  const deletion = change.clauses.findIndex(({ side }) => side === 'matched')
+  if (deletion >= 0 && !needsMatches(change))
+    selects.push(
+      `SELECT ${place}, ${deletion} AS __clause FROM ${TARGET} AS ${alias} WHERE EXISTS (FROM ${join!.from} WHERE ${join!.on} AND ${anyApplies(change, 'matched')})`,
+    )
+  if (clausesOf(change, 'target').length > 0)
+    selects.push(`SELECT ${place}, ${clause} AS __clause ${unmatchedTargets(change)} AND ${filter}`)
+  const rows = selects.join(' UNION ALL ')
   return `${prefix} SELECT __in_file, __at_row >> 6 AS __word, __clause, bit_or(${bitOf('__at_row')}) AS __bits FROM (${rows}) GROUP BY 1, 2, 3`
 }
 
 function unmatchedTargets(change: RowChange): string {
   const { alias } = change
-  if (!needsMatches(change)) return rowsOf(change, 'target')
+  if (!sharesMatches(change)) return rowsOf(change, 'target')
   return `FROM ${TARGET} AS ${alias} WHERE NOT EXISTS (${pairsOf(alias)})`
 }
 
@@ -193,7 +216,7 @@ function pairsOf(alias: string): string {
  * matched if a pair has its values in all columns of the join's condition.
  */
 export function unmatchedSources(change: RowChange, source: readonly Named[]): string {
-  if (!needsMatches(change)) return rowsOf(change, 'source')
+  if (!sharesMatches(change)) return rowsOf(change, 'source')
   const { from, on, sourceAlias } = change.join!
   const keys = keysIn([on], change, source)
   const items = keys.map((column, at) => `${column} AS __key${at}`)

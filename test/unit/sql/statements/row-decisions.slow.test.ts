@@ -139,6 +139,30 @@ test('a MERGE that deletes and inserts does not pair all rows with the same key'
   expect(rowCounts).toEqual({ updated: 0, deleted: 200_000, inserted: 100_000 })
 })
 
+test('two keys that are equal match two rows as text', async () => {
+  await mesh.execute(`create table t as select unnest(['1 month', '30 days']) as key`)
+  const { rowCounts } = await mesh.execute(
+    `merge into t using (values (interval 1 month), (interval 30 days)) s(key) on t.key = s.key::text
+      when matched then delete when not matched by source then update set key = null`,
+  )
+  expect(rowCounts).toEqual({ updated: 0, deleted: 2, inserted: 0 })
+})
+
+test.each([
+  ['on t.id < s.id when matched then delete', { updated: 0, deleted: 100_000, inserted: 1 }],
+  ['on t.id < s.id when not matched by source then delete', { updated: 0, deleted: 0, inserted: 1 }],
+  [
+    'on t.n = s.n when matched and t.id = s.id then update set *',
+    { updated: 100_000, deleted: 0, inserted: 0 },
+  ],
+])('billions of pairs are not stored by a MERGE %s', async (clauses, expected) => {
+  await create(100_000)
+  const { rowCounts } = await mesh.execute(
+    `merge into t using (select i as id, 0 as n from range(100001) r(i)) s ${clauses} when not matched then insert *`,
+  )
+  expect(rowCounts).toEqual(expected)
+})
+
 describe('the counts of rows', () => {
   const replaceStatistics = async stats => {
     const [add] = (await latest()).files.values()
