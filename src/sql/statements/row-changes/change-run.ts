@@ -34,6 +34,7 @@ import {
   TOUCHED,
   updatedQuery,
   vectorsQuery,
+  type Sides,
 } from './write-queries.ts'
 import { joinKeys, refuseHiddenAliases, type Parser } from './clause-lineage.ts'
 import type { Assignment } from './assignments.ts'
@@ -179,7 +180,10 @@ export class ChangeRun {
     const isLarge = sumOf(files, ({ add }) => add.size) > TUNING.wholeBytes
     const updatesLater = change.join !== undefined && isLarge
     const hasVectors = files.some(({ add }) => add.deletionVector !== undefined)
-    const { sql, updates } = rewriteQuery(change, { withUpdated: !updatesLater, hasVectors })
+    const { sql, updates } = rewriteQuery(change, this.#sidesOf(snapshot), {
+      withUpdated: !updatesLater,
+      hasVectors,
+    })
     this.#bindTouched(snapshot, files)
     await this.#query(sql, query => query.stage(this.#transaction, schemaOf(snapshot), { updates }))
     if (updatesLater) await this.#appendUpdated(change, snapshot, files)
@@ -203,7 +207,11 @@ export class ChangeRun {
         .filter(field => !assigned.has(field))
         .map(({ name }) => ({ column: name, value: `${change.alias}.${identifier(name)}` }))
       const values = [...clause.action, ...kept]
-      await this.#append(updatedQuery(change, clause, values, pathsOf(snapshot, updated)), values, snapshot)
+      await this.#append(
+        updatedQuery(change, this.#sidesOf(snapshot), clause, values, pathsOf(snapshot, updated)),
+        values,
+        snapshot,
+      )
     }
   }
 
@@ -221,6 +229,10 @@ export class ChangeRun {
   #append(sql: string, values: readonly Assignment[], snapshot: Snapshot): Promise<number> {
     const names = values.map(({ column }) => column)
     return this.#query(sql, query => query.stage(this.#transaction, schemaOf(snapshot), names))
+  }
+
+  #sidesOf({ fields }: Snapshot): Sides {
+    return { source: this.#source, target: fields }
   }
 
   #bindTouched(snapshot: Snapshot, files: readonly TableFile[]): void {

@@ -100,33 +100,36 @@ function mayReadRow(expressions: readonly string[], { join }: RowChange, columns
   return isNamedAlone && !columns.some(({ name }) => isAlias(name))
 }
 
-/** The quoted names of the source's columns that the expressions may name. */
-function columnsIn(expressions: readonly string[], source: readonly Named[]): string[] {
+/** The quoted names of the source's columns on which the expressions may depend. */
+function columnsIn(expressions: readonly string[], change: RowChange, source: readonly Named[]): string[] {
   const names = namesIn(expressions)
-  return source.filter(({ name }) => names.has(folded(name))).map(({ name }) => identifier(name))
+  const read = mayReadRow(expressions, change, source)
+    ? source
+    : source.filter(({ name }) => names.has(folded(name)))
+  return read.map(({ name }) => identifier(name))
 }
 
-/** The quoted names of the source's columns on which the conditions may depend. */
-function keysIn(conditions: readonly string[], change: RowChange, source: readonly Named[]): string[] {
-  return mayReadRow(conditions, change, source)
-    ? source.map(({ name }) => identifier(name))
-    : columnsIn(conditions, source)
+/** The quoted names of the source's columns that the new values of one side may read. */
+function inputsOf(change: RowChange, side: Clause['side'], source: readonly Named[]): string[] {
+  return columnsIn(valuesOf(change, side), change, source)
 }
 
 /**
- * What the new values of one side read of the source: SQL by its quoted name. The whole row is named like the alias.
+ * `MATCHES` or `UNMATCHED` under the source's alias. If the new values may read the source's row as one value, a column
+ * of that name has it. It is not stored, because a struct cannot be shuffled with a HUGEINT or an INTERVAL in it.
  * @param target The table's columns, if the values see them.
  */
-function inputsOf(
+export function asSource(
+  table: typeof MATCHES | typeof UNMATCHED,
   change: RowChange,
-  side: Clause['side'],
   source: readonly Named[],
   target: readonly Named[] = [],
-): Map<string, string> {
+): string {
   const alias = change.join!.sourceAlias!
-  const values = valuesOf(change, side)
-  const inputs = new Map(columnsIn(values, source).map(column => [column, `${alias}.${column}`]))
-  return mayReadRow(values, change, [...source, ...target]) ? inputs.set(alias, alias) : inputs
+  const values = valuesOf(change, table === MATCHES ? 'matched' : 'source')
+  if (!mayReadRow(values, change, [...source, ...target])) return `${table} AS ${alias}`
+  const fields = source.map(({ name }) => identifier(name))
+  return `(SELECT *, struct_pack(${fields.join(', ')}) AS ${alias} FROM ${table}) AS ${alias}`
 }
 
 function valuesOf(change: RowChange, side: Clause['side']): string[] {
@@ -134,22 +137,20 @@ function valuesOf(change: RowChange, side: Clause['side']): string[] {
 }
 
 /** Gives `MATCHES` for a MERGE. */
-export function matchesQuery(change: RowChange, source: readonly Named[], target: readonly Named[]): string {
+export function matchesQuery(change: RowChange, source: readonly Named[]): string {
   const { prefix, alias } = change
   const { on, sourceAlias } = change.join!
   const matched = clausesOf(change, 'matched')
   const keys =
-    sharesMatches(change) && clausesOf(change, 'source').length > 0 ? keysIn([on], change, source) : []
-  const inputs = inputsOf(change, 'matched', source, target)
-  const others = [...inputs.keys()].filter(column => !keys.includes(column))
+    sharesMatches(change) && clausesOf(change, 'source').length > 0 ? columnsIn([on], change, source) : []
+  const others = inputsOf(change, 'matched', source).filter(column => !keys.includes(column))
   // A pair that takes no clause still keeps both of its rows from the clauses of the other sides.
   const { filter, clause } = sharesMatches(change)
     ? { filter: 'true', clause: choiceOf(change, 'matched') }
     : choose(change, 'matched')
   const items = [
     `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, ${clause} AS __clause`,
-    ...keys.map(column => `${sourceAlias}.${column}`),
-    ...others.map(column => `${inputs.get(column)} AS ${column}`),
+    ...[...keys, ...others].map(column => `${sourceAlias}.${column}`),
   ]
   const from = updatesMatches(change) ? SOURCE : distinctSource(change, source)
   const pairs = `SELECT ${items.join(', ')} FROM ${TARGET} AS ${alias}, ${from} AS ${sourceAlias} WHERE ${on} AND ${filter}`
@@ -162,7 +163,7 @@ export function matchesQuery(change: RowChange, source: readonly Named[], target
 /** Only an update makes several matches an error. Other keys may repeat on both sides, which would multiply the pairs. */
 function distinctSource(change: RowChange, source: readonly Named[]): string {
   const conditions = [change.join!.on, ...clausesOf(change, 'matched').flatMap(conditionsOf)]
-  const columns = keysIn(conditions, change, source)
+  const columns = columnsIn(conditions, change, source)
   return `(SELECT DISTINCT ${columns.join(', ') || '1 AS __any'} FROM ${SOURCE})`
 }
 
@@ -218,7 +219,7 @@ function pairsOf(alias: string): string {
 export function unmatchedSources(change: RowChange, source: readonly Named[]): string {
   if (!sharesMatches(change)) return rowsOf(change, 'source')
   const { from, on, sourceAlias } = change.join!
-  const keys = keysIn([on], change, source)
+  const keys = columnsIn([on], change, source)
   const items = keys.map((column, at) => `${column} AS __key${at}`)
   const tests = keys.map((column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${column}`)
   const pairs = `(SELECT ${items.join(', ') || '__at_row'} FROM ${MATCHES}) AS __pair`
@@ -227,10 +228,7 @@ export function unmatchedSources(change: RowChange, source: readonly Named[]): s
 
 /** Gives `UNMATCHED`. */
 export function unmatchedQuery(change: RowChange, source: readonly Named[]): string {
-  const items = [
-    `${choiceOf(change, 'source')} AS __clause`,
-    ...Array.from(inputsOf(change, 'source', source), ([name, value]) => `${value} AS ${name}`),
-  ]
+  const items = [`${choiceOf(change, 'source')} AS __clause`, ...inputsOf(change, 'source', source)]
   return `${change.prefix} SELECT ${items.join(', ')} ${unmatchedSources(change, source)}`
 }
 

@@ -62,7 +62,7 @@ export class Decisions implements Disposable {
   ): Promise<{ change: RowChange; touched: TouchedFile[] }> {
     const storesValues = needsMatches(change) && change.join!.sourceAlias === undefined
     if (storesValues) await this.#storeUpdates(change, table)
-    else if (needsMatches(change)) await this.#store(MATCHES, matchesQuery(change, source, table.fields))
+    else if (needsMatches(change)) await this.#store(MATCHES, matchesQuery(change, source))
     if (decisionsOf(change).includes(SELECTED)) await this.#store(SELECTED, selectedQuery(change))
     const touched = await this.#touchedFiles(change, table)
     if (clausesOf(change, 'source').length > 1) await this.#store(UNMATCHED, unmatchedQuery(change, source))

@@ -1,3 +1,4 @@
+import type { Field } from '../../delta/log/schema.ts'
 import type { Updates } from '../../delta/write/table-layout.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { isSign, tokensOf } from '../../parser/tokens.ts'
@@ -5,6 +6,7 @@ import type { TableColumn } from '../../sources/table-source.ts'
 import type { Assignment } from './assignments.ts'
 import { assignmentsOf, FILE, ROW, type Clause, type RowChange } from './change-queries.ts'
 import {
+  asSource,
   bitOf,
   choose,
   clausesOf,
@@ -20,6 +22,12 @@ import {
 
 /** Some of the table's files with rows to change. */
 export const TOUCHED = '__touched'
+
+/** The columns of a MERGE's source, and those of the table. */
+export interface Sides {
+  source: readonly TableColumn[]
+  target: readonly Field[]
+}
 
 /** The number of rows in each file. */
 export const COUNTS_QUERY = `SELECT ${FILE} AS file, count(*) AS rows FROM ${TOUCHED} GROUP BY 1`
@@ -67,6 +75,7 @@ function flaggedRows(change: RowChange, hasVectors: boolean): string {
  */
 export function rewriteQuery(
   change: RowChange,
+  sides: Sides,
   { withUpdated, hasVectors }: Record<'withUpdated' | 'hasVectors', boolean>,
 ): Updates & { sql: string } {
   const { prefix, alias, join, clauses } = change
@@ -88,19 +97,20 @@ export function rewriteQuery(
       each.clause === index ? `(${each.value}) AS __value${at}` : [],
     )
     if (items.length > 0)
-      selects.push(`${old}, ${index} AS __clause, ${items.join(', ')} ${updatedRows(change, clause)}`)
+      selects.push(`${old}, ${index} AS __clause, ${items.join(', ')} ${updatedRows(change, sides, clause)}`)
   }
   return { updates, sql: `${updates.length > 0 ? prefix : ''} ${selects.join(' UNION ALL BY NAME ')}` }
 }
 
 /** The FROM and WHERE clauses for the rows of the touched files that a clause updates. */
-function updatedRows({ alias, join, clauses }: RowChange, clause: Clause): string {
+function updatedRows(change: RowChange, { source, target }: Sides, clause: Clause): string {
+  const { alias, join, clauses } = change
   const index = clauses.indexOf(clause)
   if (clause.side === 'target')
     return `FROM ${TOUCHED} AS ${alias} JOIN ${SELECTED} AS __words ON __words.__in_file = ${alias}.${FILE} AND __words.__word = ${alias}.${ROW} >> 6
       WHERE __words.__clause = ${index} AND __words.__bits & ${bitOf(`${alias}.${ROW}`)} <> 0`
   const pair = join!.sourceAlias!
-  return `FROM ${TOUCHED} AS ${alias} JOIN ${MATCHES} AS ${pair} ON ${pair}.__in_file = ${alias}.${FILE} AND ${pair}.__at_row = ${alias}.${ROW}
+  return `FROM ${TOUCHED} AS ${alias} JOIN ${asSource(MATCHES, change, source, target)} ON ${pair}.__in_file = ${alias}.${FILE} AND ${pair}.__at_row = ${alias}.${ROW}
     WHERE ${pair}.__clause = ${index}`
 }
 
@@ -111,13 +121,14 @@ function updatedRows({ alias, join, clauses }: RowChange, clause: Clause): strin
  */
 export function updatedQuery(
   change: RowChange,
+  sides: Sides,
   clause: Clause,
   values: readonly Assignment[],
   paths: readonly string[],
 ): string {
   const pair = change.join?.sourceAlias
   if (clause.side === 'target' || !values.every(({ value }) => isColumnOf(pair!, value)))
-    return selectValues(change, values, updatedRows(change, clause))
+    return selectValues(change, values, updatedRows(change, sides, clause))
   // The pairs have all that is needed, as with SET *, so the table is not read again.
   const isTouched = `__in_file IN (${paths.map(literal).join(', ')})`
   const rows = `FROM ${MATCHES} AS ${pair} WHERE __clause = ${change.clauses.indexOf(clause)} AND ${isTouched}`
@@ -135,7 +146,7 @@ export function insertedQuery(change: RowChange, clause: Clause, source: readonl
   const rows =
     clausesOf(change, 'source').length === 1
       ? `${unmatchedSources(change, source)} AND ${choose(change, 'source').filter}`
-      : `FROM ${UNMATCHED} AS ${change.join!.sourceAlias} WHERE __clause = ${change.clauses.indexOf(clause)}`
+      : `FROM ${asSource(UNMATCHED, change, source)} WHERE __clause = ${change.clauses.indexOf(clause)}`
   return selectValues(change, assignmentsOf(clause), rows)
 }
 

@@ -163,6 +163,17 @@ test.each([
   expect(rowCounts).toEqual(expected)
 })
 
+test.each([
+  ['to_json(s)', ['{"id":0,"total":0}', '{"id":1,"total":1}']],
+  ['(select max(total)::text from s)', ['1', '1']],
+])('the new value %s may name a source that has a HUGEINT', async (value, expected) => {
+  await mesh.execute(`create table t as select 0 as id, '' as text;
+    with s as (select i as id, sum(i) as total from range(2) r(i) group by i)
+    merge into t using s on t.id = s.id when matched then update set text = ${value}
+    when not matched and s.id > 5 then insert values (s.id, '') when not matched then insert values (s.id, ${value})`)
+  expect((await rows('select text from t order by id')).flat()).toEqual(expected)
+})
+
 describe('the counts of rows', () => {
   const replaceStatistics = async stats => {
     const [add] = (await latest()).files.values()
