@@ -111,7 +111,12 @@ export class ChangeRun {
     )
     const addedBefore = this.#transaction.adds.length
     if (marked.length > 0) await this.#mark(change, snapshot, marked)
-    if (rewritten.length > 0) await this.#rewrite(change, snapshot, rewritten)
+    // With a join, one query would pass all unchanged rows through an exchange, to unite them with the updated ones.
+    const updatesLater =
+      change.join !== undefined && sumOf(rewritten, ({ add }) => add.size) > TUNING.wholeBytes
+    if (rewritten.length > 0) await this.#rewrite(change, snapshot, rewritten, !updatesLater)
+    const appended = updatesLater ? remaining : marked
+    await this.#appendUpdated(change, snapshot, appended, appended.length === remaining.length)
     const deleted = sumOf(touched, file => file.deleted)
     const updated = sumOf(touched, file => file.changed) - deleted
     const counts = { updated, deleted, inserted: await this.#insert(change, snapshot) }
@@ -175,28 +180,33 @@ export class ChangeRun {
     }))
   }
 
-  async #rewrite(change: RowChange, snapshot: Snapshot, files: readonly TouchedFile[]): Promise<void> {
-    // With a join, one query would pass all unchanged rows through an exchange, to unite them with the updated ones.
-    const isLarge = sumOf(files, ({ add }) => add.size) > TUNING.wholeBytes
-    const updatesLater = change.join !== undefined && isLarge
+  async #rewrite(
+    change: RowChange,
+    snapshot: Snapshot,
+    files: readonly TouchedFile[],
+    withUpdated: boolean,
+  ): Promise<void> {
     const hasVectors = files.some(({ add }) => add.deletionVector !== undefined)
     const { sql, updates } = rewriteQuery(change, this.#sidesOf(snapshot), {
-      withUpdated: !updatesLater,
+      withUpdated,
       hasVectors,
     })
     this.#bindTouched(snapshot, files)
     await this.#query(sql, query => query.stage(this.#transaction, schemaOf(snapshot), { updates }))
-    if (updatesLater) await this.#appendUpdated(change, snapshot, files)
   }
 
   async #mark(change: RowChange, snapshot: Snapshot, files: readonly TouchedFile[]): Promise<void> {
     const values = { files: JSON.stringify(pathsOf(snapshot, files)) }
     await this.#query(vectorsQuery(change), query => query.markDeleted(this.#transaction, files), { values })
-    await this.#appendUpdated(change, snapshot, files)
   }
 
-  /** Writes the new versions of the updated rows of these files. */
-  async #appendUpdated(change: RowChange, snapshot: Snapshot, files: readonly TouchedFile[]): Promise<void> {
+  /** Writes the new versions of the updated rows of these files. @param hasAllFiles No other file has such rows. */
+  async #appendUpdated(
+    change: RowChange,
+    snapshot: Snapshot,
+    files: readonly TouchedFile[],
+    hasAllFiles: boolean,
+  ): Promise<void> {
     const updated = files.filter(({ changed, deleted }) => changed > deleted)
     if (updated.length === 0) return
     this.#bindTouched(snapshot, updated)
@@ -208,7 +218,7 @@ export class ChangeRun {
         .map(({ name }) => ({ column: name, value: `${change.alias}.${identifier(name)}` }))
       const values = [...clause.action, ...kept]
       await this.#append(
-        updatedQuery(change, this.#sidesOf(snapshot), clause, values, pathsOf(snapshot, updated)),
+        updatedQuery(change, this.#sidesOf(snapshot), clause, values, hasAllFiles),
         values,
         snapshot,
       )

@@ -1,6 +1,6 @@
 import type { Field } from '../../delta/log/schema.ts'
 import type { Updates } from '../../delta/write/table-layout.ts'
-import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
+import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { isSign, tokensOf } from '../../parser/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import type { Assignment } from './assignments.ts'
@@ -117,21 +117,20 @@ function updatedRows(change: RowChange, { source, target }: Sides, clause: Claus
 /**
  * The new versions of the rows that a clause updates in the touched files.
  * @param values One for each column of the table.
- * @param paths Those of the touched files.
+ * @param hasAllFiles No other file has an updated row.
  */
 export function updatedQuery(
   change: RowChange,
   sides: Sides,
   clause: Clause,
   values: readonly Assignment[],
-  paths: readonly string[],
+  hasAllFiles: boolean,
 ): string {
   const pair = change.join?.sourceAlias
-  if (clause.side === 'target' || !values.every(({ value }) => isColumnOf(pair!, value)))
+  if (!hasAllFiles || clause.side === 'target' || !values.every(({ value }) => isColumnOf(pair!, value)))
     return selectValues(change, values, updatedRows(change, sides, clause))
   // The pairs have all that is needed, as with SET *, so the table is not read again.
-  const isTouched = `__in_file IN (${paths.map(literal).join(', ')})`
-  const rows = `FROM ${MATCHES} AS ${pair} WHERE __clause = ${change.clauses.indexOf(clause)} AND ${isTouched}`
+  const rows = `FROM ${MATCHES} AS ${pair} WHERE __clause = ${change.clauses.indexOf(clause)}`
   return selectValues(change, values, rows)
 }
 

@@ -174,6 +174,16 @@ test.each([
   expect((await rows('select text from t order by id')).flat()).toEqual(expected)
 })
 
+test('a MERGE updates rows in files whose paths are together longer than a query may be', async () => {
+  const folders = ['a', 'b', 'c', 'd'].map(name => `repeat('${name}', 200) as ${name}`).join(', ')
+  const source = `(select i as id, i % 1150 as n, ${folders} from range(2300) r(i))`
+  await mesh.execute(`create table t partitioned by (a, b, c, d, n) ${VECTORS} as from ${source}`)
+  const { rowCount } = await mesh.execute(
+    `merge into t using (from ${source} where id < 1150) s using (id) when matched then update set *`,
+  )
+  expect(rowCount).toBe(1150)
+})
+
 describe('the counts of rows', () => {
   const replaceStatistics = async stats => {
     const [add] = (await latest()).files.values()
