@@ -200,10 +200,11 @@ export function queryHost<Row extends object>(
           await (await held.source.get(labelled)).store({ runsJobs: true, options: labelled })
         return { source: new NamedResult(held, false), reads: tablesReadBy(environment.files, nodes) }
       },
-      isWorthStoring: async () => {
+      isWorthStoring: async ({ trustsUdfs }) => {
         const { isWorthStoring } = await import('./query-engine.ts')
         const labelled = { ...action, labels: environment.runner.labels(action) }
-        return await isWorthStoring(await queryOf(table, labelled), { runsJobs: true, options: labelled })
+        const query = await queryOf(table, labelled)
+        return await isWorthStoring(query, { runsJobs: true, options: labelled }, trustsUdfs)
       },
       store: async () => {
         const { storeRows } = await import('./query-engine.ts')

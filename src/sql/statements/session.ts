@@ -71,8 +71,8 @@ export interface ScriptQuery {
   rows(): Promise<object[]>
   /** Runs all steps but the last. Afterwards it always gives the same rows, also to queries that read `source`. */
   prepare(): Promise<{ source: TableSource; reads: TableVersion[] }>
-  /** Whether it may give other rows each time, and has only types that `store` takes. */
-  isWorthStoring(): Promise<boolean>
+  /** Whether it may give other rows each time, and has only types that `store` takes. Unless udfs are trusted, any of them may. */
+  isWorthStoring(how: { trustsUdfs: boolean }): Promise<boolean>
   /** Runs it, and stores its rows where no task computes them again. */
   store(): Promise<StoredRows & { reads: TableVersion[] }>
   explain(analyze: boolean): Promise<string>

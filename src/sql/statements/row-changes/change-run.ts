@@ -162,7 +162,7 @@ export class ChangeRun {
   async #isRepeatable(change: RowChange): Promise<boolean> {
     const sql = conditionsQuery(change)
     if (queriesIn(await this.#parse(sql)).length > 1) return false
-    return !(await this.#query(sql, query => query.isWorthStoring()))
+    return !(await this.#query(sql, query => query.isWorthStoring({ trustsUdfs: false })))
   }
 
   /** Adds the number of live rows. A job counts those of the files without statistics. */

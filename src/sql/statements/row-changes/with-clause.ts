@@ -18,14 +18,15 @@ function tablesOf(clause: Tokens): Tokens[] {
   return itemsOf(clause.slice(isRecursive(clause) ? 2 : 1))
 }
 
-function mentionsAny(tokens: Tokens, tables: readonly Tokens[]): boolean {
+function countMentions(tokens: Tokens, tables: readonly Tokens[]): number {
   const names = new Set(tables.map(([name]) => folded(name?.value ?? '')))
-  return tokens.some(({ value }, index) => names.has(folded(value)) && !isSign(tokens[index + 1], '.'))
+  return tokens.filter(({ value }, index) => names.has(folded(value)) && !isSign(tokens[index + 1], '.'))
+    .length
 }
 
 /** Whether the tokens may read a table of the WITH clause. */
 export function mentions(tokens: Tokens, clause: Tokens): boolean {
-  return mentionsAny(tokens, tablesOf(clause))
+  return countMentions(tokens, tablesOf(clause)) > 0
 }
 
 /**
@@ -46,12 +47,15 @@ export async function storeVolatileTables(
   for (const [at, table] of tables.entries()) {
     // A stored column would lose its collation.
     const hasCollation = table.some(token => isWord(token, 'collate'))
-    if (hasCollation || !mentionsAny([...tables.slice(at + 1).flat(), ...readers], [table])) continue
+    const mentionCount = countMentions([...tables.slice(at + 1).flat(), ...readers], [table])
+    if (hasCollation || mentionCount === 0) continue
+    // A single reader has no other to agree with, and may skip rows and columns that a stored table must compute.
+    const trustsUdfs = mentionCount === 1
     const name = identifier(table[0]!.value)
     const text = generated(`${clauseOf(texts.slice(0, at + 1))} FROM ${name}`, table[0]!.start)
     const stored = await session.withQuery(
       text,
-      async query => ((await query.isWorthStoring()) ? await query.store() : undefined),
+      async query => ((await query.isWorthStoring({ trustsUdfs })) ? await query.store() : undefined),
       { pins },
     )
     if (stored === undefined) continue

@@ -46,13 +46,17 @@ interface StoredExchange {
 }
 
 /** A udf that seems deterministic may still read the clock through a package. */
-export function isWorthStoring(query: SqlQuery, action: ActionContext): Promise<boolean> {
-  const callsUdf = query.spec.settings.functions !== undefined
+export function isWorthStoring(
+  query: SqlQuery,
+  action: ActionContext,
+  trustsUdfs: boolean,
+): Promise<boolean> {
+  const doubtsUdf = !trustsUdfs && query.spec.settings.functions !== undefined
   return query.inspect(
     action,
     async bound =>
       bound.columns.every(({ type }) => isExchangeable(type)) &&
-      (callsUdf || !(await bound.isDeterministic())),
+      (doubtsUdf || !(await bound.isDeterministic())),
   )
 }
 

@@ -184,6 +184,16 @@ test('a MERGE updates rows in files whose paths are together longer than a query
   expect(rowCount).toBe(1150)
 })
 
+test('a table of WITH that calls a udf is computed only as far as its one reader needs', async () => {
+  await create(3)
+  const { rowCount } = await mesh.execute(
+    `with picked as (select id, coin(id) as side, ('x' || id)::int as unused from t)
+      delete from t where id in (select id from picked where side is not null)`,
+    { functions },
+  )
+  expect(rowCount).toBe(3)
+})
+
 describe('the counts of rows', () => {
   const replaceStatistics = async stats => {
     const [add] = (await latest()).files.values()
