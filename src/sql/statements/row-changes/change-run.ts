@@ -45,6 +45,9 @@ import { TUNING } from '../../planner/steps/tuning.ts'
 /** How often one attempt searches the files of concurrent writes, which may commit faster than that. */
 const CONFLICT_CHECKS_MAX = 20
 
+/** To rewrite fewer rows takes less time than to find out whether a condition is repeatable. */
+const REPEATING_ROWS_MIN = 200_000
+
 const countRows = z.array(z.object({ file: z.string(), rows: z.coerce.number() }))
 
 type TableFile = Pick<TouchedFile, 'path' | 'add'>
@@ -146,11 +149,12 @@ export class ChangeRun {
     snapshot: Snapshot,
   ): Promise<{ change: RowChange; touched: CountedFile[] }> {
     const { join, clauses } = written
-    if (join === undefined && clauses[0]!.guard === 'true' && clauses[0]!.action === 'delete') {
+    if (join === undefined && clauses[0]!.guard === 'true') {
       const all = Array.from(snapshot.files, ([path, add]) => ({ path, add }))
       const counted = await this.#withRowCounts(snapshot, all)
-      const touched = counted.map(file => ({ ...file, changed: file.rows, deleted: file.rows }))
-      return { change: written, touched }
+      const deletes = clauses[0]!.action === 'delete'
+      const touched = counted.map(file => ({ ...file, changed: file.rows, deleted: deletes ? file.rows : 0 }))
+      return { change: { ...written, isRepeatable: true }, touched }
     }
     this.pins.bind(TARGET, snapshot, FILE, ROW)
     const isRepeatable = prefersJoins(written) && (await this.#isRepeatable(written))
@@ -183,11 +187,14 @@ export class ChangeRun {
   async #rewrite(
     change: RowChange,
     snapshot: Snapshot,
-    files: readonly TouchedFile[],
+    files: readonly CountedFile[],
     withUpdated: boolean,
   ): Promise<void> {
+    // To evaluate a condition again is faster than to look each row up in the decision.
+    const mayRepeat = change.join === undefined && sumOf(files, ({ rows }) => rows) >= REPEATING_ROWS_MIN
+    const isRepeatable = change.isRepeatable || (mayRepeat && (await this.#isRepeatable(change)))
     const hasVectors = files.some(({ add }) => add.deletionVector !== undefined)
-    const { sql, updates } = rewriteQuery(change, this.#sidesOf(snapshot), {
+    const { sql, updates } = rewriteQuery({ ...change, isRepeatable }, this.#sidesOf(snapshot), {
       withUpdated,
       hasVectors,
     })

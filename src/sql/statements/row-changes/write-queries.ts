@@ -60,6 +60,9 @@ export function vectorsQuery(change: RowChange): string {
  * within each batch. But DuckDB would copy all rows for that subquery if a deletion vector filters them.
  */
 function flaggedRows(change: RowChange, hasVectors: boolean): string {
+  const { alias, join, clauses, isRepeatable } = change
+  if (join === undefined && isRepeatable)
+    return `(SELECT *, 0 AS __own_word, CASE WHEN ${clauses[0]!.guard} THEN true ELSE false END AS __is_changed FROM ${TOUCHED} AS ${alias})`
   const rows = `(SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows`
   const words = `${changedWords(change)} AS __words`
   const isOwn = `__words.__in_file = __rows.${FILE} AND __words.__word = __rows.__own_word`

@@ -194,6 +194,20 @@ test('a table of WITH that calls a udf is computed only as far as its one reader
   expect(rowCount).toBe(3)
 })
 
+test.each([
+  ['', 200_000],
+  [`where id % 2 = 0 and (case when id % 2 = 0 then id::text else 'x' end)::int >= 0`, 100_000],
+  ['where nullif(id % 4, 0) > 1', 100_000],
+  ['where random() < 0.5', undefined],
+  ['where coin(id)', undefined],
+])('a large rewrite changes the rows that it has counted: %s', async (where, expected) => {
+  await create(200_000)
+  const { rowCount } = await mesh.execute(`update t set n = 1 ${where}`, { functions })
+  expect(await counts()).toEqual([200_000, 200_000, expected ?? rowCount])
+  const deletion = await mesh.execute(`delete from t ${where}`, { functions })
+  expect((await counts())[0]).toBe(200_000 - (expected ?? deletion.rowCount!))
+})
+
 describe('the counts of rows', () => {
   const replaceStatistics = async stats => {
     const [add] = (await latest()).files.values()
