@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'
 import { Transaction } from '../../../../src/sql/delta/write/transaction.ts'
+import { Decisions } from '../../../../src/sql/statements/row-changes/decisions.ts'
 import { runs } from '../../../support/seeds.ts'
 import { useLocalTable } from '../../../support/sql/local-table.ts'
 import { checkVolatileChanges, coin } from '../../../support/sql/volatile-changes.ts'
@@ -25,6 +26,19 @@ function loseOutputs() {
   })
 }
 
+/** Collects the paths of the decisions that were too large for the client, as they are removed. */
+function filesOfDecisions(): string[] {
+  const paths: string[] = []
+  const dispose = Reflect.get(Decisions.prototype, Symbol.dispose)
+  vi.spyOn(Decisions.prototype, Symbol.dispose).mockImplementation(function (this: Decisions) {
+    const discard = vi.spyOn(mesh.files, 'discard')
+    dispose.call(this)
+    paths.push(...discard.mock.calls.map(([path]) => path))
+    discard.mockRestore()
+  })
+  return paths
+}
+
 describe.each(TABLES)('%s', (_, properties) => {
   test('volatile conditions change each row once, also if tasks run again', async () => {
     loseOutputs()
@@ -37,12 +51,12 @@ describe.each(TABLES)('%s', (_, properties) => {
     )
     loseOutputs()
     const source = `(select i as id, 1 as n, list_reduce([sha256(i || '/' || k) for k in range(200)], (a, b) -> a || b) as v from range(1000, 4000) r(i))`
-    const stored = vi.spyOn(mesh.files, 'newResultPath')
+    const stored = filesOfDecisions()
     const { rowCounts } = await mesh.execute(
       `merge into t using ${source} s using (id) when matched and coin(s.id) then update set * when not matched then insert *`,
       { functions },
     )
-    expect(stored).toHaveBeenCalled()
+    expect(stored).not.toEqual([])
     expect(mesh.files.list('/.sessions')).toEqual([])
     expect(await counts()).toEqual([4000, 4000, rowCounts.updated + 1000])
     expect(await rows('select count(*) from t where length(v) <> 12800 * n')).toEqual([[0]])
@@ -149,18 +163,17 @@ test('two keys that are equal match two rows as text', async () => {
 })
 
 test.each([
-  ['on t.id < s.id when matched then delete', { updated: 0, deleted: 100_000, inserted: 1 }],
+  ['on t.id < s.id when matched then delete', { updated: 0, deleted: 3000, inserted: 1 }],
   ['on t.id < s.id when not matched by source then delete', { updated: 0, deleted: 0, inserted: 1 }],
-  [
-    'on t.n = s.n when matched and t.id = s.id then update set *',
-    { updated: 100_000, deleted: 0, inserted: 0 },
-  ],
-])('billions of pairs are not stored by a MERGE %s', async (clauses, expected) => {
-  await create(100_000)
+  ['on t.n = s.n when matched and t.id = s.id then update set *', { updated: 3000, deleted: 0, inserted: 0 }],
+])('millions of pairs are not stored by a MERGE %s', async (clauses, expected) => {
+  await create(3000)
+  const stored = filesOfDecisions()
   const { rowCounts } = await mesh.execute(
-    `merge into t using (select i as id, 0 as n from range(100001) r(i)) s ${clauses} when not matched then insert *`,
+    `merge into t using (select i as id, 0 as n from range(3001) r(i)) s ${clauses} when not matched then insert *`,
   )
   expect(rowCounts).toEqual(expected)
+  expect(stored).toEqual([])
 })
 
 test.each([
