@@ -17,14 +17,14 @@ import {
 /**
  * The queries that decide what happens to each row. Unless a change is repeatable, each of its conditions is evaluated in
  * only one place, because it may answer differently each time. The results are stored as the tables below. In all of
- * them, `__clause` is the index of the clause that a row takes, or NULL.
+ * them, `__shoal_clause` is the index of the clause that a row takes, or NULL.
  */
 
-/** The pairs that match: `__in_file`, `__at_row`, `__clause`, and what the new values need of the source. */
+/** The pairs that match: `__shoal_in`, `__shoal_at`, `__shoal_clause`, and what the new values need of the source. */
 export const MATCHES = '__matches'
-/** Rows of the table that need nothing of the source: `__in_file`, `__clause`, and as `__bits` those of a `__word` of 64. */
+/** Rows of the table that need nothing of the source: `__shoal_in`, `__shoal_clause`, and as `__bits` those of a `__word` of 64. */
 export const SELECTED = '__selected'
-/** The rows of the source without a match: `__clause`, and what the new values need of them. */
+/** The rows of the source without a match: `__shoal_clause`, and what the new values need of them. */
 export const UNMATCHED = '__unmatched'
 
 const SHOWN_KEY_CHARACTERS_MAX = 80
@@ -149,15 +149,15 @@ export function matchesQuery(change: RowChange, source: readonly Named[]): strin
     ? { filter: 'true', clause: choiceOf(change, 'matched') }
     : choose(change, 'matched')
   const items = [
-    `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, ${clause} AS __clause`,
+    `${alias}.${FILE} AS __shoal_in, ${alias}.${ROW} AS __shoal_at, ${clause} AS __shoal_clause`,
     ...[...keys, ...others].map(column => `${sourceAlias}.${column}`),
   ]
   const from = updatesMatches(change) ? SOURCE : distinctSource(change, source)
   const pairs = `SELECT ${items.join(', ')} FROM ${TARGET} AS ${alias}, ${from} AS ${sourceAlias} WHERE ${on} AND ${filter}`
   if (others.length === 0 || filter !== 'true' || matched[0]!.guard === 'true') return `${prefix} ${pairs}`
   // A source that repeats the whole table, to change few rows, is not stored again.
-  const needed = others.map(column => `CASE WHEN __clause IS NOT NULL THEN ${column} END AS ${column}`)
-  return `${prefix} SELECT ${['__in_file, __at_row, __clause', ...keys, ...needed].join(', ')} FROM (${pairs})`
+  const needed = others.map(column => `CASE WHEN __shoal_clause IS NOT NULL THEN ${column} END AS ${column}`)
+  return `${prefix} SELECT ${['__shoal_in, __shoal_at, __shoal_clause', ...keys, ...needed].join(', ')} FROM (${pairs})`
 }
 
 /** Only an update makes several matches an error. Other keys may repeat on both sides, which would multiply the pairs. */
@@ -179,26 +179,26 @@ export function valueColumn(index: number): string {
 export function updatesQuery(change: RowChange, conversions: readonly string[] = []): string {
   const { prefix, alias } = change
   const values = valuesOf(change, 'matched').map((value, at) => `(${value}) AS ${valueColumn(at)}`)
-  const pairs = `SELECT ${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row, 0 AS __clause, ${values.join(', ')} ${rowsOf(change, 'matched')}`
+  const pairs = `SELECT ${alias}.${FILE} AS __shoal_in, ${alias}.${ROW} AS __shoal_at, 0 AS __shoal_clause, ${values.join(', ')} ${rowsOf(change, 'matched')}`
   return `${prefix} ${conversions.length === 0 ? pairs : `SELECT * REPLACE (${conversions.join(', ')}) FROM (${pairs})`}`
 }
 
 /** Gives `SELECTED`: the rows without a match that take a clause, and the matched rows to delete unless `MATCHES` has them. */
 export function selectedQuery(change: RowChange): string {
   const { prefix, alias, join } = change
-  const place = `${alias}.${FILE} AS __in_file, ${alias}.${ROW} AS __at_row`
+  const place = `${alias}.${FILE} AS __shoal_in, ${alias}.${ROW} AS __shoal_at`
   const { filter, clause } = choose(change, 'target')
   const selects: string[] = []
   // It does not matter which of several matches deletes a row, or by which clause.
   const deletion = change.clauses.findIndex(({ side }) => side === 'matched')
   if (deletion >= 0 && !needsMatches(change))
     selects.push(
-      `SELECT ${place}, ${deletion} AS __clause FROM ${TARGET} AS ${alias} WHERE EXISTS (FROM ${join!.from} WHERE ${join!.on} AND ${anyApplies(change, 'matched')})`,
+      `SELECT ${place}, ${deletion} AS __shoal_clause FROM ${TARGET} AS ${alias} WHERE EXISTS (FROM ${join!.from} WHERE ${join!.on} AND ${anyApplies(change, 'matched')})`,
     )
   if (clausesOf(change, 'target').length > 0)
-    selects.push(`SELECT ${place}, ${clause} AS __clause ${unmatchedTargets(change)} AND ${filter}`)
+    selects.push(`SELECT ${place}, ${clause} AS __shoal_clause ${unmatchedTargets(change)} AND ${filter}`)
   const rows = selects.join(' UNION ALL ')
-  return `${prefix} SELECT __in_file, __at_row >> 6 AS __word, __clause, bit_or(${bitOf('__at_row')}) AS __bits FROM (${rows}) GROUP BY 1, 2, 3`
+  return `${prefix} SELECT __shoal_in, __shoal_at >> 6 AS __word, __shoal_clause, bit_or(${bitOf('__shoal_at')}) AS __bits FROM (${rows}) GROUP BY 1, 2, 3`
 }
 
 function unmatchedTargets(change: RowChange): string {
@@ -209,7 +209,7 @@ function unmatchedTargets(change: RowChange): string {
 
 /** The pairs of a row of the table. */
 function pairsOf(alias: string): string {
-  return `SELECT 1 FROM (SELECT __in_file, __at_row FROM ${MATCHES}) AS __pair WHERE __pair.__in_file = ${alias}.${FILE} AND __pair.__at_row = ${alias}.${ROW}`
+  return `SELECT 1 FROM (SELECT __shoal_in, __shoal_at FROM ${MATCHES}) AS __pair WHERE __pair.__shoal_in = ${alias}.${FILE} AND __pair.__shoal_at = ${alias}.${ROW}`
 }
 
 /**
@@ -222,30 +222,30 @@ export function unmatchedSources(change: RowChange, source: readonly Named[]): s
   const keys = columnsIn([on], change, source)
   const items = keys.map((column, at) => `${column} AS __key${at}`)
   const tests = keys.map((column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${column}`)
-  const pairs = `(SELECT ${items.join(', ') || '__at_row'} FROM ${MATCHES}) AS __pair`
+  const pairs = `(SELECT ${items.join(', ') || '__shoal_at'} FROM ${MATCHES}) AS __pair`
   return `FROM ${from} WHERE NOT EXISTS (SELECT 1 FROM ${pairs} WHERE ${tests.join(' AND ') || 'true'})`
 }
 
 /** Gives `UNMATCHED`. */
 export function unmatchedQuery(change: RowChange, source: readonly Named[]): string {
-  const items = [`${choiceOf(change, 'source')} AS __clause`, ...inputsOf(change, 'source', source)]
+  const items = [`${choiceOf(change, 'source')} AS __shoal_clause`, ...inputsOf(change, 'source', source)]
   return `${change.prefix} SELECT ${items.join(', ')} ${unmatchedSources(change, source)}`
 }
 
 /** The rows of a stored decision that take a clause, in the columns of `SELECTED`. A word may come in several parts. */
 export function wordsIn(table: typeof MATCHES | typeof SELECTED): string {
   const word =
-    table === SELECTED ? '__word, __bits' : `__at_row >> 6 AS __word, ${bitOf('__at_row')} AS __bits`
-  return `SELECT __in_file, __clause, ${word} FROM ${table} WHERE __clause IS NOT NULL`
+    table === SELECTED ? '__word, __bits' : `__shoal_at >> 6 AS __word, ${bitOf('__shoal_at')} AS __bits`
+  return `SELECT __shoal_in, __shoal_clause, ${word} FROM ${table} WHERE __shoal_clause IS NOT NULL`
 }
 
 /** For each file of a decision: its changed rows, the deleted ones, and how often it names a row beyond the first time. */
 export function totalsQuery({ clauses }: RowChange, table: typeof MATCHES | typeof SELECTED): string {
   const deletes = clauses.flatMap((clause, index) => (clause.action === 'delete' ? index : []))
-  const isDeleted = deletes.length === 0 ? 'false' : `__clause IN (${deletes.join(', ')})`
-  const words = `SELECT __in_file, bit_count(bit_or(__bits)) AS changed, sum(bit_count(__bits))::BIGINT AS named,
-    bit_count(bit_or(CASE WHEN ${isDeleted} THEN __bits ELSE 0::UBIGINT END)) AS deleted FROM (${wordsIn(table)}) GROUP BY __in_file, __word`
-  return `SELECT __in_file, sum(changed)::BIGINT AS changed, sum(deleted)::BIGINT AS deleted, sum(named - changed)::BIGINT AS repeated FROM (${words}) GROUP BY __in_file`
+  const isDeleted = deletes.length === 0 ? 'false' : `__shoal_clause IN (${deletes.join(', ')})`
+  const words = `SELECT __shoal_in, bit_count(bit_or(__bits)) AS changed, sum(bit_count(__bits))::BIGINT AS named,
+    bit_count(bit_or(CASE WHEN ${isDeleted} THEN __bits ELSE 0::UBIGINT END)) AS deleted FROM (${wordsIn(table)}) GROUP BY __shoal_in, __word`
+  return `SELECT __shoal_in, sum(changed)::BIGINT AS changed, sum(deleted)::BIGINT AS deleted, sum(named - changed)::BIGINT AS repeated FROM (${words}) GROUP BY __shoal_in`
 }
 
 /** One row of the table that several source rows would change: the values of these columns, and its matches. */
@@ -254,9 +254,9 @@ export function clashQuery(keys: readonly string[]): string {
     const text = `left(${TARGET}.${identifier(name)}::VARCHAR, ${SHOWN_KEY_CHARACTERS_MAX})`
     return `${literal(`${name} = `)} || coalesce(${text}, 'NULL')`
   })
-  const clash = `SELECT __in_file, __at_row, count(*) AS __count FROM ${MATCHES} WHERE __clause IS NOT NULL GROUP BY 1, 2 HAVING count(*) > 1 ORDER BY 1, 2 LIMIT 1`
+  const clash = `SELECT __shoal_in, __shoal_at, count(*) AS __count FROM ${MATCHES} WHERE __shoal_clause IS NOT NULL GROUP BY 1, 2 HAVING count(*) > 1 ORDER BY 1, 2 LIMIT 1`
   return `SELECT concat_ws(', ', ${values.join(', ')}) AS __key, __clash.__count AS __matches FROM ${TARGET}, (${clash}) AS __clash
-    WHERE __clash.__in_file = ${FILE} AND __clash.__at_row = ${ROW}`
+    WHERE __clash.__shoal_in = ${FILE} AND __clash.__shoal_at = ${ROW}`
 }
 
 /** The change with the values of an UPDATE with FROM as `updatesQuery` stores them. */

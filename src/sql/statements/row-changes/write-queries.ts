@@ -40,19 +40,19 @@ export function decisionsOf(change: RowChange): (typeof MATCHES | typeof SELECTE
   return [...(hasMatched ? ([MATCHES] as const) : []), ...(hasUnmatched ? ([SELECTED] as const) : [])]
 }
 
-/** All changed rows, with one row for each word: `__in_file`, `__word` and `__bits`. */
+/** All changed rows, with one row for each word: `__shoal_in`, `__word` and `__bits`. */
 function changedWords(change: RowChange): string {
   const tables = decisionsOf(change)
   if (change.clauses.length === 1 && tables[0] === SELECTED) return SELECTED
   const parts = tables.map(wordsIn).join(' UNION ALL ')
-  return `(SELECT __in_file, __word, bit_or(__bits) AS __bits FROM (${parts}) GROUP BY 1, 2)`
+  return `(SELECT __shoal_in, __word, bit_or(__bits) AS __bits FROM (${parts}) GROUP BY 1, 2)`
 }
 
 /** The changed words of each file in the JSON array `$files`, by its index there. */
 export function vectorsQuery(change: RowChange): string {
   return `SELECT position, list({'word': __word::INTEGER, 'bits': __bits}) AS words FROM ${changedWords(change)}
-    JOIN (SELECT unnest(paths) AS __in_file, unnest(range(len(paths))) AS position FROM (SELECT from_json($files, '["VARCHAR"]') AS paths))
-    USING (__in_file) GROUP BY position`
+    JOIN (SELECT unnest(paths) AS __shoal_in, unnest(range(len(paths))) AS position FROM (SELECT from_json($files, '["VARCHAR"]') AS paths))
+    USING (__shoal_in) GROUP BY position`
 }
 
 /**
@@ -65,7 +65,7 @@ function flaggedRows(change: RowChange, hasVectors: boolean): string {
     return `(SELECT *, 0 AS __own_word, CASE WHEN ${clauses[0]!.guard} THEN true ELSE false END AS __is_changed FROM ${TOUCHED} AS ${alias})`
   const rows = `(SELECT *, ${ROW} >> 6 AS __own_word FROM ${TOUCHED}) AS __rows`
   const words = `${changedWords(change)} AS __words`
-  const isOwn = `__words.__in_file = __rows.${FILE} AND __words.__word = __rows.__own_word`
+  const isOwn = `__words.__shoal_in = __rows.${FILE} AND __words.__word = __rows.__own_word`
   const [bits, from] = hasVectors
     ? ['__words.__bits', `${rows} LEFT JOIN ${words} ON ${isOwn}`]
     : [`(SELECT __words.__bits FROM ${words} WHERE ${isOwn})`, rows]
@@ -110,11 +110,11 @@ function updatedRows(change: RowChange, { source, target }: Sides, clause: Claus
   const { alias, join, clauses } = change
   const index = clauses.indexOf(clause)
   if (clause.side === 'target')
-    return `FROM ${TOUCHED} AS ${alias} JOIN ${SELECTED} AS __words ON __words.__in_file = ${alias}.${FILE} AND __words.__word = ${alias}.${ROW} >> 6
-      WHERE __words.__clause = ${index} AND __words.__bits & ${bitOf(`${alias}.${ROW}`)} <> 0`
+    return `FROM ${TOUCHED} AS ${alias} JOIN ${SELECTED} AS __words ON __words.__shoal_in = ${alias}.${FILE} AND __words.__word = ${alias}.${ROW} >> 6
+      WHERE __words.__shoal_clause = ${index} AND __words.__bits & ${bitOf(`${alias}.${ROW}`)} <> 0`
   const pair = join!.sourceAlias!
-  return `FROM ${TOUCHED} AS ${alias} JOIN ${asSource(MATCHES, change, source, target)} ON ${pair}.__in_file = ${alias}.${FILE} AND ${pair}.__at_row = ${alias}.${ROW}
-    WHERE ${pair}.__clause = ${index}`
+  return `FROM ${TOUCHED} AS ${alias} JOIN ${asSource(MATCHES, change, source, target)} ON ${pair}.__shoal_in = ${alias}.${FILE} AND ${pair}.__shoal_at = ${alias}.${ROW}
+    WHERE ${pair}.__shoal_clause = ${index}`
 }
 
 /**
@@ -133,7 +133,7 @@ export function updatedQuery(
   if (!hasAllFiles || clause.side === 'target' || !values.every(({ value }) => isColumnOf(pair!, value)))
     return selectValues(change, values, updatedRows(change, sides, clause))
   // The pairs have all that is needed, as with SET *, so the table is not read again.
-  const rows = `FROM ${MATCHES} AS ${pair} WHERE __clause = ${change.clauses.indexOf(clause)}`
+  const rows = `FROM ${MATCHES} AS ${pair} WHERE __shoal_clause = ${change.clauses.indexOf(clause)}`
   return selectValues(change, values, rows)
 }
 
@@ -148,7 +148,7 @@ export function insertedQuery(change: RowChange, clause: Clause, source: readonl
   const rows =
     clausesOf(change, 'source').length === 1
       ? `${unmatchedSources(change, source)} AND ${choose(change, 'source').filter}`
-      : `FROM ${asSource(UNMATCHED, change, source)} WHERE __clause = ${change.clauses.indexOf(clause)}`
+      : `FROM ${asSource(UNMATCHED, change, source)} WHERE __shoal_clause = ${change.clauses.indexOf(clause)}`
   return selectValues(change, assignmentsOf(clause), rows)
 }
 

@@ -221,6 +221,13 @@ test.each([
   expect((await counts())[0]).toBe(200_000 - (expected ?? deletion.rowCount!))
 })
 
+test('a source may have a column __clause', async () => {
+  await create(1)
+  await mesh.execute(`merge into t using (select 0 as id, 7 as __clause) s using (id)
+    when matched then update set n = s.__clause`)
+  expect(await rows('from t')).toEqual([[0, 7]])
+})
+
 describe('the counts of rows', () => {
   const replaceStatistics = async stats => {
     const [add] = (await latest()).files.values()
