@@ -1,5 +1,6 @@
+import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
-import { isSign, tokensOf } from '../../parser/tokens.ts'
+import { isSign, isWord, tokensOf } from '../../parser/tokens.ts'
 import {
   assignmentsOf,
   conditionsOf,
@@ -109,6 +110,12 @@ function columnsIn(expressions: readonly string[], change: RowChange, source: re
   return read.map(({ name }) => identifier(name))
 }
 
+/** Those of the quoted columns that hold intervals. `1 month` equals `30 days`, but a condition can tell them apart. */
+function intervalsAmong(columns: readonly string[], source: readonly TypedColumn[]): string[] {
+  const intervals = source.filter(({ type }) => containsKind(type, 'interval'))
+  return intervals.map(({ name }) => identifier(name)).filter(column => columns.includes(column))
+}
+
 /** The quoted names of the source's columns that the new values of one side may read. */
 function inputsOf(change: RowChange, side: Clause['side'], source: readonly Named[]): string[] {
   return columnsIn(valuesOf(change, side), change, source)
@@ -137,7 +144,7 @@ function valuesOf(change: RowChange, side: Clause['side']): string[] {
 }
 
 /** Gives `MATCHES` for a MERGE. */
-export function matchesQuery(change: RowChange, source: readonly Named[]): string {
+export function matchesQuery(change: RowChange, source: readonly TypedColumn[]): string {
   const { prefix, alias } = change
   const { on, sourceAlias } = change.join!
   const matched = clausesOf(change, 'matched')
@@ -161,9 +168,10 @@ export function matchesQuery(change: RowChange, source: readonly Named[]): strin
 }
 
 /** Only an update makes several matches an error. Other keys may repeat on both sides, which would multiply the pairs. */
-function distinctSource(change: RowChange, source: readonly Named[]): string {
+function distinctSource(change: RowChange, source: readonly TypedColumn[]): string {
   const conditions = [change.join!.on, ...clausesOf(change, 'matched').flatMap(conditionsOf)]
   const columns = columnsIn(conditions, change, source)
+  if (intervalsAmong(columns, source).length > 0) return SOURCE
   return `(SELECT DISTINCT ${columns.join(', ') || '1 AS __any'} FROM ${SOURCE})`
 }
 
@@ -216,18 +224,29 @@ function pairsOf(alias: string): string {
  * The FROM and WHERE clauses for the rows of the source that have no match. They have no numbers, so a row counts as
  * matched if a pair has its values in all columns of the join's condition.
  */
-export function unmatchedSources(change: RowChange, source: readonly Named[]): string {
-  if (!sharesMatches(change)) return rowsOf(change, 'source')
+export function unmatchedSources(change: RowChange, source: readonly TypedColumn[]): string {
   const { from, on, sourceAlias } = change.join!
   const keys = columnsIn([on], change, source)
-  const items = keys.map((column, at) => `${column} AS __key${at}`)
-  const tests = keys.map((column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${column}`)
+  // NOT EXISTS asks only once for equal values, so these need an anti join, which asks for each row.
+  const intervals = intervalsAmong(keys, source)
+  if (!sharesMatches(change)) {
+    // An anti join cannot have a correlated subquery.
+    const needsJoin = intervals.length > 0 && !tokensOf(on).some(token => isWord(token, 'select'))
+    if (!needsJoin) return rowsOf(change, 'source')
+    return `FROM ${from} ANTI JOIN ${TARGET} AS ${change.alias} ON ${on} WHERE true`
+  }
+  const exact = (column: string): string => (intervals.includes(column) ? `${column}::VARCHAR` : column)
+  const items = keys.map((column, at) => `${exact(column)} AS __key${at}`)
+  const tests = keys.map(
+    (column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${exact(column)}`,
+  )
   const pairs = `(SELECT ${items.join(', ') || '__shoal_at'} FROM ${MATCHES}) AS __pair`
+  if (intervals.length > 0) return `FROM ${from} ANTI JOIN ${pairs} ON ${tests.join(' AND ')} WHERE true`
   return `FROM ${from} WHERE NOT EXISTS (SELECT 1 FROM ${pairs} WHERE ${tests.join(' AND ') || 'true'})`
 }
 
 /** Gives `UNMATCHED`. */
-export function unmatchedQuery(change: RowChange, source: readonly Named[]): string {
+export function unmatchedQuery(change: RowChange, source: readonly TypedColumn[]): string {
   const items = [`${choiceOf(change, 'source')} AS __shoal_clause`, ...inputsOf(change, 'source', source)]
   return `${change.prefix} SELECT ${items.join(', ')} ${unmatchedSources(change, source)}`
 }

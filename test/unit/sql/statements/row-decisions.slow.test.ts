@@ -273,3 +273,17 @@ describe('the counts of rows', () => {
     expect([(await latest()).version, await counts()]).toEqual([version, [10, 10, 0]])
   })
 })
+
+test.each([
+  ['', { updated: 0, deleted: 0, inserted: 1 }],
+  ['when matched then update set n = s.n', { updated: 1, deleted: 0, inserted: 1 }],
+  ['when matched and random() < 2 then delete', { updated: 0, deleted: 1, inserted: 1 }],
+])('a source row is inserted although an equal interval has a match: %s', async (matched, expected) => {
+  await mesh.execute(`create table t as select date '2024-02-01' as due, 0 as n`)
+  const { rowCounts } = await mesh.execute(
+    `merge into t using (values (interval 1 month, 1), (interval 30 days, 2)) s(term, n)
+      on t.due = date '2024-01-01' + s.term ${matched} when not matched then insert (n) values (s.n)`,
+  )
+  expect(rowCounts).toEqual(expected)
+  expect(await rows('select n from t where due is null')).toEqual([[2]])
+})
