@@ -100,7 +100,11 @@ const DIFFERENCES: Difference[] = [
       read === String(written),
   },
   {
-    cells: ["`''`, `null`", 'CSV, folders, partitions of tables', "`null`, but `''` from CSV in an RDD"],
+    cells: [
+      "`''`, `null`",
+      'CSV, folders, partitions of tables',
+      "`null`, but `''` from CSV in an RDD. A write to a table warns of `''`.",
+    ],
     explains: ({ store, reader }, written, read) =>
       ['csv', 'folder', 'table partition'].includes(store) &&
       (written ?? '') === '' &&
@@ -288,6 +292,7 @@ test.each(SAVES)('$store, written by $writer in $writerZone', async save => {
 
   const warnedColumns = new Set(warnings.map(warning => /column "(\w+)"/.exec(warning)?.[1] ?? warning))
   if (store === 'folder') expect(warnedColumns).toEqual(new Set(['fraction', 'money']))
+  else if (store === 'table partition') expect(warnedColumns).toEqual(new Set(['empty']))
   else expect(warnedColumns).toEqual(new Set(isText && writer === 'DataFrame' ? ['bytes'] : []))
 })
 
