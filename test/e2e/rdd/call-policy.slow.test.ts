@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { describeProgress } from '../../../src/cli/job/job-progress.ts'
 import { describeJob } from '../../../src/cli/job/job-report.ts'
 import { viewJob, type JobEvent, type Mesh } from '../../../src/index.ts'
@@ -15,6 +15,12 @@ describe.each([
 ] as const)('on two peers with $workers workers in $tasks', options => {
   const cluster = useCluster(2, options)
   const connect = () => cluster().connectWith({ onWarning() {} })
+
+  // A peer is a member a moment before the scheduler knows its workers. A task that starts in between counts on no other peer.
+  beforeAll(async () => {
+    const pids = (await connect()).range(0, 16, 1, 16).map(() => process.pid)
+    await waitFor('both peers to run tasks', async () => new Set(await pids.collect()).size > 1)
+  })
 
   test('a row that is always refused gets the tries of two attempts, and no other call is repeated', async () => {
     using service = await startService({ refuse: id => (id === LAST ? 400 : undefined) })

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, openSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { udf } from '../../../src/sql/index.ts'
@@ -20,7 +20,7 @@ test.each([
     // The first call for each place ends its worker.
     const crashOnce = (place: string): void => {
       if (existsSync(join(path, place))) return
-      closeSync(openSync(join(path, place), 'w'))
+      writeFileSync(join(path, place), '')
       process.kill(process.pid, 'SIGKILL')
     }
     const coin = udf('BOOLEAN', (id, place: string) => {

@@ -32,6 +32,8 @@ describe('SQL on a mesh', () => {
       const path = duck.newPath(`.${ending}`)
       await duck.query(`copy t to '${path}' ${options}`)
       await mesh.fs.put(`/t.${ending}`, await readFile(path), { ...stored, format })
+      if (format === 'binary')
+        await mesh.fs.put('/everywhere.parquet', await readFile(path), { ...stored, format, replication: 3 })
     }
     expected = sorted(await duck.query(groups('t')))
   })
@@ -132,8 +134,9 @@ describe('SQL on a mesh', () => {
     const events = []
     const isRefused = () => JSON.stringify(events).includes('PACKAGE_MISSING')
     using _events = mesh.onJobEvent(event => events.push(event))
+    // Tasks follow the replicas, and once in 27 runs the peer has none of a file with two.
     for (let round = 0; round < 20 && !isRefused(); round++)
-      expect(sorted(await mesh.sql(groups(`'/t.parquet'`), { tuning }).collect())).toEqual(expected)
+      expect(sorted(await mesh.sql(groups(`'/everywhere.parquet'`), { tuning }).collect())).toEqual(expected)
     expect(isRefused()).toBe(true)
   })
 })
