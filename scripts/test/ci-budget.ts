@@ -1,3 +1,4 @@
+import type { CostTable } from './cost-table.ts'
 import type { Group } from './select-files.ts'
 
 /** The slow files that CI runs for every commit. */
@@ -7,8 +8,15 @@ export const CORE = [
   'test/unit/sql/api/round-trips.slow.test.ts',
 ]
 
-/**
- * In the seconds of `costs.tsv`. Three files run at once, so they take a third of the sum. That leaves room in CI's 35 minutes for
- * its other steps, and for a machine that is half as fast as the one that recorded the table.
- */
-export const SHARE_SECONDS: Record<Group, number> = { core: 400, commit: 800, changed: 500, rotated: 500 }
+/** Of the whole table. Its seconds differ fourfold between machines, and CI may run on a slower one than recorded them. */
+const BUDGET_FRACTION = 0.28
+/** However the suite grows. Three files run at once, so this leaves a third of CI's 35 minutes for its other steps. */
+const BUDGET_SECONDS_MAX = 4_200
+
+/** Each group's share of the budget, in the table's seconds. */
+export function sharesOf(table: CostTable): Record<Group, number> {
+  const totalSeconds = table.values().reduce((sum, { seconds }) => sum + seconds, 0)
+  const budgetSeconds = Math.min(BUDGET_FRACTION * totalSeconds, BUDGET_SECONDS_MAX)
+  const share = (percent: number): number => Math.round((budgetSeconds * percent) / 100)
+  return { core: share(15), commit: share(40), changed: share(25), rotated: share(20) }
+}

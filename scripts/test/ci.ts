@@ -1,6 +1,6 @@
 /** The parts of `.ci/run` that run a subset of the slow tests and of the chaos scenarios. */
 import { Command } from 'commander'
-import { CORE, SHARE_SECONDS } from './ci-budget.ts'
+import { CORE, sharesOf } from './ci-budget.ts'
 import { costOf, readCostTable } from './cost-table.ts'
 import { headCommit, latestCodeChange, objectIds } from './git.ts'
 import { GROUPS, selectFiles } from './select-files.ts'
@@ -16,7 +16,7 @@ function selectedStep(): Step {
     ids: objectIds(commit),
     table,
     core: CORE,
-    shareSeconds: SHARE_SECONDS,
+    shareSeconds: sharesOf(table),
   })
   for (const [reason, files] of Object.entries(selection)) {
     const seconds = files.reduce((sum, file) => sum + costOf(table, file), 0)

@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { CORE, SHARE_SECONDS } from '../../scripts/test/ci-budget.ts'
+import { CORE, sharesOf } from '../../scripts/test/ci-budget.ts'
 import { isSlow, readCostTable } from '../../scripts/test/cost-table.ts'
 import { selectFiles } from '../../scripts/test/select-files.ts'
 
@@ -76,20 +76,21 @@ describe('with an invented table', () => {
 
   test('a missing file of the core is an error', () => {
     const input = { commit: 'a', commitPaths: [], ids: new Map(), table: new Map() }
-    expect(() => selectFiles({ ...input, core: CORE, shareSeconds: SHARE_SECONDS })).toThrow(CORE[0])
+    expect(() => selectFiles({ ...input, core: CORE, shareSeconds: sharesOf(input.table) })).toThrow(CORE[0])
   })
 })
 
 describe('with the committed table', () => {
   const table = readCostTable()
+  const shareSeconds = sharesOf(table)
   const files = globSync('test/**/*.slow.test.ts')
   // The worst case: every source folder and test has changed since the table was recorded.
   const ids = new Map([...table.keys().filter(path => !isSlow(path)), ...files].map(path => [path, 'new']))
   const selectedFor = (path: string) =>
-    selectFiles({ commit: 'a', commitPaths: [path], ids, table, core: CORE, shareSeconds: SHARE_SECONDS })
+    selectFiles({ commit: 'a', commitPaths: [path], ids, table, core: CORE, shareSeconds })
 
   test('the share of a commit holds any one test that it changes', () => {
-    const tooCostly = files.filter(file => (table.get(file)?.seconds ?? 0) > SHARE_SECONDS.commit)
+    const tooCostly = files.filter(file => (table.get(file)?.seconds ?? 0) > shareSeconds.commit)
     expect(tooCostly).toEqual([])
   })
 
