@@ -8,8 +8,8 @@ export const CORE = [
   'test/unit/sql/api/round-trips.slow.test.ts',
 ]
 
-/** Of the whole table. Its seconds differ fourfold between machines, and CI may run on a slower one than recorded them. */
-const BUDGET_FRACTION = 0.28
+/** Of the whole table. Its seconds differ more than twofold between machines, and CI may run on a slower one than recorded them. */
+const BUDGET_FRACTION = 0.24
 /** However the suite grows. Three files run at once, so this leaves a third of CI's 35 minutes for its other steps. */
 const BUDGET_SECONDS_MAX = 4_200
 
