@@ -189,7 +189,7 @@ export const JOBS = {
   planPartitionsMax: 1_000_000,
   /** The most partitions of an RDD that `explain()` accepts. The planner lists them in a `Set`, which holds no more. */
   explainedPartitionsMax: 2 ** 24,
-  /** How often one task may read a partition of a source, shuffle or cache. So many reads take an hour without any rows. */
+  /** How often one task may read a partition of a source, shuffle or cache. At this limit the reads take an hour, even of no rows. */
   taskReadsMax: 2 ** 28,
   /** The longest task timeout: the limit of Node's timers. */
   taskTimeoutMaxMs: 2 ** 31 - 1,

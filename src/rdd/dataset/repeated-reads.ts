@@ -8,7 +8,7 @@ import type { Plan, PlanNode } from '../plan/plan.ts'
 import { cacheLevelOf, StorageLevel } from '../plan/storage-level.ts'
 import { mostPaths, mostReads } from '../plan/task-reads.ts'
 
-/** A plan with at most so many paths to a node is not examined further. */
+/** A plan with at most this many paths to a node is not examined further. */
 const PATHS_IGNORED = 16
 /** A warning is due if one task makes this many reads for each partition of the whole plan. */
 const READS_PER_PARTITION_WARNED = 100
