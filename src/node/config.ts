@@ -367,6 +367,8 @@ export const PEER = {
   leaveLingerMs: 500,
   /** How long it then waits for the log to record that it has left. */
   leaveLogMs: 5_000,
+  /** How long a draining peer waits for its jobs. With the time to stop, it fits the two minutes' notice of a spot instance. */
+  noticeMs: 90_000,
   /** How often a draining peer checks its progress. */
   drainPollMs: 500,
   /** The timeout of one such check. */

@@ -11,6 +11,8 @@ export interface LivePeer {
   zone?: string
   /** A draining peer is never promoted, and as a voter it is replaced first. @default false */
   draining?: boolean
+  /** A temporary peer is never promoted, and does not count for the number of voters. @default false */
+  temporary?: boolean
   /** A flapping peer is never promoted. @default false */
   quarantined?: boolean
 }
@@ -44,7 +46,7 @@ export interface ProposeVoters {
 
 /** The number of live peers that are not draining. */
 export function stayingPeers(live: readonly LivePeer[]): number {
-  return live.filter(peer => peer.draining !== true).length
+  return live.filter(peer => peer.draining !== true && peer.temporary !== true).length
 }
 
 /** 1 voter for up to two live peers, 3 for up to four, otherwise 5. More would only slow commits down. */
@@ -121,8 +123,8 @@ export class VotersMachine {
     const topology = new Topology(live)
     const learners = live
       .filter(
-        ({ peerId, draining, quarantined }) =>
-          !voters.includes(peerId) && draining !== true && quarantined !== true,
+        ({ peerId, draining, quarantined, temporary }) =>
+          !voters.includes(peerId) && temporary !== true && draining !== true && quarantined !== true,
       )
       .map(({ peerId }) => ({
         peerId,
@@ -155,7 +157,12 @@ export class VotersMachine {
       const keepsUp = answered && live.has(peer) && silent <= silentMs && match >= lastIndex - trailingMax
       if (voters.includes(peer)) {
         if (lost === true) forgot.set(peer, { caughtUp: keepsUp })
-      } else if (keepsUp && live.get(peer)?.draining !== true && live.get(peer)?.quarantined !== true) {
+      } else if (
+        keepsUp &&
+        live.get(peer)?.temporary !== true &&
+        live.get(peer)?.draining !== true &&
+        live.get(peer)?.quarantined !== true
+      ) {
         fit.set(peer, this.#fitSinceMs.get(peer) ?? nowMs)
         if (lost === true) lostLogLearners.add(peer)
       }

@@ -62,6 +62,8 @@ export interface DrainOptions extends AbortOptions {
   cancel?: boolean
   /** Lets the peer leave although too few remain for the replication factor. @default false */
   degraded?: boolean
+  /** How long the peer waits at most for the jobs that have run tasks on it. @default 90_000 */
+  noticeMs?: number
   /** Refuses the peer if it restarts, until the drain is cancelled. @default false */
   forGood?: boolean
 }

@@ -106,7 +106,7 @@ export const CONTROL_OPTIONS = {
   cutOff: [2, ABORT],
   fillDisk: [1, ABORT],
   leaderWhy: [0, ABORT],
-  drain: [1, { ...ABORT, cancel: true, degraded: true, forGood: true }],
+  drain: [1, { ...ABORT, cancel: true, degraded: true, forGood: true, noticeMs: true }],
   forget: [1, ABORT],
   drainStatus: [1, ABORT],
   weigh: [2, ABORT],

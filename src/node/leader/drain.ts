@@ -49,6 +49,7 @@ function targetsOf(records: readonly MemberRecord[], peer: PeerId): MemberRecord
 
 /** @throws DRAIN_REFUSED if too few peers would remain for the replication factor */
 export function checkDrain(records: readonly MemberRecord[], member: MemberRecord, degraded: boolean): void {
+  if (member.temporary === true) return
   const left = targetsOf(records, member.peerId).length
   if (left >= REPLICATION || (degraded && left > 0)) return
   const reason =
