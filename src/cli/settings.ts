@@ -97,11 +97,11 @@ export function byteCount(option: string, min: number): (text: string) => number
 const UNIT_MS: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 /** A parser for options that are durations, such as '90s' or '30d'. It returns milliseconds. */
-export function duration(option: string): (text: string) => number {
+export function duration(option: string, minMs = 1): (text: string) => number {
   return text => {
     const [, digits, unit = ''] = /^(\d{1,7})([smhd])$/.exec(text) ?? []
-    const value = Number(digits) * (UNIT_MS[unit] ?? 0)
-    if (value > 0) return value
+    const value = Number(digits) * (UNIT_MS[unit] ?? Number.NaN)
+    if (value >= minMs) return value
     const reason = `it must be a duration such as 90s, 15m, 12h or 30d, not ${JSON.stringify(text)}`
     throw invalidOption(option, reason)
   }

@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { several } from '../settings.ts'
+import { duration } from '../settings.ts'
 import { command } from './command-builder.ts'
 
 /** drain, forget, weigh, plan, recover, key. */
@@ -7,13 +8,18 @@ export function adminCommands(): Command[] {
   return [
     command(
       'drain',
-      'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. Then it leaves the mesh and stops. Run the command again to see the progress.',
+      'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. It gets no new tasks, and waits for the jobs that have run tasks on it. Then it leaves the mesh and stops. Run the command again to see the progress.',
     )
       .argument('<peer>', 'peer name or id')
       .option('--cancel', 'cancel the drain: the peer stays and stores its share of the data again')
       .option('--for-good', 'keep the peer out even if it restarts, until `shoal start` or --cancel')
       .option('--degraded', 'proceed even if too few peers remain for the replication factor')
-      .examples('shoal drain p4', 'shoal drain p4 --cancel')
+      .option(
+        '--notice <duration>',
+        'how long to wait at most for those jobs, which then repeat its tasks (default: 90s)',
+        duration('--notice', 0),
+      )
+      .examples('shoal drain p4', 'shoal drain p4 --notice 10m', 'shoal drain p4 --cancel')
       .runs(async () => (await import('../mesh/mesh-drain.ts')).drain),
     command(
       'forget',

@@ -11,6 +11,8 @@ export interface DrainOptions {
   cancel?: boolean
   degraded?: boolean
   forGood?: boolean
+  /** Milliseconds. */
+  notice?: number
 }
 
 const POLL_MS = 500
@@ -18,9 +20,14 @@ const POLL_MS = 500
 const JOIN_WAIT_MS = 15_000
 
 /** `shoal drain`: waits until the peer has left, except with `--no-wait`. @throws DRAIN_REFUSED, CONFIG_INVALID */
-export async function drain(peer: string, options: DrainOptions, settings: Settings): Promise<void> {
+export async function drain(
+  peer: string,
+  { notice, ...options }: DrainOptions,
+  settings: Settings,
+): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    const request = (): Promise<DrainProgress> => mesh.drain(peer, { ...options, signal })
+    const request = (): Promise<DrainProgress> =>
+      mesh.drain(peer, { ...options, ...(notice !== undefined && { noticeMs: notice }), signal })
     const begun = await withAdvice(
       settings.wait ? awaitingReplacement(request, signal) : request(),
       retryAdvice(`shoal drain ${peer}${options.cancel === true ? ' --cancel' : ''}`),
@@ -72,8 +79,10 @@ export async function drain(peer: string, options: DrainOptions, settings: Setti
         )
       }
       const text = `${progress.name}: ${describe(progress)}`
-      if (text !== shown && !settings.json && (isTerminal() || shown === '')) note(text)
-      shown = text
+      // A log gets a line only when the reasons change, and not for each block.
+      const news = isTerminal() ? text : [progress.name, ...delaysOf(progress)].join()
+      if (news !== shown && !settings.json) note(text)
+      shown = news
       await sleep(POLL_MS, { signal })
     }
   })
@@ -126,10 +135,18 @@ function retryAdvice(command: string): Parameters<typeof withAdvice>[1] {
   return { UNKNOWN_OUTCOME: advice, TIMEOUT: advice }
 }
 
-function describe({ slots, blocks, bytes, unsafe, votes }: DrainProgress): string {
-  const parts = [
-    `still on it are ${counted(blocks, 'block')} (${humanBytes(bytes)}), ${unsafe} of which are not yet safe elsewhere, and ${counted(slots, 'slot')}`,
-  ]
+function describe(progress: DrainProgress): string {
+  const { slots, blocks, bytes, unsafe } = progress
+  const data = `still on it are ${counted(blocks, 'block')} (${humanBytes(bytes)}), ${unsafe} of which are not yet safe elsewhere, and ${counted(slots, 'slot')}`
+  return [slots + blocks === 0 ? 'it holds no data' : data, ...delaysOf(progress)].join('; ')
+}
+
+/** What the drain waits for, other than copies. */
+function delaysOf({ slots, blocks, votes, jobs, fullPeers }: DrainProgress): string[] {
+  const parts: string[] = []
   if (votes) parts.push('another peer must still replace it as a voter')
-  return parts.join('; ')
+  if (jobs > 0) parts.push(`it waits for ${counted(jobs, 'running job')} until its notice is over`)
+  if (slots + blocks > 0)
+    parts.push(...fullPeers.map(name => `${name} refuses copies, because its disk is full`))
+  return parts
 }

@@ -62,7 +62,7 @@ export interface DrainOptions extends AbortOptions {
   cancel?: boolean
   /** Lets the peer leave although too few remain for the replication factor. @default false */
   degraded?: boolean
-  /** How long the peer waits at most for the jobs that have run tasks on it. @default 90_000 */
+  /** How long from now the peer waits at most for the jobs that have run tasks on it. @default 90_000 */
   noticeMs?: number
   /** Refuses the peer if it restarts, until the drain is cancelled. @default false */
   forGood?: boolean
@@ -144,8 +144,10 @@ export class MeshControl implements AsyncDisposable {
   }
 
   async drain(peer: string, options: DrainOptions = {}): Promise<DrainProgress> {
-    const { cancel, degraded, forGood, ...rest } = options
-    return await this.#ask(drainPeer, { peer, cancel, degraded, forGood }, rest)
+    const { cancel, degraded, forGood, noticeMs, ...rest } = options
+    if (noticeMs !== undefined && !(Number.isFinite(noticeMs) && noticeMs >= 0))
+      throw invalidOption('noticeMs', `it must be a number of milliseconds, 0 or more, not ${noticeMs}`)
+    return await this.#ask(drainPeer, { peer, cancel, degraded, forGood, noticeMs }, rest)
   }
 
   async forget(peer: string, options: AbortOptions = {}): Promise<void> {

@@ -206,7 +206,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   readonly leaderWhy = (options?: AbortOptions): Promise<LeaderWhy> => this.#control.leaderWhy(options)
 
   /**
-   * Starts to decommission a peer, given by name or id: its data and vote move to other peers, and then it leaves and
+   * Starts to decommission a peer, given by name or id: its data and vote move to other peers, it waits for its jobs, and then it leaves and
    * stops. Returns at once; {@link Mesh.drainStatus} reports the progress. A dead peer is forgotten instead.
    * @throws DRAIN_REFUSED if too few peers would be left, CONFIG_INVALID if there is no such peer
    */

@@ -2,13 +2,16 @@ import { setImmediate } from 'node:timers/promises'
 import { ShoalError, type PeerId } from '../../base/index.ts'
 import { REPLICATION, type SlotBlock, type FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
-import type { DrainProgress } from '../messages/placement-messages.ts'
+import type { DrainDelays, DrainProgress } from '../messages/placement-messages.ts'
 
 export interface DrainParts {
   records(): MemberRecord[]
   voters(): readonly string[]
   files: Pick<FileServicePorts, 'namespace' | 'slots' | 'isAlive'>
 }
+
+/** The progress of moving a member's data and vote. Here, `done` ignores its jobs. */
+export type MoveProgress = Omit<DrainProgress, keyof DrainDelays>
 
 /** Blocks scanned before yielding to the event loop: about a millisecond. */
 const SLICE_BLOCKS = 5_000
@@ -72,7 +75,7 @@ export async function drainProgress(
   parts: DrainParts,
   peer: PeerId,
   signal?: AbortSignal,
-): Promise<DrainProgress> {
+): Promise<MoveProgress> {
   return await runSlices(scanDrain(parts, peer), signal)
 }
 
@@ -108,7 +111,7 @@ export function* scanBlocksOf(
 }
 
 /** `drainProgress` as a generator, one slice per step. The state may change between steps. */
-export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, DrainProgress, void> {
+export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, MoveProgress, void> {
   const { files } = parts
   const records = parts.records()
   const member = findMember(records, peer)
@@ -122,11 +125,13 @@ export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, Dra
   let [blocks, bytes, unsafe] = [0, 0, 0]
   const isTarget = (holder: PeerId): boolean =>
     targets.some(({ peerId }) => peerId === holder) && files.isAlive(holder)
-  yield* scanBlocksOf(files, peer, ({ sizeBytes, holders, replication }) => {
-    blocks++
-    bytes += sizeBytes
-    if (holders.filter(isTarget).length < Math.min(replication, targets.length)) unsafe++
-  })
+  // A temporary peer holds no blocks, and its tasks need the processor.
+  if (member.temporary !== true)
+    yield* scanBlocksOf(files, peer, ({ sizeBytes, holders, replication }) => {
+      blocks++
+      bytes += sizeBytes
+      if (holders.filter(isTarget).length < Math.min(replication, targets.length)) unsafe++
+    })
   // A voter must wait until the log has replaced it, or several that leave together could cost the quorum.
   const votes = parts.voters().includes(peer)
   const moved = member.mayDegrade === true ? unsafe === 0 && targets.length > 0 : slots === 0 && blocks === 0

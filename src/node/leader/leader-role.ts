@@ -24,6 +24,7 @@ import { REPORT } from '../config.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { meshVersion } from '../messages/log-messages.ts'
+import { drainDelays } from '../messages/placement-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
 import { VersionMonitor, type KnownVersion } from './version-monitor.ts'
 import { newRunId } from '../run-identity.ts'
@@ -82,6 +83,10 @@ export class LeaderRole {
     })
     // A peer that has just lost the lead may answer too: the log has the last word on the version.
     parts.transport.handle(meshVersion, () => this.#versions.status())
+    parts.transport.handle(drainDelays, ({ head }) => ({
+      jobs: parts.jobs.jobsOn(asPeerId(head.peer)),
+      fullPeers: [],
+    }))
     membership.onChange(() => parts.jobs.leading?.wake())
     meshLog.onApplied(({ part }) => {
       parts.jobs.leading?.wake()

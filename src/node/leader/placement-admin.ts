@@ -1,15 +1,27 @@
-import { fromWire, ShoalError, type PeerId, type Transport } from '../../base/index.ts'
+import {
+  fromWire,
+  fallingBackTo,
+  ignoring,
+  ShoalError,
+  type AbortOptions,
+  type PeerId,
+  type Transport,
+} from '../../base/index.ts'
 import type { FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
+import type { DrainMonitorPorts } from './drain-monitor.ts'
 import { failureImpact, type FailureImpactParts } from './failure-impact.ts'
 import { checkDrain, drainProgress, findMember, type DrainParts } from './drain.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import {
+  drainDelays,
   drainPeer,
   drainStatus,
   forgetPeer,
+  giveNotice,
   planIfPeerDies,
   weighPeer,
+  type DrainDelays,
   type DrainProgress,
 } from '../messages/placement-messages.ts'
 
@@ -17,13 +29,19 @@ export interface PlacementServiceParts extends Omit<FailureImpactParts, 'files' 
   transport: Transport
   meshLog: MeshLog
   files: FileServicePorts
+  /** Called when a drain of this peer names its notice. */
+  onNotice(noticeMs: number): void
 }
+
+const NO_DELAYS: DrainDelays = { jobs: 0, fullPeers: [] }
 
 /**
  * Serves `mesh.drain`, `forget`, `weigh` and `planIfPeerDies` on every peer, and proposes their changes to the log. A
  * drain moves a live member's data away before it leaves; forgetting removes a dead one at once.
  */
-export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
+export function servePlacementAdmin(
+  parts: PlacementServiceParts,
+): DrainParts & Pick<DrainMonitorPorts, 'delaysOf'> {
   const { transport, meshLog, files } = parts
   const drain: DrainParts = {
     records: () => meshLog.state.members.members(),
@@ -38,9 +56,17 @@ export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
     return find(peer)
   }
   const impactParts = { ...parts, peers: () => files.peers() }
-  const progress = async (peer: PeerId, signal: AbortSignal): Promise<DrainProgress> =>
-    await drainProgress(drain, peer, signal)
-  transport.handle(drainPeer, async ({ head: { peer, cancel, degraded, forGood }, signal }) => {
+  // A leader of 0.7.0 does not know the request, and goes on giving tasks to a draining peer.
+  const delaysOf = (peer: PeerId, options: AbortOptions): Promise<DrainDelays> =>
+    meshLog.leader.call(drainDelays, { peer }, options).catch(fallingBackTo(NO_DELAYS, 'UNKNOWN_MESSAGE'))
+  const progress = async (peer: PeerId, signal: AbortSignal): Promise<DrainProgress> => {
+    const moves = await drainProgress(drain, peer, signal)
+    if (!moves.draining || moves.state !== 'up') return { ...moves, ...NO_DELAYS }
+    // The rest of the progress is worth showing without a leader, which no drain can end without.
+    const delays = await delaysOf(peer, { signal }).catch(ignoring('NO_QUORUM', 'TIMEOUT'))
+    return { ...moves, ...(delays ?? NO_DELAYS), done: moves.done && delays?.jobs === 0 }
+  }
+  transport.handle(drainPeer, async ({ head: { peer, cancel, degraded, forGood, noticeMs }, signal }) => {
     await files.readBarrier({ signal })
     const member = find(peer)
     // This may be a retry after a lost reply, and the drain may have finished since.
@@ -55,7 +81,16 @@ export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
       cancel === true ? { cancel } : { mayDegrade: degraded === true, ...(forGood === true && { forGood }) }
     const result = await meshLog.proposeMember({ type: 'peer-drain', peerId, ...mark }, { signal })
     if (!result.ok) throw fromWire(result.error)
+    // A peer of 0.7.0 does not wait for jobs, and neither does one that has left or died by now.
+    if (cancel !== true && noticeMs !== undefined && files.isAlive(peerId))
+      await transport
+        .call(peerId, giveNotice, { noticeMs }, { signal })
+        .catch(ignoring('UNKNOWN_MESSAGE', 'UNREACHABLE'))
     return await progress(peerId, signal)
+  })
+  transport.handle(giveNotice, ({ head }) => {
+    parts.onNotice(head.noticeMs)
+    return {}
   })
   transport.handle(forgetPeer, async ({ head, signal }) => {
     await files.readBarrier({ signal })
@@ -77,7 +112,7 @@ export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
     const { peerId } = await lookUp(head.peer, signal)
     return await failureImpact(impactParts, peerId, signal)
   })
-  return drain
+  return { ...drain, delaysOf }
 }
 
 /** The most files listed in the error message. */

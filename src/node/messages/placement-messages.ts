@@ -8,6 +8,8 @@ import { message } from '../../base/index.ts'
 const peer = z.string().min(1).max(128)
 const count = z.int().nonnegative()
 
+const noticeMs = z.number().min(0)
+
 const drainProgress = documented({
   /** The id of the peer. */
   peerId: z.string(),
@@ -27,6 +29,10 @@ const drainProgress = documented({
   unsafe: count,
   /** True while the member still votes and another peer could take its place. */
   votes: z.boolean(),
+  /** Running jobs that have run tasks on it, or read its outputs. It waits for them until its notice is over. */
+  jobs: count.default(0),
+  /** The names of the peers that refuse copies because their disks are full. Data moves to the others. */
+  fullPeers: z.array(z.string()).default([]),
   /** True once the member may leave. */
   done: z.boolean(),
 })
@@ -44,9 +50,28 @@ export const drainPeer = message({
     degraded: z.boolean().optional(),
     /** Refuse the member if it restarts, until the drain is cancelled. */
     forGood: z.boolean().optional(),
+    /** How long the member waits for its jobs at most, from now on. */
+    noticeMs: noticeMs.optional(),
   }),
   reply: drainProgress,
 })
+
+/** Tells a draining member how long it may wait for its jobs. The jobs end with its process, so the log need not know. */
+export const giveNotice = message({
+  name: 'node.peer.notice',
+  from: 'peers',
+  request: z.object({ noticeMs }),
+  reply: z.object({}),
+})
+
+/** Asks the leader for the part of a drain's progress that the log does not have. */
+export const drainDelays = message({
+  name: 'node.peer.drain-delays',
+  from: 'peers',
+  request: z.object({ peer }),
+  reply: z.object({ jobs: count, fullPeers: z.array(z.string()) }),
+})
+export type DrainDelays = z.infer<typeof drainDelays.reply>
 
 /** Removes a dead member at once. */
 export const forgetPeer = message({

@@ -19,7 +19,7 @@ export interface GroupedJob {
 export type JobEntry<Job> = Job & { jobs?: Job[] }
 
 /** A program that dies between two steps reports nothing. Planning a step takes far less than this. */
-const STEP_GAP_MS = 60_000
+export const STEP_GAP_MS = 60_000
 
 export function isQueryId(id: string): boolean {
   return /\/q\d+$/.test(id)

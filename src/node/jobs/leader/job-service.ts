@@ -70,6 +70,11 @@ export class JobService {
     return this.#leader && [...this.#leader.jobs].flatMap(({ plan }) => plan.runtimeEnv?.bundle?.path ?? [])
   }
 
+  /** The number of running jobs that need the peer. @throws NOT_LEADER */
+  jobsOn(peer: PeerId): number {
+    return this.#required().jobsOn(peer)
+  }
+
   /** Sets the job leader once this peer's first entry of a term is committed, and clears it when the term ends. */
   lead(leader: JobLeader | undefined): void {
     this.#leader?.stop()

@@ -64,6 +64,15 @@ export class MapOutputTracker {
     return this.#shuffles.get(shuffle)?.outputs.get(map)?.peer === peer
   }
 
+  isPartlyAt(shuffle: string, peer: string): boolean {
+    return (
+      this.#shuffles
+        .get(shuffle)
+        ?.outputs.values()
+        .some(output => output.peer === peer) === true
+    )
+  }
+
   complete(shuffle: string, maps: number): boolean {
     return (this.#shuffles.get(shuffle)?.outputs.size ?? 0) >= maps
   }
