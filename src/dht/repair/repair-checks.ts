@@ -1,6 +1,8 @@
 import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
 import { copyDeadlineMs, type RepairOptions } from '../config.ts'
 import { copyKey } from './repair-copies.ts'
+import type { Delays } from './repair-queue.ts'
+import { StreamLimits } from './stream-limits.ts'
 
 /** The verification of a remaining replica, before an excess one is deleted. */
 export interface Check {
@@ -22,7 +24,7 @@ const VERIFIED_MAX = 65_536
 export class RepairChecks {
   readonly #options: RepairOptions
   readonly #running = new Map<string, Check>()
-  readonly #perPeer = new Map<PeerId, number>()
+  readonly #limits: StreamLimits
   /** When each replica's verification expires; oldest first. */
   readonly #verifiedUntilMs = new Map<string, number>()
   /** The earliest retry time of each failed check. */
@@ -30,6 +32,7 @@ export class RepairChecks {
 
   constructor(options: RepairOptions) {
     this.#options = options
+    this.#limits = new StreamLimits(options.copiesMax, options.copiesPerPeerMax)
   }
 
   running(): Check[] {
@@ -45,17 +48,23 @@ export class RepairChecks {
     return (this.#verifiedUntilMs.get(copyKey(blockId, peer)) ?? -Infinity) > nowMs
   }
 
-  /** Returns false if a concurrency limit or the retry delay prevents it. */
-  begin(check: Check, nowMs: number): boolean {
-    const { copiesMax, copiesPerPeerMax, retryMs } = this.#options
-    const { blockId, peer } = check
+  /** If the retry delay or a concurrency limit prevents the check, adds that to `delays` and returns false. */
+  begin(check: Check, delays: Delays): boolean {
+    const { blockId, peer, sinceMs } = check
     const key = copyKey(blockId, peer)
-    const ofPeer = this.#perPeer.get(peer) ?? 0
-    if (this.#running.size >= copiesMax || ofPeer >= copiesPerPeerMax) return false
-    if (nowMs < (this.#retryAtMs.get(key) ?? -Infinity)) return false
-    this.#retryAtMs.set(key, nowMs + retryMs)
+    const retryAtMs = this.#retryAtMs.get(key) ?? -Infinity
+    if (retryAtMs > sinceMs) {
+      delays.retryAt(retryAtMs)
+      return false
+    }
+    const limit = this.#limits.of(peer)
+    if (!limit.hasRoom()) {
+      delays.limits.add(limit)
+      return false
+    }
+    this.#retryAtMs.set(key, sinceMs + this.#options.retryMs)
     this.#running.set(key, check)
-    this.#perPeer.set(peer, ofPeer + 1)
+    this.#limits.add(peer, 1)
     return true
   }
 
@@ -70,9 +79,7 @@ export class RepairChecks {
     const check = this.#running.get(key)
     if (check === undefined) return undefined
     this.#running.delete(key)
-    const left = (this.#perPeer.get(peer) ?? 1) - 1
-    if (left === 0) this.#perPeer.delete(peer)
-    else this.#perPeer.set(peer, left)
+    this.#limits.add(peer, -1)
     if (good) {
       this.#retryAtMs.delete(key)
       this.markVerified(blockId, peer, nowMs)
@@ -109,9 +116,7 @@ export class RepairChecks {
   }
 
   assertInvariants(): void {
-    const { copiesMax, copiesPerPeerMax } = this.#options
-    invariant(this.#running.size <= copiesMax, 'checks are bounded')
-    for (const count of this.#perPeer.values())
-      invariant(count > 0 && count <= copiesPerPeerMax, 'checks at one peer are bounded')
+    this.#limits.assertInvariants('checks')
+    invariant(this.#running.size === this.#limits.total, 'running checks are counted right')
   }
 }

@@ -1,6 +1,7 @@
 import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
-import { addCount } from '../../base/maps.ts'
 import { copyDeadlineMs, type RepairOptions } from '../config.ts'
+import type { Delays } from './repair-queue.ts'
+import { StreamLimits } from './stream-limits.ts'
 
 export interface Copy {
   slot: number
@@ -35,10 +36,14 @@ export class RepairCopies {
   readonly #copies = new Map<string, Copy>()
   readonly #backoff = new Map<string, { failures: number; untilMs: number }>()
   /** Running copies by target and by source, with urgent ones counted separately. */
-  readonly #streams = { normal: new StreamCounts(), urgent: new StreamCounts() }
+  readonly #streams: Record<'normal' | 'urgent', Streams>
 
   constructor(options: RepairOptions) {
     this.#options = options
+    this.#streams = {
+      normal: new Streams(options.copiesMax, options.copiesPerPeerMax),
+      urgent: new Streams(options.urgentCopiesMax, options.urgentCopiesPerPeerMax),
+    }
   }
 
   get(blockId: BlockId, to: PeerId): Copy | undefined {
@@ -49,37 +54,42 @@ export class RepairCopies {
     return [...this.#copies.values()].filter(copy => copy.running)
   }
 
-  /** True while the mesh-wide limit allows another copy. */
-  hasCapacity(urgent: boolean): boolean {
-    const { copiesMax, urgentCopiesMax } = this.#options
-    return this.#counts(urgent).total < (urgent ? urgentCopiesMax : copiesMax)
-  }
-
-  /** True if the source or target is at its limit, or the copy is in backoff. */
-  mustWait(blockId: BlockId, to: PeerId, source: PeerId, urgent: boolean, nowMs: number): boolean {
-    const { copiesPerPeerMax, urgentCopiesPerPeerMax } = this.#options
-    const perPeerMax = urgent ? urgentCopiesPerPeerMax : copiesPerPeerMax
-    const { into, from } = this.#counts(urgent)
-    if ((into.get(to) ?? 0) >= perPeerMax || (from.get(source) ?? 0) >= perPeerMax) return true
-    return (this.#backoff.get(copyKey(blockId, to))?.untilMs ?? 0) > nowMs
+  /**
+   * Begins a copy from the least loaded source, and returns the sources in the order to try them. If a backoff or a limit
+   * prevents it, adds that to `delays` and returns undefined.
+   */
+  begin(
+    copy: Omit<Copy, 'source' | 'running'>,
+    sources: readonly PeerId[],
+    delays: Delays,
+  ): PeerId[] | undefined {
+    const key = copyKey(copy.blockId, copy.to)
+    const retryAtMs = this.#backoff.get(key)?.untilMs ?? -Infinity
+    if (retryAtMs > copy.sinceMs) {
+      delays.retryAt(retryAtMs)
+      return undefined
+    }
+    const streams = this.#streamsOf(copy.urgent)
+    const target = streams.into.of(copy.to)
+    if (!target.hasRoom()) {
+      delays.limits.add(target)
+      return undefined
+    }
+    const byLoad = this.#byLoad(sources, copy.slot)
+    const source = byLoad.find(peer => streams.from.of(peer).hasRoom())
+    if (source === undefined) {
+      for (const peer of sources) delays.limits.add(streams.from.of(peer))
+      return undefined
+    }
+    const begun = { ...copy, source, running: true }
+    this.#copies.set(key, begun)
+    streams.count(begun, 1)
+    return [source, ...byLoad.filter(peer => peer !== source)]
   }
 
   /** True for a target that failed repeatedly: its disk may be full or broken. */
   isUnfit(blockId: BlockId, to: PeerId): boolean {
     return (this.#backoff.get(copyKey(blockId, to))?.failures ?? 0) >= UNFIT_FAILURES
-  }
-
-  /** Orders sources from the least loaded. `turn` rotates ties, to spread the load. */
-  sourcesByLoad(sources: readonly PeerId[], turn: number): PeerId[] {
-    const first = turn % sources.length
-    const load = (peer: PeerId): number =>
-      (this.#streams.normal.from.get(peer) ?? 0) + (this.#streams.urgent.from.get(peer) ?? 0)
-    return [...sources.slice(first), ...sources.slice(0, first)].sort((a, b) => load(a) - load(b))
-  }
-
-  begin(copy: Copy): void {
-    this.#copies.set(copyKey(copy.blockId, copy.to), copy)
-    this.#counts(copy.urgent).count(copy, 1)
   }
 
   onProgress(blockId: BlockId, to: PeerId, nowMs: number): void {
@@ -127,39 +137,43 @@ export class RepairCopies {
   }
 
   assertInvariants(isAlive: (peer: PeerId) => boolean): void {
-    const { copiesMax, urgentCopiesMax, copiesPerPeerMax, urgentCopiesPerPeerMax } = this.#options
     const { normal, urgent } = this.#streams
-    invariant(normal.total <= copiesMax && urgent.total <= urgentCopiesMax, 'copies are bounded')
-    for (const [counts, limit] of [
-      [normal, copiesPerPeerMax],
-      [urgent, urgentCopiesPerPeerMax],
-    ] as const) {
-      for (const count of [...counts.into.values(), ...counts.from.values()])
-        invariant(count <= limit, 'copies into and out of one peer are bounded')
-    }
+    for (const limits of [normal.into, normal.from, urgent.into, urgent.from])
+      limits.assertInvariants('copies')
     const running = this.running()
-    invariant(running.length === normal.total + urgent.total, 'running copies are counted right')
+    invariant(running.length === normal.into.total + urgent.into.total, 'running copies are counted right')
     for (const { to } of running) invariant(isAlive(to), 'copies go to live peers')
+  }
+
+  /** Orders sources from the least loaded. `turn` rotates ties, to spread the load. */
+  #byLoad(sources: readonly PeerId[], turn: number): PeerId[] {
+    const { normal, urgent } = this.#streams
+    const first = turn % sources.length
+    const load = (peer: PeerId): number => normal.from.of(peer).count + urgent.from.of(peer).count
+    return [...sources.slice(first), ...sources.slice(0, first)].sort((a, b) => load(a) - load(b))
   }
 
   #end(copy: Copy): void {
     copy.running = false
-    this.#counts(copy.urgent).count(copy, -1)
+    this.#streamsOf(copy.urgent).count(copy, -1)
   }
 
-  #counts(urgent: boolean): StreamCounts {
+  #streamsOf(urgent: boolean): Streams {
     return urgent ? this.#streams.urgent : this.#streams.normal
   }
 }
 
-class StreamCounts {
-  total = 0
-  readonly into = new Map<PeerId, number>()
-  readonly from = new Map<PeerId, number>()
+class Streams {
+  readonly into: StreamLimits
+  readonly from: StreamLimits
+
+  constructor(totalMax: number, perPeerMax: number) {
+    this.into = new StreamLimits(totalMax, perPeerMax)
+    this.from = new StreamLimits(totalMax, perPeerMax)
+  }
 
   count({ to, source }: Copy, change: 1 | -1): void {
-    this.total += change
-    addCount(this.into, to, change)
-    addCount(this.from, source, change)
+    this.into.add(to, change)
+    this.from.add(source, change)
   }
 }

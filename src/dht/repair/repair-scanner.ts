@@ -4,10 +4,22 @@ import type { RepairChecks } from './repair-checks.ts'
 import type { RepairCopies } from './repair-copies.ts'
 import type { RepairMembers } from './repair-members.ts'
 import type { RepairMoves } from './repair-moves.ts'
+import { Delays } from './repair-queue.ts'
 import type { RepairReports } from './repair-reports.ts'
 import type { RepairEffect } from './repair-types.ts'
 import { replicaOwners } from '../slots/ring.ts'
 import type { SlotRow, SlotView } from '../slots/slot-table.machine.ts'
+
+/** How often a copy asks whether its target has deleted its old replica. */
+const DELETION_POLL_MS = 100
+
+/** The scan of one slot. */
+interface Scan {
+  slot: number
+  row: SlotRow
+  nowMs: number
+  delays: Delays
+}
 
 /** The state and the safety rules that `Repair` shares with its scanner. */
 export interface ScannerParts {
@@ -33,12 +45,12 @@ export class RepairScanner {
     this.#parts = parts
   }
 
-  /** Returns false if a copy or check had to wait, so that the slot is requeued. */
-  scan(slot: number, blocks: readonly SlotBlock[], nowMs: number): boolean {
+  /** Returns what the copies and checks that could not start are waiting for. */
+  scan(slot: number, blocks: readonly SlotBlock[], nowMs: number): Delays {
     const { slots, members, moves, copies, reports } = this.#parts
     const row = slots.row(slot)
     const added = row.pending.filter(peer => !row.owners.includes(peer))
-    let allStarted = true
+    const scan: Scan = { slot, row, nowMs, delays: new Delays() }
     // A pending owner that is permanently gone and has no replacement must not block the others' promotion.
     const isGone = (peer: PeerId): boolean =>
       !members.isAlive(peer) && members.owningCount < row.pending.length && !members.isEligible(peer)
@@ -66,13 +78,11 @@ export class RepairScanner {
         )
         if (substitute !== undefined) takers.push(substitute)
       }
-      for (const peer of takers) {
-        if (!this.#startCopy(slot, row, block, peer, sources, urgent, nowMs)) allStarted = false
-      }
+      for (const peer of takers) this.#startCopy(scan, block, peer, sources, urgent)
       const held = wanted.filter(peer => sources.includes(peer)).length
       const enough = Math.min(block.replication, members.owningCount)
       if (held < enough) safe = false
-      if (row.pending.length > 0 || !this.#parts.mayDropExcess(held, enough)) continue
+      if (!this.#parts.mayDropExcess(held, enough)) continue
       const surplus = this.#surplus(holders, row, wanted)
       const stay = wanted.filter(peer => sources.includes(peer))
       if (surplus.length === 0) continue
@@ -81,14 +91,14 @@ export class RepairScanner {
         this.#areVerified(block.blockId, stay, nowMs)
       ) {
         for (const peer of surplus) reports.remove(slot, block.blockId, peer, nowMs)
-      } else if (!this.#startChecks(slot, row, block, stay, sources, nowMs)) allStarted = false
+      } else this.#startChecks(scan, block, stay, sources)
     }
     const moving = row.pending.length > 0
     moves.setReadiness(slot, {
       promotable: moving && this.#parts.mayPromote(verified || blocks.length === 0),
       retirable: !moving && row.retiring.length > 0 && this.#parts.mayRetire(safe),
     })
-    return allStarted
+    return scan.delays
   }
 
   /** The peers that should hold a block: the current and pending owners, and further ones for higher replication. */
@@ -102,35 +112,35 @@ export class RepairScanner {
     return [...wanted]
   }
 
-  /** False when the copy has to wait. */
   #startCopy(
-    slot: number,
-    { epoch }: SlotRow,
+    { slot, row: { epoch }, nowMs, delays }: Scan,
     { blockId, sizeBytes, sha256 }: SlotBlock,
     to: PeerId,
     sources: readonly PeerId[],
     urgent: boolean,
-    nowMs: number,
-  ): boolean {
+  ): void {
     const { copies, reports } = this.#parts
-    if (copies.get(blockId, to) !== undefined) return true
+    if (copies.get(blockId, to) !== undefined) return
     // A pending deletion of the peer's old replica could hit the new one.
-    if (reports.isRemoving(blockId, to)) return false
-    if (!copies.hasCapacity(urgent)) return false
-    const from = copies.sourcesByLoad(sources, slot)
-    const source = from[0]!
-    if (copies.mustWait(blockId, to, source, urgent, nowMs)) return false
-    copies.begin({ slot, blockId, to, source, sizeBytes, urgent, sinceMs: nowMs, running: true })
+    if (reports.isRemoving(blockId, to)) {
+      delays.retryAt(nowMs + DELETION_POLL_MS)
+      return
+    }
+    const from = copies.begin({ slot, blockId, to, sizeBytes, urgent, sinceMs: nowMs }, sources, delays)
+    if (from === undefined) return
     this.#parts.emit({ type: 'copy', slot, epoch, blockId, sizeBytes, sha256, to, from, urgent })
-    return true
   }
 
-  /** Holders of excess replicas. Retiring owners, and dead peers within their grace period, are exempt. */
+  /**
+   * Holders of excess replicas. Retiring owners, and dead peers within their grace period, are exempt. So are pending
+   * owners: even an obsolete move may be wanted again, and its promotion relies on their replicas.
+   */
   #surplus(holders: readonly PeerId[], row: SlotRow, wanted: readonly PeerId[]): PeerId[] {
     const { members } = this.#parts
     return holders.filter(
       peer =>
         !wanted.includes(peer) &&
+        !row.pending.includes(peer) &&
         !row.retiring.includes(peer) &&
         (members.isAlive(peer) || !members.isEligible(peer)),
     )
@@ -140,26 +150,18 @@ export class RepairScanner {
     return peers.every(peer => this.#parts.checks.isVerified(blockId, peer, nowMs))
   }
 
-  /** False when one of the checks has to wait. */
   #startChecks(
-    slot: number,
-    { epoch }: SlotRow,
+    { slot, row: { epoch }, nowMs, delays }: Scan,
     { blockId, sizeBytes, sha256 }: SlotBlock,
     stay: readonly PeerId[],
     sources: readonly PeerId[],
-    nowMs: number,
-  ): boolean {
+  ): void {
     const { checks } = this.#parts
-    let allStarted = true
     for (const peer of stay) {
       if (checks.isVerified(blockId, peer, nowMs) || checks.isRunning(blockId, peer)) continue
-      if (!checks.begin({ slot, blockId, peer, sizeBytes, sinceMs: nowMs }, nowMs)) {
-        allStarted = false
-        continue
-      }
+      if (!checks.begin({ slot, blockId, peer, sizeBytes, sinceMs: nowMs }, delays)) continue
       const from = sources.filter(source => source !== peer)
       this.#parts.emit({ type: 'check', slot, epoch, blockId, sizeBytes, sha256, peer, from })
     }
-    return allStarted
   }
 }

@@ -17,6 +17,9 @@ export type { RepairEffect, RepairEvent, RepairMember, RepairViews } from './rep
 const PROMPT_MEMBERS_MAX = 10
 const JOIN_BATCH_MS = 5_000
 
+/** The search for a slot command visits every goal, so the frequent events of blocks and copies leave it to these. */
+const TABLE_EVENTS = new Set<RepairEvent['type']>(['tick', 'members-changed', 'proposal-settled'])
+
 interface TableProposal {
   id: number
   sinceMs: number
@@ -131,7 +134,7 @@ export class Repair {
     this.#rescan(nowMs)
     this.#replan(nowMs)
     this.#scan(nowMs)
-    this.#proposeTable(nowMs)
+    if (TABLE_EVENTS.has(event.type)) this.#proposeTable(nowMs)
     this.#proposeReport(nowMs)
     const effects = this.#effects
     this.#effects = []
@@ -150,7 +153,8 @@ export class Repair {
       this.#planStale ||
       nowMs < this.#retryAtMs ||
       (this.#table ?? this.#report) !== undefined ||
-      this.#queue.size + this.#goals.size > 0 ||
+      !this.#queue.isEmpty ||
+      this.#goals.size > 0 ||
       this.#copies.running().length + this.#checks.running().length > 0 ||
       this.#members.eligible.some(({ peerId }) => !this.#members.isAlive(peerId))
     return isWaiting ? 0 : (this.#rescannedMs ?? nowMs) + this.#options.rescanMs - nowMs
@@ -220,12 +224,14 @@ export class Repair {
 
   #onCopyFailed(blockId: BlockId, to: PeerId, nowMs: number): void {
     const copy = this.#copies.fail(blockId, to, nowMs)
-    if (copy !== undefined) this.#queue.add([copy.slot])
+    if (copy !== undefined) this.#queue.addLast(copy.slot)
   }
 
   #onChecked(blockId: BlockId, peer: PeerId, good: boolean, nowMs: number): void {
     const check = this.#checks.settle(blockId, peer, good, nowMs)
-    if (check !== undefined) this.#queue.add([check.slot])
+    if (check === undefined) return
+    if (good) this.#queue.add([check.slot])
+    else this.#queue.addLast(check.slot)
   }
 
   #onSettled(id: number, accepted: boolean, nowMs: number): void {
@@ -296,9 +302,9 @@ export class Repair {
   }
 
   #scan(nowMs: number): void {
-    this.#queue.scan(this.#options.scanBlocksMax, slot => {
+    this.#queue.scan(this.#options.scanBlocksMax, nowMs, slot => {
       const blocks = this.#views.blocks.blocksInSlot(slot)
-      return { cost: blocks.length + 1, again: !this.#scanner.scan(slot, blocks, nowMs) }
+      return { cost: blocks.length + 1, delays: this.#scanner.scan(slot, blocks, nowMs) }
     })
   }
 

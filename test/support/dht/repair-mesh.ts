@@ -9,6 +9,7 @@ import {
   type RepairEffect,
   type RepairEvent,
   type RepairMember,
+  type RepairViews,
 } from '../../../src/dht/repair/repair.machine.ts'
 
 export const SLOTS = 32
@@ -21,8 +22,13 @@ const SHA = 'ab'.repeat(32)
  * table and the namespace are real.
  */
 export class RepairMesh {
-  readonly slots = new SlotTable(SLOTS)
-  readonly namespace = new Namespace({ slotCount: SLOTS })
+  readonly slots: SlotTable
+  readonly namespace: Namespace
+  /** The namespace as the state machine reads it. */
+  readonly blocks: RepairViews['blocks'] = {
+    blocksInSlot: slot => this.namespace.blocksInSlot(slot),
+    slotsWithData: () => this.namespace.slotsWithData(),
+  }
   readonly disks = new Map<PeerId, Set<BlockId>>()
   members: RepairMember[] = []
   repair: Repair
@@ -46,11 +52,14 @@ export class RepairMesh {
   constructor(options: Partial<RepairOptions> = {}, machine: typeof Repair = Repair) {
     this.#machine = machine
     this.#options = { slotCount: SLOTS, graceMs: 1_000, retryMs: 100, ...options }
+    const { slotCount = SLOTS } = options
+    this.slots = new SlotTable(slotCount)
+    this.namespace = new Namespace({ slotCount })
     this.repair = this.#newLeader()
   }
 
   #newLeader(): Repair {
-    return new this.#machine(this.#options, { slots: this.slots, blocks: this.namespace })
+    return new this.#machine(this.#options, { slots: this.slots, blocks: this.blocks })
   }
 
   /** Simulates a leader change: a new state machine starts from the replicated state, and pending effects are lost. */
@@ -89,7 +98,7 @@ export class RepairMesh {
     const context = { index: ++this.#index, term: 1, timeMs: this.nowMs }
     this.namespace.apply({ type: 'begin-file', path: `/f${this.#files}`, fileId, leaseMs: 1_000 }, context)
     for (let index = 0; index < blocks; index++) {
-      const slot = slotOf(fileId, index, SLOTS)
+      const slot = slotOf(fileId, index, this.slots.slotCount)
       const holders = this.slots.writersOf(slot).filter(peer => this.alive().includes(peer))
       const blockId = blockIdOf(fileId, index, '1')
       for (const peer of holders) this.disks.get(peer)!.add(blockId)
@@ -102,6 +111,14 @@ export class RepairMesh {
     expect(this.namespace.apply({ type: 'commit-file', fileId, blockCount: blocks }, context)).toMatchObject({
       ok: true,
     })
+  }
+
+  /** Stores a further replica, and reports it to the namespace. */
+  addReplica(blockId: BlockId, peer: PeerId): void {
+    this.disks.get(peer)!.add(blockId)
+    const context = { index: ++this.#index, term: 1, timeMs: this.nowMs }
+    this.namespace.apply({ type: 'report-holders', blocks: [{ blockId, add: [peer] }] }, context)
+    this.step({ type: 'blocks-changed', slots: [this.namespace.blockOf(blockId)!.slot] })
   }
 
   /** Silently corrupts a replica. */
@@ -266,7 +283,7 @@ export class RepairMesh {
     const alive = this.alive()
     const hosts = new Map(this.members.map(each => [each.peerId, each.host]))
     const hostCount = new Set(alive.map(peer => hosts.get(peer))).size
-    for (let slot = 0; slot < SLOTS; slot++) {
+    for (let slot = 0; slot < this.slots.slotCount; slot++) {
       const row = this.slots.row(slot)
       expect(row).toMatchObject({ pending: [], retiring: [] })
       expect(row.owners).toHaveLength(Math.min(3, alive.length))
