@@ -40,6 +40,8 @@ const memberStatus = documented({
   draining: z.boolean(),
   /** The member's share of the data, relative to the others. */
   weight: z.number(),
+  /** True if it only runs tasks: it stores no data and never votes. Absent for a permanent peer. */
+  temporary: z.boolean().optional(),
   /** The label of its rack or zone. */
   zone: z.string().optional(),
   /** Its custom resources. Absent if it has none. */

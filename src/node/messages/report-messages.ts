@@ -155,6 +155,8 @@ const reportedPeer = documented({
   peerId: z.string(),
   /** Its display name. */
   name: z.string(),
+  /** True if it only runs tasks: it stores no data and never votes. Absent for a permanent peer. */
+  temporary: z.boolean().optional(),
   /** Its load, memory, log and disk. Absent if it did not answer in time. */
   vitals: peerVitals.optional(),
 })

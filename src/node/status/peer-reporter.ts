@@ -80,7 +80,7 @@ export class PeerReporter implements Disposable {
     return meshLog.state.members
       .members()
       .filter(({ peerId, state }) => state === 'up' && files.isAlive(peerId))
-      .map(({ peerId, name }) => ({ peerId, name }))
+      .map(({ peerId, name, temporary }) => ({ peerId, name, ...(temporary === true && { temporary }) }))
   }
 
   async #ask(peers: readonly ReportedPeer[], signal: AbortSignal): Promise<ReportedPeer[]> {

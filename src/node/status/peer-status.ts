@@ -124,7 +124,7 @@ export function memberStatus(
   { membership, transport }: StatusParts,
   log: { leader?: string | undefined; voters: string[] },
 ): PeerStatus['members'][number] {
-  const { peerId, name, labels, addresses, state, draining, weight } = member
+  const { peerId, name, labels, addresses, state, draining, weight, temporary } = member
   const { state: found, stopped, resources } = membership.member(peerId) ?? {}
   const seen = peerId === transport.self ? 'alive' : stopped === true ? 'stopped' : found
   const role = peerId === log.leader ? 'leader' : log.voters.includes(peerId) ? 'voter' : 'learner'
@@ -142,6 +142,7 @@ export function memberStatus(
     quarantined,
     draining,
     weight,
+    ...(temporary === true && { temporary }),
     role,
   }
 }
