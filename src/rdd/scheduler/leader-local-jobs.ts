@@ -19,6 +19,7 @@ export class LeaderLocalJobs {
     const { self, executors } = this.#state
     const executor = self === undefined ? undefined : executors.get(self)
     if (executor === undefined || job.spec.fillsCache || job.needsResources || !job.hasNoLocality) return []
+    if (executors.avoidedFor(undefined).has(executor.peer)) return []
     const isStuck =
       executor.running.size >= executor.workers && nowMs - executor.progressMs >= SCHEDULER.leaderLocalCheckMs
     if (isStuck) return []

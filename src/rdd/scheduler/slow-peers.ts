@@ -17,8 +17,9 @@ export function slowPeerFilter(
   const { executors, rates } = state
   if (rates.slowCount === 0 || (stage.sink.kind === 'result' && stage.reads.length === 0)) return () => true
   const isFast = (peer: string): boolean => rates.ofSlow(peer, nowMs) === undefined
-  if (!executors.byLoad.some(({ peer }) => isFast(peer) && executors.suits(peer, stage.resources)))
-    return () => true
+  const avoided = executors.avoidedFor(stage.resources)
+  const isUsable = (peer: string): boolean => !avoided.has(peer) && executors.suits(peer, stage.resources)
+  if (!executors.byLoad.some(({ peer }) => isFast(peer) && isUsable(peer))) return () => true
   const tasks = job.tasksOf(stage)
   const runsMs = nowMs - (tasks.dueMs ??= nowMs)
   const { readBytes, writtenBytes } = shuffleBytesPerTask(state, job, stage)

@@ -125,7 +125,8 @@ export class TaskAssigner {
 
   #hasCapacity({ only, cachedDepth }: Round): boolean {
     const { executors } = this.#ports
-    if (only === undefined) return executors.hasCapacity(cachedDepth)
+    // An avoided executor counts, since it may be the only one with a task's resources.
+    if (only === undefined) return executors.find(cachedDepth, () => true) !== undefined
     const executor = executors.get(only)
     return executor !== undefined && loadOf(executor) < cachedDepth
   }
@@ -147,7 +148,9 @@ export class TaskAssigner {
     const isOpen = (stage: Stage): boolean => {
       if (!executors.hasFree(stage.resources, depth)) return false
       if (!job.runsAnywhere(stage)) return true
-      const isSuited = suited(stage)
+      const isFast = suited(stage)
+      const avoided = executors.avoidedFor(stage.resources)
+      const isSuited = (peer: string): boolean => !avoided.has(peer) && isFast(peer)
       return only === undefined
         ? executors.find(depth, ({ peer }) => isSuited(peer)) !== undefined
         : isSuited(only)
@@ -190,7 +193,12 @@ export class TaskAssigner {
   /** Peers that have the task's cached input, or else that the SQL planner has chosen without knowing of slow links. */
   #firstChoice(job: JobState, { stage, task }: PendingTask, nowMs: number): readonly string[] {
     const cachedAt = job.spec.cachedAt[stage.id]?.[task.partition]
-    return cachedAt ?? job.cachedAt(task).filter(slowPeerFilter(this.#ports, { job, stage, nowMs }))
+    if (cachedAt !== undefined) return cachedAt
+    const { executors } = this.#ports
+    const isFast = slowPeerFilter(this.#ports, { job, stage, nowMs })
+    const avoided = executors.avoidedFor(stage.resources)
+    // If the chosen peer is lost or leaving, the holders of the input are the next best.
+    return job.cachedAt(task).filter(peer => executors.has(peer) && !avoided.has(peer) && isFast(peer))
   }
 }
 

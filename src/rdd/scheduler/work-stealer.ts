@@ -61,6 +61,21 @@ export class WorkStealer {
     return [...effects, { type: 'wake', afterMs: retryMs - nowMs }]
   }
 
+  /** Recalls the tasks that an executor would no longer get, even if all other workers are busy. */
+  recallFromAvoided(): SchedulerEffect[] {
+    const { executors, jobs } = this.#state
+    const effects: SchedulerEffect[] = []
+    for (const peer of executors.draining) {
+      const unwanted = Array.from(executors.get(peer)?.running.values() ?? []).filter(({ jobId, id }) => {
+        const task = jobs.get(jobId)?.task(id)
+        return task !== undefined && executors.excludedFor(task).has(peer)
+      })
+      for (const [jobId, attempts] of Map.groupBy(unwanted, each => each.jobId))
+        effects.push({ type: 'recall-tasks', peer, jobId, ids: attempts.map(({ id }) => id) })
+    }
+    return effects
+  }
+
   /** Executors with queued tasks. Tasks of leader-local jobs are left to `LeaderLocalJobs`. */
   *#backlogged(): Generator<ExecutorState> {
     const { executors, jobs, self } = this.#state

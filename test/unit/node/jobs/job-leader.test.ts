@@ -52,14 +52,15 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
+function leaderOf(transport: MemoryTransport, live: string[], draining: string[] = []): JobLeader {
   return new JobLeader({
     transport,
     term: 3,
     holdersOf: () => [],
     meshVersion: () => meshVersion,
     livePeers: () => live.map(asPeerId),
-    expectedPeers: () => live.map(name => ({ peerId: asPeerId(name), name })),
+    expectedPeers: () =>
+      live.map(name => ({ peerId: asPeerId(name), name, draining: draining.includes(name) })),
     record: command => record(command),
     listedAsRunning: () => running,
     answers: new DeferredReplies(),
@@ -352,6 +353,18 @@ test('an idle leader has no timer, until it gets a job or a member', async () =>
   executor('late', {})
   await pass(4 * JOB_LEADER.tickMs)
   await vi.waitFor(() => expect([leader.executors.has('late'), vi.getTimerCount()]).toEqual([true, 0]), WAIT)
+})
+
+test('a drain takes effect when it is logged, without waiting for a tick', async () => {
+  const leaving = executor('leaving', {})
+  const other = executor('other', {})
+  const draining: string[] = []
+  leader = leaderOf(network.join('second'), ['leaving', 'other'], draining)
+  await leader.executors.refresh()
+  draining.push('leaving')
+  leader.wake()
+  submit()
+  await vi.waitFor(() => expect([leaving.handed, other.handed]).toEqual([[], [0]]), { ...WAIT, interval: 1 })
 })
 
 test('tasks wait for a slow dial, and go to another executor when it fails', async () => {
