@@ -14,6 +14,8 @@ const PROGRESS = {
   bytes: 0,
   unsafe: 0,
   votes: true,
+  jobs: 0,
+  fullPeers: [],
   done: false,
 }
 
