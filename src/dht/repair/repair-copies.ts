@@ -102,7 +102,7 @@ export class RepairCopies {
     const copy = this.get(blockId, to)
     if (copy === undefined || !copy.running) return undefined
     this.#end(copy)
-    this.#backoff.delete(copyKey(blockId, to))
+    this.endBackoff(blockId, to)
     return copy
   }
 
@@ -117,6 +117,10 @@ export class RepairCopies {
     const waitMs = this.#options.retryMs * 2 ** Math.min(failures - 1, BACKOFF_MAX)
     this.#backoff.set(key, { failures, untilMs: nowMs + waitMs })
     return copy
+  }
+
+  endBackoff(blockId: BlockId, to: PeerId): void {
+    this.#backoff.delete(copyKey(blockId, to))
   }
 
   reported(blockId: BlockId, to: PeerId): void {

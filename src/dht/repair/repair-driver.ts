@@ -1,4 +1,12 @@
-import { asFileId, timerMs, toWire, withDeadline, type BlockId, type PeerId } from '../../base/index.ts'
+import {
+  asFileId,
+  hasCode,
+  timerMs,
+  toWire,
+  withDeadline,
+  type BlockId,
+  type PeerId,
+} from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
 import type { CopyOptions, CopyRequest, CopyResult } from '../transfer/block-service.ts'
 import { REPAIR_DEFAULTS, TRASH_AGE_MS, type RepairOptions } from '../config.ts'
@@ -103,6 +111,11 @@ export class RepairDriver implements Disposable {
     if (slots.length > 0) this.#step({ type: 'blocks-changed', slots })
   }
 
+  /** The live peers that refuse copies because their disks are full. Empty except on the leader. */
+  fullPeers(): PeerId[] {
+    return this.#run?.machine.fullPeers() ?? []
+  }
+
   /** Proposes lease and trash expiry. Without the former, a dead writer's blocks would never be freed. */
   #expireLeases(signal: AbortSignal): void {
     const namespace = this.#ports.namespace()
@@ -162,11 +175,13 @@ export class RepairDriver implements Disposable {
         }
       case 'copy': {
         const { blockId, to } = effect
-        return { type: (await this.#copy(effect, signal)) ? 'copy-finished' : 'copy-failed', blockId, to }
+        const outcome = await this.#copy(effect, signal)
+        if (outcome === 'done') return { type: 'copy-finished', blockId, to }
+        return { type: 'copy-failed', blockId, to, isFull: outcome === 'full' }
       }
       case 'check': {
         const { blockId, peer } = effect
-        const good = await this.#copy({ ...effect, to: peer, urgent: false }, signal)
+        const good = (await this.#copy({ ...effect, to: peer, urgent: false }, signal)) === 'done'
         return { type: 'check-settled', blockId, peer, good }
       }
       case 'drop':
@@ -193,7 +208,7 @@ export class RepairDriver implements Disposable {
   async #copy(
     effect: Omit<Extract<RepairEffect, { type: 'copy' }>, 'type'>,
     signal: AbortSignal,
-  ): Promise<boolean> {
+  ): Promise<'done' | 'full' | 'failed'> {
     const { slot, epoch, blockId, sizeBytes, sha256, to, from, urgent } = effect
     const { clock } = this.#ports
     let reportedMs = clock.nowMs()
@@ -209,11 +224,11 @@ export class RepairDriver implements Disposable {
         { signal, onProgress },
       )
       this.#ports.log.debug({ block: blockId, to, copied }, 'a copy was made')
-      return true
+      return 'done'
     } catch (error) {
       if (!signal.aborted)
         this.#ports.log.warn({ block: blockId, to, reason: String(error) }, 'a copy failed')
-      return false
+      return hasCode(error, 'DISK_FULL') ? 'full' : 'failed'
     }
   }
 

@@ -85,17 +85,17 @@ export class RepairMembers {
   }
 
   /**
-   * The target for an urgent copy when no live owner can take it: the highest-ranked peer that is not excluded,
-   * preferably in a different zone or host from the source.
+   * The target for a copy that no owner can take: the highest-ranked peer that is not excluded, preferably in a different
+   * zone or host from the `others` that hold the block.
    */
-  substitute(slot: number, source: PeerId, isOut: (peer: PeerId) => boolean): PeerId | undefined {
-    const near = this.#members.get(source)
+  substitute(slot: number, others: readonly PeerId[], isOut: (peer: PeerId) => boolean): PeerId | undefined {
+    const near = others.map(peer => this.#members.get(peer))
     const takers = this.all().filter(
       member => member.state === 'alive' && member.quarantined !== true && !isOut(member.peerId),
     )
     const order = this.#rendezvous.order(slot, takers)
-    const apart =
-      order.find(member => member.zone !== near?.zone) ?? order.find(member => member.host !== near?.host)
-    return (apart ?? order[0])?.peerId
+    const apartIn = (domain: 'zone' | 'host'): RingPeer | undefined =>
+      order.find(member => near.every(other => other?.[domain] !== member[domain]))
+    return (apartIn('zone') ?? apartIn('host') ?? order[0])?.peerId
   }
 }

@@ -1,5 +1,6 @@
 import type { BlockId, PeerId } from '../../base/index.ts'
 import type { SlotBlock } from '../namespace-types.ts'
+import type { FullDisks, RefusedCopy } from './full-disks.ts'
 import type { RepairChecks } from './repair-checks.ts'
 import type { RepairCopies } from './repair-copies.ts'
 import type { RepairMembers } from './repair-members.ts'
@@ -25,6 +26,7 @@ interface Scan {
 export interface ScannerParts {
   slots: SlotView
   members: RepairMembers
+  fullDisks: FullDisks
   moves: RepairMoves
   copies: RepairCopies
   checks: RepairChecks
@@ -63,7 +65,7 @@ export class RepairScanner {
       const [source] = sources
       // A block with no live holder cannot be repaired, and must not block the others.
       if (source === undefined) continue
-      const wanted = this.#wantedHolders(slot, row, block.replication)
+      const { wanted, unplaced } = this.#wantedHolders(scan, block, sources)
       const missing = wanted.filter(peer => !holders.includes(peer))
       const takers = missing.filter(peer => members.isAlive(peer) && !members.isQuarantined(peer))
       if (missing.some(peer => added.includes(peer) && !isGone(peer))) verified = false
@@ -73,7 +75,7 @@ export class RepairScanner {
         const { blockId } = block
         const substitute = members.substitute(
           slot,
-          source,
+          [source],
           peer => holders.includes(peer) || copies.isUnfit(blockId, peer),
         )
         if (substitute !== undefined) takers.push(substitute)
@@ -81,7 +83,8 @@ export class RepairScanner {
       for (const peer of takers) this.#startCopy(scan, block, peer, sources, urgent)
       const held = wanted.filter(peer => sources.includes(peer)).length
       const enough = Math.min(block.replication, members.owningCount)
-      if (held < enough) safe = false
+      // A slot that waited for room on a full disk would keep others from moving. Its excess replicas still stay.
+      if (held + unplaced < enough) safe = false
       if (!this.#parts.mayDropExcess(held, enough)) continue
       const surplus = this.#surplus(holders, row, wanted)
       const stay = wanted.filter(peer => sources.includes(peer))
@@ -101,15 +104,43 @@ export class RepairScanner {
     return scan.delays
   }
 
-  /** The peers that should hold a block: the current and pending owners, and further ones for higher replication. */
-  #wantedHolders(slot: number, { owners, pending }: SlotRow, replication: number): PeerId[] {
-    const { members, moves } = this.#parts
-    const wanted = new Set(replicaOwners(slot, owners, replication, members.eligible))
+  /** Repeats a copy that a full disk refused. Returns false if its block is gone, unavailable or there already. */
+  probe({ slot, blockId, to }: RefusedCopy, blocks: readonly SlotBlock[], nowMs: number): boolean {
+    const { slots, members, copies } = this.#parts
+    const block = blocks.find(each => each.blockId === blockId)
+    const sources = block?.holders.filter(peer => members.isAlive(peer)) ?? []
+    if (block === undefined || sources.length === 0 || sources.includes(to)) return false
+    copies.endBackoff(blockId, to)
+    // As an urgent copy, it does not wait for the end of a rebalancing.
+    this.#startCopy({ slot, row: slots.row(slot), nowMs, delays: new Delays() }, block, to, sources, true)
+    return true
+  }
+
+  /**
+   * The peers that should hold a block: the current and pending owners, further ones for higher replication, and a
+   * substitute for each that lacks it and has a full disk. `unplaced` counts the substitutes that could not be found.
+   */
+  #wantedHolders(
+    { slot, row: { owners, pending } }: Scan,
+    { blockId, replication }: SlotBlock,
+    sources: readonly PeerId[],
+  ): { wanted: PeerId[]; unplaced: number } {
+    const { members, moves, copies, fullDisks } = this.#parts
+    const current = replicaOwners(slot, owners, replication, members.eligible)
     // The pending owners of a move that is about to be cancelled need no blocks.
-    if (pending.length > 0 && !moves.isObsolete(slot)) {
-      for (const peer of replicaOwners(slot, pending, replication, members.eligible)) wanted.add(peer)
+    const isMoving = pending.length > 0 && !moves.isObsolete(slot)
+    const future = isMoving ? replicaOwners(slot, pending, replication, members.eligible) : current
+    // A new owner gets no substitute, because its move will be cancelled.
+    const isNew = (peer: PeerId): boolean => pending.includes(peer) && !owners.includes(peer)
+    const placed = future.filter(peer => !fullDisks.has(peer) || sources.includes(peer) || isNew(peer))
+    while (placed.length < future.length) {
+      const substitute =
+        sources.find(peer => !placed.includes(peer) && !members.isDraining(peer)) ??
+        members.substitute(slot, placed, peer => placed.includes(peer) || copies.isUnfit(blockId, peer))
+      if (substitute === undefined) break
+      placed.push(substitute)
     }
-    return [...wanted]
+    return { wanted: [...new Set([...current, ...placed])], unplaced: future.length - placed.length }
   }
 
   #startCopy(

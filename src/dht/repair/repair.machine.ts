@@ -1,5 +1,6 @@
 import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
 import { REPAIR_DEFAULTS, type RepairOptions } from '../config.ts'
+import { FullDisks } from './full-disks.ts'
 import { RepairChecks } from './repair-checks.ts'
 import { RepairCopies } from './repair-copies.ts'
 import { RepairGoals } from './repair-goals.ts'
@@ -41,6 +42,9 @@ interface TableProposal {
  * 5. Before an excess replica is dropped, the remaining holders verify theirs, because the log cannot see bit rot. Then
  *    the excess holder is removed from the log, and only then may it delete its replica.
  *
+ * A peer whose disk is full is treated like a quarantined one: it keeps its slots, gets no new ones, and moves to it are
+ * cancelled. For each block that it lacks, a replica on another peer counts in its place.
+ *
  * Invariants: at most one slot command and one holder report are in flight; copies stay within their limits, and none
  * targets a dead peer; a replica is dropped only if `min(replication, live peers)` others were verified recently; no
  * more slots move than allowed; a plan adds at most 1.3 times the minimum number of owners.
@@ -50,6 +54,9 @@ export class Repair {
   readonly #views: RepairViews
   readonly #term: number | undefined
   readonly #members = new RepairMembers()
+  /** The members as the log has them, whatever their disks. */
+  #logged: readonly RepairMember[] = []
+  readonly #fullDisks: FullDisks
   readonly #goals: RepairGoals
   readonly #copies: RepairCopies
   readonly #checks: RepairChecks
@@ -74,6 +81,7 @@ export class Repair {
     this.#options = { ...REPAIR_DEFAULTS, ...options }
     this.#views = views
     this.#term = term
+    this.#fullDisks = new FullDisks(this.#options.retryMs)
     this.#goals = new RepairGoals(views.slots)
     this.#moves = new RepairMoves(views, this.#members, this.#goals)
     this.#copies = new RepairCopies(this.#options)
@@ -81,6 +89,7 @@ export class Repair {
     this.#scanner = new RepairScanner({
       slots: views.slots,
       members: this.#members,
+      fullDisks: this.#fullDisks,
       moves: this.#moves,
       copies: this.#copies,
       checks: this.#checks,
@@ -108,15 +117,11 @@ export class Repair {
         this.#copies.onProgress(event.blockId, event.peer, nowMs)
         this.#checks.onProgress(event.blockId, event.peer, nowMs)
         break
-      case 'copy-finished': {
-        const copy = this.#copies.finish(event.blockId, event.to)
-        if (copy === undefined) break
-        this.#reports.added(copy.slot, copy.blockId, copy.to)
-        this.#checks.markVerified(copy.blockId, copy.to, nowMs)
+      case 'copy-finished':
+        this.#onCopied(event.blockId, event.to, nowMs)
         break
-      }
       case 'copy-failed':
-        this.#onCopyFailed(event.blockId, event.to, nowMs)
+        this.#onCopyFailed(event.blockId, event.to, nowMs, event.isFull)
         break
       case 'check-settled':
         this.#onChecked(event.blockId, event.peer, event.good, nowMs)
@@ -131,6 +136,7 @@ export class Repair {
         break
     }
     this.#expire(nowMs)
+    this.#probeFullDisks(nowMs)
     this.#rescan(nowMs)
     this.#replan(nowMs)
     this.#scan(nowMs)
@@ -146,6 +152,11 @@ export class Repair {
     return this.#goals.planning || this.#queue.isIncomplete
   }
 
+  /** The live peers that refuse copies because their disks are full. */
+  fullPeers(): PeerId[] {
+    return this.#fullDisks.peers()
+  }
+
   /** For how long ticks would find nothing to do: until the next rescan, unless work, a retry or a grace is pending. */
   idleForMs(nowMs: number): number {
     const isWaiting =
@@ -154,7 +165,7 @@ export class Repair {
       nowMs < this.#retryAtMs ||
       (this.#table ?? this.#report) !== undefined ||
       !this.#queue.isEmpty ||
-      this.#goals.size > 0 ||
+      this.#goals.size + this.fullPeers().length > 0 ||
       this.#copies.running().length + this.#checks.running().length > 0 ||
       this.#members.eligible.some(({ peerId }) => !this.#members.isAlive(peerId))
     return isWaiting ? 0 : (this.#rescannedMs ?? nowMs) + this.#options.rescanMs - nowMs
@@ -207,7 +218,15 @@ export class Repair {
 
   // ---- Events
 
-  #onMembers(members: readonly RepairMember[], nowMs: number): void {
+  #onMembers(logged: readonly RepairMember[], nowMs: number): void {
+    this.#logged = logged
+    for (const peer of this.#fullDisks.peers()) {
+      const isAlive = logged.some(({ peerId, state }) => peerId === peer && state === 'alive')
+      if (!isAlive) this.#fullDisks.release(peer, nowMs)
+    }
+    const members = logged.map(member =>
+      this.#fullDisks.has(member.peerId) ? { ...member, quarantined: true } : member,
+    )
     if (members.length <= PROMPT_MEMBERS_MAX || !this.#members.onlyGrowsTo(members))
       this.#planAtMs = -Infinity
     else if (!this.#planStale) this.#planAtMs = this.#plannedMs + JOIN_BATCH_MS
@@ -222,9 +241,34 @@ export class Repair {
     this.#queue.putFirst(this.#members.owningCount < 2 ? [] : blocks.slotsWithData().filter(isEndangered))
   }
 
-  #onCopyFailed(blockId: BlockId, to: PeerId, nowMs: number): void {
+  #onCopied(blockId: BlockId, to: PeerId, nowMs: number): void {
+    const copy = this.#copies.finish(blockId, to)
+    if (copy === undefined) return
+    this.#reports.added(copy.slot, blockId, to)
+    this.#checks.markVerified(blockId, to, nowMs)
+    if (this.#fullDisks.isProbe(blockId, to)) this.#releaseDisk(to, nowMs)
+  }
+
+  #onCopyFailed(blockId: BlockId, to: PeerId, nowMs: number, isFull = false): void {
     const copy = this.#copies.fail(blockId, to, nowMs)
-    if (copy !== undefined) this.#queue.addLast(copy.slot)
+    if (copy === undefined) return
+    this.#queue.addLast(copy.slot)
+    if (!isFull || this.#fullDisks.has(to)) return
+    this.#fullDisks.add(copy, nowMs)
+    this.#onMembers(this.#logged, nowMs)
+  }
+
+  #probeFullDisks(nowMs: number): void {
+    for (const copy of this.#fullDisks.takeProbes(nowMs)) {
+      const blocks = this.#views.blocks.blocksInSlot(copy.slot)
+      // Without a probe, the next ordinary copy shows whether the disk is still full.
+      if (!this.#scanner.probe(copy, blocks, nowMs)) this.#releaseDisk(copy.to, nowMs)
+    }
+  }
+
+  #releaseDisk(peer: PeerId, nowMs: number): void {
+    this.#fullDisks.release(peer, nowMs)
+    this.#onMembers(this.#logged, nowMs)
   }
 
   #onChecked(blockId: BlockId, peer: PeerId, good: boolean, nowMs: number): void {

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { pipe } from 'it-pipe'
 import type { z } from 'zod'
 import {
+  hasCode,
   markSingleWrite,
   raceAbort,
   ShoalError,
@@ -70,8 +71,8 @@ export class BlockService implements Disposable {
   }
 
   /**
-   * Ensures that this peer has a verified replica; rejects with BLOCK_UNAVAILABLE if no source can serve it. The signal
-   * cancels only the wait, so that the next leader's request can join the same transfer.
+   * Ensures that this peer has a verified replica; rejects with BLOCK_UNAVAILABLE if no source can serve it, or with
+   * DISK_FULL. The signal cancels only the wait, so that the next leader's request can join the same transfer.
    */
   async copy(request: CopyRequest, { signal, onProgress }: CopyOptions = {}): Promise<CopyResult> {
     this.#checkEpoch(request.fence)
@@ -213,6 +214,8 @@ export class BlockService implements Disposable {
         }
       } catch (error) {
         stall.throwIfAborted()
+        // No other source would help, and repair must learn the cause.
+        if (hasCode(error, 'DISK_FULL')) throw error
         failures.push(
           `${this.#ports.nameOf(source)}: ${error instanceof Error ? error.message : String(error)}`,
         )

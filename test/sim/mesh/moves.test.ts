@@ -18,18 +18,22 @@ function filledMesh(seed: number): SimMesh {
   const mesh = new SimMesh({ seed, raft: raftDefaults, flushMs: 1, peersPerHost: 1 })
   for (let index = 0; index < PEERS; index++) mesh.add()
   settle(mesh)
+  putFiles(mesh, '/files')
+  settle(mesh)
+  return mesh
+}
+
+function putFiles(mesh: SimMesh, directory: string): void {
   const peers = mesh.world.running()
   let open = FILES
   for (let file = 0; file < FILES; file++) {
     const writer = new SimWriter(mesh.peer(peers[file % PEERS]!), mesh.checker)
-    run(writer.put(`/files/${file}`, [new Uint8Array(BLOCK_BYTES).fill(file)], false), outcome => {
+    run(writer.put(`${directory}/${file}`, [new Uint8Array(BLOCK_BYTES).fill(file)], false), outcome => {
       expect(outcome).toEqual({ ok: null })
       open--
     })
   }
   expect(mesh.world.time.runUntilTrue(() => open === 0, SETTLE_MS, 100)).toBe(true)
-  settle(mesh)
-  return mesh
 }
 
 /** Runs until all steady-state invariants hold and no repair is in progress. */
@@ -55,6 +59,28 @@ function movedBy(mesh: SimMesh, change: () => void): number {
   settle(mesh)
   return mesh.checker.copiedBytes - before
 }
+
+describe('a full disk', () => {
+  for (let seed = 1; seed <= runs(1, 6); seed++) {
+    it(`does not stop the drain of another peer, and gets its share once it has room (seed ${seed})`, () => {
+      const mesh = new SimMesh({ seed, raft: raftDefaults, flushMs: 1, peersPerHost: 1 })
+      for (let index = 0; index < PEERS; index++) mesh.add()
+      settle(mesh)
+      const [leader] = mesh.leaders()
+      const full = mesh.stores.get(leader!)!
+      full.fault = 'DISK_FULL'
+      putFiles(mesh, '/files')
+      const drained = mesh.drain(leader!)!
+      expect(drained).not.toBe(leader)
+      expect(mesh.world.time.runUntilTrue(() => !mesh.stores.has(drained), SETTLE_MS, 500)).toBe(true)
+      mesh.checker.assertPromises(mesh.world.time.nowMs)
+      expect([...mesh.stores.values()].flatMap(store => store.list())).toHaveLength(3 * FILES)
+      full.fault = undefined
+      settle(mesh)
+      expect(full.list().length).toBeGreaterThan(FILES / 2)
+    })
+  }
+})
 
 describe('a membership change moves at most 1.3 times the minimum number of bytes', () => {
   for (let seed = 1; seed <= runs(1, 6); seed++) {

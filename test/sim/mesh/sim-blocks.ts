@@ -114,6 +114,7 @@ export class SimBlocks {
         const found = sha256Of(reply.bytes)
         if (found !== sha256 && mutant.copiesUnverified !== true) continue
         const code = yield* this.#store(blockId, { bytes: reply.bytes, sha256: found })
+        if (code === 'DISK_FULL') return { ok: false, code }
         if (code !== undefined) continue
         checker.copiedBytes += reply.bytes.length
         return { ok: true }

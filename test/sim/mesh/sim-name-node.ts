@@ -192,11 +192,13 @@ export class SimNameNode {
       case 'copy': {
         const { blockId, to } = effect
         if (mutant.countsCopiesUnmade === true) return { type: 'copy-finished', blockId, to }
-        return { type: (yield* this.#copy(to, effect)) ? 'copy-finished' : 'copy-failed', blockId, to }
+        const reply = yield* this.#copy(to, effect)
+        if (reply.ok) return { type: 'copy-finished', blockId, to }
+        return { type: 'copy-failed', blockId, to, isFull: reply.code === 'DISK_FULL' }
       }
       case 'check': {
         const { blockId, peer } = effect
-        const good = mutant.dropsUnchecked === true || (yield* this.#copy(peer, effect))
+        const good = mutant.dropsUnchecked === true || (yield* this.#copy(peer, effect)).ok
         return { type: 'check-settled', blockId, peer, good }
       }
       case 'drop':
@@ -205,12 +207,15 @@ export class SimNameNode {
     }
   }
 
-  *#copy(to: PeerId, { blockId, sha256, from }: SimCalls['block-copy']['request']): Task<boolean> {
+  *#copy(
+    to: PeerId,
+    { blockId, sha256, from }: SimCalls['block-copy']['request'],
+  ): Task<Reply<'block-copy'>> {
     const { around, blocks, calls } = this.#init
     const request = { blockId, sha256, from }
-    const reply: Reply<'block-copy'> =
-      to === around.self ? yield* blocks.copy(request) : yield* calls.call(to, 'block-copy', request, COPY_MS)
-    return reply.ok
+    return to === around.self
+      ? yield* blocks.copy(request)
+      : yield* calls.call(to, 'block-copy', request, COPY_MS)
   }
 
   *#drop(blockId: BlockId, peer: PeerId): Task<void> {

@@ -43,6 +43,10 @@ export class RepairMesh {
   readonly #vouched = new Set<string>()
   /** Copying to these peers fails. */
   broken = new Set<PeerId>()
+  /** The disks of these peers take no further block. */
+  readonly full = new Set<PeerId>()
+  /** Copies that full disks have refused, by peer. */
+  readonly refused = new Map<PeerId, number>()
   readonly #options: Partial<RepairOptions>
   readonly #machine: typeof Repair
   #queue: RepairEffect[] = []
@@ -92,14 +96,16 @@ export class RepairMesh {
     return this.members.filter(each => each.state === 'alive').map(each => each.peerId)
   }
 
-  /** Writes a file with this many blocks to the live writers of their slots, as a put would. */
+  /** Writes a file with this many blocks to the live writers of their slots, as a put would. It skips full disks. */
   put(blocks: number): void {
     const fileId = asFileId((this.#files++).toString(16).padStart(32, '0'))
     const context = { index: ++this.#index, term: 1, timeMs: this.nowMs }
     this.namespace.apply({ type: 'begin-file', path: `/f${this.#files}`, fileId, leaseMs: 1_000 }, context)
     for (let index = 0; index < blocks; index++) {
       const slot = slotOf(fileId, index, this.slots.slotCount)
-      const holders = this.slots.writersOf(slot).filter(peer => this.alive().includes(peer))
+      const holders = this.slots
+        .writersOf(slot)
+        .filter(peer => this.alive().includes(peer) && !this.full.has(peer))
       const blockId = blockIdOf(fileId, index, '1')
       for (const peer of holders) this.disks.get(peer)!.add(blockId)
       const block = { index, blockId, sizeBytes: 10, sha256: SHA, holders }
@@ -173,14 +179,18 @@ export class RepairMesh {
         const source = effect.from.find(
           peer => this.alive().includes(peer) && this.disks.get(peer)!.has(blockId),
         )
-        const works = source !== undefined && this.alive().includes(to) && !this.broken.has(to)
+        const isFull = this.full.has(to) && !this.disks.get(to)!.has(blockId)
+        if (isFull) this.refused.set(to, (this.refused.get(to) ?? 0) + 1)
+        const works = !isFull && source !== undefined && this.alive().includes(to) && !this.broken.has(to)
         if (works) {
           this.disks.get(to)!.add(blockId)
           this.#rotten.delete(`${blockId} ${to}`)
           this.#vouched.add(`${blockId} ${to}`)
           this.copies++
         }
-        this.step({ type: works ? 'copy-finished' : 'copy-failed', blockId, to })
+        this.step(
+          works ? { type: 'copy-finished', blockId, to } : { type: 'copy-failed', blockId, to, isFull },
+        )
         break
       }
       case 'check': {
@@ -224,7 +234,11 @@ export class RepairMesh {
         const has = (peer: PeerId): boolean => this.disks.get(peer)!.has(blockId)
         if (!this.alive().some(has)) continue
         if (type === 'slot-move-promote') expect(added.filter(peer => !has(peer))).toEqual([])
-        else expect(row.owners.filter(has).length).toBeGreaterThanOrEqual(Math.min(3, this.#owning().length))
+        // An owner with a full disk is excused. The check of each deletion shows that enough replicas remain.
+        else
+          expect(
+            row.owners.filter(peer => has(peer) || this.refused.has(peer)).length,
+          ).toBeGreaterThanOrEqual(Math.min(3, this.#owning().length))
       }
     }
   }

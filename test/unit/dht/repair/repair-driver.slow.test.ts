@@ -117,6 +117,26 @@ describe('repair driver', () => {
     expect(await bytesOf(mesh.client('dan').get('/f'))).toEqual(Buffer.from(bytes))
   })
 
+  it('names a peer whose disk is full, repairs without it, and uses it again once it has room', async () => {
+    mesh = await DhtMesh.start([...FOUR, 'eve'], QUICK)
+    mesh.peer('eve').fs.setFree(-1)
+    await write('/f')
+    const repair = lead('ada')
+    mesh.kill('dan')
+    repair.onMembers(members())
+    const isOnOthers = (): boolean =>
+      mesh.namespace.blocksOf('/f').every(({ holders }) => holders.toSorted().join() === 'ada,bob,cyd')
+    await eventually(
+      'the others have all blocks',
+      () => isOnOthers() && mesh.slots.moving().length === 0,
+      10_000,
+    )
+    expect(repair.fullPeers()).toEqual(['eve'])
+    mesh.peer('eve').fs.setFree(undefined)
+    await eventually('the owners have all blocks', () => isWhole('/f', 3), 10_000)
+    expect(repair.fullPeers()).toEqual([])
+  })
+
   it('resumes an unfinished repair under a new leader', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     await write('/f')
