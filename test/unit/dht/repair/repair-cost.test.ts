@@ -48,6 +48,22 @@ describe('the work of repair', () => {
     expect(mesh.disks.get(asPeerId('peer6'))!.size).toBeGreaterThan(0)
   })
 
+  it('leaves a pending owner its replica, although the block has enough others', () => {
+    const mesh = settledMesh()
+    const newcomer = asPeerId('peer5')
+    mesh.broken.add(newcomer)
+    mesh.setMembers(members(6))
+    mesh.settle(1_000)
+    const { blockId, slot } = mesh.namespace
+      .blocksOf('/f1')
+      .find(block => mesh.slots.row(block.slot).pending.indexOf(newcomer) > 0)!
+    mesh.setReplication('/f1', 1)
+    mesh.addReplica(blockId, newcomer)
+    mesh.settle(1_000)
+    expect(mesh.slots.row(slot).pending).toContain(newcomer)
+    expect(mesh.namespace.blockOf(blockId)!.holders).toContain(newcomer)
+  })
+
   it('removes an excess replica while its slot moves', () => {
     const mesh = settledMesh()
     const newcomer = asPeerId('peer5')

@@ -112,6 +112,17 @@ const SCENARIOS: Record<string, (machine: Machine) => void> = {
       expect(holders.filter(peer => mesh.isRotten(blockId, peer))).toEqual([])
     }
   },
+  'a peer is drained while the only one that could replace it is full': machine => {
+    const mesh = new RepairMesh({}, machine)
+    mesh.setMembers(members(4))
+    mesh.settle(1_000)
+    mesh.full.add(asPeerId('peer1'))
+    mesh.put(40)
+    mesh.settle(1_000)
+    mesh.setMembers([{ ...member(0), weight: 0 }, ...members(4).slice(1)])
+    mesh.settle(5_000)
+    expect(mesh.fewestCopies()).toBe(3)
+  },
   'peers share hosts': machine => {
     const mesh = new RepairMesh({}, machine)
     const all = Array.from({ length: 8 }, (_, id) => ({ ...member(id), host: `host${id % 3}` }))
