@@ -177,11 +177,11 @@ export class SimMesh {
     })
   }
 
-  /** An operator's order at this peer; undefined when it would be refused. */
-  drain(at: PeerId): PeerId | undefined {
+  /** An operator's order at this peer to drain any member but `except`; undefined when it would be refused. */
+  drain(at: PeerId, except?: PeerId): PeerId | undefined {
     const { state } = this.peer(at).log
     const records = state.members.members()
-    const members = records.filter(each => each.state === 'up' && !each.draining)
+    const members = records.filter(each => each.state === 'up' && !each.draining && each.peerId !== except)
     const member = pick(this.world.random, members)
     if (member === undefined) return undefined
     try {

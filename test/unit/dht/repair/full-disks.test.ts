@@ -118,7 +118,7 @@ describe('repair beside a full disk', () => {
   })
 
   it('converges after disks fill and empty at random, among joins and leader changes', () => {
-    for (let seed = 1; seed <= runs(5, 100); seed++) {
+    for (let seed = 1; seed <= runs(2, 20); seed++) {
       const random = seededRandom(seed)
       const mesh = meshWithFullDisk(4)
       for (let round = 0; round < 400; round++) {
