@@ -138,7 +138,7 @@ export const votersDefaults = {
   silentMs: 2_000,
   /** How long a learner must be healthy before promotion; short, so that a new mesh is safe soon. */
   stableMs: 500,
-  /** A voter that is down this long is replaced, if there is a healthy learner. */
+  /** A voter that is down this long is replaced by a healthy learner, or removed if enough voters remain. */
   replaceAfterMs: 10_000,
 }
 export type VotersOptions = typeof votersDefaults

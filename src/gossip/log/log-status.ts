@@ -16,7 +16,7 @@ export interface LogStatus extends LeaderView {
   voters: PeerId[]
   /** False while that voter set is not committed yet. */
   votersCommitted: boolean
-  /** Voters wanted for the live peers; fewer means that the mesh is still growing its quorum. */
+  /** Voters wanted for the live permanent peers; fewer means that the mesh is still growing its quorum. */
   votersTarget: number
   commitIndex: number
   appliedIndex: number

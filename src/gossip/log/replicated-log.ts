@@ -6,7 +6,7 @@ import type { LogPosition } from '../messages.ts'
 import { RaftDriver, type ReplicatedLogInit } from './raft-driver.ts'
 import type { RaftRole } from '../raft/raft-types.ts'
 import type { RaftMachine } from '../raft/raft.machine.ts'
-import type { LivePeer } from '../raft/voters.machine.ts'
+import type { LivePeer } from '../raft/live-peer.ts'
 
 export interface WaitOptions extends AbortOptions {
   timeoutMs?: number

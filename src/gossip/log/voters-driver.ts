@@ -1,10 +1,10 @@
 import { slowdown, type Logger, type PeerId } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
 import type { SpaceState } from '../disk/disk-space.ts'
+import { isStaying, peersChanged, type LivePeer } from '../raft/live-peer.ts'
 import type { Fitness, RaftEvent } from '../raft/raft-types.ts'
 import type { RaftMachine } from '../raft/raft.machine.ts'
-import { stayingPeers, VotersMachine, votersTarget, transfereeOf } from '../raft/voters.machine.ts'
-import type { LivePeer } from '../raft/voters.machine.ts'
+import { VotersMachine, votersTargetOf, transfereeOf } from '../raft/voters.machine.ts'
 
 export interface VotersDriverInit {
   machine: RaftMachine
@@ -91,8 +91,8 @@ export class VotersDriver {
 
   peersChanged(live: readonly LivePeer[]): void {
     this.#live = [...live]
-    this.#target = votersTarget(stayingPeers(live))
-    this.#step({ type: 'peers-changed', peers: live.map(peer => peer.peerId) })
+    this.#target = votersTargetOf(live)
+    this.#step(peersChanged(live))
   }
 
   /** This peer is about to stop: it asks for no votes, and no leader hands over to it. */
@@ -134,7 +134,7 @@ export class VotersDriver {
   /** Transfers leadership if this peer is draining or its disk is nearly full. */
   #transferIfUnfit(nowMs: number): void {
     const machine = this.#machine
-    const draining = this.#live.some(({ peerId, draining }) => peerId === machine.self && draining === true)
+    const draining = this.#live.some(peer => peer.peerId === machine.self && !isStaying(peer))
     if ((this.#space === 'ok' && !draining) || nowMs < this.#transferAtMs) return
     const transferee = this.#transferee
     if (transferee === undefined) return

@@ -41,6 +41,8 @@ export interface RaftContext {
   slowdown: number
   /** The live peers, both voters and learners. */
   peers: ReadonlySet<PeerId>
+  /** Those of `peers` that may vanish at any time. */
+  temporaryPeers: ReadonlySet<PeerId>
   /** Whether learners get the log through the tree. */
   hasTree: boolean
 }

@@ -71,8 +71,8 @@ export type RaftEvent =
   | { type: 'read-requested'; id: string }
   /** The `persist` effect of this sequence number and all before it are durable. */
   | { type: 'persisted'; seq: number }
-  /** The live peers. The log is also replicated to those that do not vote, as learners. */
-  | { type: 'peers-changed'; peers: readonly PeerId[] }
+  /** The live peers. The log is also replicated to those that do not vote, as learners. `temporary` is a subset. */
+  | { type: 'peers-changed'; peers: readonly PeerId[]; temporary?: readonly PeerId[] }
   /** The learners that may be promoted, to which the leader replicates directly. */
   | { type: 'learners-nominated'; learners: readonly PeerId[] }
   /** Something on this peer waits for a committed entry. */

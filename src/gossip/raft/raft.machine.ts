@@ -91,6 +91,7 @@ export class RaftMachine implements RaftRules {
       awakeMs: nowMs,
       slowdown: 1,
       peers: new Set(),
+      temporaryPeers: new Set(),
       hasTree: false,
     }
     this.#election = new RaftElection(this.#context, state.hardState, random, {
@@ -325,7 +326,7 @@ export class RaftMachine implements RaftRules {
         this.#leading?.maybeCommit()
         break
       case 'peers-changed':
-        this.#tree.peersChanged(new Set(event.peers))
+        this.#tree.peersChanged(new Set(event.peers), new Set(event.temporary))
         break
       case 'learners-nominated':
         this.#leading?.nominate(event.learners)

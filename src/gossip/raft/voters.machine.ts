@@ -1,21 +1,12 @@
 import { invariant, type PeerId } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
+import { isPromotable, isStaying, type LivePeer } from './live-peer.ts'
 import { hasMajority } from './raft-quorum.ts'
 import type { PeerProgress } from './raft-types.ts'
+import { Topology } from './topology.ts'
 
-/** A live peer of the mesh, and where it runs: voters are spread over zones, then over hosts. */
-export interface LivePeer {
-  peerId: PeerId
-  host: string
-  /** @default none */
-  zone?: string
-  /** A draining peer is never promoted, and as a voter it is replaced first. @default false */
-  draining?: boolean
-  /** A temporary peer is never promoted, and does not count for the number of voters. @default false */
-  temporary?: boolean
-  /** A flapping peer is never promoted. @default false */
-  quarantined?: boolean
-}
+/** The fewest voters of which one may fail. Dead voters are not removed below this number. */
+const FAULT_TOLERANT_VOTERS = 3
 
 /** What the leader knows of the voters and the live peers. Only a leader runs this machine. */
 export interface VotersView {
@@ -44,27 +35,28 @@ export interface ProposeVoters {
   reason: string
 }
 
-/** The number of live peers that are not draining. */
-export function stayingPeers(live: readonly LivePeer[]): number {
-  return live.filter(peer => peer.draining !== true && peer.temporary !== true).length
-}
-
 /** 1 voter for up to two live peers, 3 for up to four, otherwise 5. More would only slow commits down. */
 export function votersTarget(live: number): number {
   if (live >= 5) return 5
   return live >= 3 ? 3 : 1
 }
 
+/** The number of voters that these live peers should have. */
+export function votersTargetOf(live: readonly LivePeer[]): number {
+  return votersTarget(live.filter(isStaying).length)
+}
+
 /**
  * Chooses the voters, like Consul's autopilot. Their number grows to its target in pairs of single-server changes, so
- * an even count, which adds no fault tolerance, is only transient. It never shrinks by itself: a voter that is dead or
- * lost its log is removed only when a learner is ready to replace it. The removal comes first, so that the promotion
- * does not need the failed voter. A draining voter can still vote, so its replacement is promoted first; so is a
- * learner that spreads the voters over more zones or hosts.
+ * an even count, which adds no fault tolerance, is only transient. A voter that is dead or lost its log is removed when
+ * a learner is ready to replace it. The removal comes first, so that the promotion does not need the failed voter. A
+ * dead voter is also removed without a replacement, if at least three remain and no fewer than the target. A draining
+ * voter can still vote, so its replacement is promoted first; so is a learner that spreads the voters more evenly over
+ * zones or hosts.
  */
 export class VotersMachine {
   readonly #options: VotersOptions
-  /** When each learner became eligible for promotion. */
+  /** Since when each learner has kept up with the log. */
   #fitSinceMs = new Map<PeerId, number>()
   /** Since when each voter has been gone. */
   #goneSinceMs = new Map<PeerId, number>()
@@ -105,9 +97,9 @@ export class VotersMachine {
     const { learners, spreads } = this.#rank(view)
     const isChangeWanted =
       spreads ||
-      voters.length !== votersTarget(stayingPeers(live)) ||
+      voters.length !== votersTargetOf(live) ||
       this.#goneSinceMs.size + this.#forgot.size > 0 ||
-      live.some(({ peerId, draining }) => draining === true && voters.includes(peerId))
+      leavingVoters(view).length > 0
     if (!isChangeWanted) return []
     const lagging = new Set(
       progress
@@ -121,11 +113,8 @@ export class VotersMachine {
   #rank({ voters, live, self }: VotersView): { learners: PeerId[]; spreads: boolean } {
     if (this.#ranking?.voters === voters && this.#ranking.live === live) return this.#ranking
     const topology = new Topology(live)
-    const learners = live
-      .filter(
-        ({ peerId, draining, quarantined, temporary }) =>
-          !voters.includes(peerId) && temporary !== true && draining !== true && quarantined !== true,
-      )
+    const ranked = live
+      .filter(peer => isPromotable(peer) && !voters.includes(peer.peerId))
       .map(({ peerId }) => ({
         peerId,
         spread: topology.spread([...voters, peerId]),
@@ -133,8 +122,10 @@ export class VotersMachine {
       }))
       .sort((a, b) => b.spread - a.spread || a.crowd - b.crowd || (a.peerId < b.peerId ? -1 : 1))
       .map(({ peerId }) => peerId)
-    const spreads = learners[0] !== undefined && topology.betterWith(voters, learners[0], self) !== undefined
-    this.#ranking = { voters, live, learners, spreads }
+    // The best learner to add is not always the best one to swap for a voter.
+    const first = topology.bestSwap(voters, ranked, self)?.learner
+    const learners = first === undefined ? ranked : [first, ...ranked.filter(peer => peer !== first)]
+    this.#ranking = { voters, live, learners, spreads: first !== undefined }
     return this.#ranking
   }
 
@@ -157,12 +148,7 @@ export class VotersMachine {
       const keepsUp = answered && live.has(peer) && silent <= silentMs && match >= lastIndex - trailingMax
       if (voters.includes(peer)) {
         if (lost === true) forgot.set(peer, { caughtUp: keepsUp })
-      } else if (
-        keepsUp &&
-        live.get(peer)?.temporary !== true &&
-        live.get(peer)?.draining !== true &&
-        live.get(peer)?.quarantined !== true
-      ) {
+      } else if (keepsUp) {
         fit.set(peer, this.#fitSinceMs.get(peer) ?? nowMs)
         if (lost === true) lostLogLearners.add(peer)
       }
@@ -193,10 +179,8 @@ export class VotersMachine {
     const topology = new Topology(live)
     const ready = this.#readyLearners(view, topology, nowMs)
     const best = ready[0]
-    const target = votersTarget(stayingPeers(live))
-    const leaving = live.flatMap(({ peerId, draining }) =>
-      draining === true && voters.includes(peerId) ? [peerId] : [],
-    )
+    const target = votersTargetOf(live)
+    const leaving = leavingVoters(view)
     const draining = leaving.find(voter => voter !== self) ?? leaving[0]
     const without = (voter: PeerId, reason: string): ProposeVoters =>
       propose(
@@ -207,6 +191,13 @@ export class VotersMachine {
     // A leader that drains hands over first, so it never removes itself.
     if (draining !== undefined && draining !== self && voters.length > target)
       return without(draining, `${draining} is draining, and ${target} voters are wanted of the others`)
+    // Dead voters that nobody replaces would use up the failures that the quorum tolerates.
+    const dead = this.#deadVoter(view, nowMs)
+    if (dead !== undefined && voters.length > Math.max(FAULT_TOLERANT_VOTERS, target))
+      return without(
+        dead,
+        `${dead} is gone, and the live peers need no more than ${voters.length - 1} voters`,
+      )
     // Even: half-way through growth or a replacement, perhaps another leader's.
     if (voters.length % 2 === 0) {
       if (voters.length >= 4 && voters.length > target && this.#goneSinceMs.size === 0) {
@@ -221,15 +212,14 @@ export class VotersMachine {
     if (lostLogVoter !== undefined && voters.length > 1)
       return without(lostLogVoter, `${lostLogVoter} lost its log, and cannot vote before that is settled`)
     if (best === undefined) return undefined
-    const dead = this.#deadVoter(view, nowMs)
     if (dead !== undefined && voters.length > 1)
       return without(dead, `${dead} is gone and ${best} stands ready`)
     if (draining !== undefined) return propose([...voters, best], `${best} takes the place of ${draining}`)
     if (voters.length < target && ready.length >= 2 && this.#goneSinceMs.size === 0)
-      return propose([...voters, best], `${live.length} live peers want ${target} voters`)
+      return propose([...voters, best], `the live peers want ${target} voters`)
     if (voters.length >= 3 && voters.length === target && this.#goneSinceMs.size === 0) {
-      const crowded = topology.betterWith(voters, best, self)
-      if (crowded !== undefined) return propose([...voters, best], `${best} is elsewhere than ${crowded}`)
+      const swap = topology.bestSwap(voters, ready, self)
+      return swap && propose([...voters, swap.learner], `${swap.learner} is elsewhere than ${swap.voter}`)
     }
     return undefined
   }
@@ -266,7 +256,7 @@ export class VotersMachine {
 
   /** Best first: never lost its log, then least crowded zone and host, then highest match index, then id. */
   #readyLearners(
-    { voters, progress, slowdown = 1 }: VotersView,
+    { voters, progress, live, slowdown = 1 }: VotersView,
     topology: Topology,
     nowMs: number,
   ): PeerId[] {
@@ -275,8 +265,9 @@ export class VotersMachine {
     const spreadWith = (peer: PeerId): number => topology.spread([...voters, peer])
     const sameHostCount = (peer: PeerId): number => topology.sameHostCount(voters, peer)
     const lost = (peer: PeerId): number => Number(this.#lostLogLearners.has(peer))
+    const promotable = new Set(live.filter(isPromotable).map(({ peerId }) => peerId))
     return [...this.#fitSinceMs]
-      .filter(([, since]) => nowMs - since >= this.#options.stableMs / slowdown)
+      .filter(([peer, since]) => promotable.has(peer) && nowMs - since >= this.#options.stableMs / slowdown)
       .map(([peer]) => peer)
       .sort(
         (a, b) =>
@@ -289,40 +280,8 @@ export class VotersMachine {
   }
 }
 
-/** Exceeds any number of voters, so that one more zone outweighs any number of hosts. */
-const ZONE_WEIGHT = 1_000
-
-/** The zones and hosts of the live peers. Other peers are ignored. */
-class Topology {
-  readonly #live: ReadonlyMap<PeerId, LivePeer>
-
-  constructor(live: readonly LivePeer[]) {
-    this.#live = new Map(live.map(peer => [peer.peerId, peer]))
-  }
-
-  /** Grows with the zones, then with the hosts, that the peers are on, then with how evenly they share the hosts. */
-  spread(peers: readonly PeerId[]): number {
-    const known = peers.flatMap(peer => this.#live.get(peer) ?? [])
-    const zones = new Set(known.map(({ zone = '' }) => zone))
-    const hosts = Map.groupBy(known, ({ zone = '', host }) => `${zone} ${host}`)
-    // Three of five voters on one host would take the quorum with them.
-    const mostOnOneHost = Math.max(1, ...hosts.values().map(({ length }) => length))
-    return zones.size * ZONE_WEIGHT + hosts.size + 1 / mostOnOneHost
-  }
-
-  /** How many of `peers` share a host with `peer`. */
-  sameHostCount(peers: readonly PeerId[], peer: PeerId): number {
-    const host = this.#live.get(peer)?.host
-    return peers.filter(other => this.#live.get(other)?.host === host).length
-  }
-
-  /** A voter whose replacement by `candidate` widens the spread. Never `self`, which would have to step down. */
-  betterWith(voters: readonly PeerId[], candidate: PeerId, self: PeerId): PeerId | undefined {
-    const now = this.spread(voters)
-    return voters.find(
-      voter => voter !== self && this.spread([...voters.filter(other => other !== voter), candidate]) > now,
-    )
-  }
+function leavingVoters({ voters, live }: VotersView): PeerId[] {
+  return live.filter(peer => !isStaying(peer) && voters.includes(peer.peerId)).map(({ peerId }) => peerId)
 }
 
 function propose(voters: PeerId[], reason: string): ProposeVoters {
@@ -335,11 +294,9 @@ export function transfereeOf(
   live: readonly LivePeer[],
   matchMin: number,
 ): PeerId | undefined {
-  const staying = new Set(
-    live.flatMap(peer => (peer.draining === true || peer.quarantined === true ? [] : [peer.peerId])),
-  )
+  const promotable = new Set(live.filter(isPromotable).map(({ peerId }) => peerId))
   return progress
     .filter(peer => peer.voter && peer.match >= matchMin && !peer.forgot && !peer.unfit)
-    .filter(peer => staying.has(peer.peer))
+    .filter(peer => promotable.has(peer.peer))
     .sort((a, b) => a.silentMs - b.silentMs)[0]?.peer
 }

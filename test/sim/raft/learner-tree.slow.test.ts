@@ -59,7 +59,13 @@ describe('the replication tree of learners', () => {
 
   it('changes few edges when a member leaves', () => {
     const peers = Array.from({ length: 200 }, (_, at) => asPeerId(`p${at}`))
-    const view = { peers, voters: peers.slice(0, 5), leader: peers[0], fanout: 6 }
+    const view = {
+      peers,
+      temporaryPeers: new Set<never>(),
+      voters: peers.slice(0, 5),
+      leader: peers[0],
+      fanout: 6,
+    }
     const after = { ...view, peers: peers.toSpliced(10, 1) }
     const moved = after.peers.slice(5).filter(peer => parentsOf(peer, view)[0] !== parentsOf(peer, after)[0])
     expect(moved.length).toBeLessThan(25)

@@ -1,6 +1,13 @@
 import type { PeerId } from '../../../src/base/index.ts'
 import { Membership } from '../../../src/gossip/membership/membership.machine.ts'
+import type { LivePeer } from '../../../src/gossip/raft/live-peer.ts'
 import { RaftMachine } from '../../../src/gossip/raft/raft.machine.ts'
+import {
+  VotersMachine,
+  type ProposeVoters,
+  type VotersEvent,
+  type VotersView,
+} from '../../../src/gossip/raft/voters.machine.ts'
 import type { MemberProgramInit } from '../membership/member-program.ts'
 import type { Mutant } from './raft-program.ts'
 
@@ -103,6 +110,45 @@ export const MUTANTS = {
 } satisfies Record<string, Mutant>
 
 export type MutantName = keyof typeof MUTANTS
+
+/** The same for the choice of voters. These bugs cost availability, because Raft keeps any choice safe. */
+export const VOTERS_MUTANTS = {
+  'promotes temporary peers': misreading(peer => ({ ...peer, temporary: false })),
+  'ignores zones': misreading(peer => ({ ...peer, zone: '' })),
+  'never removes a dead voter without a replacement': proposing((changes, { voters, live }) => {
+    const hasLearner = live.some(({ peerId, temporary }) => temporary !== true && !voters.includes(peerId))
+    return hasLearner ? changes : []
+  }),
+  'removes dead voters of the last three': proposing((changes, { voters, live, mayChange }) => {
+    const alive = voters.filter(voter => live.some(({ peerId }) => peerId === voter))
+    if (!mayChange || voters.length !== 3 || alive.length !== 2) return changes
+    return [{ type: 'propose-voters', voters: alive, reason: 'a mutant' }]
+  }),
+} satisfies Record<string, typeof VotersMachine>
+
+function misreading(change: (peer: LivePeer) => LivePeer): typeof VotersMachine {
+  const misread = (view: VotersView): VotersView => ({ ...view, live: view.live.map(change) })
+  return class extends VotersMachine {
+    override step(event: VotersEvent, nowMs: number): ProposeVoters[] {
+      return super.step(event.type === 'ticked' ? { ...event, view: misread(event.view) } : event, nowMs)
+    }
+
+    override nominees(view: VotersView): PeerId[] {
+      return super.nominees(misread(view))
+    }
+  }
+}
+
+function proposing(
+  instead: (changes: ProposeVoters[], view: VotersView) => ProposeVoters[],
+): typeof VotersMachine {
+  return class extends VotersMachine {
+    override step(event: VotersEvent, nowMs: number): ProposeVoters[] {
+      const changes = super.step(event, nowMs)
+      return event.type === 'ticked' ? instead(changes, event.view) : changes
+    }
+  }
+}
 
 /** The same for membership. */
 export const MEMBER_MUTANTS = {

@@ -2,6 +2,7 @@ import { pack, unpack } from '../../../src/base/index.ts'
 import type { ApplyContext, PeerId } from '../../../src/base/index.ts'
 import { votersDefaults } from '../../../src/gossip/config.ts'
 import type { RaftOptions } from '../../../src/gossip/config.ts'
+import { peersChanged, type LivePeer } from '../../../src/gossip/raft/live-peer.ts'
 import type {
   ProposalRefusal,
   RaftEffect,
@@ -12,7 +13,6 @@ import type {
 import { RaftMachine } from '../../../src/gossip/raft/raft.machine.ts'
 import type { RaftComponents } from '../../../src/gossip/raft/raft.machine.ts'
 import { VotersMachine, transfereeOf } from '../../../src/gossip/raft/voters.machine.ts'
-import type { LivePeer } from '../../../src/gossip/raft/voters.machine.ts'
 import type { FakeDisk } from '../fake-disk.ts'
 import type { RaftChecker } from './raft-checker.ts'
 import type { Program, Surroundings } from '../world.ts'
@@ -20,6 +20,7 @@ import type { Program, Surroundings } from '../world.ts'
 /** A planted bug: another machine, or a driver that breaks its contract. */
 export interface Mutant {
   machine?: new (components: RaftComponents) => RaftMachine
+  voters?: typeof VotersMachine
   /** What the disk gets to keep of a `persist`. */
   persist?: (effect: Extract<RaftEffect, { type: 'persist' }>) => Extract<RaftEffect, { type: 'persist' }>
   /** Messages leave without waiting for the disk. */
@@ -77,7 +78,7 @@ export class RaftProgram implements Program {
   /** Commands of clients by proposal id, and what reads must see by read id. */
   readonly #commands = new Map<number, number>()
   readonly #reads = new Map<string, number>()
-  readonly #autopilot = new VotersMachine(votersDefaults)
+  readonly #autopilot: VotersMachine
   #live: readonly LivePeer[] = []
   #full = false
   /** Undefined until the first tick: under a script, which sends none, no timer runs. */
@@ -100,6 +101,7 @@ export class RaftProgram implements Program {
       nowMs: around.nowMs(),
       wallMs: around.wallMs(),
     })
+    this.#autopilot = new (init.mutant?.voters ?? VotersMachine)(votersDefaults)
     this.#applied = this.machine.appliedIndex
     this.#lifeTag = `${self} ${random.next()}`
     if (disk.snapshot !== undefined) this.#restore(disk.snapshot.data)
@@ -123,7 +125,7 @@ export class RaftProgram implements Program {
 
   setLive(live: readonly LivePeer[]): void {
     this.#live = live
-    this.step({ type: 'peers-changed', peers: live.map(({ peerId }) => peerId) })
+    this.step(peersChanged(live))
   }
 
   receive(from: PeerId, payload: RaftPayload): void {

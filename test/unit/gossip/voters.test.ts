@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { asPeerId } from '../../../src/base/index.ts'
+import { asPeerId, below, seededRandom } from '../../../src/base/index.ts'
 import type { PeerId } from '../../../src/base/index.ts'
 import { votersDefaults } from '../../../src/gossip/config.ts'
-import { VotersMachine, votersTarget } from '../../../src/gossip/raft/voters.machine.ts'
+import { VotersMachine, votersTarget, votersTargetOf } from '../../../src/gossip/raft/voters.machine.ts'
 import type { VotersView } from '../../../src/gossip/raft/voters.machine.ts'
 
 /** A leader `a` whose log takes every change at once, in a mesh that the test changes. */
@@ -17,6 +17,7 @@ class Leader {
   zones = new Map<string, string>()
   draining = new Set<string>()
   quarantined = new Set<string>()
+  temporary = new Set<string>()
   /** Peers that lost their log, until a change of the voters names them. */
   forgot = new Set<string>()
   live: string[]
@@ -52,8 +53,22 @@ class Leader {
         zone: this.zones.get(peer) ?? '',
         draining: this.draining.has(peer),
         quarantined: this.quarantined.has(peer),
+        temporary: this.temporary.has(peer),
       })),
     }
+  }
+
+  /** Puts each group of peers into a zone of its own. */
+  inZones(...zones: string[]): this {
+    for (const zone of zones) for (const peer of zone) this.zones.set(peer, zone)
+    return this
+  }
+
+  /** The number of voters in each group of peers, in ascending order. */
+  votersIn(groups: string[]): number[] {
+    return groups
+      .map(group => this.voters.filter(voter => group.includes(voter)).length)
+      .sort((a, b) => a - b)
   }
 
   /** Ticks until `ms` have passed; changes happen at once. Returns the voter sets that were proposed. */
@@ -141,22 +156,31 @@ describe('voters', () => {
     expect(leader.run(votersDefaults.replaceAfterMs / 8 + 500)).toEqual(['ab', 'abd'])
   })
 
-  test('a dead voter is never removed when there is no learner to replace it', () => {
+  test('a dead voter of three is never removed when there is no learner to replace it', () => {
     const leader = new Leader('ab', 'abc')
     expect(leader.run(600_000)).toEqual([])
   })
 
-  test('five voters do not shrink when two of them die and there are no learners', () => {
+  test('five voters shrink to three after replaceAfterMs when two of them die and there are no learners', () => {
     const leader = new Leader('abc', 'abcde')
-    expect(leader.run(600_000)).toEqual([])
+    expect(leader.run(votersDefaults.replaceAfterMs)).toEqual([])
+    expect(leader.run(600_000)).toEqual(['abce', 'abc'])
+    leader.live = 'abcde'.split('')
+    expect(leader.run(2_000)).toEqual(['abcd', 'abcde'])
   })
 
-  test('with one learner for two dead voters, one is replaced and five remain', () => {
-    const leader = new Leader('abcf', 'abcde')
-    const steps = leader.run(60_000)
-    expect(steps).toHaveLength(2)
-    expect(leader.voters).toHaveLength(5)
-    expect(leader.voters).toContain('f')
+  test('with one learner for two dead voters, three voters remain for the four live peers', () => {
+    expect(new Leader('abcf', 'abcde').run(60_000)).toEqual(['abce', 'abc'])
+  })
+
+  test('when one of five voters dies, the three that remain are in different zones', () => {
+    expect(new Leader('abcd', 'abcde').inZones('ab', 'ce', 'd').run(60_000)).toEqual(['abcd', 'acd'])
+  })
+
+  test('a dead voter stays while five are wanted and its replacement is not ready', () => {
+    const leader = new Leader('abcdf', 'abcde')
+    leader.quarantined.add('f')
+    expect(leader.run(60_000)).toEqual([])
   })
 
   test('a voter that comes back in time is not replaced', () => {
@@ -205,8 +229,7 @@ describe('voters', () => {
       leader.live = [...leader.hosts.keys()]
       leader.run(10_000)
     }
-    const counts = hosts.map(host => leader.voters.filter(voter => host.includes(voter)).length)
-    expect(counts.toSorted((a, b) => a - b)).toEqual([1, 2, 2])
+    expect(leader.votersIn(hosts)).toEqual([1, 2, 2])
   })
 
   test('voters are rebalanced when one of three hosts has a majority', () => {
@@ -311,5 +334,68 @@ describe('voters', () => {
     expect(leader.voters).toContain('d')
     expect(leader.voters).toContain('a')
     expect(leader.run(60_000)).toEqual([])
+  })
+
+  test.for([
+    { zones: ['abc', 'def', 'ghi'], counts: [1, 2, 2] },
+    { zones: ['abcde', 'fg', 'h'], counts: [1, 2, 2] },
+    { zones: ['abcd', 'efg', 'h', 'i'], counts: [1, 1, 1, 2] },
+    { zones: ['abc', 'de', 'f', 'g', 'h', 'i'], counts: [0, 1, 1, 1, 1, 1] },
+    { zones: ['abcde', 'fghi'], counts: [2, 3] },
+  ])('the zones $zones get $counts voters, in whatever order their peers join', ({ zones, counts }) => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const random = seededRandom(seed)
+      const leader = new Leader('a').inZones(...zones)
+      const waiting = zones.join('').slice(1).split('')
+      while (waiting.length > 0) {
+        leader.live.push(...waiting.splice(below(random, waiting.length), 1))
+        leader.run(below(random, 1_500))
+      }
+      leader.run(2_000)
+      expect(leader.votersIn(zones)).toEqual(counts)
+      expect(leader.run(2_000)).toEqual([])
+    }
+  })
+
+  test("a majority in the leader's zone is broken up without removing the leader", () => {
+    const leader = new Leader('abcdef', 'abcde').inZones('abc', 'df', 'e')
+    expect(leader.run(60_000)).toEqual(['abcdef', 'acdef'])
+  })
+
+  test('an even spread over zones comes before the number of hosts', () => {
+    const leader = new Leader('abcdef', 'abcde').inZones('abc', 'df', 'e')
+    for (const peer of 'df') leader.hosts.set(peer, 'one')
+    expect(leader.run(60_000)).toEqual(['abcdef', 'acdef'])
+  })
+
+  test('a majority on one host is broken up by a learner of the larger of two zones', () => {
+    const leader = new Leader('abcdefgh', 'abcde').inZones('abch', 'defg')
+    for (const host of ['abc', 'defg']) for (const peer of host) leader.hosts.set(peer, host)
+    expect(leader.machine.nominees(leader.view())).toContain('h')
+    expect(leader.run(60_000)).toEqual(['abcdeh', 'acdeh'])
+  })
+
+  test('temporary peers are neither counted, nominated nor promoted, even in zones of their own', () => {
+    const leader = new Leader('abcxyz', 'abc').inZones('abc', 'x', 'y', 'z')
+    leader.temporary = new Set('xyz')
+    expect(votersTargetOf(leader.view().live)).toBe(3)
+    expect(leader.run(60_000)).toEqual([])
+    leader.live = 'abxyz'.split('')
+    expect(leader.run(60_000)).toEqual([])
+    expect(leader.machine.nominees(leader.view())).toEqual([])
+  })
+
+  test('the lost-log mark of a temporary peer is cleared too', () => {
+    const leader = new Leader('abcx', 'abc')
+    leader.temporary.add('x')
+    leader.forgot.add('x')
+    expect(leader.run(5_000)).toEqual(['abc'])
+    expect(leader.forgot.size).toBe(0)
+  })
+
+  test('a voter that returns as a temporary peer gives up its vote', () => {
+    const leader = new Leader('abcd', 'abc')
+    leader.temporary.add('c')
+    expect(leader.run(5_000)).toEqual(['abcd', 'abd'])
   })
 })

@@ -5,6 +5,7 @@ const PARENTS_MAX = 3
 
 export interface TreeView {
   peers: readonly PeerId[]
+  temporaryPeers: ReadonlySet<PeerId>
   voters: readonly PeerId[]
   leader: PeerId | undefined
   fanout: number
@@ -13,11 +14,13 @@ export interface TreeView {
 /**
  * The peers that a learner may subscribe to, best first. The followers are the roots of the tree. The learners, ordered
  * by id, fill levels that grow by `fanout`, and choose from the level above by rendezvous hashing, so that a change of
- * members moves few edges. The leader is the last resort.
+ * members moves few edges. The leader is the last resort. Temporary peers come after all permanent ones, which
+ * therefore never depend on them.
  */
-export function parentsOf(self: PeerId, { peers, voters, leader, fanout }: TreeView): PeerId[] {
+export function parentsOf(self: PeerId, view: TreeView): PeerId[] {
+  const { peers, voters, leader, fanout } = view
   const followers = voters.filter(voter => voter !== leader && peers.includes(voter))
-  const before = peers.filter(peer => peer < self && !voters.includes(peer)).sort()
+  const before = learnersBefore(self, view)
   let above: PeerId[] = []
   for (
     let width = Math.max(voters.length - 1, 1) * fanout;
@@ -27,6 +30,13 @@ export function parentsOf(self: PeerId, { peers, voters, leader, fanout }: TreeV
     above = before.splice(0, width)
   const parents = [...ranked(self, above).slice(0, PARENTS_MAX), ...ranked(self, followers)]
   return leader === undefined || leader === self ? parents : [...parents, leader]
+}
+
+function learnersBefore(self: PeerId, { peers, temporaryPeers, voters }: TreeView): PeerId[] {
+  const learners = peers.filter(peer => !voters.includes(peer)).sort()
+  const permanent = learners.filter(peer => !temporaryPeers.has(peer))
+  if (!temporaryPeers.has(self)) return permanent.filter(peer => peer < self)
+  return [...permanent, ...learners.filter(peer => temporaryPeers.has(peer) && peer < self)]
 }
 
 function ranked(self: PeerId, peers: readonly PeerId[]): PeerId[] {

@@ -69,14 +69,14 @@ export class RaftSubscriber {
 
   /** Called after each event, to follow changes of the members, the voters and the leader. */
   update(): void {
-    const { self, peers, log, hasTree, options } = this.#context
+    const { self, peers, temporaryPeers, log, hasTree, options } = this.#context
     const leader = this.#election.leader ?? this.#lastLeader
     this.#lastLeader = leader
     const isInTree = hasTree && this.position !== undefined
     const inputs = [isInTree, peers, log.voters, leader]
     if (inputs.every((input, at) => input === this.#inputs[at])) return
     this.#inputs = inputs
-    const view = { peers: [...peers], voters: log.voters, leader, fanout: options.treeFanout }
+    const view = { peers: [...peers], temporaryPeers, voters: log.voters, leader, fanout: options.treeFanout }
     this.#parents = isInTree ? parentsOf(self, view) : []
     if (this.#parent === undefined || !this.#parents.includes(this.#parent)) this.#attach(this.#parents[0])
   }

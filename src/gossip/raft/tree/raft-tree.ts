@@ -40,10 +40,11 @@ export class RaftTree {
     this.#forwarder.assertInvariants()
   }
 
-  peersChanged(peers: ReadonlySet<PeerId>): void {
+  peersChanged(peers: ReadonlySet<PeerId>, temporary: ReadonlySet<PeerId>): void {
     const context = this.#context
     const added = [...peers].filter(peer => !context.peers.has(peer))
     context.peers = peers
+    context.temporaryPeers = temporary
     context.hasTree = peers.size > context.options.directPeersMax
     this.#forwarder.peersChanged()
     this.#leading()?.peersChanged(added)
