@@ -45,6 +45,8 @@ export interface FileServicePorts {
   /** The members as placement sees them, dead or alive. */
   peers(): readonly RingPeer[]
   isAlive(peer: PeerId): boolean
+  /** Whether the member only runs tasks. @default none does */
+  isTemporary?(peer: PeerId): boolean
   nameOf(peer: PeerId): string
   /** Index of the last entry applied here. */
   appliedIndex(): number
@@ -63,6 +65,16 @@ export function accepted<Answer extends { ok: true }>(
 ): Answer {
   if (!result.ok) throw fromWire(result.error)
   return result
+}
+
+/** The live members that count for the replication factor. A temporary peer can never take a missing replica. */
+export function livePermanentPeers(
+  ports: Pick<FileServicePorts, 'peers' | 'isAlive' | 'isTemporary'>,
+): PeerId[] {
+  return ports
+    .peers()
+    .map(({ peerId }) => peerId)
+    .filter(peer => ports.isAlive(peer) && ports.isTemporary?.(peer) !== true)
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { hasCode, sleep, type BlockId, type PeerId, inParallel } from '../../base/index.ts'
 import type { BlockHealth } from '../health/block-health.ts'
-import type { FileServicePorts } from '../file-ports.ts'
+import { livePermanentPeers, type FileServicePorts } from '../file-ports.ts'
 import {
   fileCheck,
   fileVerify,
@@ -74,7 +74,7 @@ export class FileChecker {
     const { path, startAfter, startBlock = 0, filesMax = PAGE_MAX } = head
     const blocksMax = head.blocks === true ? LISTED_BLOCKS_MAX : BLOCKS_MAX
     const namespace = this.#ports.namespace()
-    const livePeers = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId)).length
+    const livePeers = livePermanentPeers(this.#ports).length
     const files: CheckedFile[] = []
     let blocksSeen = 0
     let next = startAfter

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { ShoalError, withDeadline, type PeerId, type Revision } from '../../base/index.ts'
-import { replicaTargets, type FileServicePorts } from '../file-ports.ts'
+import { livePermanentPeers, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { replicationStatus, type ReplicationHealth } from '../messages/block-messages.ts'
 import { fileLocate, fileLocateSmall, type LocatedBlock } from '../messages/file-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
@@ -91,7 +91,7 @@ export function serveNamespace(ports: FileServicePorts): void {
 
 function locate(ports: FileServicePorts, block: BlockStatus, next?: BlockStatus): LocatedBlock {
   const isAlive = (peer: PeerId): boolean => ports.isAlive(peer)
-  const livePeers = ports.peers().filter(peer => isAlive(peer.peerId)).length
+  const livePeers = livePermanentPeers(ports).length
   const alive = block.holders.filter(isAlive)
   const place: LocatedBlock = {
     index: block.index,
@@ -115,11 +115,10 @@ function locate(ports: FileServicePorts, block: BlockStatus, next?: BlockStatus)
 
 /** Computes replication health from the local replicated state and peer liveness. */
 function replicationHealth(
-  ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive'>,
+  ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive' | 'isTemporary'>,
   worstMax = 100,
 ): ReplicationHealth {
-  const livePeers = ports.peers().filter(peer => ports.isAlive(peer.peerId))
-  const live: ReadonlySet<PeerId> = new Set(livePeers.map(peer => peer.peerId))
+  const live = new Set(livePermanentPeers(ports))
   const namespace = ports.namespace()
   const { underReplicated, missing, short } = namespace.replicaCounts(live)
   return {

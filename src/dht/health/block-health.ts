@@ -1,6 +1,6 @@
 import { ShoalError, type PeerId, type Transport } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
-import type { FileServicePorts } from '../file-ports.ts'
+import { livePermanentPeers, type FileServicePorts } from '../file-ports.ts'
 import type { ReadCounts } from '../transfer/hedge-policy.ts'
 import {
   blockCheck,
@@ -112,12 +112,11 @@ export class BlockHealth implements AsyncDisposable {
     }
   }
 
-  /** Collects the store health of all live peers. */
+  /** Collects the store health of all live permanent peers. */
   async ofMesh(signal?: AbortSignal): Promise<MeshHealth> {
     const { transport } = this.#ports
-    const livePeers = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId))
     const peers = await Promise.all(
-      livePeers.map(async ({ peerId }) => {
+      livePermanentPeers(this.#ports).map(async peerId => {
         const named = { peer: peerId, name: this.#ports.nameOf(peerId) }
         try {
           if (peerId === transport.self) return { ...named, health: await this.status() }

@@ -3,7 +3,7 @@ import { parseBlockId } from '../block-id.ts'
 import type { BlockVerifyOptions } from '../store/block-store.ts'
 import type { CopyOptions, CopyRequest } from '../transfer/block-service.ts'
 import { NAMESPACE_DEFAULTS, type FileOptions } from '../config.ts'
-import { accepted, type FileServicePorts } from '../file-ports.ts'
+import { accepted, livePermanentPeers, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
 import { slotOf } from '../slots/ring.ts'
 import type { ReplicaVerdict, StoreHealth } from '../messages/block-messages.ts'
@@ -205,7 +205,7 @@ export class ReplicaRepairer {
     const block = this.recordOf(blockId)
     if (block === undefined) return !this.#ports.namespace().isReferenced(blockId)
     const { self } = this.#ports.transport
-    const livePeers = this.#ports.peers().filter(peer => this.#ports.isAlive(peer.peerId)).length
+    const livePeers = livePermanentPeers(this.#ports).length
     const good = block.holders.filter(peer => peer !== self && this.#ports.isAlive(peer)).length
     return good >= Math.min(block.replication, Math.max(livePeers - 1, 1))
   }

@@ -65,6 +65,7 @@ export function filePorts(parts: {
     slots: () => state.slots,
     peers: () => members.placed().filter(member => member.state !== 'left'),
     isAlive: peer => members.isAlive(peer),
+    isTemporary: peer => members.isTemporary(peer),
     nameOf,
     appliedIndex: () => meshLog.log.status().appliedIndex,
     asOf: () => meshLog.log.asOf(),
