@@ -46,8 +46,10 @@ export { isRunning, signalProcess, type ProcessRun } from './disk/process-identi
 export { lockHolder } from './disk/process-lock.ts'
 export { connectivityOf, type Connectivity } from './status/connectivity.ts'
 export { pairLines, someNames } from './status/pair-lines.ts'
+export { healthNotes } from './status/health-notes.ts'
 export {
   LISTED_PEERS_MAX,
+  permanentPeers,
   replicaWarnings,
   peerWarnings,
   type HealthWarning,

@@ -92,7 +92,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       disk: 'disk-log-store disk-space log-damage log-salvage log-store',
       membership: 'member-table members.machine membership-driver',
     },
-    { raft: 'raft-types raft.machine voters.machine' },
+    { raft: 'live-peer raft-types raft.machine voters.machine' },
   ],
   'src/gossip/raft': [{ tree: '*' }],
   'src/net': [
@@ -110,7 +110,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       client:
         'accept-invitation attach client-access connect file-search find-mesh invite kept-connection leader-retry mesh mesh-control option-names rotate-key',
     },
-    { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
+    { status: 'connectivity health-notes health-warnings members-view pair-lines peer-reporter peer-status' },
     {
       executor: 'cache/replica-targets executor executor-options results/store-part',
       jobs: 'flush-history version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',

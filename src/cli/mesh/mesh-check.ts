@@ -1,4 +1,4 @@
-import { connectivityOf, type MeshReport } from '../../node/control.ts'
+import { connectivityOf, healthNotes, type MeshReport } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import { describeLeader, replicationProblems, health, slowLinks, healthWarningLines } from './mesh-status.ts'
 import type { Settings } from '../settings.ts'
@@ -11,7 +11,7 @@ export interface Check {
   state: keyof typeof EXITS
   /** Problems, most severe first. */
   reasons: string[]
-  /** Slow links, which do not affect `state`. Absent when there are none. */
+  /** Slow links, zones, and the problems of temporary peers, which do not affect `state`. Absent when there are none. */
   notes?: string[]
 }
 
@@ -41,6 +41,7 @@ export function checkOf(report: MeshReport): Check {
   if (leader === undefined) critical.push(leads!, safety!)
   else if (voters.length < votersTarget || connectivityOf(report).mayBeLost < spare) degraded.push(safety!)
   for (const member of members) {
+    if (member.temporary === true) continue
     const isHealthy = member.state === 'left' || (member.state === 'up' && member.liveness === 'alive')
     if (!isHealthy || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)
   }
@@ -48,6 +49,6 @@ export function checkOf(report: MeshReport): Check {
   if (problems.length > 0) (files.missing > 0 ? critical : degraded).push(`replicas: ${problems.join('; ')}`)
   degraded.push(...healthWarningLines(report).filter(line => line !== ''))
   const state = critical.length > 0 ? 'critical' : degraded.length > 0 ? 'degraded' : 'well'
-  const notes = slowLinks(report)
+  const notes = [...slowLinks(report), ...healthNotes(report)]
   return { state, reasons: [...critical, ...degraded], ...(notes.length > 0 && { notes }) }
 }

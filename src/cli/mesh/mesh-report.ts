@@ -1,9 +1,10 @@
 import { byName, counted, humanBytes, humanMs } from '../../base/units.ts'
-import type { MeshReport, PeerStatus, PeerVitals } from '../../node/control.ts'
+import { permanentPeers, type MeshReport, type PeerStatus, type PeerVitals } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import {
   describeLeader,
   health,
+  noteLines,
   resourcesOf,
   shortAddress,
   statusJson,
@@ -28,7 +29,7 @@ export async function showReport(settings: Settings): Promise<void> {
 export function describePeers(report: MeshReport): string {
   const { status } = report
   const vitals = vitalsOf(report)
-  const stores = [...vitals.values()].map(({ store }) => store)
+  const stores = permanentPeers(report.peers).flatMap(peer => peer.vitals?.store ?? [])
   const sum = (key: 'blocks' | 'corrupt' | 'missing'): number =>
     stores.reduce((total, store) => total + store[key], 0)
   const { usedBytes: used, freeBytes: free } = diskTotals(stores)
@@ -50,17 +51,19 @@ export function describePeers(report: MeshReport): string {
   const present = status.members
     .filter(({ state }) => state !== 'left')
     .toSorted((a, b) => byName(a.name, b.name))
-  const left = status.members.filter(({ state }) => state === 'left').map(({ name }) => name)
+  const left = status.members
+    .filter(({ state, temporary }) => state === 'left' && temporary !== true)
+    .map(({ name }) => name)
   const lines = [...describeLeader(report), '', whole]
   for (const member of present) lines.push('', describePeer(member, vitals.get(member.peerId)))
   if (left.length > 0) lines.push('', colors.dim(`left: ${left.toSorted(byName).join(', ')}`))
-  lines.push(...healthWarningLines(report))
+  lines.push(...healthWarningLines(report), ...noteLines(report))
   return lines.join('\n')
 }
 
 function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): string {
-  const { name, role, host, zone, weight, addresses, peerId } = member
-  const head = `${colors.bold(name)}: ${health(member)}, ${role}`
+  const { name, role, host, zone, weight, addresses, peerId, temporary } = member
+  const head = `${colors.bold(name)}: ${health(member)}, ${temporary === true ? 'temporary' : role}`
   const place = zone === undefined ? host : `${host}, zone ${zone}`
   const known: Fact[] = [
     ['host', place],

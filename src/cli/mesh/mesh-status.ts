@@ -3,6 +3,8 @@ import { amountOf, resourcesText } from '../../base/resources.ts'
 import { byName, counted, humanBytes, humanMs } from '../../base/units.ts'
 import {
   connectivityOf,
+  healthNotes,
+  permanentPeers,
   LISTED_PEERS_MAX,
   someNames,
   replicaWarnings,
@@ -53,8 +55,14 @@ export async function showStatus(options: StatusOptions, settings: Settings): Pr
 /** The status with the reports of all peers beside it. */
 export function statusJson(
   report: MeshReport,
-): PeerStatus & { peers: MeshReport['peers']; connectivity: Connectivity } {
-  return { ...report.status, peers: report.peers, connectivity: connectivityOf(report) }
+): PeerStatus & { peers: MeshReport['peers']; connectivity: Connectivity; notes?: string[] } {
+  const notes = healthNotes(report)
+  return {
+    ...report.status,
+    peers: report.peers,
+    connectivity: connectivityOf(report),
+    ...(notes.length > 0 && { notes }),
+  }
 }
 
 /** `shoal leader`. @throws NO_QUORUM when the attached peer knows none. */
@@ -75,8 +83,13 @@ export async function showLeader(settings: Settings): Promise<void> {
   })
 }
 
+/** Temporary peers that have left are omitted, since an autoscaler leaves many behind. */
 export function describeReport(report: StatusReport): string {
-  return report.status.members.length > LISTED_PEERS_MAX ? describeLarge(report) : describeAll(report)
+  const members = report.status.members.filter(
+    ({ state, temporary }) => state !== 'left' || temporary !== true,
+  )
+  const describe = members.length > LISTED_PEERS_MAX ? describeLarge : describeAll
+  return describe({ ...report, status: { ...report.status, members } })
 }
 
 function describeAll(report: StatusReport): string {
@@ -92,6 +105,7 @@ function describeAll(report: StatusReport): string {
     ...failedSchedules(report),
     ...failedStreams(report),
     ...healthWarningLines(report),
+    ...noteLines(report),
     '',
     seenBy(report.status),
   ].join('\n')
@@ -101,7 +115,8 @@ function describeAll(report: StatusReport): string {
 function describeLarge(report: StatusReport): string {
   const { status } = report
   const present = status.members.filter(({ state }) => state !== 'left')
-  const unwell = [...Map.groupBy(present, health)].filter(([state]) => state !== 'up')
+  const permanent = present.filter(({ temporary }) => temporary !== true)
+  const unwell = [...Map.groupBy(permanent, health)].filter(([state]) => state !== 'up')
   const warnings = peerWarnings(report).toSorted((a, b) => a.level.localeCompare(b.level))
   const problems = [
     ...(status.leader === undefined ? [colors.red('no peer leads')] : []),
@@ -120,6 +135,7 @@ function describeLarge(report: StatusReport): string {
     ...(problems.length > 0
       ? problems
       : [colors.green(`no problems: ${counted(present.length, 'peer')} up`)]),
+    ...noteLines(report),
     '',
     ...describeLeader(report),
     '',
@@ -218,13 +234,14 @@ function describeFiles({ status, peers }: MeshReport): string[] {
   else if (parts.length === 0) {
     const silent = new Set(peers.flatMap(({ peerId, vitals }) => (vitals === undefined ? [peerId] : [])))
     const isCertain = members.every(
-      ({ peerId, state, liveness }) => state !== 'up' || (liveness === 'alive' && !silent.has(peerId)),
+      ({ peerId, state, liveness, temporary }) =>
+        state !== 'up' || temporary === true || (liveness === 'alive' && !silent.has(peerId)),
     )
     parts.push(isCertain ? green('all there') : 'none is known to be lost, but not all peers answer')
   }
   lines.push(`replicas: ${parts.join('; ')}`)
   if (files.slotsMoving > 0) lines.push(`slots: ${files.slotsMoving} moving`)
-  const stores = peers.flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
+  const stores = permanentPeers(peers).flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
   const { usedBytes: used, freeBytes: free } = diskTotals(stores)
   if (stores.length > 0)
     lines.push(
@@ -264,6 +281,11 @@ function localProcesses({ status: { members }, peers }: MeshReport): string[] {
 
 export function healthWarningLines(report: MeshReport): string[] {
   const lines = peerWarnings(report).map(colored)
+  return lines.length === 0 ? [] : ['', ...lines]
+}
+
+export function noteLines(report: MeshReport): string[] {
+  const lines = healthNotes(report).map(note => `note: ${note}`)
   return lines.length === 0 ? [] : ['', ...lines]
 }
 
@@ -317,7 +339,8 @@ export function shortAddress(address = ''): string {
 }
 
 /** A member that has left has no role in the log. */
-function roleOf({ role, state }: MemberStatus): string {
+function roleOf({ role, state, temporary }: MemberStatus): string {
+  if (temporary === true) return 'temporary'
   if (state === 'left') return ''
   return role === 'leader' ? colors.green(role) : role
 }
@@ -327,8 +350,10 @@ export function vitalsOf({ peers }: MeshReport): Map<string, PeerVitals> {
 }
 
 /** The state of a member in the log, and what gossip sees now, where that differs. */
-export function health({ state, liveness, quarantined, draining }: MemberStatus): string {
-  const { yellow, red, dim, cyan } = colors
+export function health({ state, liveness, quarantined, draining, temporary }: MemberStatus): string {
+  const { dim, cyan } = colors
+  // The loss of a temporary peer is no cause for alarm.
+  const { yellow, red } = temporary === true ? { yellow: dim, red: dim } : colors
   if (state === 'left') return dim('left')
   if (state === 'up' && liveness === 'alive') {
     if (draining) return cyan('draining')

@@ -9,8 +9,15 @@ const WARNINGS_MAX = 6
 /** The leader and the attached peer, then unhealthy members, then the busiest. */
 export function notableMembers({ status, peers }: MeshReport): PeerStatus['members'] {
   const cores = new Map(peers.map(({ peerId, vitals }) => [peerId, vitals?.cpuCores]))
-  const rank = ({ peerId, liveness, quarantined, draining }: PeerStatus['members'][number]): number => {
+  const rank = ({
+    peerId,
+    liveness,
+    quarantined,
+    draining,
+    temporary,
+  }: PeerStatus['members'][number]): number => {
     if (peerId === status.leader || peerId === status.peerId) return 0
+    if (temporary === true) return 2
     return liveness !== 'alive' || quarantined || draining || cores.get(peerId) === undefined ? 1 : 2
   }
   return status.members

@@ -5,6 +5,8 @@ import type { MeshReport, DegradedLink } from '../messages/report-messages.ts'
 export interface DegradedPair extends Omit<DegradedLink, 'peer'> {
   /** The names of the two peers. */
   peers: [string, string]
+  /** Set if one of them is temporary, so that neither data nor the quorum depends on the link. */
+  temporary?: true
 }
 
 /** The degraded links, and their effect on the quorum. */
@@ -35,7 +37,13 @@ export function connectivityOf(report: MeshReport): Connectivity {
   const names = new Map(members.map(({ peerId, name }) => [peerId, name]))
   const nameOf = (peer: string): string => names.get(peer) ?? peer.slice(-6)
   const alive = new Set(members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])))
-  const edges = edgesOf(report).filter(({ ends }) => ends.every(peer => alive.has(peer)))
+  const temporary = new Set(members.flatMap(member => (member.temporary === true ? [member.peerId] : [])))
+  const answered = new Set(
+    report.peers.flatMap(({ peerId, vitals }) => (vitals === undefined ? [] : [peerId])),
+  )
+  // The links to a temporary peer that has vanished break before gossip suspects it.
+  const isPresent = (peer: string): boolean => alive.has(peer) && (answered.has(peer) || !temporary.has(peer))
+  const edges = edgesOf(report).filter(({ ends }) => ends.every(isPresent))
   const starved = new Set(
     report.peers.flatMap(({ peerId, vitals }) => (vitals?.wasOverloaded === true ? [peerId] : [])),
   )
@@ -47,7 +55,12 @@ export function connectivityOf(report: MeshReport): Connectivity {
     .map(({ ends: [a, b], relay, ...rest }): DegradedPair => {
       const [x, y] = [nameOf(a), nameOf(b)]
       const peers: DegradedPair['peers'] = byName(x, y) <= 0 ? [x, y] : [y, x]
-      return { peers, ...rest, ...(relay !== undefined && { relay: nameOf(relay) }) }
+      return {
+        peers,
+        ...rest,
+        ...(relay !== undefined && { relay: nameOf(relay) }),
+        ...((temporary.has(a) || temporary.has(b)) && { temporary: true }),
+      }
     })
     .sort((a, b) => byName(a.peers[0], b.peers[0]) || byName(a.peers[1], b.peers[1]))
   const here = voters.filter(voter => alive.has(voter))

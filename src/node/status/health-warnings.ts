@@ -15,13 +15,13 @@ export const LISTED_PEERS_MAX = 20
 const warn = (text: string): HealthWarning => ({ level: 'warn', text })
 const bad = (text: string): HealthWarning => ({ level: 'bad', text })
 
-/** Warnings about peers and the links between them. */
+/** Warnings about permanent peers and the links between them, and about mixed versions. */
 export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
   const found: HealthWarning[] = []
   const alive = new Set(
     status.members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])),
   )
-  for (const { name, peerId, vitals, behind } of peers) {
+  for (const { name, peerId, vitals, behind } of permanentPeers(peers)) {
     if (behind !== undefined)
       found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
     if (vitals !== undefined) found.push(...ofPeer(name, vitals))
@@ -35,11 +35,16 @@ export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
   ]
 }
 
+/** The peers that hold the data and the votes. */
+export function permanentPeers(peers: MeshReport['peers']): MeshReport['peers'] {
+  return peers.filter(({ temporary }) => temporary !== true)
+}
+
 /** Slow links are omitted, because they put nothing at risk. */
 function linkWarnings(report: MeshReport): HealthWarning[] {
-  const { pairs } = connectivityOf(report)
+  const pairs = connectivityOf(report).pairs.filter(({ temporary }) => temporary !== true)
   // A missing leader has its own warning.
-  const cutOff = report.peers.filter(
+  const cutOff = permanentPeers(report.peers).filter(
     ({ vitals }) => report.status.leader !== undefined && missesLeader(vitals),
   )
   const names = someNames(cutOff.map(({ name }) => name))

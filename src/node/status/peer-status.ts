@@ -1,5 +1,10 @@
 import { hasLabels, type Clock, type Resources, type Transport, withDeadline } from '../../base/index.ts'
-import type { FileServicePorts, ReplicaCounts, StoreHealth } from '../../dht/index.ts'
+import {
+  livePermanentPeers,
+  type FileServicePorts,
+  type ReplicaCounts,
+  type StoreHealth,
+} from '../../dht/index.ts'
 import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { flushHistory } from '../jobs/flush-history.ts'
@@ -16,7 +21,10 @@ export interface StatusParts {
   transport: Transport
   meshLog: MeshLog
   membership: MembershipDriver
-  files: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive' | 'nameOf' | 'store'>
+  files: Pick<
+    FileServicePorts,
+    'namespace' | 'slots' | 'peers' | 'isAlive' | 'isTemporary' | 'nameOf' | 'store'
+  >
   /** Health of this peer's own blocks. */
   blocks(): Promise<StoreHealth>
   newMesh: { state: PeerStatus['forming']; votersMin: number }
@@ -57,8 +65,7 @@ async function catchUp(meshLog: MeshLog): Promise<void> {
 
 /** The replication health of all blocks, counting only live holders. */
 export function replicaCounts(files: StatusParts['files']): ReplicaCounts {
-  const live = files.peers().flatMap(({ peerId }) => (files.isAlive(peerId) ? [peerId] : []))
-  return files.namespace().replicaCounts(new Set(live))
+  return files.namespace().replicaCounts(new Set(livePermanentPeers(files)))
 }
 
 /** The time since the last contact with a leader. Omitted if the peer lost its log, which is reported instead. */

@@ -167,15 +167,24 @@ test('while all holders of a file are dead, its read error and fsck name them an
   expect(text.stdout).toMatch(/^\/moved-\w+: 1 partition MISSING/)
   for (const name of dead) expect(text.stdout).toMatch(new RegExp(`0 of 3 replicas; .*${name}.* are down`))
 
-  const shown = (await run('status', ...via)).stdout
-  expect(shown).toMatch(/^5 voters .*: p\d, p\d are not reachable; the mesh stops if one more fails$/m)
+  // The two dead voters give up their votes.
+  const shown = await waitFor(
+    'three voters',
+    async () => {
+      const { stdout } = await run('status', ...via)
+      return /^3 voters .*: ready; 1 may be lost$/m.test(stdout) ? stdout : undefined
+    },
+    60_000,
+  )
   expect(shown).toMatch(/^replicas: \d+ partitions? missing \(shoal fs fsck \/ lists them\)/m)
 
   // With all of them back everything is as it was.
   await mesh.up()
   await waitFor('a healthy mesh', async () => (await fsck('/')).verdict === 'healthy', 90_000)
   expect((await run('fs', 'cat', moved)).stdout).toMatch(/^(file \d+\n){100}$/)
-  expect((await run('status')).stdout).toMatch(/^5 voters \(.*\): ready; 2 may be lost$/m)
+  await waitFor('five voters', async () =>
+    /^5 voters \(.*\): ready; 2 may be lost$/m.test((await run('status')).stdout),
+  )
   expect(await run('fs', 'mv', moved, lost.path)).toMatchObject({ code: 0 })
   expect(await run('fs', 'rm', '--skip-trash', written)).toMatchObject({ code: 0 })
 }, 180_000)
