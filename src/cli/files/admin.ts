@@ -1,4 +1,5 @@
 import { invalidOption } from '../../base/errors.ts'
+import { permanentPeers } from '../../node/control.ts'
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
@@ -175,7 +176,8 @@ export async function showDisks(
   options: { bytes?: boolean },
   { mesh, fs, json, signal, reading }: FileContext,
 ): Promise<void> {
-  const [{ peers }, usage] = await Promise.all([mesh.report({ signal }), fs.usage('/', reading)])
+  const [report, usage] = await Promise.all([mesh.report({ signal }), fs.usage('/', reading)])
+  const peers = permanentPeers(report.peers)
   const disks = peers.map(({ name, vitals }) =>
     vitals === undefined
       ? { name }

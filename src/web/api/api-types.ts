@@ -34,6 +34,8 @@ export interface MeshState extends PeerStatus {
   peers: MeshReport['peers']
   connectivity: Connectivity
   worries: HealthWarning[]
+  /** What does not affect the health, such as a zone with a majority of the voters. Absent if there is nothing. */
+  notes?: string[]
 }
 
 /** A job's progress, and the times of its stages in epoch milliseconds. */

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { replicaWarnings, peerWarnings } from '../../node/control.ts'
+import { healthNotes, replicaWarnings, peerWarnings } from '../../node/control.ts'
 import { isInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh, Placement } from '../../node/index.ts'
 import type { LiveEvents, MeshState, OtherServers } from './api-types.ts'
@@ -9,7 +9,9 @@ import { JobOutlines } from './job-outlines.ts'
 export async function meshState(mesh: Mesh, signal: AbortSignal): Promise<MeshState> {
   const report = await mesh.report({ signal })
   const { status, peers, connectivity } = report
-  return { ...status, peers, connectivity, worries: [...replicaWarnings(peers), ...peerWarnings(report)] }
+  const worries = [...replicaWarnings(peers), ...peerWarnings(report)]
+  const notes = healthNotes(report)
+  return { ...status, peers, connectivity, worries, ...(notes.length > 0 && { notes }) }
 }
 
 /** Omits internal files. The live stream does so for every reader, because all pages share one poll. */

@@ -58,6 +58,12 @@ export function MeshView({
     headline(
       { level, head: [head, then], text: verdict.text },
       warnings.length > 0 && el('ul.worries', { class: isAtEnd ? '' : 'unseen' }, warningLines),
+      mesh.notes &&
+        el(
+          'ul.worries.quiet',
+          { class: isAtEnd ? '' : 'unseen' },
+          mesh.notes.map(note => el('li.remark', `Note: ${note}`)),
+        ),
     ),
     el(
       'div.pair.overview',
