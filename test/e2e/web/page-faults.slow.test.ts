@@ -75,9 +75,11 @@ test.runIf(hasBrowser)(
     await page.getByRole('button', { name: 'back to now' }).click()
 
     const serving = await page.locator('.server b').textContent()
+    // The dead peers give up their votes, so it takes two more deaths to lose the quorum.
+    await expect.poll(async () => (await mesh.status()).voters.length, { timeout: 60_000 }).toBe(3)
     await mesh.close()
-    local.kill([...local.pids().keys()].find(name => name !== serving)!)
-    await sees(page, /Writes and jobs wait until one of p\d, p\d and p\d is back/)
+    for (const name of [...local.pids().keys()].filter(each => each !== serving)) local.kill(name)
+    await sees(page, /Writes and jobs wait until one of p\d and p\d is back/)
     await page.getByRole('link', { name: 'Files' }).click()
     await page.getByRole('link', { name: 'note' }).click()
     await sees(page, `the local state of ${serving}`)
