@@ -276,6 +276,18 @@ describe.runIf(hasBrowser)('the web UI', () => {
     await expectToFitAllWindows(page)
   })
 
+  test('notes that only some peers have a zone, without asking for attention', async () => {
+    const report = await mesh.report()
+    report.status.members[0]!.zone = 'west'
+    await using zoned = await httpServerOf({
+      mesh: Object.assign(Object.create(mesh), { report: async () => report }),
+    })
+    const page = await open(address('', zoned))
+    await sees(page, 'Note: only some peers have a zone')
+    expect(await page.getByText('needs attention').count()).toBe(0)
+    await expectAccessible(page, 'mesh with a note')
+  })
+
   test('fails over to a peer on another host, and suggests shoal open when no peer is left', async () => {
     const other = cluster.peers[1]!
     const first = await httpServerOf({})

@@ -160,6 +160,15 @@ describe('voters in zones', () => {
     expect(mesh.leader?.machine).toMatchObject({ self, term, voters })
     mesh.checkAgreement()
   })
+
+  it('feed permanent learners themselves, although temporary peers with lower ids fill a level of the tree', () => {
+    const temporary = Array.from({ length: 30 }, (_, at) => `t${at}`)
+    const mesh = started(1, [...FIVE, 'z1', 'z2', 'z3', ...temporary])
+    mesh.run(10_000)
+    const learners = mesh.peersIn('z').filter(peer => !mesh.voters.includes(peer))
+    expect(learners).not.toEqual([])
+    for (const peer of learners) expect(mesh.voters).toContain(mesh.checker.machine(peer).parent)
+  })
 })
 
 describe('the simulations catch a leader that', () => {

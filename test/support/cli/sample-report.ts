@@ -4,7 +4,7 @@ import type { MeshReport, PeerVitals } from '../../../src/node/messages/report-m
 
 export type Member = PeerStatus['members'][number]
 
-export const MIB = 1024 ** 2
+const MIB = 1024 ** 2
 
 export function member(number: number, given: Partial<Member> = {}): Member {
   return {

@@ -24,7 +24,7 @@ import type { CheckedBlock, CheckedFile, VerifiedBlock } from '../../../src/dht/
 import { markLagging } from '../../../src/node/client/lagging-peers.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
 import type { MeshReport, PeerVitals, DegradedLink } from '../../../src/node/messages/report-messages.ts'
-import { member, MIB, REPORT, STATUS, vitals, type Member } from '../../support/cli/sample-report.ts'
+import { member, REPORT, STATUS, vitals, type Member } from '../../support/cli/sample-report.ts'
 
 function withFiles(files: Partial<PeerStatus['files']>): MeshReport {
   return { ...REPORT, status: { ...STATUS, files: { ...STATUS.files, ...files } } }
