@@ -85,7 +85,7 @@ export class LeaderRole {
     parts.transport.handle(meshVersion, () => this.#versions.status())
     parts.transport.handle(drainDelays, ({ head }) => ({
       jobs: parts.jobs.jobsOn(asPeerId(head.peer)),
-      fullPeers: [],
+      fullPeers: parts.repair.fullPeers().map(peer => meshLog.state.members.member(peer)?.name ?? peer),
     }))
     membership.onChange(() => parts.jobs.leading?.wake())
     meshLog.onApplied(({ part }) => {

@@ -98,6 +98,8 @@ const peerVitals = documented({
   }).optional(),
   /** Slots that it owns. */
   slotsOwned: count,
+  /** On the leader: the ids of the peers that refuse copies because their disks are full. */
+  fullPeers: z.array(z.string()).optional(),
   /** Where it serves HTTP, if it does: `http://10.0.0.1:4040/`. */
   http: z.string().max(1_024).optional(),
   /** Where it serves PostgreSQL clients, if it does: `postgresql://10.0.0.1:5433/shoal?sslmode=require`. */

@@ -8,7 +8,7 @@ import type { PeerCapacity } from './create-executor.ts'
 
 interface ReportedServices extends Pick<
   ReporterParts,
-  'membership' | 'files' | 'blocks' | 'newMesh' | 'servers' | 'startedMs'
+  'membership' | 'files' | 'blocks' | 'fullPeers' | 'newMesh' | 'servers' | 'startedMs'
 > {
   executor: Executor
   capacity: PeerCapacity

@@ -30,6 +30,7 @@ export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
   return [
     ...linkWarnings({ status, peers }),
     ...found,
+    ...refusingPeers(peers),
     ...mixedVersions(peers, 'version', 'an upgrade is not finished'),
     ...mixedVersions(peers, 'duckdb', 'the peers have different versions of DuckDB, so some may run no SQL'),
   ]
@@ -38,6 +39,14 @@ export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
 /** The peers that hold the data and the votes. */
 export function permanentPeers(peers: MeshReport['peers']): MeshReport['peers'] {
   return peers.filter(({ temporary }) => temporary !== true)
+}
+
+/** A peer refuses replicas before its log runs out of space, so its own `space` may still be `ok`. */
+function refusingPeers(peers: MeshReport['peers']): HealthWarning[] {
+  const full = new Set(peers.flatMap(({ vitals }) => vitals?.fullPeers ?? []))
+  return peers
+    .filter(({ peerId }) => full.has(peerId))
+    .map(({ name }) => warn(`${name}: it refuses copies, because its disk is full`))
 }
 
 /** Slow links are omitted, because they put nothing at risk. */

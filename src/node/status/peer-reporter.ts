@@ -23,6 +23,8 @@ export interface ReporterParts extends StatusParts {
   executor: Pick<Executor, 'resourcesInUse' | 'spilledBytes' | 'shuffleTraffic' | 'cacheUsage'>
   /** The peer's memory budget; undefined when it was started without one. */
   memoryBytes: number | undefined
+  /** The peers that refuse copies because their disks are full. Only the leader knows of any. */
+  fullPeers(): PeerId[]
   /** The id and size of the block store's disk. */
   diskId(): Promise<{ disk: string; diskBytes: number }>
   /** Where the peer serves HTTP, if it does. */
@@ -127,6 +129,7 @@ export class PeerReporter implements Disposable {
     const corrupt = damaged.filter(({ state }) => state === 'corrupt').length
     this.#sample()
     const duckdb = duckdbVersion()
+    const fullPeers = this.#parts.fullPeers()
     return {
       version,
       meshVersion: MESH_VERSION,
@@ -157,6 +160,7 @@ export class PeerReporter implements Disposable {
         ? {}
         : { damagedLog: { reason: last.reason.slice(0, 1_000), folder: last.folder } }),
       slotsOwned: countOwnedSlots(this.#parts),
+      ...(fullPeers.length > 0 && { fullPeers }),
       ...this.#parts.servers,
       store: {
         blocks: store.blocks,
