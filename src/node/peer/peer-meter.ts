@@ -6,6 +6,7 @@ import type { Mesh } from '../client/mesh.ts'
 import type { DataDirectory } from '../disk/data-directory.ts'
 import type { Executor } from '../executor/executor.ts'
 import type { EventLog } from '../jobs/events/event-log.ts'
+import type { JobService } from '../jobs/leader/job-service.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { vitals, type PeerVitals } from '../messages/report-messages.ts'
@@ -19,6 +20,8 @@ export interface MeterReading {
   folderBytes: { log: number; events: number; outputs: number }
   commitIndex: number
   runningJobs: number
+  /** 0 unless this peer leads. */
+  pendingTasks: number
   runs: RunRecord[]
   schedules: ScheduleRecord[]
   tasks: Executor['tally']
@@ -29,6 +32,7 @@ interface MeterParts {
   transport: PeerTransport
   meshLog: MeshLog
   executor: Executor
+  jobs: JobService
   events: EventLog
   directory: DataDirectory
 }
@@ -58,7 +62,7 @@ export class PeerMeter {
   }
 
   async read(signal: AbortSignal): Promise<MeterReading> {
-    const { transport, meshLog, executor } = this.#parts
+    const { transport, meshLog, executor, jobs } = this.#parts
     const folderBytes = await raceAbort(this.#folderBytes(), signal)
     const connections = { peer: 0, client: 0 }
     for (const { role } of transport.connections()) connections[role] += 1
@@ -69,6 +73,7 @@ export class PeerMeter {
       connections,
       folderBytes,
       runningJobs: meshLog.state.jobs.list().filter(({ status }) => status === 'running').length,
+      pendingTasks: jobs.leading?.pendingTasks() ?? 0,
       runs: meshLog.state.runs.list(),
       schedules: meshLog.state.runs.schedules(),
       tasks: executor.tally,
