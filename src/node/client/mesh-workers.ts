@@ -16,18 +16,24 @@ export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>
     const live = own.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
     using deadline = withDeadline('asking peers for their workers', ANSWER_TIMEOUT_MS, signal)
     const entries = await Promise.all(
-      live.map(async ({ peerId, host, addresses }) => {
+      live.map(async ({ peerId, host, addresses, draining, temporary }) => {
         // A peer that does not answer in time is assumed to be like the attached one.
         const { workers, tasksBytes = Infinity } =
           peerId === own.peerId ? own : await control.statusOf(peerId, { signal: deadline }).catch(() => own)
-        return { peerId, workers, tasksBytes, labels: { host }, addresses }
+        return { peerId, workers, tasksBytes, labels: { host }, addresses, draining, temporary }
       }),
     )
-    const working = entries.filter(({ workers }) => workers > 0)
+    const able = entries.filter(({ workers }) => workers > 0)
+    // As in the scheduler, draining peers get tasks only if there are no others.
+    const working = able.every(({ draining }) => draining) ? able : able.filter(({ draining }) => !draining)
     const counts = new Map(working.map(({ peerId, workers }) => [peerId, workers]))
     const taskBytes = Math.min(...working.map(({ workers, tasksBytes }) => tasksBytes / workers))
     const overNetwork = working.some(other => isOnOtherHost(working[0], other))
-    known = { workers: Object.assign(counts, { taskBytes, overNetwork }), atMs: performance.now() }
+    const computeOnly = new Set(working.flatMap(({ peerId, temporary }) => (temporary ? [peerId] : [])))
+    known = {
+      workers: Object.assign(counts, { taskBytes, overNetwork, computeOnly }),
+      atMs: performance.now(),
+    }
     return known.workers
   }
 }

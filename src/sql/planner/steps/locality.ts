@@ -8,6 +8,8 @@ export interface Workers extends ReadonlyMap<string, number> {
   readonly taskBytes?: number
   /** The peers span several machines, so plans minimize network traffic. */
   readonly overNetwork?: boolean
+  /** The peers that store nothing. They were added to run tasks, so they get their share although they read remotely. */
+  readonly computeOnly?: ReadonlySet<string>
 }
 
 export type BytesByPeer = Map<string, number>

@@ -52,19 +52,35 @@ export function assignSplits(
     splits.every(({ holders, spans }) => !spans && holders.length === 0)
   )
     return runs
+  const remoteReaders = remoteReadersFor(count, workers)
   // On one machine, reading from another peer is cheap.
   const isHeld = (run: InputSplit[], at: number): boolean =>
-    workers.overNetwork !== true || run.every(({ holders }) => holders.includes(runs.peers[at]!))
+    workers.overNetwork !== true ||
+    remoteReaders.includes(runs.peers[at]!) ||
+    run.every(({ holders }) => holders.includes(runs.peers[at]!))
   if (runs.splits.length === even.length && runs.splits.every(isHeld)) return runs
   const bytesPerTask = bytesOfSplits(splits) / count
   const rounds = Math.ceil(count / countOf(workers))
-  const assigned = [...byPeer(splits, bytesPerTask, workers)].flatMap(([peer, own]) => {
+  const assigned = [...byPeer(splits, bytesPerTask, workers, remoteReaders)].flatMap(([peer, own]) => {
     const tasks = Math.max(1, Math.round(bytesOfSplits(own) / bytesPerTask))
     const capacity = rounds * workers.get(peer)!
     const keepsAll = workers.overNetwork === true && tasks <= OVERLOAD_MAX * capacity
     return evenSplits(own, keepsAll ? Math.min(tasks, capacity) : tasks).map(run => ({ run, peer }))
   })
   return { splits: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer) }
+}
+
+/** As many peers that store nothing as it takes to give each of `count` tasks a worker. */
+function remoteReadersFor(count: number, workers: Workers): string[] {
+  const computeOnly = [...workers].filter(([peer]) => workers.computeOnly?.has(peer))
+  let available = countOf(workers) - countOf(new Map(computeOnly))
+  const readers: string[] = []
+  for (const [peer, added] of computeOnly) {
+    if (available >= count) break
+    readers.push(peer)
+    available += added
+  }
+  return readers
 }
 
 /** Ends a run where no peer with workers would hold all of it. */
@@ -83,18 +99,20 @@ function heldRuns(splits: readonly InputSplit[], workers: Workers): InputSplit[]
   return runs
 }
 
-/** Assigns each split to the least loaded, per worker, of the peers that hold most of it. */
+/** Assigns each split to the least loaded, per worker, of the peers that hold most of it and the remote readers. */
 function byPeer(
   splits: readonly InputSplit[],
   bytesPerTask: number,
   workers: Workers,
+  remoteReaders: readonly string[],
 ): Map<string, InputSplit[]> {
   const loads = new Map<string, number>()
   const readers = new Map<InputSplit, string>()
   const groups = groupsOf(splits, bytesPerTask, workers).map(group => {
     const held = heldBytes(group)
     const most = Math.max(...workers.keys().map(peer => held.get(peer) ?? 0))
-    return { group, peers: [...workers.keys()].filter(peer => (held.get(peer) ?? 0) === most) }
+    const holders = [...workers.keys()].filter(peer => (held.get(peer) ?? 0) === most)
+    return { group, peers: [...holders, ...remoteReaders] }
   })
   for (const { group, peers } of groups.sort((a, b) => a.peers.length - b.peers.length)) {
     const loadOf = (peer: string): number => (loads.get(peer) ?? 0) + bytesOfSplits(group)

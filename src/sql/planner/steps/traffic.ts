@@ -12,7 +12,9 @@ const TRAFFIC_TOLERANCE = 1.1
 const TEXT_SHRINKS_TO = 0.6
 
 /** The traffic that a query over these tables may cause before its parallelism is reduced. */
-export function budgetOf(relations: readonly Relation[], fraction: number): number {
+export function budgetOf(relations: readonly Relation[], fraction: number, mesh: Workers): number {
+  // Any budget would leave out the peers that store nothing, and they were added to run tasks.
+  if (mesh.computeOnly !== undefined && mesh.computeOnly.size > 0) return Infinity
   // Objects in S3 or on the web cross a network in any case, and many downloads at once are the fastest.
   const isRemote = (relation: Relation): boolean =>
     relation.kind === 'stored' &&

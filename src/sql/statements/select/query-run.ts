@@ -257,11 +257,15 @@ class QueryRun {
     const [functions, mesh] = await Promise.all([Functions.of(binder), this.#spec.workers(this.#action)])
     this.#functions = functions
     const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
-    const { taskBytes } = mesh
-    const workers = Object.assign(new Map(mesh), { overNetwork }, taskBytes !== undefined && { taskBytes })
+    const { taskBytes, computeOnly = new Set<string>() } = mesh
+    const workers = Object.assign(
+      new Map(mesh),
+      { overNetwork, computeOnly },
+      taskBytes !== undefined && { taskBytes },
+    )
     const { relations } = catalog
     if (overNetwork) for (const [name, relation] of relations) relations.set(name, withFooters(relation))
-    const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget)
+    const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget, workers)
     const runner = this.#runner
     if (taskBytes !== undefined) runner.assumeTaskBytes(taskBytes)
     const store = this.#store.bind(this)

@@ -4,7 +4,7 @@ import { splitAcross } from '../../../../src/sql/sources/files/file-inspection.t
 import { bytesOfSplits, type InputSplit } from '../../../../src/sql/planner/steps/relation.ts'
 import { assignToReplicas } from '../../../../src/sql/planner/steps/replica-assignment.ts'
 import { assignSplits } from '../../../../src/sql/planner/steps/scan-assignment.ts'
-import { firstAffordable, parallelismLevels } from '../../../../src/sql/planner/steps/traffic.ts'
+import { budgetOf, firstAffordable, parallelismLevels } from '../../../../src/sql/planner/steps/traffic.ts'
 
 const PEERS = Array.from({ length: 9 }, (_, at) => `p${at}`)
 const meshOf = (workersEach: number) =>
@@ -76,4 +76,43 @@ test('a join uses fewer workers only to meet its budget or save much traffic, wi
   expect(parallelismLevels(meshOf(1), 1e6).at(-1)).toEqual({ peers: 1, workersEach: 1 })
   expect(parallelismLevels(meshOf(1), 2 ** 31).at(-1)).toEqual({ peers: 4, workersEach: 1 })
   expect(parallelismLevels(meshOf(4), 2 ** 40)).toEqual([{ peers: 9, workersEach: 4 }])
+})
+
+/** Three peers that hold everything, and five that hold nothing. */
+function withComputeOnly(workersEach: number, computeOnly = PEERS.slice(3, 8)) {
+  const counts = new Map(PEERS.slice(0, 8).map(peer => [peer, workersEach]))
+  return Object.assign(counts, { overNetwork: true, computeOnly: new Set(computeOnly) })
+}
+
+const ON_THREE = rowGroups(1, 5e5).map(({ file, start, end, blockId }) => ({
+  file,
+  start,
+  end,
+  blockId,
+  holders: PEERS.slice(0, 3),
+}))
+
+test.for([1, 4])('peers that store nothing get their share of a scan, with %i workers each', workersEach => {
+  // Other replicas make the planner assign the splits one by one.
+  const uneven = ON_THREE.map((split, at) => ({ ...split, holders: split.holders.toSpliced(at % 3, 1) }))
+  for (const groups of [ON_THREE, uneven]) {
+    const { splits, peers } = assignSplits(groups, 8 * workersEach, withComputeOnly(workersEach), false)
+    expect(splits.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
+    for (const peer of PEERS.slice(0, 8)) {
+      const own = splits.filter((_, task) => peers[task] === peer)
+      expect(own).toHaveLength(workersEach)
+      expect(bytesOfSplits(own.flat())).toBeGreaterThan((0.7 * 60e6) / 8)
+    }
+  }
+})
+
+test('a scan stays on the holders if they have a worker for each task, or if the others store data too', () => {
+  const holders = new Set(PEERS.slice(0, 3))
+  expect(new Set(assignSplits(ON_THREE, 3, withComputeOnly(1), false).peers)).toEqual(holders)
+  expect(new Set(assignSplits(ON_THREE, 8, withComputeOnly(1, []), false).peers)).toEqual(holders)
+})
+
+test('no network budget keeps a join from peers that store nothing', () => {
+  expect(budgetOf([], 0.68, withComputeOnly(1))).toBe(Infinity)
+  expect(budgetOf([], 0.68, withComputeOnly(1, []))).toBe(0)
 })
