@@ -10,10 +10,19 @@ export const SCHEDULER = {
   resourceWaitMs: 60_000,
   /** Failures of user code in one task before the job fails (Spark's `spark.task.maxFailures`). */
   userFailuresMax: 4,
-  /** Lost inputs, and writes that failed during failovers, per task before the job fails. Prevents endless retries. */
+  /**
+   * Unreadable inputs, and writes that failed during failovers, per task before the job fails. Prevents endless retries.
+   * Map outputs that were lost with their executor do not count.
+   */
   fetchFailuresMax: 16,
   /** Workers that a task may kill before it counts as poison. Usually its first executor detects that already. */
   poisonWorkers: 2,
+  /** Temporary peers that may be lost under a task. It then runs on permanent peers, so that it can finish. */
+  temporaryLossesMax: 3,
+  /** Permanent peers that may then be lost under it, before it counts as poison. */
+  poisonPeers: 2,
+  /** How long an executor gets no tasks that others can run, after a task found its disk full. */
+  diskFullMs: 15_000,
   /**
    * How long a task waits for the busy peer that caches its input, counted from the job's last cache-local launch.
    * Shorter than `spark.locality.wait`: unless a worker frees up every few milliseconds, waiting does not pay.
@@ -21,6 +30,8 @@ export const SCHEDULER = {
   localityWaitMs: 500,
   /** The fraction of a stage's tasks that must finish before speculation starts (`spark.speculation.quantile`). */
   speculationQuantile: 0.75,
+  /** The same fraction while no task waits, for tasks on an executor that has finished none of the stage in time. */
+  slowPeerQuantile: 0.5,
   /** A straggler has run for this multiple of the median task duration. */
   speculationMultiplier: 2,
   /** The minimum run time of a straggler. A shorter delay is not worth a worker. */

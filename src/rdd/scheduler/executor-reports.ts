@@ -1,5 +1,5 @@
 import { attemptKey, sessionOf, type TaskId } from '../plan/task.ts'
-import { fatalError, type TaskFailure } from './fatal-error.ts'
+import { fatalError, hasFullDisk, type TaskFailure } from './fatal-error.ts'
 import type { JobTerminator } from './job-terminator.ts'
 import type { LeaderLocalJobs } from './leader-local-jobs.ts'
 import type { Orphans, TaskEnded } from './orphans.ts'
@@ -116,7 +116,7 @@ export class ExecutorReports {
     const attempt = job.end(task, attemptKey(id))
     if (job.leaderLocal !== undefined) job.leaderLocal.ended += 1
     if (attempt !== undefined && (outcome.type === 'map-output' || outcome.type === 'result')) {
-      job.recordDuration(id.stage, nowMs - attempt.startedMs)
+      job.recordDuration(attempt, nowMs)
       sessions.recordDuration(job.spec.session, outcome.metrics.durationMs)
     }
     switch (outcome.type) {
@@ -133,7 +133,7 @@ export class ExecutorReports {
       // may fail.
       case 'failed':
       case 'worker-died':
-        if (attempt !== undefined) this.#onFailed(job, task, { id, peer, outcome })
+        if (attempt !== undefined) this.#onFailed(job, task, { id, peer, outcome }, nowMs)
         break
       case 'returned':
         if (attempt === undefined) break
@@ -158,7 +158,7 @@ export class ExecutorReports {
     this.#parts.restartReaders(shuffle)
   }
 
-  #onFailed(job: JobState, task: Task, failure: TaskFailure): void {
+  #onFailed(job: JobState, task: Task, failure: TaskFailure, nowMs: number): void {
     const { outputs, executors } = this.#state
     const { outcome } = failure
     if (job.leaderLocal !== undefined) this.#parts.leaderLocal.spread(job).forEach(this.#state.emit)
@@ -168,6 +168,7 @@ export class ExecutorReports {
       const shuffle = job.spec.shuffles[node]
       if (shuffle !== undefined) outputs.drop(shuffle.key, map, peer)
     }
+    if (hasFullDisk(failure)) executors.markDiskFull(failure.peer, nowMs)
     const fatal = fatalError(task, failure, executors)
     if (fatal !== undefined) this.#parts.terminator.fail(job, fatal)
   }

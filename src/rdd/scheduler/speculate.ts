@@ -7,9 +7,10 @@ import { TaskBatches } from './task-batches.ts'
 export function speculate(state: SchedulerState, nowMs: number): SchedulerEffect[] {
   const { executors, jobs, outputs } = state
   const batches = new TaskBatches(state)
+  const load = { slowdown: executors.slowdown, hasQueuedTasks: executors.queued > 0 }
   for (const job of jobs.values()) {
     if (job.finished) continue
-    for (const slow of job.stragglers(outputs, nowMs, executors.slowdown)) {
+    for (const slow of job.stragglers(outputs, nowMs, load)) {
       const [running] = slow.task.attempts.values()
       const isFast = slowPeerFilter(state, { job, stage: slow.stage, nowMs })
       const peer = executors.leastLoaded(slow.task, 1, other => other !== running!.peer && isFast(other))

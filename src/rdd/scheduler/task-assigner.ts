@@ -147,9 +147,10 @@ export class TaskAssigner {
     // Avoids scanning a whole stage when only peers that it may not use have capacity.
     const isOpen = (stage: Stage): boolean => {
       if (!executors.hasFree(stage.resources, depth)) return false
-      if (!job.runsAnywhere(stage)) return true
-      const isFast = suited(stage)
       const avoided = executors.avoidedFor(stage.resources)
+      if (!job.runsAnywhere(stage))
+        return executors.find(cachedDepth, ({ peer }) => !avoided.has(peer)) !== undefined
+      const isFast = suited(stage)
       const isSuited = (peer: string): boolean => !avoided.has(peer) && isFast(peer)
       return only === undefined
         ? executors.find(depth, ({ peer }) => isSuited(peer)) !== undefined
@@ -183,11 +184,19 @@ export class TaskAssigner {
     for (let each = nonLocal.shift(); each !== undefined; each = nonLocal.shift()) {
       // It may be in the queue twice, when it has failed before.
       if (each.task.isRunning) continue
-      if (this.#firstChoice(job, each, nowMs).length > 0 && waitsForCache(job, each, nowMs)) continue
-      const peer = anyPeer(each)
+      const waits = this.#firstChoice(job, each, nowMs).length > 0 && waitsForCache(job, each, nowMs)
+      const peer = waits ? this.#idleTemporary(job, each, nowMs) : anyPeer(each)
       if (peer !== undefined) return { ...each, peer }
     }
     return undefined
+  }
+
+  /** A temporary peer that joined after a query was planned has no tasks of its own, and would never get one. */
+  #idleTemporary(job: JobState, { stage, task }: PendingTask, nowMs: number): string | undefined {
+    const { executors } = this.#ports
+    if (!job.mayLeavePlan(task, nowMs)) return undefined
+    const isFast = slowPeerFilter(this.#ports, { job, stage, nowMs })
+    return executors.leastLoaded(task, 1, peer => executors.get(peer)!.isTemporary && isFast(peer))
   }
 
   /** Peers that have the task's cached input, or else that the SQL planner has chosen without knowing of slow links. */

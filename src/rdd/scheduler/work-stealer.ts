@@ -65,7 +65,7 @@ export class WorkStealer {
   recallFromAvoided(): SchedulerEffect[] {
     const { executors, jobs } = this.#state
     const effects: SchedulerEffect[] = []
-    for (const peer of executors.draining) {
+    for (const peer of executors.avoided) {
       const unwanted = Array.from(executors.get(peer)?.running.values() ?? []).filter(({ jobId, id }) => {
         const task = jobs.get(jobId)?.task(id)
         return task !== undefined && executors.excludedFor(task).has(peer)
@@ -108,12 +108,15 @@ export class WorkStealer {
     const isWantedHere = starvedJobs.some(
       job => job.pendingEstimate(outputs, ({ resources }) => isFree(executor, resources)) > 0,
     )
+    const hasIdleTemporary =
+      executors.find(1, ({ peer, isTemporary }) => isTemporary && !executors.avoided.has(peer)) !== undefined
     const idsOf = new Map<string, TaskId[]>()
     for (const { jobId, id } of executor.running.values()) {
       const job = jobs.get(jobId)
       const task = job?.task(id)
       if (job === undefined || task === undefined || job.leaderLocal !== undefined) continue
-      if (job.waitsAt(executor.peer, task, nowMs)) continue
+      if (job.waitsAt(executor.peer, task, nowMs) && !(hasIdleTemporary && job.mayLeavePlan(task, nowMs)))
+        continue
       if (!isWantedHere) {
         const stage = job.spec.stages[id.stage]!
         const { startedMs } = task.attempts.get(attemptKey(id))!

@@ -133,6 +133,10 @@ const MESH = {
     ({ status }) => status.files.slotsMoving,
   ),
   shoal_jobs_running: one('Running jobs in the mesh.', ({ runningJobs }) => runningJobs),
+  shoal_tasks_pending: one(
+    'Tasks in the mesh that could start and have not, including those queued behind busy workers. Only the leader counts them, and other peers report 0.',
+    ({ pendingTasks }) => pendingTasks,
+  ),
 }
 
 /** These follow from the replicated log, so a failure is still reported after a restart or an election. */

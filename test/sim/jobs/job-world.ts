@@ -80,10 +80,18 @@ export class JobWorld {
   leader: { term: number; peer: SimPeer } | undefined
   /** `<jobId> <term>`: that term's leader knows that the job ended. */
   readonly #ended = new Set<string>()
+  /** The peers after this many are temporary. */
+  readonly #permanent: number
   #term = 0
   #electing = false
 
-  constructor(seed: number, trace: Trace, mutant: JobMutant) {
+  /** @param size By default, one to five permanent peers. */
+  constructor(
+    seed: number,
+    trace: Trace,
+    mutant: JobMutant,
+    size?: { permanent: number; temporary: number },
+  ) {
     this.random = seededRandom(seed)
     this.trace = trace
     this.mutant = mutant
@@ -91,7 +99,8 @@ export class JobWorld {
       if (watcher === this.requester.name) this.requester.suspect(other)
       else this.peers.find(peer => peer.name === watcher)?.leading?.suspect(other)
     })
-    const count = 1 + below(this.random, 5)
+    this.#permanent = size?.permanent ?? 1 + below(this.random, 5)
+    const count = this.#permanent + (size?.temporary ?? 0)
     this.peers = Array.from(
       { length: count },
       (_, i) => new SimPeer(this, `p${i}`, 1 + below(this.random, 3)),
@@ -116,6 +125,10 @@ export class JobWorld {
 
   peer(name: string): SimPeer | undefined {
     return this.peers.find(peer => peer.name === name)
+  }
+
+  isTemporary(name: string): boolean {
+    return this.peers.findIndex(peer => peer.name === name) >= this.#permanent
   }
 
   /** Members that are not known to be dead. */
@@ -165,7 +178,7 @@ export class JobWorld {
     const elect = (): void => {
       const candidate = pick(
         this.random,
-        this.peers.filter(peer => peer.alive),
+        this.peers.filter(peer => peer.alive && !this.isTemporary(peer.name)),
       )
       if (candidate === undefined) {
         this.time.after(ELECTION_MS.min, elect)

@@ -219,7 +219,8 @@ export class SimLeader {
         if (this.#stopped) return
         this.#executors.add(peer)
         this.#knowsSlowPeer = false
-        this.step({ type: 'executor-joined', peer: peer.name, workers })
+        const isTemporary = this.#world.isTemporary(peer.name)
+        this.step({ type: 'executor-joined', peer: peer.name, workers, isTemporary })
         this.hearKept(peer, kept)
         for (const { jobId, id } of running)
           if (!this.#heard.has(`${jobId} ${attemptKey(id)}`)) this.#hand(peer.name, jobId, id)

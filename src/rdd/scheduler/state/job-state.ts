@@ -2,7 +2,7 @@ import { invariant } from '../../../base/errors.ts'
 import { SCHEDULER } from '../../config.ts'
 import type { MapOutputTracker } from './map-output-tracker.ts'
 import type { JobProgress, JobSpec } from '../scheduler-types.ts'
-import { StageTasks } from './stage-tasks.ts'
+import { StageTasks, type MeshLoad } from './stage-tasks.ts'
 import type { Attempt, Task } from './task-state.ts'
 import { TaskHistory } from './task-history.ts'
 import type { Stage, TaskId } from '../../plan/task.ts'
@@ -37,6 +37,7 @@ export class JobState {
   finished = false
   /** The progress has changed since it was last reported. */
   changed = true
+  submittedMs = 0
   /** When a task was last launched on a holder of its cached input. Initially the submission time. */
   lastLocalLaunchMs = 0
   /** When progress was last reported. Initially the submission time. */
@@ -95,6 +96,12 @@ export class JobState {
   /** Whether the peer caches the task's input and the locality wait has not expired. Such a task is not stolen. */
   waitsAt(peer: string, task: Task, nowMs: number): boolean {
     return nowMs - this.lastLocalLaunchMs < SCHEDULER.localityWaitMs && this.cachedAt(task).includes(peer)
+  }
+
+  /** Whether a temporary peer may take the task from the peer that the SQL planner chose. Short jobs keep their plan. */
+  mayLeavePlan({ stage, partition }: Task, nowMs: number): boolean {
+    const isCached = this.spec.cachedAt[stage]?.[partition] !== undefined
+    return !isCached && nowMs - this.submittedMs >= SCHEDULER.localityWaitMs
   }
 
   /** Whether `cachedAt` is non-empty for some task. */
@@ -169,8 +176,8 @@ export class JobState {
   }
 
   /** For successful attempts only. */
-  recordDuration(stage: number, durationMs: number): void {
-    this.#stages[stage]!.recordDuration(durationMs)
+  recordDuration({ id, peer, startedMs }: Attempt, nowMs: number): void {
+    this.#stages[id.stage]!.recordDuration(peer, nowMs - startedMs)
   }
 
   /** The first complete attempt wins. */
@@ -245,8 +252,10 @@ export class JobState {
   }
 
   /** Requeues the tasks that ran on the peer, or whose results were sealed there. */
-  losePeer(peer: string): void {
+  losePeer(executor: { peer: string; isTemporary: boolean }): void {
+    const { peer } = executor
     for (const task of this.tasks()) {
+      task.forgive(executor)
       for (const [key, attempt] of task.attempts) {
         if (attempt.peer !== peer) continue
         this.end(task, key)
@@ -316,10 +325,10 @@ export class JobState {
   }
 
   /** Candidates for speculation. Skips stages whose tasks must not run twice at once. */
-  *stragglers(outputs: MapOutputTracker, nowMs: number, slowdown: number): Generator<PendingTask> {
+  *stragglers(outputs: MapOutputTracker, nowMs: number, load: MeshLoad): Generator<PendingTask> {
     for (const tasks of this.#due(outputs)) {
       if (this.spec.runsOnce.includes(tasks.stage.id)) continue
-      for (const task of tasks.stragglers(outputs, nowMs, slowdown)) yield { stage: tasks.stage, task }
+      for (const task of tasks.stragglers(outputs, nowMs, load)) yield { stage: tasks.stage, task }
     }
   }
 

@@ -7,6 +7,13 @@ import type { Stage } from '../../plan/task.ts'
 /** Enough samples for a median. */
 const DURATIONS_MAX = 101
 
+/** What speculation takes into account besides the stage. */
+export interface MeshLoad {
+  slowdown: number
+  /** Some attempts wait at executors for a worker. */
+  hasQueuedTasks: boolean
+}
+
 /**
  * The tasks of one stage of a `JobState` and their pending queue, like Spark's TaskSetManager. A finished map task
  * becomes pending again when its output is lost.
@@ -29,6 +36,8 @@ export class StageTasks {
   /** A sample of the durations of finished attempts. */
   readonly #durationsMs: number[] = []
   #finished = 0
+  /** The duration of each executor's latest finished attempt. */
+  readonly #latestMs = new Map<string, number>()
 
   constructor(
     stage: Stage,
@@ -94,24 +103,36 @@ export class StageTasks {
   }
 
   /** For successful attempts only. */
-  recordDuration(durationMs: number): void {
+  recordDuration(peer: string, durationMs: number): void {
+    this.#latestMs.set(peer, durationMs)
     // A ring buffer, since recent durations best predict those of running tasks.
     this.#durationsMs[this.#finished % DURATIONS_MAX] = durationMs
     this.#finished += 1
   }
 
-  /** Tasks whose only attempt runs far longer than the median. Yields none until the stage is nearly done. */
-  *stragglers(outputs: MapOutputTracker, nowMs: number, slowdown: number): Generator<Task> {
+  /**
+   * Tasks whose only attempt runs far longer than the median, once the stage is nearly done. A slow machine can hold
+   * more tasks than that leaves, so half is enough if no task waits. Then the executor must look slow too: if it has
+   * finished another task in time, this one is just larger, and would take as long elsewhere.
+   */
+  *stragglers(
+    outputs: MapOutputTracker,
+    nowMs: number,
+    { slowdown, hasQueuedTasks }: MeshLoad,
+  ): Generator<Task> {
     if (this.#durationsMs.length === 0) return
     let done = 0
     for (const task of this.tasks.values()) if (this.isDone(task, outputs)) done += 1
-    if (done < SCHEDULER.speculationQuantile * this.tasks.size) return
+    if (done < SCHEDULER.slowPeerQuantile * this.tasks.size) return
+    const isNearlyDone = done >= SCHEDULER.speculationQuantile * this.tasks.size
+    if (!isNearlyDone && (hasQueuedTasks || this.pending(outputs).next().done !== true)) return
     const median = this.#durationsMs.toSorted((a, b) => a - b)[this.#durationsMs.length >> 1]!
     // Under overload, durations vary for lack of processor time, which further attempts would worsen.
     const longMs = slowdown * Math.max(SCHEDULER.speculationMinMs, SCHEDULER.speculationMultiplier * median)
     for (const task of this.tasks.values()) {
       const [attempt, other] = task.attempts.values()
-      if (attempt !== undefined && other === undefined && nowMs - attempt.startedMs > longMs) yield task
+      if (attempt === undefined || other !== undefined || nowMs - attempt.startedMs <= longMs) continue
+      if (isNearlyDone || (this.#latestMs.get(attempt.peer) ?? Infinity) > longMs) yield task
     }
   }
 }

@@ -1,5 +1,6 @@
 import { invariant, type WireError } from '../../../base/errors.ts'
 import type { Resources } from '../../../base/resources.ts'
+import { SCHEDULER } from '../../config.ts'
 import type { TaskHistory } from './task-history.ts'
 import { attemptKey, type TaskId } from '../../plan/task.ts'
 
@@ -44,9 +45,16 @@ export class Task {
   started = 0
   /** Attempts that were recalled before they started. At most `started`. */
   returned = 0
-  readonly errors: { peer: string; error: WireError }[] = []
-  readonly workersKilled: string[] = []
-  fetchFailures = 0
+  errors: { peer: string; error: WireError }[] = []
+  workersKilled: string[] = []
+  /** Executors whose disk had no room for it. */
+  readonly fullDisks: string[] = []
+  /** Failures that are not its own fault. `source` held a map output that it could not fetch. */
+  fetchFailures: { source: string | undefined; weight: number }[] = []
+  /** Temporary peers that were lost while it ran on them. */
+  temporaryLosses = 0
+  /** Permanent peers that were lost while it ran on them, since it needs one. */
+  readonly permanentLosses: string[] = []
   /** Set when a map task's input changes. Attempts with lower numbers or from earlier terms read the old input. */
   staleBelow: number | undefined
 
@@ -87,6 +95,28 @@ export class Task {
   /** Whether another attempt would count as a retry. */
   get hasBegun(): boolean {
     return this.started > this.returned || this.wasDone
+  }
+
+  get hasFailed(): boolean {
+    return this.errors.length + this.workersKilled.length + this.fullDisks.length > 0
+  }
+
+  /** The executors on which it has failed, in a new array. */
+  get failedOn(): string[] {
+    return [...this.errors.map(({ peer }) => peer), ...this.workersKilled, ...this.fullDisks]
+  }
+
+  /** It outlasts temporary peers, or it kills them. Only a permanent peer can tell. */
+  get needsPermanentPeer(): boolean {
+    return this.temporaryLosses >= SCHEDULER.temporaryLossesMax
+  }
+
+  /** Forgets the failures that the loss of this executor explains. The end of a machine may kill its workers first. */
+  forgive({ peer, isTemporary }: { peer: string; isTemporary: boolean }): void {
+    this.fetchFailures = this.fetchFailures.filter(({ source }) => source !== peer)
+    if (!isTemporary) return
+    this.errors = this.errors.filter(each => each.peer !== peer)
+    this.workersKilled = this.workersKilled.filter(each => each !== peer)
   }
 
   /** idle, running → running. Returns false if the attempt is already running. */

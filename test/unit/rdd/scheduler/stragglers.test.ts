@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SCHEDULER } from '../../../../src/rdd/config.ts'
-import type { EndedOutcome } from '../../../../src/rdd/scheduler/scheduler-types.ts'
+import type { EndedOutcome, JobSpec } from '../../../../src/rdd/scheduler/scheduler-types.ts'
 import {
   begun,
   cancelled,
@@ -65,11 +65,11 @@ describe('a slow task', () => {
     expect(typesOf(scene.ended('d', slow.id, resultOf()))).toContain('job-done')
   })
 
-  test('gets no speculative attempt while half of its stage is unfinished, or if it must run only once', () => {
+  test('gets no speculative attempt while most of its stage is unfinished, or if it must run only once', () => {
     const half = new Scene(1, FOUR)
     const all = starts(half.submit(jobOf({ stages: [4] })))
     half.nowMs = 100
-    for (const { peer, id } of all.slice(0, 2)) half.ended(peer, id, resultOf())
+    for (const { peer, id } of all.slice(0, 1)) half.ended(peer, id, resultOf())
     expect(begun(half.tickAt(14_000))).toEqual([])
     const once = new Scene(1, FOUR)
     nearlyDone(once, { runsOnce: [0] })
@@ -105,6 +105,44 @@ describe('a slow task', () => {
     for (const { peer, id } of all.filter(each => each.peer !== 'd')) scene.ended(peer, id, resultOf())
     expect(begun(scene.tickAt(10_000))).toEqual([])
     expect(begun(scene.tickAt(10_001))).toHaveLength(1)
+  })
+})
+
+describe('a stage that is half done', () => {
+  const THREE = { a: 2, b: 2, c: 2 }
+
+  /** Finishes the matching tasks after 100 ms. @returns the attempts that begin much later */
+  function secondAttempts(scene: Scene, job: JobSpec, isQuick: (start: Start) => boolean): Start[] {
+    const quick = starts(scene.submit(job)).filter(isQuick)
+    scene.nowMs = 100
+    for (const { peer, id } of quick) scene.ended(peer, id, resultOf())
+    return starts(scene.tickAt(14_000))
+  }
+
+  test.each([
+    { runsOnce: [], peers: ['a', 'b'] },
+    { runsOnce: [0], peers: [] },
+  ])('repeats the tasks of a slow machine on $peers, if stages $runsOnce run once', ({ runsOnce, peers }) => {
+    const again = secondAttempts(
+      new Scene(1, THREE),
+      jobOf({ stages: [6], runsOnce }),
+      ({ peer }) => peer !== 'c',
+    )
+    expect(again.map(({ peer }) => peer)).toEqual(peers)
+  })
+
+  test('does not repeat large tasks on machines that have finished others in time', () => {
+    const again = secondAttempts(new Scene(1, THREE), jobOf({ stages: [6] }), ({ id }) => id.partition < 4)
+    expect(again).toEqual([])
+  })
+
+  test('repeats nothing while tasks are queued', () => {
+    const scene = new Scene(1, THREE)
+    const all = starts(scene.submit(jobOf({ stages: [6] })))
+    // With one worker less, its second task is queued.
+    scene.step({ type: 'executor-joined', peer: 'c', workers: 1 })
+    for (const { peer, id } of all) if (peer !== 'c') scene.ended(peer, id, resultOf())
+    expect(begun(scene.tickAt(14_000))).toEqual([])
   })
 })
 
