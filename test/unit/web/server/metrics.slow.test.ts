@@ -95,6 +95,19 @@ test('jobs and tasks are counted by outcome, and worker restarts are counted', a
       .toBeGreaterThan(0)
 })
 
+test('the leader reports the tasks that wait for a worker', async () => {
+  const stop = new AbortController()
+  const job = mesh
+    .range(0, 40, 1, 40)
+    .mapAsync(n => new Promise<number>(resolve => setTimeout(resolve, 60_000, n)))
+    .repartition(7)
+    .count({ signal: stop.signal })
+  await expect.poll(values, { timeout: 30_000 }).toMatchObject({ tasks_pending: 39 })
+  stop.abort()
+  await expect(job).rejects.toThrow(/abort|cancel/i)
+  await expect.poll(values, { timeout: 30_000 }).toMatchObject({ tasks_pending: 0 })
+})
+
 test("the leader reports each checkpoint's backlog and last batch, and a damaged checkpoint as -1", async () => {
   const inbox = uniquePath('inbox')
   await mesh.fs.put(`${inbox}/a`, 'a', { parents: true })
