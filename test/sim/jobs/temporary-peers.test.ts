@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { seededRandom } from '../../../src/base/index.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { runs } from '../../support/seeds.ts'
 import { Trace } from '../trace.ts'
@@ -45,6 +46,21 @@ it('a job is only delayed when five temporary peers are lost at once, ten times 
     }
     time.runUntilTrue(() => job.state !== 'open', END_MS)
     expect([job.state, job.error], `seed ${seed}`).toEqual(['done', undefined])
+    expect(job.accepted, `seed ${seed}`).toEqual(job.expected)
+  }
+})
+
+it('a job ends whichever peers drain, also when all do', () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const world = new JobWorld(seed, new Trace(0), {}, { permanent: 1, temporary: 2 })
+    const random = seededRandom(seed)
+    const job = world.requester.start(PLAN, undefined)
+    while (job.state === 'open' && world.time.nowMs < END_MS) {
+      const peers = world.peers.filter(() => random.next() < 0.6).map(({ name }) => name)
+      world.leader?.peer.leading?.step({ type: 'executors-draining', peers })
+      world.time.runUntil(world.time.nowMs + 1_000 * random.next())
+    }
+    expect(job.state, `seed ${seed}`).toBe('done')
     expect(job.accepted, `seed ${seed}`).toEqual(job.expected)
   }
 })
