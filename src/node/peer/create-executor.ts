@@ -55,6 +55,7 @@ export function createExecutor(
       readFile,
       putPart: (part, source) => storePart(files, part, source),
       draftBlockBytes: () => files.draftBlockBytes(),
+      nameOf: peer => meshLog.state.members.member(peer)?.name ?? peer,
       replicaTargets: key => replicaTargets(self, members.replicaTargets(), key),
       deliver,
       withAnswer: ready => answers.take(ready),
@@ -63,6 +64,7 @@ export function createExecutor(
     },
     {
       name: base.name,
+      temporary: options.temporary,
       workers,
       ...(hasLabels(options.resources) && { resources: options.resources }),
       tasks: options.tasks ?? defaultTaskIsolation(),
