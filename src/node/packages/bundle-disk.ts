@@ -11,6 +11,7 @@ import {
   type StallTimeout,
 } from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
+import { isOutOfSpace } from '../disk/spill-failure.ts'
 import { appendLocal } from '../files/local-file.ts'
 import { BUNDLE_CACHE, BUNDLES } from './config.ts'
 import type { Eviction } from './disk-ledger.machine.ts'
@@ -139,7 +140,7 @@ export class BundleDisk {
     })
     if (failure === undefined) return { folder, root, ...(cwd !== undefined && { cwd: join(root, cwd) }) }
     this.#remove([Promise.resolve(folder)])
-    throw this.#diskFailed(failure.reason)
+    throw this.#diskFailed(failure)
   }
 
   /** @returns the folder of each archive */
@@ -176,9 +177,11 @@ export class BundleDisk {
       await appendLocal(file, limited(chunks, sizeBytes, path), 'wx')
       const failure = await thread.run({ type: 'extract', file, hash, bytesMax: diskBytes, folder })
       if (failure === undefined) return folder
-      throw failure.isDiskError ? this.#diskFailed(failure.reason) : damaged(path, failure.reason)
+      throw failure.isDiskError ? this.#diskFailed(failure) : damaged(path, failure.reason)
     } catch (error) {
       this.#remove([Promise.resolve(folder)])
+      if (hasCode(error, 'LOCAL_FILE'))
+        throw this.#diskFailed({ reason: error.details.reason, isDiskFull: isOutOfSpace(error.cause) })
       throw readFailure(path, error)
     } finally {
       await rm(file, { force: true })
@@ -212,14 +215,13 @@ export class BundleDisk {
     return join(this.#directory, randomBytes(6).toString('hex'))
   }
 
-  #diskFailed(reason: string): ShoalError {
+  #diskFailed({ reason, isDiskFull }: { reason: string; isDiskFull: boolean }): ShoalError {
     const { id, name } = this.#options.peer
     const operation = 'unpack packages and files'
-    return new ShoalError(
-      'DISK_FAILED',
-      { peer: id, operation, reason },
-      `peer ${name} cannot ${operation}: ${reason}`,
-    )
+    const text = `peer ${name} cannot ${operation}: ${reason}`
+    return isDiskFull
+      ? new ShoalError('DISK_FULL', { peer: id, freeBytes: 0 }, text)
+      : new ShoalError('DISK_FAILED', { peer: id, operation, reason }, text)
   }
 }
 

@@ -37,7 +37,7 @@ export class UnpackThread implements AsyncDisposable {
     worker.on('message', (failure: UnpackFailure) => this.#waiting.shift()?.(failure))
     worker.on('error', (error: Error) => (reason += `: ${error.message}`))
     worker.on('exit', () => {
-      this.#ended = { reason, isDiskError: true }
+      this.#ended = { reason, isDiskError: true, isDiskFull: false }
       for (const resolve of this.#waiting.splice(0)) resolve(this.#ended)
     })
     return worker

@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
+import { isOutOfSpace } from '../disk/spill-failure.ts'
 import { BadArchive, extract, layOut, type Extraction, type Layout } from './unpack.ts'
 
 /** The worker thread of `UnpackThread`. It handles requests one at a time, in order. */
@@ -10,7 +11,7 @@ export type UnpackRequest =
   | { type: 'remove'; paths: string[] }
 
 /** Undefined on success. */
-export type UnpackFailure = { reason: string; isDiskError: boolean } | undefined
+export type UnpackFailure = { reason: string; isDiskError: boolean; isDiskFull: boolean } | undefined
 
 async function perform(request: UnpackRequest): Promise<UnpackFailure> {
   try {
@@ -20,7 +21,8 @@ async function perform(request: UnpackRequest): Promise<UnpackFailure> {
     return undefined
   } catch (error) {
     const isDiskError = error instanceof Error && !(error instanceof BadArchive) && 'syscall' in error
-    return { reason: error instanceof Error ? error.message : String(error), isDiskError }
+    const reason = error instanceof Error ? error.message : String(error)
+    return { reason, isDiskError, isDiskFull: isOutOfSpace(error) }
   }
 }
 

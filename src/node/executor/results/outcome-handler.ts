@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { ShoalError, type PeerId, type WireError } from '../../../base/index.ts'
-import { encodeRows, type EndedOutcome, type TaskId, type TaskOutcome } from '../../../rdd/index.ts'
+import { encodeRows, type EndedOutcome, type TaskOutcome } from '../../../rdd/index.ts'
 import type { AccumulatorSender } from './accumulator-sender.ts'
 import type { ExecutorJob } from '../executor-jobs.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
@@ -103,7 +103,7 @@ export class OutcomeHandler {
       }
       case 'failed': {
         await this.discard(task)
-        const error = this.#located(outcome.error, task.shownAs ?? id)
+        const error = this.located(outcome.error, task)
         const { fetch, calls } = outcome
         return { type: 'failed', error, ...(fetch && { fetch }), ...(calls && { calls }) }
       }
@@ -111,7 +111,7 @@ export class OutcomeHandler {
         return outcome
       case 'worker-died':
         await this.discard(task)
-        return { type: 'worker-died', error: this.#located(outcome.error, task.shownAs ?? id) }
+        return { type: 'worker-died', error: this.located(outcome.error, task) }
     }
   }
 
@@ -131,11 +131,19 @@ export class OutcomeHandler {
     return { ...outcome, bytes, rows: 1, checksum: crc32(bytes) }
   }
 
-  /** Adds this peer and the attempt to a task error. */
-  #located(error: WireError, { stage, partition, attempt }: TaskId): WireError {
-    if (!error.code.startsWith('TASK_')) return error
+  /** Adds this peer and the attempt to a task error, and the peer's name to an error about its full disk. */
+  located(error: WireError, task: RunningTask): WireError {
     const { id, name } = this.#ports.peer
+    if (error.code === 'DISK_FULL' && error.details['peer'] === id && !namesPeer(error, name))
+      return { ...error, message: `the disk of peer ${name} is full: ${error.message}` }
+    if (!error.code.startsWith('TASK_')) return error
+    const { stage, partition, attempt } = task.shownAs ?? task.input.id
     const where = { peer: id, peerName: name, stage, partition, attempt }
     return { ...error, details: { ...error.details, ...where } }
   }
+}
+
+/** Errors about packages and about the log name their peer themselves. Workers know only its id. */
+function namesPeer({ message }: WireError, name: string): boolean {
+  return message.startsWith(`peer ${name} `) || message.startsWith(`the disk of ${name} `)
 }

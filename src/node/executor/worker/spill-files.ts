@@ -82,9 +82,10 @@ export class SpillFiles {
   #checkFreeSpace(bytes: number): void {
     this.#uncheckedBytes += bytes
     if (this.#uncheckedBytes < SPACE_CHECK_BYTES) return
-    this.#uncheckedBytes = 0
     const freeBytes = freeBytesOf(this.#try('statfs', () => statfsSync(this.#options.directory)))
     if (freeBytes < this.#options.reserveBytes) throw diskFull(this.#options.peer, freeBytes)
+    // Only now, or each failed task would let the next one write into the reserve.
+    this.#uncheckedBytes = 0
   }
 
   #try<T>(operation: string, act: () => T): T {

@@ -54,6 +54,14 @@ test('a write fails with DISK_FULL up front if free space is within the reserve'
   file.close()
 })
 
+test('later writes of that worker fail too', () => {
+  const spills = files(Number.MAX_SAFE_INTEGER)
+  for (const file of [spills.open(), spills.open()]) {
+    expect(() => file.append(Uint8Array.of(1))).toThrow(expect.objectContaining({ code: 'DISK_FULL' }))
+    file.close()
+  }
+})
+
 test('ENOSPC maps to DISK_FULL, and EIO to DISK_FAILED', () => {
   const full = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
   expect(spillFailure('p', 'write', full)).toMatchObject({ code: 'DISK_FULL' })
