@@ -29,7 +29,9 @@ export interface ExecutorPorts {
   putPart: PutPart
   /** The size of the blocks that workers write to disk themselves. Undefined while this peer accepts no blocks. */
   draftBlockBytes(): number | undefined
-  /** Peers for the replicas of a cached partition, best first. */
+  /** A member's name, for messages. */
+  nameOf(peer: PeerId): string
+  /** Permanent peers for the replicas of a cached partition, best first. */
   replicaTargets(key: string): PeerId[]
   deliver: Deliver
   /** On the leader, piggybacks small results on a reply that their program is waiting for. */
@@ -42,6 +44,8 @@ export interface ExecutorPorts {
 export interface ExecutorOptions {
   /** The peer's name, for error messages. */
   name: string
+  /** The peer may vanish at any time. @default false */
+  temporary?: boolean | undefined
   /** Workers. @default cores of the machine */
   workers: number
   /** Custom resources that tasks can request. @default none */

@@ -166,10 +166,13 @@ export class TaskAttempts {
       // First, so that the requester has seen all printed lines when the job ends.
       await output.flush(jobId)
       await cached.replicated(jobId)
+      // Before the result is delivered, because the program then relies on the local checkpoint.
+      if ('metrics' in outcome) await cached.handOver(attempt)
       ended = await outcomes.handle(job, task, shuffle, outcome)
     } catch (error) {
-      ended = { type: 'failed', error: toWire(error) }
+      ended = { type: 'failed', error: outcomes.located(toWire(error), task) }
     }
+    cached.endAttempt(attempt)
     if ('metrics' in ended) ended.metrics.mainThreadLoad = mainThreadLoad()
     // User code may throw megabytes, which would not fit into a report.
     if ('error' in ended) ended = { ...ended, error: shortened(ended.error) }

@@ -75,7 +75,7 @@ function workerServices(
       const job = jobs.get(task.jobId)
       // The partition of a job that has been released would never be dropped.
       if (job === undefined) cached.refuse(content)
-      else cached.put(task, { id: task.jobId, session: job.session }, content)
+      else cached.put(task, { jobId: task.jobId, id: task.input.id, session: job.session }, content)
     },
     usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
     fetchCached: (key, holders, signal) => cached.fetch(key, holders, signal),

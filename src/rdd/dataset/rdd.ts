@@ -1778,10 +1778,10 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Caches all partitions on the peers immediately, and truncates the lineage. The level is MEMORY_AND_DISK, or the
-   * current one plus disk. It is cheaper than {@link RDD.checkpoint}, but an action that needs a lost partition fails
-   * with CHECKPOINT_LOST. To survive the loss of a peer, persist the RDD with two replicas first. It preserves the
-   * partitioner, and changes nothing if it fails. Action; does not shuffle.
+   * Caches all partitions on permanent peers immediately, and truncates the lineage. The level is MEMORY_AND_DISK, or
+   * the current one plus disk. It is cheaper than {@link RDD.checkpoint}, but an action that needs a lost partition
+   * fails with CHECKPOINT_LOST. To survive the loss or drain of a peer, persist the RDD with two replicas first. It
+   * preserves the partitioner, and changes nothing if it fails. Action; does not shuffle.
    * @example
    * const squares = await mesh.range(4).map(n => n * n).localCheckpoint()
    * squares.getStorageLevel().name // → 'MEMORY_AND_DISK'

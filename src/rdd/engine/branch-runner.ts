@@ -28,7 +28,7 @@ import { canDefer, hasState } from './deferred-calls.ts'
 import { resolveSteps } from './resolve-steps.ts'
 import { copyingStep, mayReuseRows, type Held } from './reused-rows.ts'
 import { RowIterator } from '../task/blocks/row-iterator.ts'
-import { encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
+import { countSink, encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import { cogroupSink, type GroupState } from './sinks/table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
@@ -258,7 +258,9 @@ export class BranchRunner {
     const { cache: kept } = ports
     const version = cacheVersion(plan, { node: id, partition }, input.shuffles)
     const key = { fingerprint: node.fingerprint, partition, version }
-    const known = await kept.read(key, input.holders[cachedBlockId(key)] ?? [])
+    const holders = input.holders[cachedBlockId(key)] ?? []
+    if (holders.length > 0) await this.#repeatLostUpdates(id, node, partition)
+    const known = await kept.read(key, holders)
     if (known !== undefined) {
       this.#task.metrics.cacheHits++
       if (Symbol.iterator in known) return { kind: 'blocks', blocks: cachedBlocks(known) }
@@ -278,6 +280,19 @@ export class BranchRunner {
       writer.abandon()
       throw error
     }
+  }
+
+  /**
+   * An attempt may store its partition of a local checkpoint on another peer, and be lost before its accumulator
+   * updates arrive. The next attempt computes the partition again for those updates, and leaves the stored rows alone.
+   */
+  async #repeatLostUpdates(id: NodeId, node: PlanNode, partition: number): Promise<void> {
+    const { input, plan } = this.#task
+    const isCheckpointing = node.op !== 'kept' && node.level?.pinned === true
+    if (!isCheckpointing || input.id.attempt === 0 || (plan.accumulators ?? []).length === 0) return
+    const runner = new BranchRunner(this.#task, this.#functions.ofCached(id), this.#fragmentSource)
+    const discard = { name: 'discard', sink: () => countSink, state: { count: 0 } }
+    await runner.drive(branchOf(plan, id, partition, id), discard)
   }
 
   async #computeForCache(

@@ -6,14 +6,17 @@ import {
   type Logger,
   type PeerId,
   type Transport,
+  type WireError,
 } from '../../../base/index.ts'
 import {
+  attemptKey,
   replicateCached,
   fetchCached,
   cachedBlockId,
   type CacheChange,
   type CacheContent,
   type CacheKey,
+  type TaskId,
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import { framed, CacheFiles, unframed } from '../worker/cache-files.ts'
@@ -21,8 +24,9 @@ import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../work
 
 export interface CacheManagerParts {
   transport: Transport
-  /** Peers for replicas, best first. Those on other hosts are preferred. */
+  /** Permanent peers for replicas, best first. Those on other hosts are preferred. */
   replicaTargets(key: string): PeerId[]
+  nameOf(peer: PeerId): string
   /** Announces a cached partition to all workers. */
   share(entry: CachedPartition): void
   unshare(key: CacheKey): void
@@ -36,11 +40,28 @@ export interface CacheManagerOptions {
   memoryBytes: number
   diskBytes: number
   diskReserveBytes: number
+  /** The peer may vanish at any time. */
+  temporary?: boolean | undefined
+}
+
+/** The attempt that has computed a partition. */
+export interface CacheProducer {
+  jobId: string
+  id: TaskId
+}
+
+/** A peer that did not take a replica. Without an `error`, it had no room. */
+interface Refusal {
+  peer: PeerId
+  error?: WireError
 }
 
 /**
  * The executor's cache of RDD partitions, like Spark's block manager. It serves the local `PartitionCache` to workers
  * and other peers, replicates partitions as far as other peers have space, and collects the changes for the leader.
+ *
+ * A local checkpoint cannot be recomputed, so a temporary peer holds its partitions only until `handOver` has moved
+ * them to permanent peers. The leader never hears of them here, so every location that it knows is a permanent one.
  */
 export class CacheManager {
   readonly cache: PartitionCache
@@ -49,10 +70,14 @@ export class CacheManager {
   /** The latest unreported change of each partition. */
   #changes = new Map<string, CacheChange>()
   /** Replications in flight, by job. The job's tasks wait for them before they end. */
-  readonly #replications = new Map<string, Set<Promise<void>>>()
+  readonly #replications = new Map<string, Set<Promise<unknown>>>()
+  readonly #isTemporary: boolean
+  /** The partitions that wait for `handOver`, by attempt. An attempt computes at most one of a local checkpoint. */
+  readonly #inTransit = new Map<string, CachedPartition>()
 
   constructor(parts: CacheManagerParts, options: CacheManagerOptions) {
     this.#parts = parts
+    this.#isTemporary = options.temporary === true
     this.files = new CacheFiles({
       directory: options.directory,
       peer: parts.transport.self,
@@ -65,7 +90,7 @@ export class CacheManager {
       onChange: (entry, isGone) => {
         if (isGone) parts.unshare(entry)
         else parts.share(entry)
-        this.#changes.set(cacheKey(entry), isGone ? gone(entry) : changeOf(entry))
+        if (this.#mayHold(entry)) this.#changes.set(cacheKey(entry), isGone ? gone(entry) : changeOf(entry))
       },
       log: parts.log,
     })
@@ -113,22 +138,77 @@ export class CacheManager {
   /** Lists all partitions for a new leader. This supersedes the unreported changes. */
   list(): CacheChange[] {
     this.#changes = new Map()
-    return this.cache.entries().map(changeOf)
+    return this.cache
+      .entries()
+      .filter(entry => this.#mayHold(entry))
+      .map(changeOf)
   }
 
   /** Caches a partition that a task has computed, and starts its replication. */
-  put(owner: object, job: { id: string; session: string }, content: CacheContent): void {
-    const entry = this.cache.put(owner, job.session, content)
+  put(owner: object, task: CacheProducer & { session: string }, content: CacheContent): void {
+    const { jobId, session } = task
+    const entry = this.cache.put(owner, session, content)
+    if (!this.#mayHold(entry)) {
+      this.#inTransit.set(keyOf(task), entry)
+      return
+    }
     const { copies } = entry.level
     if (copies < 2) return
     const copying = this.#replicate(entry, copies - 1)
-    let ofJob = this.#replications.get(job.id)
-    if (ofJob === undefined) this.#replications.set(job.id, (ofJob = new Set()))
+    let ofJob = this.#replications.get(jobId)
+    if (ofJob === undefined) this.#replications.set(jobId, (ofJob = new Set()))
     ofJob.add(copying)
     void copying.then(() => {
       ofJob.delete(copying)
-      if (ofJob.size === 0) this.#replications.delete(job.id)
+      if (ofJob.size === 0) this.#replications.delete(jobId)
     })
+  }
+
+  /**
+   * Copies the attempt's partition of a local checkpoint to as many permanent peers as its level has replicas. It does
+   * nothing on a permanent peer. Call `endAttempt` afterwards.
+   * @throws CACHE_FULL if none has room, UNDER_REPLICATED if none took it for another reason, CANCELLED
+   */
+  async handOver(task: CacheProducer & { cancelled?: boolean }): Promise<void> {
+    const entry = this.#inTransit.get(keyOf(task))
+    if (entry === undefined) return
+    // Another attempt has stored the partition, possibly with other rows, or nobody wants it any more.
+    if (task.cancelled === true) throw new ShoalError('CANCELLED', { what: `a task of ${task.jobId}` })
+    const { stored, refusals } = await this.#replicate(entry, entry.level.copies)
+    if (stored === 0) throw this.#notHandedOver(entry, refusals)
+  }
+
+  /** Drops what the attempt had to hand over, so that a later attempt does not mistake it for a stored partition. */
+  endAttempt(task: CacheProducer): void {
+    const entry = this.#inTransit.get(keyOf(task))
+    this.#inTransit.delete(keyOf(task))
+    if (entry !== undefined) this.cache.drop(entry)
+  }
+
+  #mayHold({ level }: CachedPartition): boolean {
+    return !this.#isTemporary || level.pinned !== true
+  }
+
+  #notHandedOver(entry: CachedPartition, refusals: readonly Refusal[]): ShoalError {
+    const { partition, sizeBytes } = entry
+    const reasons = refusals
+      .map(
+        ({ peer, error }) => `${this.#parts.nameOf(peer)}: ${error?.message ?? 'its cache or disk is full'}`,
+      )
+      .sort()
+    const what =
+      `no permanent peer took partition ${partition} of a local checkpoint, which a temporary peer may not hold ` +
+      `(${reasons.join('; ') || 'none is alive that is not being drained'})`
+    if (refusals.length === 0 || refusals.some(({ error }) => error !== undefined)) {
+      const details = { path: cachedBlockId(entry), acks: 0, wanted: 1 }
+      return new ShoalError('UNDER_REPLICATED', details, `${what}: try again`)
+    }
+    return new ShoalError(
+      'CACHE_FULL',
+      { partition, bytes: sizeBytes },
+      `${what}: unpersist what is not needed, give them more (--cache-disk), or use checkpoint(), which saves to ` +
+        `mesh files`,
+    )
   }
 
   /** Discards a computed partition that is no longer needed. */
@@ -206,23 +286,28 @@ export class CacheManager {
     }
   }
 
-  /** Under-replication is not an error: as in Spark, lineage can recompute the partition. */
-  async #replicate(entry: CachedPartition, copies: number): Promise<void> {
+  /** Never rejects. As in Spark, a missing replica is not an error. */
+  async #replicate(entry: CachedPartition, copies: number): Promise<{ stored: number; refusals: Refusal[] }> {
     const { transport, log } = this.#parts
     const { fingerprint, partition, version, session, level, sizeBytes } = entry
     const head = { fingerprint, partition, version, session, level, sizeBytes }
-    let left = copies
+    const refusals: Refusal[] = []
+    let stored = 0
     for (const peer of this.#parts.replicaTargets(cacheKey(entry))) {
-      if (left === 0) return
+      if (stored === copies) break
       try {
         const body = this.#frames(entry)
         const options = { timeoutMs: EXECUTOR.copyTimeoutMs, body }
-        if ((await transport.call(peer, replicateCached, head, options)).head.kept) left--
+        if ((await transport.call(peer, replicateCached, head, options)).head.kept) stored++
+        else refusals.push({ peer })
       } catch (error) {
+        refusals.push({ peer, error: toWire(error) })
         log.debug({ peer, error: toWire(error) }, 'a peer did not accept a replica of a cached partition')
       }
     }
-    if (left > 0) log.warn({ partition, missing: left }, 'a cached partition is under-replicated')
+    if (stored < copies)
+      log.warn({ partition, missing: copies - stored }, 'a cached partition is under-replicated')
+    return { stored, refusals }
   }
 
   /** Receives a replica from another peer. Returns undefined if it does not fit. */
@@ -262,6 +347,10 @@ async function* nothing(): AsyncGenerator<never, void, undefined> {}
 
 /** Frame headers take less than one part in this many, since chunks have hundreds of kilobytes. */
 const FRAME_SHARE = 1024
+
+function keyOf({ jobId, id }: CacheProducer): string {
+  return `${jobId} ${attemptKey(id)}`
+}
 
 function changeOf(entry: CachedPartition): CacheChange {
   const { fingerprint, partition, session } = entry

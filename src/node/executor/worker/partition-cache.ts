@@ -148,6 +148,11 @@ export class PartitionCache {
     return [...this.#entries.values()]
   }
 
+  /** Drops an entry, unless another has replaced it. */
+  drop(entry: CachedPartition): void {
+    if (this.#entries.get(cacheKey(entry)) === entry) this.#drop(cacheKey(entry), entry)
+  }
+
   /** Drops a partition whose file is corrupt. */
   dropDamaged(key: CacheKey): void {
     const entry = this.get(key)

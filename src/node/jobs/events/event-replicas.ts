@@ -7,7 +7,7 @@ import { parseIncrementally } from './event-reader.ts'
 interface EventReplicatorParts {
   transport: Pick<Transport, 'call'>
   term: number
-  /** The other live peers, in order of preference. */
+  /** The other live permanent peers, in order of preference. */
   candidates: () => PeerId[]
   log: Logger
 }

@@ -70,6 +70,7 @@ async function startExecutor(pool: { workers: number; oldSpaceMb: number }): Pro
       readFile: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) }),
       putPart: () => Promise.reject(new Error('no files here')),
       draftBlockBytes: () => undefined,
+      nameOf: peer => peer,
       replicaTargets: () => [],
       deliver: () => Promise.reject(new Error('the requester is away')),
       withAnswer: () => false,

@@ -112,29 +112,37 @@ describe('cache replicas', () => {
     told.length = 0
   })
 
-  async function peer(name: string, memoryBytes: number, diskBytes = 10_000): Promise<CacheManager> {
+  async function peer(
+    name: string,
+    memoryBytes: number,
+    diskBytes = 10_000,
+    temporary = false,
+  ): Promise<CacheManager> {
     const kept = new CacheManager(
       {
         transport: network.join(name),
         replicaTargets: () => [asPeerId('b'), asPeerId('c')],
+        nameOf: peer => `peer ${peer}`,
         share: () => {},
         unshare: () => {},
         reportChanges: async () =>
           void told.push(...kept.takeChanges().map(change => `${name} ${change.partition}`)),
         log: silentLogger,
       },
-      { directory: join(folder(), 'kept'), memoryBytes, diskBytes, diskReserveBytes: 0 },
+      { directory: join(folder(), 'kept'), memoryBytes, diskBytes, diskReserveBytes: 0, temporary },
     )
     await kept.start()
     return kept
   }
+
+  const task = { jobId: 's/1', id: { stage: 0, partition: 3, attempt: 0 } }
 
   async function keep(kept: CacheManager, level: CacheLevel): Promise<void> {
     const owner = {}
     const key = { fingerprint: 'f', partition: 3 }
     await kept.cache.reserve(owner, 'memory', key, 30)
     const content: CacheContent = { ...key, level, sizeBytes: 30, chunks: [chunk(10, 1), chunk(20, 2)] }
-    kept.put(owner, { id: 's/1', session: 's' }, content)
+    kept.put(owner, { ...task, session: 's' }, content)
     await kept.replicated('s/1')
   }
 
@@ -174,6 +182,47 @@ describe('cache replicas', () => {
     const a = await peer('a', 100)
     await keep(a, cacheLevelOf(StorageLevel.MEMORY_ONLY_2))
     expect(a.cache.get(key)).toMatchObject({ sizeBytes: 30 })
+  })
+
+  describe('of a local checkpoint', () => {
+    const pinned = { ...cacheLevelOf(StorageLevel.MEMORY_AND_DISK), pinned: true } as const
+
+    test('move off a temporary peer, which never reports them', async () => {
+      const [a, b, c] = [await peer('a', 100, 0, true), await peer('b', 0, 0), await peer('c', 100)]
+      await keep(a, pinned)
+      expect([a.takeChanges(), a.list()]).toEqual([[], []])
+      await a.handOver(task)
+      a.endAttempt(task)
+      expect([a, b, c].map(({ cache }) => cache.get(key)?.level)).toEqual([undefined, undefined, pinned])
+      expect([told, a.takeChanges(), a.cache.memoryBytes]).toEqual([['c 3'], [], 0])
+    })
+
+    test('are not handed over by a cancelled attempt', async () => {
+      const [a, b] = [await peer('a', 100, 0, true), await peer('b', 100)]
+      await keep(a, pinned)
+      await expect(a.handOver({ ...task, cancelled: true })).rejects.toMatchObject({ code: 'CANCELLED' })
+      expect(b.cache.count).toBe(0)
+    })
+
+    test('stay on a permanent peer', async () => {
+      const [a, b] = [await peer('a', 100), await peer('b', 100)]
+      await keep(a, pinned)
+      await a.handOver(task)
+      a.endAttempt(task)
+      expect([a.cache.count, b.cache.count]).toEqual([1, 0])
+    })
+
+    test('fail the attempt with an error that is retried, if a permanent peer is unreachable', async () => {
+      const a = await peer('a', 100, 0, true)
+      await peer('b', 0, 0)
+      await keep(a, pinned)
+      await expect(a.handOver(task)).rejects.toMatchObject({
+        code: 'UNDER_REPLICATED',
+        message: expect.stringContaining('(peer b: its cache or disk is full; peer c: '),
+      })
+      a.endAttempt(task)
+      expect(a.cache.count).toBe(0)
+    })
   })
 
   test('are dropped by their holder when a fetch finds the file corrupt', async () => {
