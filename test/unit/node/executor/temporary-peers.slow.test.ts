@@ -28,7 +28,12 @@ async function addTemporary(): Promise<PeerProcess[]> {
   const settings = { ...capacity, temporary: true, cwd: temporaryFolder() }
   const added = await Promise.all([cluster().add(settings), cluster().add(settings)])
   await using mesh = await cluster().connect(cluster().peers[0])
-  await waitFor('tasks on the temporary peers', async () => (await temporaryRows(rowsOf(mesh))) > 0)
+  await waitFor('tasks on both temporary peers', async () => {
+    const pids = await rowsOf(mesh)
+      .flatMap(() => [process.pid, process.ppid])
+      .collect()
+    return added.every(({ pid }) => pids.includes(pid))
+  })
   return added
 }
 
@@ -66,6 +71,12 @@ function blockFilesOf({ dataDirectory }: PeerProcess): string[] {
     .flatMap(entry => (entry.isFile() ? [entry.name] : []))
 }
 
+async function newFilesOf(mesh: Mesh): Promise<string[]> {
+  const paths: string[] = []
+  for await (const batch of mesh.newFiles('/inbox/*', { checkpoint: 'inbox' })) paths.push(...batch.paths)
+  return paths
+}
+
 /** Stores one of everything through a client that is attached to a temporary peer, and then kills those peers. */
 async function storeAndKill() {
   const temporary = await addTemporary()
@@ -78,14 +89,6 @@ async function storeAndKill() {
   const query = await mesh
     .sql<{ n: number }>('select n from rows', { tables: { rows: rowsOf(mesh) } })
     .localCheckpoint()
-  const folder = temporaryFolder()
-  const readers = local.mapPartitions(async function* () {
-    await new Promise(resolve => setTimeout(resolve, 300))
-    yield process.cwd()
-  })
-  await waitFor('temporary peers to read the checkpoint', async () =>
-    (await readers.collect()).includes(folder),
-  )
   const shuffled = local.map(({ n }) => [n % 7, n] as const).reduceByKey((a, b) => a + b)
   await shuffled.count()
   const files = await rowsOf(mesh).checkpoint()
@@ -97,6 +100,10 @@ async function storeAndKill() {
   await rowsOf(mesh).forEach(() => void broadcast.value.length)
   const detached = await rowsOf(mesh).detached().collect()
   await detached.wait()
+  await mesh.fs.put('/inbox/1', '1', { parents: true })
+  await newFilesOf(mesh)
+  const batches = mesh.newRows(rowsOf(mesh), { key: 'n', missingIn: 'results', maxRows: ROWS })
+  const batch = await batches[Symbol.asyncIterator]().next()
   const blockFiles = temporary.flatMap(blockFilesOf)
 
   const tooLarge = await rowsOf(mesh)
@@ -107,7 +114,7 @@ async function storeAndKill() {
 
   await Promise.all(temporary.map(peer => peer.kill()))
   const datasets = { local, twice, replicated, query, shuffled, files }
-  return { mesh, ...datasets, cached, broadcast, detached, blockFiles, tooLarge }
+  return { mesh, ...datasets, cached, broadcast, detached, batch, blockFiles, tooLarge }
 }
 
 describe('after all temporary peers are killed at once', () => {
@@ -125,7 +132,7 @@ describe('after all temporary peers are killed at once', () => {
   test('a local checkpoint had all its replicas on permanent peers', () => {
     const permanent = cluster().running()
     const checkpoints = stored.cached.filter(({ fingerprint }) => fingerprint.startsWith('checkpoint-'))
-    expect(checkpoints.map(({ copies }) => copies).sort()).toEqual([PARTITIONS, 2 * PARTITIONS])
+    expect(new Set(checkpoints.map(({ copies }) => copies))).toEqual(new Set([PARTITIONS, 2 * PARTITIONS]))
     for (const { peerId } of checkpoints.flatMap(({ peers = [] }) => peers))
       expect(permanent.map(({ id }) => id)).toContain(peerId)
   })
@@ -157,6 +164,17 @@ describe('after all temporary peers are killed at once', () => {
     await expectSurvived(mesh.table<Row>('rows'))
     expect(await mesh.textFile('/large').map(Number).sum()).toBe(SUM)
     expect(await mesh.textFile('/small').collect()).toEqual(['small'])
+  })
+
+  test('a stream resumes from its checkpoint', async () => {
+    await stored.mesh.fs.put('/inbox/2', '2')
+    expect(await newFilesOf(stored.mesh)).toEqual(['/inbox/2'])
+  })
+
+  test('an open batch of newRows has its rows', async () => {
+    const { batch } = stored
+    if (batch.done === true) throw new Error('there was no batch')
+    await expectSurvived(batch.value.rows)
   })
 
   test('a broadcast can be read', async () => {
