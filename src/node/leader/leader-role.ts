@@ -144,7 +144,7 @@ export class LeaderRole {
     // Voters first: readers ask them first, and one of them leads next.
     const candidates = (): PeerId[] => {
       const { voters } = meshLog.log.status()
-      const others = members.live().filter(peer => peer !== transport.self)
+      const others = members.live().filter(peer => peer !== transport.self && !members.isTemporary(peer))
       return others.sort().sort((a, b) => Number(voters.includes(b)) - Number(voters.includes(a)))
     }
     const replicator = new EventReplicator({

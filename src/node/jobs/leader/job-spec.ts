@@ -66,6 +66,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
     ...where,
     fillsCache,
     hasBroadcasts,
+    readsCheckpoint: plan.nodes.some(({ op }) => op === 'kept'),
     runsOnce,
     accepted,
   }

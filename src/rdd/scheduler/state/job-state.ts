@@ -98,10 +98,14 @@ export class JobState {
     return nowMs - this.lastLocalLaunchMs < SCHEDULER.localityWaitMs && this.cachedAt(task).includes(peer)
   }
 
-  /** Whether a temporary peer may take the task from the peer that the SQL planner chose. Short jobs keep their plan. */
+  /**
+   * Whether a temporary peer may take the task from the peer that the SQL planner chose, or that holds its local
+   * checkpoint. Short jobs keep their plan.
+   */
   mayLeavePlan({ stage, partition }: Task, nowMs: number): boolean {
     const isCached = this.spec.cachedAt[stage]?.[partition] !== undefined
-    return !isCached && nowMs - this.submittedMs >= SCHEDULER.localityWaitMs
+    if (isCached && this.spec.readsCheckpoint !== true) return false
+    return nowMs - this.submittedMs >= SCHEDULER.localityWaitMs
   }
 
   /** Whether `cachedAt` is non-empty for some task. */

@@ -89,6 +89,14 @@ async function storeAndKill() {
   const query = await mesh
     .sql<{ n: number }>('select n from rows', { tables: { rows: rowsOf(mesh) } })
     .localCheckpoint()
+  const folder = temporaryFolder()
+  const readers = local.mapPartitions(async function* () {
+    await new Promise(resolve => setTimeout(resolve, 300))
+    yield process.cwd()
+  })
+  await waitFor('temporary peers to read the checkpoint', async () =>
+    (await readers.collect()).includes(folder),
+  )
   const shuffled = local.map(({ n }) => [n % 7, n] as const).reduceByKey((a, b) => a + b)
   await shuffled.count()
   const files = await rowsOf(mesh).checkpoint()
