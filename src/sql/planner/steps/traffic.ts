@@ -2,7 +2,7 @@ import { ofPart } from '../../../rdd/plan/fragment.ts'
 import { byHeld, countOf, heldBytes, heldOfTables, type Workers } from './locality.ts'
 import { bytesOf, bytesOfSplits, readFractionOf, type ReadTable, type Relation } from './relation.ts'
 import type { Input } from './step.ts'
-import { PART_BYTES } from './tuning.ts'
+import { PART_BYTES, TUNING } from './tuning.ts'
 
 /** The network cost model, and the search for a plan with little traffic. */
 
@@ -13,8 +13,8 @@ const TEXT_SHRINKS_TO = 0.6
 
 /** The traffic that a query over these tables may cause before its parallelism is reduced. */
 export function budgetOf(relations: readonly Relation[], fraction: number, mesh: Workers): number {
-  // Any budget would leave out the peers that store nothing, and they were added to run tasks.
-  if (mesh.computeOnly !== undefined && mesh.computeOnly.size > 0) return Infinity
+  // The default budget would leave out the peers that store nothing, and they were added to run tasks.
+  if (fraction === TUNING.joinBudget && (mesh.computeOnly?.size ?? 0) > 0) return Infinity
   // Objects in S3 or on the web cross a network in any case, and many downloads at once are the fastest.
   const isRemote = (relation: Relation): boolean =>
     relation.kind === 'stored' &&

@@ -21,8 +21,8 @@ export interface SqlTuning {
   /** Minimizes network traffic instead of processor time. @default whether the peers are on several machines */
   network?: boolean
   /**
-   * What a join may move between machines, as a fraction of its tables' size. Beyond it, fewer workers run it. @default
-   * 0.68
+   * What a join may move between machines, as a fraction of its tables' size. Beyond it, fewer workers run it. The
+   * default does not apply while the mesh has temporary peers. @default 0.68
    */
   joinBudget: number
   /** Reuses the output of a step that this connection recently ran over the same files. @default true */

@@ -112,7 +112,8 @@ test('a scan stays on the holders if they have a worker for each task, or if the
   expect(new Set(assignSplits(ON_THREE, 8, withComputeOnly(1, []), false).peers)).toEqual(holders)
 })
 
-test('no network budget keeps a join from peers that store nothing', () => {
+test('only a network budget that the program has set keeps a join from peers that store nothing', () => {
   expect(budgetOf([], 0.68, withComputeOnly(1))).toBe(Infinity)
+  expect(budgetOf([], 0.5, withComputeOnly(1))).toBe(0)
   expect(budgetOf([], 0.68, withComputeOnly(1, []))).toBe(0)
 })
