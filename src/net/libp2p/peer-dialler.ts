@@ -173,6 +173,10 @@ export class PeerDialler {
     this.#onConnected(peer, channel)
   }
 
+  forget(peer: PeerId): void {
+    this.#failures.delete(peer)
+  }
+
   #onConnected(peer: PeerId, channel: FrameChannel): void {
     this.#failures.delete(peer)
     this.#init.relays?.onOpen(peer)

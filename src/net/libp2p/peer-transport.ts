@@ -181,6 +181,12 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#channels.addresses.drop(peer, addresses)
   }
 
+  /** Drops the addresses and failed dials of a peer that is no longer a member. */
+  forgetPeer(peer: PeerId): void {
+    this.#channels.addresses.forget(peer)
+    this.#channels.dialler.forget(peer)
+  }
+
   linkTo(peer: PeerId): Link | undefined {
     return peer === this.self ? { rttMs: 0 } : this.#channels.linkTo(peer)
   }
