@@ -34,6 +34,8 @@ type Member = PeerStatus['members'][number]
 interface Holder {
   peerId: string
   name: string
+  /** The rotation goes on without it if it does not answer. */
+  isTemporary?: boolean
   round(): Promise<number>
   take(step: KeyStep, spared: string[]): Promise<unknown>
 }
@@ -60,16 +62,18 @@ export async function rotateKey(options: RotateOptions = {}): Promise<Rotation> 
   const status = await askStatus()
   const excluded = excludedIds(status, without)
   const stopped = await stoppedHolders(MeshDirectory.find(options.from), status.meshId, stack)
-  const running = membersBeside(status, stopped).map(member => runningHolder(access, member, signal))
-  const holders = [...running, ...stopped].filter(({ peerId }) => !excluded.has(peerId))
+  const running = membersBeside(status, stopped)
+    .filter(({ temporary, liveness }) => temporary !== true || liveness === 'alive' || liveness === 'suspect')
+    .map(member => runningHolder(access, member, signal))
+  const holders = new Set([...running, ...stopped].filter(({ peerId }) => !excluded.has(peerId)))
   const rounds = await askAll(holders, holder => holder.round(), signal, adviseOnAbsent)
   // Detect an unwritable key file before any peer has changed.
   await replaceMeshKeyFile(keyFile, [oldKey], oldKey)
 
   const newKey = newMeshKey()
   const rotation = { round: Math.max(...rounds) + 1, key: Buffer.from(newKey).toString('hex') }
-  const spared = [access.requester().client, ...holders.map(({ peerId }) => peerId)]
   const everywhere = async (step: KeyStep['step']): Promise<void> => {
+    const spared = [access.requester().client, ...Array.from(holders, ({ peerId }) => peerId)]
     await askAll(
       holders,
       holder => holder.take({ step, ...rotation }, spared),
@@ -82,12 +86,12 @@ export async function rotateKey(options: RotateOptions = {}): Promise<Rotation> 
   await everywhere('use')
   if (!(await replaceMeshKeyFile(keyFile, [oldKey], newKey)))
     throw failed(`${keyFile} has changed meanwhile`, [], RUN_AGAIN)
-  const joined = namesOf(
-    membersBeside(await askStatus(), holders).filter(({ peerId }) => !excluded.has(peerId)),
-  )
+  const lacking = async (): Promise<Member[]> =>
+    membersBeside(await askStatus(), [...holders]).filter(({ temporary }) => temporary !== true)
+  const joined = namesOf((await lacking()).filter(({ peerId }) => !excluded.has(peerId)))
   if (joined.length > 0) throw failed(`${joined.join(', ')} joined meanwhile`, joined, RUN_AGAIN)
   await everywhere('retire')
-  return { keyFile, peers: namesOf(holders), without: namesOf(membersBeside(await askStatus(), holders)) }
+  return { keyFile, peers: namesOf([...holders]), without: namesOf(await lacking()) }
 }
 
 /** The ids of the members to exclude. @throws if the mesh could not continue without them */
@@ -131,11 +135,12 @@ function membersBeside({ members }: PeerStatus, holders: readonly Holder[]): Mem
   return members.filter(({ peerId, state }) => state !== 'left' && !ids.has(peerId))
 }
 
-function runningHolder(access: MeshAccess, { peerId, name }: Member, signal: AbortSignal): Holder {
+function runningHolder(access: MeshAccess, { peerId, name, temporary }: Member, signal: AbortSignal): Holder {
   const peer = asPeerId(peerId)
   return {
     peerId,
     name,
+    isTemporary: temporary === true,
     round: async () => (await access.callPeer(peer, keyRound, {}, { signal })).head.round,
     take: (step, spared) => access.callPeer(peer, keyStep, { ...step, spared }, { signal }),
   }
@@ -166,9 +171,9 @@ async function stoppedHolders(
   return holders
 }
 
-/** Waits for all holders, so that the error names each one that failed. */
+/** Waits for all holders, so that the error names each one that failed. It removes temporary ones that fail. */
 async function askAll<T>(
-  holders: readonly Holder[],
+  holders: Set<Holder>,
   ask: (holder: Holder) => Promise<T>,
   signal: AbortSignal,
   advise: (names: string[]) => string,
@@ -176,10 +181,13 @@ async function askAll<T>(
   const answers: T[] = []
   const failures: { name: string; error: unknown }[] = []
   await Promise.all(
-    holders.map(holder =>
+    Array.from(holders, holder =>
       ask(holder).then(
         answer => answers.push(answer),
-        (error: unknown) => failures.push({ name: holder.name, error }),
+        (error: unknown) => {
+          if (holder.isTemporary === true) holders.delete(holder)
+          else failures.push({ name: holder.name, error })
+        },
       ),
     ),
   )
