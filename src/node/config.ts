@@ -297,6 +297,8 @@ export const MEMBER_RECONCILER = {
   joinRetryMaxMs: 5_000,
   /** How long a peer that has left stays listed. */
   leftListedMs: 7 * 86_400_000,
+  /** The same for a temporary peer. */
+  temporaryListedMs: 3_600_000,
 } as const
 
 /** Raising the protocol version of the mesh after an upgrade. */
@@ -369,6 +371,8 @@ export const PEER = {
   leaveLogMs: 5_000,
   /** How long a draining peer waits for its jobs. With the time to stop, it fits the two minutes' notice of a spot instance. */
   noticeMs: 90_000,
+  /** How often a temporary peer checks that it still hears a leader, and how long a silence it accepts. */
+  temporaryCheckMs: 5_000,
   /** How often a draining peer checks its progress. */
   drainPollMs: 500,
   /** The timeout of one such check. */

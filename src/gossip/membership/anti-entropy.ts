@@ -100,7 +100,9 @@ export class AntiEntropy {
     if (nowMs < this.#deadSyncAtMs) return undefined
     this.#deadSyncAtMs = nowMs + options.deadSyncIntervalMs
     this.#unheard = this.#unheard.filter(peer => this.#table.get(peer) === undefined)
-    const dead = [...this.#table.inState('dead'), ...this.#unheard]
+    // A temporary member seeks the others itself. Many dead ones would delay the healing of a partition.
+    const permanent = [...this.#table.entriesIn('dead')].filter(({ info }) => info.temporary !== true)
+    const dead = [...permanent.map(({ peerId }) => peerId), ...this.#unheard]
     const peer = pick(this.#random, dead)
     if (peer === undefined || !maySeekDead(dead.length, this.#table.liveCount)) return undefined
     this.compare(peer)

@@ -94,7 +94,11 @@ export class MemberLifecycle {
     const { peerId, incarnation, state, info, goneMs = 0 } = update
     const isGone = state === 'dead' || state === 'left'
     // Peers expire a member at slightly different times. Adding it again would make it circulate forever.
-    if (info === undefined || (isGone && this.#context.rules.mustForget(goneMs)) || !this.#ensureCapacity())
+    if (
+      info === undefined ||
+      (isGone && this.#context.rules.mustForget(goneMs, info)) ||
+      !this.#ensureCapacity()
+    )
       return
     const sinceMs = isGone ? nowMs - goneMs : nowMs
     const entry: MemberEntry = {
@@ -202,7 +206,7 @@ export class MemberLifecycle {
     const { table, nowMs } = this.#context
     for (const state of ['dead', 'left'] as const) {
       for (const entry of table.entriesIn(state)) {
-        if (this.#context.rules.mustForget(nowMs - entry.sinceMs)) this.#forget(entry.peerId)
+        if (this.#context.rules.mustForget(nowMs - entry.sinceMs, entry.info)) this.#forget(entry.peerId)
       }
     }
     for (const peer of this.#context.rules.endedQuarantines(nowMs)) {

@@ -7,7 +7,7 @@ import { MemberProbes } from './member-probes.ts'
 import { MemberQuarantine } from './member-quarantine.ts'
 import { memberOf, MemberTable, updateOf, type MemberEntry, type Version } from './member-table.ts'
 import type { MemberChange, MembershipEffect, MembershipInit } from './membership-types.ts'
-import type { MembershipMessage, MemberUpdate } from '../messages.ts'
+import type { MemberInfo, MembershipMessage, MemberUpdate } from '../messages.ts'
 import { Neighbours } from './neighbours.ts'
 
 /**
@@ -26,7 +26,7 @@ export interface MembershipRules {
   slowdownFor(peer: PeerId): number
   mustCheck(): boolean
   mustVerifyDeath(via: Via, entry: MemberEntry): boolean
-  mustForget(goneMs: number): boolean
+  mustForget(goneMs: number, info: MemberInfo): boolean
   countsAsFlap(diedAtMs: number): boolean
   endedQuarantines(nowMs: number): PeerId[]
 }

@@ -127,13 +127,13 @@ export class MembershipDriver implements AsyncDisposable {
    */
   introduce(peerId: PeerId, info: MemberInfo): void {
     if (peerId === this.#self || this.#machine.member(peerId) !== undefined) return
-    const { name, addresses, labels } = info
+    const { name, addresses, labels, temporary } = info
     const update = {
       peerId,
       incarnation: INTRODUCED,
       state: 'alive' as const,
       accusers: [],
-      info: { name, addresses, labels },
+      info: { name, addresses, labels, ...(temporary === true && { temporary }) },
     }
     this.#step({ type: 'updates-published', updates: [update] })
   }

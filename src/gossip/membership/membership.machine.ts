@@ -7,7 +7,7 @@ import { compareVersions, memberOf, recordOf, updateOf } from './member-table.ts
 import type { Member, MemberEntry, Version } from './member-table.ts'
 import { MembershipContext, type MembershipRules, type Via } from './membership-context.ts'
 import type { MembershipEffect, MembershipEvent, MembershipInit } from './membership-types.ts'
-import type { MembershipMessage, MemberUpdate } from '../messages.ts'
+import type { MemberInfo, MembershipMessage, MemberUpdate } from '../messages.ts'
 import { enoughAccusers } from './suspicion.ts'
 
 /** After losing an address, a peer accuses no member for this multiple of `suspicionMs`. */
@@ -142,6 +142,8 @@ export class Membership implements MembershipRules {
     if (entry.stopped === true) return nowMs - entry.sinceMs >= options.restartMs
     const others = table.liveCountExcept(self.peerId)
     const own = entry.accusers.includes(self.peerId)
+    // Nobody seeks a dead temporary member, so it gains no further accusers. A mistake costs only its tasks.
+    if (entry.info.temporary === true) return own
     return enoughAccusers(own, entry.accusers.length - (own ? 1 : 0), others)
   }
 
@@ -213,8 +215,9 @@ export class Membership implements MembershipRules {
   }
 
   /** Whether to remove a member that has been dead or departed for `goneMs`. */
-  mustForget(goneMs: number): boolean {
-    return goneMs >= this.#context.options.forgetMs
+  mustForget(goneMs: number, { temporary }: MemberInfo): boolean {
+    const { forgetMs, forgetTemporaryMs } = this.#context.options
+    return goneMs >= (temporary === true ? forgetTemporaryMs : forgetMs)
   }
 
   /** Whether this peer contacts a dead member now; in a large mesh only a few do. */

@@ -12,6 +12,8 @@ export interface MeshRecord {
   name: string
   /** True until the founder has created its log. A restart that sees this finishes founding the same mesh. */
   founding?: boolean
+  /** True for a temporary peer, which stays one until a start says otherwise. */
+  temporary?: boolean
   /** The mesh id before the recovery from a lost majority. */
   recoveredFrom?: MeshId
   /** The version of Shoal that wrote the record. Absent before 0.4.0. */
@@ -31,6 +33,7 @@ const meshRecord = z.object({
   name: z.string().min(1).max(64),
   release: z.string().exactOptional(),
   founding: z.boolean().exactOptional(),
+  temporary: z.boolean().exactOptional(),
   recoveredFrom: meshId.exactOptional(),
 })
 
@@ -93,6 +96,14 @@ export class DataDirectory implements AsyncDisposable {
     } catch (error) {
       throw invalid(this.path, textOf(error), error)
     }
+  }
+
+  /** Records the kind of the peer for its next start. */
+  async writeTemporary(isTemporary: boolean): Promise<void> {
+    const record = await this.readMesh()
+    if (record === undefined) return
+    const { temporary = false, ...rest } = record
+    if (temporary !== isTemporary) await this.writeMesh({ ...rest, ...(isTemporary && { temporary: true }) })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

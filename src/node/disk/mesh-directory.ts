@@ -20,6 +20,8 @@ const peerRecord = z.object({
   directory: z.string(),
   /** Where it serves HTTP, if it does. */
   http: z.string().exactOptional(),
+  /** Only for a temporary peer: how long it drains at most after SIGTERM. */
+  noticeMs: z.number().exactOptional(),
 })
 export type LocalPeer = z.infer<typeof peerRecord>
 

@@ -24,11 +24,13 @@ export interface DirectoryReport {
   isDamaged: boolean
   /** True if the peer lost its log and has not yet recovered, so its entries may be stale. */
   forgot: boolean
+  /** Set for a temporary peer, from which no mesh can be recovered. */
+  temporary?: boolean
 }
 
 /** @throws DATA_DIR_INVALID when it is not a peer's directory */
 export async function inspectDirectory(path: string): Promise<DirectoryReport> {
-  const { meshId, name } = await meshOf(path)
+  const { meshId, name, temporary } = await meshOf(path)
   const { id } = await loadIdentity(path)
   const log = await salvageLog(join(path, 'meta'))
   const holder = await lockHolder(path)
@@ -47,6 +49,7 @@ export async function inspectDirectory(path: string): Promise<DirectoryReport> {
     voters: log.voters,
     isDamaged: log.isDamaged,
     forgot: log.forgot,
+    ...(temporary === true && { temporary }),
   }
 }
 
@@ -61,6 +64,7 @@ export async function recoverMesh(
   wallMs = Date.now(),
 ): Promise<{ meshId: MeshId; was: MeshId }> {
   const before = await meshOf(path)
+  checkRecoverable(before)
   await using directory = await DataDirectory.open(path)
   const { id } = await loadIdentity(path)
   const meshId = nextGeneration(before.meshId)
@@ -68,6 +72,13 @@ export async function recoverMesh(
   await directory.writeMesh({ ...before, meshId, recoveredFrom: before.meshId })
   await forceSoleVoter(directory.metaPath, id, wallMs)
   return { meshId, was: before.meshId }
+}
+
+/** @throws CONFIG_INVALID for a temporary peer, which must not become a voter */
+export function checkRecoverable({ name, temporary }: Pick<MeshRecord, 'name' | 'temporary'>): void {
+  if (temporary !== true) return
+  const reason = `${name} is a temporary peer, which cannot found a mesh: use the directory of a permanent peer`
+  throw new ShoalError('CONFIG_INVALID', { option: 'recover', reason }, reason)
 }
 
 /**

@@ -259,6 +259,7 @@ function runPorts(parts: LeaderRoleParts, versions: VersionMonitor): NonNullable
       isUp: peer => recordOf(peer)?.state === 'up',
       hasStopped: peer =>
         membership.member(asPeerId(peer))?.stopped === true || recordOf(peer)?.state === 'left',
+      isTemporary: peer => members.isTemporary(asPeerId(peer)),
       isOutdated: peer =>
         state.version.number < MESH_VERSION &&
         versions.status().outdated.includes(recordOf(peer)?.name ?? ''),

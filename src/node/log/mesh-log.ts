@@ -18,6 +18,7 @@ import {
 import { isSlotCommand, type DhtCommand, type ResultOf } from '../../dht/index.ts'
 import {
   DiskLogStore,
+  mustDrainFirst,
   type DiskSpaceOptions,
   ReplicatedLog,
   type LeaderView,
@@ -40,7 +41,7 @@ import type { RunsCommand } from './runs/runs-command.ts'
 import type { RunsResult } from './runs/runs.machine.ts'
 import { packParts, unpackParts } from './state-bytes.ts'
 import { VERSION } from '../version.ts'
-import type { VersionCommand } from './mesh-version.machine.ts'
+import { TEMPORARY_SINCE, type VersionCommand } from './mesh-version.machine.ts'
 import type { ReadersCommand } from '../messages/reader-messages.ts'
 import type { ReadersResult } from './readers.machine.ts'
 
@@ -148,11 +149,22 @@ export class MeshLog implements AsyncDisposable {
       const { files, directories } = state.namespace.usage()
       checkNamespaceCapacity(head, files + directories, HEAP_BYTES)
       state.version.requireAllowed(head.part, head.command.type)
+      if (head.part === 'gossip') this.#checkTemporaryJoin(head.command)
       const committed = await log.propose(pack(head), { signal })
       // A refused proposer gets the new entries too, as it may read its state next, such as a conflicting file.
       if (!isRefusal(committed.result) || head.part !== 'gossip') log.updateProposer(from, position)
       return committed
     })
+  }
+
+  /** The leader's part of the check, because the voters are not in the replicated state. */
+  #checkTemporaryJoin(command: MemberCommand): void {
+    if (command.type !== 'peer-join' || command.temporary !== true) return
+    const { role, voters } = this.log.status()
+    // A follower may lag, and only names the leader.
+    if (role !== 'leader') return
+    this.state.version.require(TEMPORARY_SINCE, 'a temporary peer')
+    if (voters.includes(command.peerId)) throw mustDrainFirst(command.name, 'is a voter')
   }
 
   /** Calls the listener after each command that this peer applies. The listener must be quick and must not throw. */

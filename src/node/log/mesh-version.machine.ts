@@ -10,6 +10,9 @@ export const MESH_VERSION = 7
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
 export const MESH_VERSION_MIN = 6
 
+/** The version from which `peer-join` may say that a peer is temporary. An older peer would ignore that. */
+export const TEMPORARY_SINCE = 7
+
 /** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
 const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
 
@@ -81,12 +84,17 @@ export class MeshVersion {
   /** Keeps an entry out of the log that some peers do not understand yet. @throws TOO_OLD */
   requireAllowed(part: string, type: string): void {
     const needed = ENTRIES_SINCE[`${part}.${type}`] ?? ENTRIES_SINCE[part] ?? MESH_VERSION_MIN
+    this.require(needed, type)
+  }
+
+  /** @param feature what needs that version, for the message. @throws TOO_OLD */
+  require(needed: number, feature: string): void {
     const version = this.number
     if (needed <= version) return
     throw new ShoalError(
       'TOO_OLD',
       { what: 'the mesh', version, needed },
-      `${type} needs version ${needed} of the mesh, which uses version ${version} until all its peers are upgraded: \`shoal report\` says which are not`,
+      `${feature} needs version ${needed} of the mesh, which uses version ${version} until all its peers are upgraded: \`shoal report\` says which are not`,
     )
   }
 }

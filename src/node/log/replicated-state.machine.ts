@@ -1,4 +1,4 @@
-import { toWire, type ApplyContext, type WireError } from '../../base/index.ts'
+import { toWire, type ApplyContext, type PeerId, type WireError } from '../../base/index.ts'
 import { isSlotCommand, Namespace, SlotTable, type DhtCommand, type DhtResult } from '../../dht/index.ts'
 import { Members, type MemberCommand, type MemberResult } from '../../gossip/index.ts'
 import { Jobs, type JobsCommand, type JobsResult } from '../../rdd/index.ts'
@@ -36,7 +36,7 @@ const SNAPSHOT_VERSION = 3
  * the same log index.
  */
 export class ReplicatedState {
-  readonly members = new Members()
+  readonly members = new Members(peer => this.#holdsData(peer))
   readonly slots: SlotTable
   readonly version = new MeshVersion()
   readonly jobs = new Jobs(this.version)
@@ -57,6 +57,15 @@ export class ReplicatedState {
 
   #newNamespace(): Namespace {
     return new Namespace({ slotCount: this.slots.slotCount })
+  }
+
+  #holdsData(peer: PeerId): boolean {
+    for (let slot = 0; slot < this.slots.slotCount; slot++) {
+      const { owners, pending, retiring } = this.slots.row(slot)
+      if ([...owners, ...pending, ...retiring].includes(peer)) return true
+      for (const { holders } of this.namespace.blocksInSlot(slot)) if (holders.includes(peer)) return true
+    }
+    return false
   }
 
   /** Applies a command. It never throws: all peers reject an invalid command identically, and change nothing. */

@@ -7,7 +7,7 @@ import type { PeerTransport } from '../../net/index.ts'
 export interface AddressTrackerPorts {
   transport: Pick<
     PeerTransport,
-    'self' | 'addresses' | 'addAddresses' | 'forgetAddresses' | 'checkConnections'
+    'self' | 'addresses' | 'addAddresses' | 'forgetAddresses' | 'forgetPeer' | 'checkConnections'
   >
   membership: Pick<MembershipDriver, 'member' | 'announceAddresses'>
   /** A member in the log. */
@@ -53,7 +53,12 @@ export class AddressTracker implements Disposable {
     // An older proposal may have overwritten this peer's record.
     if (peer === transport.self) return this.#isAdmitted ? this.start() : undefined
     const seen = membership.member(peer)
-    const logged = this.#ports.record(peer)?.addresses ?? []
+    const record = this.#ports.record(peer)
+    if (seen === undefined && record === undefined) {
+      if (this.#advertised.delete(peer)) transport.forgetPeer(peer)
+      return
+    }
+    const logged = record?.addresses ?? []
     // Gossip is ahead of the log for a live member. For any other, either may be newer.
     const current = seen?.state === 'alive' ? seen.addresses : [...(seen?.addresses ?? []), ...logged]
     const stale = this.#advertised.get(peer)?.filter(address => !current.includes(address)) ?? []
@@ -99,11 +104,14 @@ export class AddressTracker implements Disposable {
       this.#timer = undefined
       return
     }
-    const { peerId, name, labels, directoryId } = record
+    const { peerId, name, labels, directoryId, temporary } = record
     this.#isProposing = true
     try {
       const command = { type: 'peer-join', peerId, name, addresses, labels, directoryId } as const
-      await this.#ports.propose(command, this.#stopped.signal)
+      await this.#ports.propose(
+        { ...command, ...(temporary === true && { temporary }) },
+        this.#stopped.signal,
+      )
     } catch (error) {
       this.#ports.log.debug({ error: toWire(error) }, 'the log does not have the new addresses yet')
     } finally {

@@ -1,7 +1,9 @@
-import { fromWire, toWire, type Logger, type ShoalError } from '../../base/index.ts'
+import { fromWire, hasCode, toWire, type Logger, type ShoalError } from '../../base/index.ts'
 import type { MemberCommand } from '../../gossip/index.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
+import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 import { joinBackoff } from './dial-seeds.ts'
+import { awaitTemporarySupport } from './temporary-support.ts'
 
 type Candidate = Omit<Extract<MemberCommand, { type: 'peer-join' }>, 'type'>
 
@@ -16,12 +18,19 @@ export async function requestAdmission(
   { signal, log }: { signal: AbortSignal; log: Logger },
 ): Promise<ShoalError | undefined> {
   const backoff = joinBackoff()
+  const isTemporary = candidate.temporary === true
+  const askVersion = (): Promise<VersionStatus> => meshLog.leader.call(meshVersion, {}, { signal })
   while (!signal.aborted) {
     try {
+      const tooOld = isTemporary ? await awaitTemporarySupport(askVersion, { signal }) : undefined
+      if (tooOld !== undefined) return tooOld
       const result = await meshLog.proposeMember({ type: 'peer-join', ...candidate }, { signal })
       return result.ok ? undefined : fromWire(result.error)
     } catch (error) {
       if (signal.aborted) return undefined
+      // The leader refuses a voter before anything is logged.
+      if (isTemporary && hasCode(error, 'CONFIG_INVALID') && error.details.option === 'temporary')
+        return error
       log.debug({ error: toWire(error) }, 'not admitted yet')
       await backoff.wait({ signal }).catch(() => {})
     }

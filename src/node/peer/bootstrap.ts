@@ -30,6 +30,7 @@ import { isErrno } from '../../net/security/secret-file.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { joinBackoff } from './dial-seeds.ts'
 import { awaitFounders, foundersOf, serveFounders } from './founders.ts'
+import { cannotFound } from './peer-kind.ts'
 
 export interface Bootstrapped {
   transport: PeerTransport
@@ -98,6 +99,7 @@ export async function bootstrap(
       const secret = keys.ring.current
       const decision = await awaitFounders({ transport, founders, secret, log, signal: options.signal })
       if (decision.action === 'found') {
+        if (options.temporary === true) throw cannotFound()
         // The rest is the same as for a founder that stopped right after this write.
         await transport.close()
         await directory.writeMesh({ meshId: newMeshId(), name, founding: true })
@@ -115,7 +117,9 @@ export async function bootstrap(
     }
     const directoryId = await directoryIdOf(directory)
     // The founder clears `founding` only after its log is created: see `openPeerCore`.
-    if (!founding) await directory.writeMesh({ ...record, meshId, name })
+    // A known peer records a change of its kind only once the mesh has accepted that.
+    const kind = record === undefined && options.temporary === true && { temporary: true }
+    if (!founding) await directory.writeMesh({ ...record, meshId, name, ...kind })
     return { transport, keys, meshId, name, genesis: founding, directoryId }
   } catch (error) {
     await transport.close()

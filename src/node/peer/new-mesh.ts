@@ -30,7 +30,7 @@ export class NewMesh {
     this.#isFormed ||=
       (votersCommitted && voters.length >= FIRST_VOTERS) ||
       // After a restart, this tells a mesh that has shrunk from one that has not yet grown.
-      state.members.members().some(member => member.state === 'left')
+      state.members.members().some(member => member.state === 'left' && member.temporary !== true)
     return this.#isFormed ? undefined : 'voters'
   }
 

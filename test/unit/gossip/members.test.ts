@@ -175,3 +175,40 @@ describe('members in the log', () => {
     }
   })
 })
+
+describe('temporary members', () => {
+  const a = asPeerId('a')
+  const temporary = (name: string): MemberCommand => ({ ...join(name), temporary: true })
+
+  it('have weight 0, which cannot be changed, and only their records have the field', () => {
+    const members = new Members()
+    members.apply({ ...temporary('a'), weight: 3 }, at(1))
+    members.apply(join('b'), at(2))
+    expect(members.apply({ type: 'peer-weigh', peerId: a, weight: 1 }, at(3))).toMatchObject({
+      ok: false,
+      error: { code: 'CONFIG_INVALID', message: expect.stringContaining('--no-temporary') },
+    })
+    const copy = new Members()
+    copy.restore(unpack(pack(members.snapshot())))
+    expect(copy.member(a)).toMatchObject({ weight: 0, temporary: true })
+    expect(copy.member(asPeerId('b'))).not.toHaveProperty('temporary')
+  })
+
+  it('a member that holds data becomes temporary only once it has left, and gets the default weight back', () => {
+    const members = new Members(() => true)
+    members.apply({ ...join('a'), weight: 4 }, at(1))
+    const before = members.snapshot()
+    expect(members.apply(temporary('a'), at(2))).toMatchObject({
+      ok: false,
+      error: { message: expect.stringContaining('shoal drain a') },
+    })
+    expect(members.snapshot()).toEqual(before)
+    members.apply(to('peer-leave', 'a'), at(3))
+    expect(members.apply(temporary('a'), at(4))).toMatchObject({
+      member: { state: 'up', weight: 0, temporary: true },
+    })
+    members.apply(join('a'), at(5))
+    expect(members.member(a)).toMatchObject({ weight: 1 })
+    expect(members.member(a)).not.toHaveProperty('temporary')
+  })
+})

@@ -316,3 +316,25 @@ describe('membership', () => {
     expect(other.accusersOf(lost)).toContain(asPeerId('leader'))
   })
 })
+
+it('a thousand dead temporary members are not sought, and are forgotten after an hour', () => {
+  const infoOf = (name: string) => ({ name, addresses: [], labels: { host: name, zone: '' } })
+  const init = { self: asPeerId('self'), info: infoOf('self'), incarnation: 1, nowMs: 0 }
+  const machine = new Membership(init, membershipDefaults, seededRandom(1))
+  const updates = ['permanent', ...Array.from({ length: 1_000 }, (_, at) => `t${at}`)].map(name => ({
+    peerId: asPeerId(name),
+    incarnation: 1,
+    state: 'dead' as const,
+    accusers: [],
+    info: { ...infoOf(name), temporary: name !== 'permanent' },
+  }))
+  machine.step({ type: 'updates-published', updates }, 0)
+  const contacted = new Set<string>()
+  for (let nowMs = 60_000; nowMs < 3_600_000; nowMs += 60_000)
+    for (const effect of machine.step({ type: 'tick' }, nowMs))
+      if (effect.type === 'send') contacted.add(effect.to)
+  expect([...contacted]).toEqual(['permanent'])
+  expect(machine.members()).toHaveLength(1_002)
+  machine.step({ type: 'tick' }, 3_600_000)
+  expect(machine.members().map(({ name }) => name)).toEqual(['self', 'permanent'])
+})

@@ -20,6 +20,8 @@ export interface RunsView {
   isUp(peer: string): boolean
   /** Whether the peer was stopped or removed on purpose. */
   hasStopped(peer: string): boolean
+  /** Whether the peer may vanish at any time, so that it hosts a program only if no other can. */
+  isTemporary(peer: string): boolean
   /** Whether a rolling upgrade has yet to reach the peer. */
   isOutdated(peer: string): boolean
   newRunId(): string
@@ -110,10 +112,17 @@ function nextAttempt(view: RunsView, open: readonly RunRecord[]): RunsCommand[] 
   const runsOn = (peer: string): number => load.get(peer) ?? 0
   const triesOn = (peer: string): number => run.attempts.filter(attempt => attempt.peer === peer).length
   const outdated = (peer: string): number => Number(view.isOutdated(peer))
+  const temporary = (peer: string): number => Number(view.isTemporary(peer))
   const [peer] = view
     .candidates()
     .filter(each => runsOn(each) < RUN_LIMITS.perPeerMax)
-    .sort((a, b) => outdated(a) - outdated(b) || triesOn(a) - triesOn(b) || runsOn(a) - runsOn(b))
+    .sort(
+      (a, b) =>
+        temporary(a) - temporary(b) ||
+        outdated(a) - outdated(b) ||
+        triesOn(a) - triesOn(b) ||
+        runsOn(a) - runsOn(b),
+    )
   return peer === undefined
     ? []
     : [{ type: 'assign', jobId: run.jobId, attempt: attemptNumber(run) + 1, peer }]

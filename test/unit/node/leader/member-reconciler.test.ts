@@ -78,3 +78,32 @@ test('missing members are not contacted while others are still rejoining, and a 
   expect(records).toHaveBeenCalledOnce()
   reconciler.stop()
 })
+
+const HOUR_MS = 3_600_000
+
+test.each([
+  ['has left when it is dead', record('t', 'up', 0), true, 'dead', ['peer-leave']],
+  ['stays listed for an hour', record('t', 'left', HOUR_MS - 60_000), true, 'dead', []],
+  ['is then removed, although gossip knows it', record('t', 'left', HOUR_MS), true, 'dead', ['peer-remove']],
+  ['may return', record('t', 'left', HOUR_MS), true, 'alive', ['peer-up']],
+  ['is not marked up as the permanent member that it was', record('t', 'left', 0), false, 'alive', []],
+] as const)('a temporary peer %s', (_claim, logged, temporary, state, expected) => {
+  const proposed: string[] = []
+  const reconciler = new MemberReconciler({
+    self: asPeerId('self'),
+    records: () => [{ ...logged, temporary }],
+    member: () => ({ ...logged, temporary: true, state, incarnation: 1 }),
+    mayProposeDown: () => true,
+    probe: () => {},
+    introduce: () => {},
+    onChange: () => {},
+    propose: ({ type }) => {
+      proposed.push(type)
+      return Promise.resolve({ ok: true, changed: true })
+    },
+    log: silentLogger,
+  })
+  reconciler.start()
+  reconciler.stop()
+  expect(proposed).toEqual(expected)
+})

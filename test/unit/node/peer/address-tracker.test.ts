@@ -44,6 +44,7 @@ function setUp() {
       addresses: () => world.interfaces,
       addAddresses: (_, addresses) => addresses.forEach(address => world.book.add(address)),
       forgetAddresses: (_, addresses) => addresses.forEach(address => world.book.delete(address)),
+      forgetPeer: () => world.book.clear(),
       checkConnections: () => {},
     },
     membership: {
@@ -53,7 +54,9 @@ function setUp() {
     record: peer => world.log[peer === SELF ? 'self' : 'other'],
     async propose(command) {
       if (!world.hasLeader) throw new ShoalError('NO_QUORUM', { term: 1, voters: [] })
-      if (command.type === 'peer-join') world.log.self.addresses = command.addresses
+      if (command.type !== 'peer-join') return
+      world.log.self.addresses = command.addresses
+      world.log.self.temporary = command.temporary
     },
     log: silentLogger,
   })
@@ -108,4 +111,25 @@ test('a dead member keeps its last addresses from both gossip and the log', () =
   world.log.other.addresses = [OFFICE]
   tracker.refresh(OTHER)
   expect([...world.book]).toEqual([HOME, OFFICE])
+})
+
+test('a temporary peer that moves stays temporary', async () => {
+  const { world, tracker } = setUp()
+  world.log.self.temporary = true
+  tracker.admitted()
+  world.interfaces = [LOOPBACK, OFFICE]
+  await vi.advanceTimersByTimeAsync(PEER.addressCheckMs)
+  expect(world.log.self).toMatchObject({ addresses: [OFFICE], temporary: true })
+})
+
+test('a member that gossip and the log have forgotten leaves the address book', () => {
+  const { world, tracker } = setUp()
+  tracker.refresh(OTHER)
+  world.book.add(OFFICE)
+  Reflect.deleteProperty(world.gossip, 'other')
+  tracker.refresh(OTHER)
+  expect([...world.book]).toEqual([HOME, OFFICE])
+  Reflect.deleteProperty(world.log, 'other')
+  tracker.refresh(OTHER)
+  expect([...world.book]).toEqual([])
 })

@@ -16,6 +16,7 @@ class World {
   version = { logged: 4 }
   runs = new Runs(this.version, () => true)
   stopped = new Set()
+  temporary = new Set()
   outdated = new Set()
   nowMs = 0
   up = new Set(['a', 'b'])
@@ -37,6 +38,7 @@ class World {
     const peers = { candidates: () => [...this.up], isUp: peer => this.up.has(peer) }
     const upgrade = {
       hasStopped: peer => this.stopped.has(peer),
+      isTemporary: peer => this.temporary.has(peer),
       isOutdated: peer => this.outdated.has(peer),
     }
     return { nowMs, runs, schedules, jobs, ...peers, ...upgrade, newRunId: this.newId }
@@ -223,6 +225,16 @@ test('planned stops do not count, whether the peer is marked down or restarts fi
     world.settle()
   }
   expect([run.status, attemptNumber(run), run.counted.lost]).toEqual(['running', 65, 0])
+})
+
+test('a temporary peer hosts a run only if no other peer can', () => {
+  const world = new World()
+  world.temporary.add('a')
+  const hosts = Array.from(
+    { length: RUN_LIMITS.perPeerMax * world.up.size },
+    (_, at) => world.submit({ name: `${at}.ts` }).attempts[0].peer,
+  )
+  expect(hosts.indexOf('a')).toBe(RUN_LIMITS.perPeerMax * (world.up.size - 1))
 })
 
 test('during an upgrade, a run prefers a peer that is upgraded to one that it has not tried', () => {
