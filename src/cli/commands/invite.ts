@@ -1,12 +1,17 @@
 import type { Command } from 'commander'
 import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
-import { byteCount, several, wholeNumber } from '../settings.ts'
+import { givenOptions } from '../option-sources.ts'
+import { byteCount, numberFrom, several, wholeNumber } from '../settings.ts'
 import { command } from './command-builder.ts'
 import { withPostgresOptions } from './postgres.ts'
+import { withTemporaryOptions } from './temporary-options.ts'
 
 /** The options of `shoal join` that describe a peer, which a client does not start. */
-const PEER_OPTIONS = 'peers name data listen announce host zone workers memory resources http'.split(' ')
+const PEER_OPTIONS =
+  'peers name data listen announce host zone weight temporary notice workers memory resources http'.split(' ')
+/** The options of `shoal join` that the environment may set too. */
+const FROM_ENVIRONMENT = ['--temporary', '--notice']
 
 export function inviteCommand(): Command {
   return command(
@@ -18,7 +23,8 @@ export function inviteCommand(): Command {
       'host and port at which the new machine reaches this peer (repeatable; default: its advertised addresses)',
       several,
     )
-    .examples('shoal invite', 'ssh new-machine "$(shoal invite)"')
+    .option('--temporary', 'print a command that adds a temporary peer, which only runs tasks')
+    .examples('shoal invite', 'shoal invite --temporary', 'ssh new-machine "$(shoal invite)"')
     .runs(async () => (await import('../mesh/mesh-invite.ts')).printInvitation)
 }
 
@@ -50,6 +56,12 @@ export function joinCommand(): Command {
     .option('--host <label>', 'failure domain: replicas are spread across hosts (default: the hostname)')
     .option('--zone <label>', 'wider failure domain, such as a rack')
     .option(
+      '--weight <n>',
+      'relative share of the data that each peer stores (default: the previous weight, or 1)',
+      numberFrom('--weight', 0, 1_000),
+    )
+    .with(withTemporaryOptions)
+    .option(
       '--workers <n>',
       'number of task workers (default: one per core, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
@@ -67,6 +79,17 @@ export function joinCommand(): Command {
     .option('--http <address>', 'HTTP server address (default: 127.0.0.1 and the first free port from 4040)')
     .option('--no-http', 'disable the HTTP server')
     .with(withPostgresOptions)
-    .examples('shoal join CODE', 'shoal join CODE --peers 4', 'shoal join CODE --client', 'shoal join')
-    .runs(async () => (await import('../mesh/mesh-join.ts')).joinMesh)
+    .moreHelp('SHOAL_TEMPORARY sets --temporary, and SHOAL_NOTICE sets --notice.')
+    .examples(
+      'shoal join CODE',
+      'shoal join CODE --temporary',
+      'shoal join CODE --peers 4',
+      'shoal join CODE --client',
+      'shoal join',
+    )
+    .action(async (words, options, settings, self) => {
+      const own = self.options.filter(({ long = '' }) => FROM_ENVIRONMENT.includes(long))
+      const { joinMesh } = await import('../mesh/mesh-join.ts')
+      await joinMesh(words, { ...options, ...givenOptions(self, own, undefined) }, settings)
+    })
 }

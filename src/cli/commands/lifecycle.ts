@@ -10,7 +10,10 @@ const DIR = 'directory that contains .shoal (default: search upwards from here)'
 export function lifecycleCommands(): Command[] {
   return [
     upCommand(),
-    command('down', 'Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
+    command(
+      'down',
+      'Stop all local peers. Their data stays on disk, and `shoal up` restarts them. Temporary peers do not wait for their jobs.',
+    )
       .option('--dir <dir>', DIR)
       .examples('shoal down')
       .runs(async () => (await import('../mesh/mesh-down.ts')).down),
@@ -20,7 +23,10 @@ export function lifecycleCommands(): Command[] {
       .option('--foreground', 'run it in this process and log to standard error, as for a service manager')
       .examples('shoal start p2')
       .runs(async () => (await import('../peer/one-peer.ts')).startOne),
-    command('stop', 'Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
+    command(
+      'stop',
+      'Stop one local peer. Its data stays on disk, and `shoal start` restarts it. A temporary peer first waits for its jobs, within its --notice.',
+    )
       .argument('<peer>', 'peer name')
       .option('--kill', 'kill the process at once, to simulate a crash')
       .option('--dir <dir>', DIR)
@@ -36,8 +42,13 @@ function upCommand(): Command {
   )
     .option(
       '--peers <n>',
-      'number of peers (default: the previous number, or 3; with --listen, 1)',
+      'number of permanent peers (default: the previous number, or 3; with --listen, 1)',
       wholeNumber('--peers', 1, 256),
+    )
+    .option(
+      '--temporary <n>',
+      'number of additional peers that only run tasks, named t1, t2 and so on (default: the previous number, or 0)',
+      wholeNumber('--temporary', 0, 256),
     )
     .option(
       '--listen <address>',
@@ -62,6 +73,11 @@ function upCommand(): Command {
     .with(withPostgresOptions)
     .option('--allow-chaos', 'let `shoal chaos` inject network partitions and full disks')
     .option('--foreground', 'stay in the foreground, and stop all peers on Ctrl-C')
-    .examples('shoal up --peers 5', 'shoal up --peers 2 --memory 512mb', 'shoal up --listen 0.0.0.0')
+    .examples(
+      'shoal up --peers 5',
+      'shoal up --temporary 2',
+      'shoal up --peers 2 --memory 512mb',
+      'shoal up --listen 0.0.0.0',
+    )
     .runs(async () => (await import('../mesh/mesh-up.ts')).up)
 }

@@ -5,7 +5,7 @@ import { note, print, printJson } from '../terminal/terminal.ts'
 
 /** `shoal invite`. Only the line to run goes to standard output, so that `ssh HOST "$(shoal invite)"` works. */
 export async function printInvitation(
-  { address: addresses }: { address?: string[] },
+  { address: addresses, temporary }: { address?: string[]; temporary?: boolean },
   settings: Settings,
 ): Promise<void> {
   const invited = await interruptible(signal =>
@@ -13,6 +13,6 @@ export async function printInvitation(
   )
   if (settings.json) return printJson(invited)
   note(`Run this on the new machine. It must reach ${invited.peer} at ${invited.addresses.join(' or ')}.\n`)
-  print(`shoal join ${invited.code}`)
+  print(`shoal join ${invited.code}${temporary === true ? ' --temporary' : ''}`)
   note('\nThe code works once, for an hour. Keep it secret: whoever uses it can run code on all peers.')
 }

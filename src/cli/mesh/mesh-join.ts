@@ -138,7 +138,7 @@ function addressesOf({ members }: PeerStatus, { addresses }: JoinedMesh): string
   const worked = addresses.slice(0, 1)
   const isUseful = (address: string): boolean => !isLoopback(address) || worked.some(isLoopback)
   const ranked = members
-    .filter(({ state }) => state !== 'left')
+    .filter(({ state, temporary }) => state !== 'left' && temporary !== true)
     .flatMap(member => member.addresses.filter(isUseful).map((address, rank) => ({ address, rank })))
     .toSorted((a, b) => a.rank - b.rank)
   return [...new Set([...worked, ...ranked.map(({ address }) => address)])].slice(0, ADDRESSES_MAX)
@@ -160,13 +160,17 @@ function report(
 ): void {
   const names = peers.map(({ name }) => name)
   const who = names.join(', ')
+  const isTemporary = peers.some(({ noticeMs }) => noticeMs !== undefined)
   const form = (one: string, several: string): string => (peers.length === 1 ? one : several)
   if (peers.length === 0) print(`This machine is a client of the mesh. Its key is in ${directory.path}.\n`)
   else if (status === undefined)
     print(
       `${who} ${form('runs', 'run')}. \`shoal status\` shows when ${form('it has', 'they have')} found a leader.`,
     )
-  else if (peers.some(({ started }) => started)) print(`${who} ${form('has', 'have')} joined the mesh.\n`)
+  else if (peers.some(({ started }) => started))
+    print(
+      `${who} ${form('has', 'have')} joined the mesh${isTemporary ? form(' as a temporary peer', ' as temporary peers') : ''}.\n`,
+    )
   else print(`${who} ${form('is', 'are')} in the mesh, and ran already.\n`)
   if (status !== undefined) {
     const isSmall = status.members.length <= LISTED_PEERS_MAX
@@ -181,8 +185,7 @@ function report(
     `${changeFolder(directory)}\n${cyan('shoal status')}   see the mesh\n${cyan('shoal repl')}     compute on it`,
   )
   if (peers.length === 0) return
-  print(
-    `${cyan('shoal down')}     stop the ${form('peer; its', 'peers; their')} data stays in ${directory.dataDirectory(form(who, ''))}`,
-  )
+  const stays = `; ${form('its', 'their')} data stays in ${directory.dataDirectory(form(who, ''))}`
+  print(`${cyan('shoal down')}     stop the ${form('peer', 'peers')}${isTemporary ? '' : stays}`)
   print(`${cyan('shoal join')}     start ${form('it', 'them')} again, as after a reboot`)
 }

@@ -20,15 +20,15 @@ import {
 import { interruptible } from '../terminal/interrupt.ts'
 import { exitReason, oversubscription, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
 import { listenAddress } from '../peer/listen-address.ts'
-import { readStartRecord } from '../peer/start-record.ts'
-import { optionsOfPeer, optionWarnings, type UpOptions } from './up-options.ts'
+import { readStartRecord, type StartRecord } from '../peer/start-record.ts'
+import { optionsOfPeer, optionsOfTemporary, optionWarnings, type UpOptions } from './up-options.ts'
+import { wantedPeers } from './up-peers.ts'
 import { report, type FailedPeer } from './up-report.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { note } from '../terminal/terminal.ts'
 import { counted } from '../../base/units.ts'
 
-const PEERS_DEFAULT = 3
 /** Time allowed without a further member, for an election and for adding the voters one at a time. */
 const READY_TIMEOUT_MS = 60_000
 /** How long to wait for the web UI's URL before omitting it. */
@@ -51,12 +51,14 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
   const directory = MeshDirectory.inOrNearest(options.dir) ?? new MeshDirectory(MESH_DIRECTORY)
   const present = await directory.names()
   const running = await runningPeers(directory)
-  const names = namesOf(present, options)
+  const { permanent, temporary, surplus } = await wantedPeers(directory, options)
+  const names = [...permanent, ...temporary]
   if (options.listen !== undefined) listenAddress(options.listen)
-  if (names.length > present.length) await refuseJoined(directory)
+  if (names.some(name => !present.includes(name))) await refuseJoined(directory)
   const isMember = (name: string): boolean => existsSync(join(directory.dataDirectory(name), 'mesh.json'))
-  const voters = await directory.likelyVoters(present.filter(isMember))
-  const rank = (name: string): number => Number(isMember(name)) + Number(voters.includes(name))
+  const voters = await directory.likelyVoters(permanent.filter(isMember))
+  const rank = (name: string): number =>
+    temporary.includes(name) ? -1 : Number(isMember(name)) + Number(voters.includes(name))
   const missing = names
     .filter(name => !running.some(peer => peer.name === name))
     // Peers that belong to the mesh start first. Another one could only found a new mesh.
@@ -66,6 +68,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
     names.map(async name => ({
       name,
       isRunning: !missing.includes(name),
+      isTemporary: temporary.includes(name),
       lastStart: await readStartRecord(directory, name),
     })),
   )
@@ -78,10 +81,24 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
       index: names.indexOf(name),
       memoryBytes: options.memory,
     })
+  // Other machines must reach a new temporary peer wherever they reach the permanent ones.
+  const listen = options.listen ?? known[0]?.lastStart?.listen
+  const optionsOf = (name: string): Partial<StartRecord> =>
+    temporary.includes(name)
+      ? optionsOfTemporary({ ...options, ...(listen !== undefined && !present.includes(name) && { listen }) })
+      : optionsOfPeer(options, names.indexOf(name))
   await interruptible(async signal => {
     using line = new StatusLine()
     try {
-      const failures = await start(directory, options, { names, missing, isMember, workersOf, line, signal })
+      const failures = await start(directory, options, {
+        names,
+        missing,
+        isMember,
+        optionsOf,
+        workersOf,
+        line,
+        signal,
+      })
       const hasStarted = (name: string): boolean => !failures.some(peer => peer.name === name)
       const healthy = names.filter(hasStarted)
       const status = settings.wait ? await waitUntilReady(directory, healthy, line, signal) : undefined
@@ -93,6 +110,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         directory,
         page,
         names: healthy,
+        temporary,
         missing: missing.filter(hasStarted),
         failures,
         mayInvite: options.listen !== undefined,
@@ -101,10 +119,13 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         settings,
       })
       for (const warning of optionWarnings(options, known)) note(warning)
-      if (options.peers !== undefined && options.peers < names.length)
+      if (options.peers !== undefined && options.peers < permanent.length)
         note(
-          `this mesh has ${names.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,
+          `this mesh has ${permanent.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,
         )
+      const extra = surplus.filter(name => running.some(peer => peer.name === name))
+      if (extra.length > 0)
+        note(`--temporary stops no peer: \`shoal stop NAME\` does that for ${extra.join(', ')}`)
     } catch (error) {
       if (!signal.aborted) throw error
       line.show('stopping what was started …')
@@ -124,17 +145,6 @@ async function refuseJoined(directory: MeshDirectory): Promise<void> {
   throw new ShoalError('CONFIG_INVALID', { option: '--dir', reason }, text)
 }
 
-/** p1 … pN, and all other peers that have data here: without them the mesh may lack its quorum. */
-function namesOf(present: readonly string[], { peers, listen }: UpOptions): string[] {
-  const names = [...present]
-  const fresh = listen === undefined ? PEERS_DEFAULT : 1
-  const wanted = peers ?? (present.length === 0 ? fresh : present.length)
-  for (let i = 1; names.length < wanted; i++) {
-    if (!names.includes(`p${i}`)) names.push(`p${i}`)
-  }
-  return names
-}
-
 async function makeKey(directory: MeshDirectory, present: readonly string[]): Promise<void> {
   if (existsSync(directory.keyFile)) return
   if (present.length > 0) await directory.meshKey()
@@ -147,6 +157,7 @@ interface StartParts {
   missing: readonly string[]
   /** True when the peer has data of the mesh. */
   isMember: (name: string) => boolean
+  optionsOf: (name: string) => Partial<StartRecord>
   workersOf: (name: string) => number
   line: StatusLine
   signal: AbortSignal
@@ -157,7 +168,7 @@ interface StartParts {
  * @returns those that could not be started. @throws the first one's error when no peer serves
  */
 async function start(directory: MeshDirectory, options: UpOptions, parts: StartParts): Promise<FailedPeer[]> {
-  const { names, missing, isMember, workersOf, line, signal } = parts
+  const { names, missing, isMember, optionsOf, workersOf, line, signal } = parts
   const { allowChaos = false } = options
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
@@ -166,7 +177,7 @@ async function start(directory: MeshDirectory, options: UpOptions, parts: StartP
   const one = async (name: string, join: readonly string[]): Promise<void> => {
     try {
       await startPeer(directory, {
-        ...optionsOfPeer(options, names.indexOf(name)),
+        ...optionsOf(name),
         allowChaos,
         name,
         workers: workersOf(name),
@@ -291,7 +302,7 @@ async function assertRunning(directory: MeshDirectory, names: readonly string[])
   throw new ShoalError(
     'UNREACHABLE',
     { peer: gone },
-    `peer ${gone} has exited${reason === undefined ? '' : `: ${reason}`}; see its log, ${directory.logFile(gone)}`,
+    `peer ${gone} has exited${reason === undefined ? '' : `: ${reason.message}`}; see its log, ${directory.logFile(gone)}`,
   )
 }
 

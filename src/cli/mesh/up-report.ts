@@ -17,6 +17,8 @@ export interface FailedPeer {
 interface Report {
   directory: MeshDirectory
   names: readonly string[]
+  /** Those among the names and the failures that are temporary. */
+  temporary: readonly string[]
   missing: readonly string[]
   failures: readonly FailedPeer[]
   mayInvite: boolean
@@ -38,6 +40,7 @@ export function report({
   directory,
   page,
   names,
+  temporary,
   missing,
   failures,
   mayInvite,
@@ -45,12 +48,18 @@ export function report({
   tookMs,
   settings,
 }: Report): void {
+  const countPermanent = (all: readonly string[]): number =>
+    all.filter(name => !temporary.includes(name)).length
+  const wanted = countPermanent([...names, ...failures.map(({ name }) => name)])
   for (const { name, error } of failures) {
     process.exitCode = EXIT_FAILED
     note(`error ${error.code}: ${error.message}`)
+    const remove = `remove ${directory.dataDirectory(name)}`
+    const steps = temporary.includes(name)
+      ? `${remove}, \`shoal up --temporary ${temporary.length}\``
+      : `\`shoal forget ${name}\`, ${remove}, \`shoal up --peers ${wanted}\``
     note(
-      `The others continue without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
-        `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + failures.length}\`.\n`,
+      `The others continue without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ${steps}.\n`,
     )
   }
   if (settings.json) {
@@ -79,7 +88,7 @@ export function report({
     page === undefined ? '' : `\n${cyan('shoal open')}                    open the web UI, at ${page}`
   const invite = mayInvite ? `\n${cyan('shoal invite')}                  add another machine` : ''
   print(`${changeFolder(directory)}${invite}
-${cyan('shoal fs put FILE /file.txt')}   store a file, with ${counted(Math.min(3, names.length), 'replica')}
+${cyan('shoal fs put FILE /file.txt')}   store a file, with ${counted(Math.min(3, countPermanent(names)), 'replica')}
 ${cyan('shoal repl')}                    compute on it
 ${cyan('shoal status')}                  see the mesh${browse}
 ${cyan('shoal down')}                    stop it; the data stays in ${directory.path}`)

@@ -4,10 +4,11 @@ import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { sleep } from '../../base/time/deadline.ts'
-import { hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
+import { fromWire, hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
 import { adaptiveClock } from '../../base/time/overload.ts'
 import {
   attachControl,
+  takesNoWeight,
   thisMachine,
   type LocalPeer,
   type MeshDirectory,
@@ -16,11 +17,12 @@ import {
 import { isLoopback, readMeshKeyFile, replaceSecretFile } from '../../node/invitations.ts'
 import { note } from '../terminal/terminal.ts'
 import { counted } from '../../base/units.ts'
+import { joiningNote } from './joining-note.ts'
 import { PEER_PORT } from './listen-address.ts'
-import { runningPeers, startPeer, stopPeers, type StartOptions } from './local-peers.ts'
+import { exitReason, runningPeers, startPeer, stopPeers, type StartOptions } from './local-peers.ts'
 import { machineShares } from './machine-shares.ts'
 import { checkPeerName, freeName, nameFromHost } from './peer-name.ts'
-import { readStartRecord, writeStartRecord, type StartRecord } from './start-record.ts'
+import { isTemporary, readStartRecord, writeStartRecord, type StartRecord } from './start-record.ts'
 
 export interface JoinedPeerOptions extends Partial<
   Pick<
@@ -29,6 +31,9 @@ export interface JoinedPeerOptions extends Partial<
     | 'announce'
     | 'host'
     | 'zone'
+    | 'weight'
+    | 'temporary'
+    | 'notice'
     | 'workers'
     | 'memory'
     | 'resources'
@@ -67,13 +72,18 @@ interface PeerPlan {
 
 /** How long a running peer may take to become a member. */
 const MEMBER_TIMEOUT_MS = 60_000
+/** How long a peer that has stopped serving may take to log why. */
+const EXIT_WAIT_MS = 5_000
 const POLL_MS = 100
 
 /** Validates the options before the single-use invitation is redeemed. @throws CONFIG_INVALID */
 export async function checkPeerOptions(directory: MeshDirectory, options: JoinedPeerOptions): Promise<void> {
   const own = (await directory.joined()) === undefined ? [] : await directory.names()
-  const { name, data, peers = Math.max(1, own.length), ...given } = options
+  const { name, data, weight, peers = Math.max(1, own.length), ...given } = options
   const [first] = own
+  const temporary = given.temporary ?? (first !== undefined && (await isTemporary(directory, first)))
+  if (temporary && weight !== undefined) throw takesNoWeight()
+  if (!temporary && given.notice !== undefined) note('--notice applies only with --temporary')
   if (name !== undefined) checkPeerName(name)
   if (peers > Math.max(1, own.length)) checkPeerName(`${first ?? name ?? 'peer'}-${peers}`)
   if (first !== undefined && name !== undefined && name !== first)
@@ -129,7 +139,7 @@ export async function startJoinedPeers(
   directory: MeshDirectory,
   parts: JoinedPeerParts,
 ): Promise<JoinedPeer[]> {
-  const { name: _name, data: _data, peers: _peers, ...given } = parts.options
+  const { name: _name, data: _data, peers: _peers, weight, ...given } = parts.options
   const names = await makeDataDirectories(directory, parts)
   const last = await Promise.all(names.map(name => readStartRecord(directory, name)))
   const shares = machineShares(thisMachine(), given, last)
@@ -142,6 +152,9 @@ export async function startJoinedPeers(
   // All shares are stored first, so that an interrupted join continues with the same division.
   for (const { name, record } of plans)
     if (!serving.has(name)) await writeStartRecord(directory, name, record)
+  const isNew = (name: string): boolean => !existsSync(join(directory.dataDirectory(name), 'mesh.json'))
+  const storing = plans.filter(({ name, record }) => isNew(name) && record.temporary !== true)
+  if (storing.length > 0) note(joiningNote(storing.map(({ name }) => name).join(', '), weight))
   const peers: JoinedPeer[] = []
   const failures: unknown[] = []
   for (const plan of plans) {
@@ -157,9 +170,11 @@ export async function startJoinedPeers(
     if (running !== '') note(`Running: ${running}. Run the command again to start the rest.`)
     throw failures[0]
   }
-  for (const [index, { name, started }] of peers.entries())
-    if (!started && Object.keys(given).length > 0 && !isDeepStrictEqual(shares[index], last[index]))
+  for (const [index, { name, started }] of peers.entries()) {
+    const differs = Object.keys(given).length > 0 && !isDeepStrictEqual(shares[index], last[index])
+    if (!started && (differs || weight !== undefined))
       note(`${name} runs already, so the options change nothing: run \`shoal down\` first`)
+  }
   return peers
 }
 
@@ -183,7 +198,7 @@ async function startJoinedPeer(
   await stopPeers(directory, running, { wait: true })
   if (hasOldKey) await replaceSecretFile(keyFile, key)
 
-  const options = { ...record, name, join: addresses, signal }
+  const options = { ...record, name, weight: parts.options.weight, join: addresses, signal }
   const peer = await startPeer(directory, options).catch((error: unknown) => {
     if (spare === undefined || !hasCode(error, 'PORT_TAKEN')) throw error
     return startPeer(directory, { ...options, listen: spare })
@@ -205,7 +220,9 @@ async function makeDataDirectories(
 ): Promise<string[]> {
   const { data, peers = 1 } = options
   const own = await directory.names()
-  const taken = status?.members.map(member => member.name) ?? []
+  // A machine that was a temporary peer may come back with an empty disk.
+  const members = status?.members.filter(({ state, temporary }) => temporary !== true || state !== 'left')
+  const taken = members?.map(member => member.name) ?? []
   const base = own[0] ?? options.name ?? nameFromHost(hostname(), taken)
   if (own.length === 0 && taken.includes(base))
     throw invalidOption(
@@ -239,10 +256,10 @@ async function makeDataDirectory(
   }
 }
 
-/** Waits until the peer has the log, and is up in it. @throws TIMEOUT, UNREACHABLE when it exits */
+/** Waits until the peer has the log, and is up in it. @throws TIMEOUT, or the error with which it exits */
 export async function untilMember(
   directory: MeshDirectory,
-  { name, addresses }: LocalPeer,
+  { name, addresses, noticeMs }: LocalPeer,
   signal: AbortSignal,
 ): Promise<PeerStatus> {
   const log = `see \`shoal logs ${name}\``
@@ -258,20 +275,32 @@ export async function untilMember(
     })
     while (clock.nowMs() < untilMs) {
       const status = await mesh.status({ signal })
-      const { state } = status.members.find(({ peerId }) => peerId === status.peerId) ?? {}
+      const { state, temporary = false } = status.members.find(({ peerId }) => peerId === status.peerId) ?? {}
       // The client has moved on to another peer.
       if (status.name !== name) break
-      if (state === 'up' && status.leader !== undefined) return status
+      // After a change of kind, the record is that of the last start until the mesh has decided.
+      const hasItsKind = temporary === (noticeMs !== undefined)
+      if (state === 'up' && hasItsKind && status.leader !== undefined) return status
       await sleep(POLL_MS, { signal })
     }
   } catch (error) {
     if (!hasCode(error, 'UNREACHABLE') && !hasCode(error, 'CONNECTION_LOST')) throw error
   }
-  if (clock.nowMs() < untilMs)
-    throw new ShoalError('UNREACHABLE', { peer: name }, `peer ${name} has exited; ${log}`)
+  if (clock.nowMs() < untilMs) throw await exitError(directory, name, signal)
   throw new ShoalError(
     'TIMEOUT',
     { what: `the admission of ${name}`, timeoutMs: MEMBER_TIMEOUT_MS },
     `${name} runs and keeps trying, but is not a member yet: the mesh has no leader, or this machine cannot reach it; ${log}`,
   )
+}
+
+/** A peer lets go of its clients first, and writes its error last. */
+async function exitError(directory: MeshDirectory, name: string, signal: AbortSignal): Promise<ShoalError> {
+  for (let waitedMs = 0; waitedMs < EXIT_WAIT_MS; waitedMs += POLL_MS) {
+    const reason = await exitReason(directory, name)
+    if (reason !== undefined)
+      return fromWire({ ...reason, message: `peer ${name} has exited: ${reason.message}` })
+    await sleep(POLL_MS, { signal })
+  }
+  return new ShoalError('UNREACHABLE', { peer: name }, `peer ${name} has exited; see \`shoal logs ${name}\``)
 }

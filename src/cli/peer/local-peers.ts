@@ -39,6 +39,8 @@ export interface StartOptions extends StartRecord {
   name: string
   /** How many peers will share the machine. @default those that have data here */
   peers?: number
+  /** Not stored, since the mesh remembers it and `shoal weigh` may change it. */
+  weight?: number | undefined
   join: readonly string[]
   signal: AbortSignal
 }
@@ -68,8 +70,11 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
   args.push('--log', logFile, '--log-size', String(LOG_BYTES_MAX))
   args.push(...join.flatMap(address => ['--join', address]))
   args.push(...flagsOf(record.listen === undefined ? { host: name, ...record } : record))
+  if (options.weight !== undefined) args.push('--weight', String(options.weight))
   const child = spawn(process.execPath, [PROGRAM, ...args], {
     cwd: dirname(directory.path),
+    // A restart must not change the kind of a peer because of the shell that it is started from.
+    env: { ...process.env, SHOAL_TEMPORARY: '' },
     detached: true,
     stdio: ['ignore', log.fd, log.fd],
   })
@@ -137,9 +142,9 @@ async function failureOf(name: string, logFile: string, logStart: number, how: s
 }
 
 /** The error with which a peer's log ends, if any. */
-export async function exitReason(directory: MeshDirectory, name: string): Promise<string | undefined> {
+export async function exitReason(directory: MeshDirectory, name: string): Promise<WireError | undefined> {
   const log = (await readFile(directory.logFile(name), 'utf8').catch(() => '')).trimEnd()
-  return wireErrorIn(log.slice(log.lastIndexOf('\n') + 1))?.message
+  return wireErrorIn(log.slice(log.lastIndexOf('\n') + 1))
 }
 
 function wireErrorIn(line: string): WireError | undefined {
@@ -159,23 +164,34 @@ export async function runningPeers(directory: MeshDirectory): Promise<RunningPee
 }
 
 /**
- * Sends SIGTERM and waits. A peer that does not stop in time gets SIGKILL, which only makes its next start slower.
+ * Asks peers to stop, and waits. A peer that does not stop in time gets SIGKILL, which only makes its next start slower.
+ * Temporary peers drain first only if `noticeMs` allows them time for it.
  * @returns the names of the killed peers
  */
 export async function stopPeers(
   directory: MeshDirectory,
   peers: readonly RunningPeer[],
-  options: { wait: boolean; kill?: boolean; onStopped?: (left: number) => void },
+  options: {
+    wait: boolean
+    kill?: boolean
+    noticeMs?: number | undefined
+    onStopped?: (left: number) => void
+  },
 ): Promise<string[]> {
-  if (options.kill !== true) for (const peer of peers) signalProcess(peer, 'SIGTERM', directory.path)
+  for (const peer of options.kill === true ? [] : peers) {
+    const skipsDrain =
+      options.noticeMs === undefined && (await directory.peer(peer.name))?.noticeMs !== undefined
+    signalProcess(peer, skipsDrain ? 'SIGINT' : 'SIGTERM', directory.path)
+  }
   if (!options.wait && options.kill !== true) return []
-  let untilMs = performance.now() + (options.kill === true ? 0 : STOP_TIMEOUT_MS)
+  const timeoutMs = (options.noticeMs ?? 0) + STOP_TIMEOUT_MS
+  let untilMs = performance.now() + (options.kill === true ? 0 : timeoutMs)
   const killed: string[] = []
   for (let left = [...peers]; left.length > 0;) {
     const before = left.length
     left = left.filter(isRunning)
     // Many peers that stop together share the processors, so the time counts from the last one that did.
-    if (left.length < before && options.kill !== true) untilMs = performance.now() + STOP_TIMEOUT_MS
+    if (left.length < before && options.kill !== true) untilMs = performance.now() + timeoutMs
     options.onStopped?.(left.length)
     if (left.length === 0) break
     if (performance.now() > untilMs && killed.length === 0) {

@@ -6,7 +6,8 @@ import { interruptible } from '../terminal/interrupt.ts'
 import { runningPeers, startPeer, stopPeers } from './local-peers.ts'
 import type { Settings } from '../settings.ts'
 import { readStartRecord } from './start-record.ts'
-import { print, printJson } from '../terminal/terminal.ts'
+import { humanMs } from '../../base/units.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
 
 /** Finds the local mesh, and checks that it has this peer. @throws NOT_A_MESH, CONFIG_INVALID */
 async function meshDirectoryOf(name: string, dir: string | undefined): Promise<MeshDirectory> {
@@ -29,7 +30,12 @@ export async function stopOne(
 ): Promise<void> {
   const directory = await meshDirectoryOf(name, dir)
   const running = (await runningPeers(directory)).filter(peer => peer.name === name)
-  const killed = await stopPeers(directory, running, { wait: settings.wait, kill: kill === true })
+  const noticeMs = (await directory.peer(name))?.noticeMs
+  if (noticeMs !== undefined && settings.wait && kill !== true)
+    note(
+      `${name} is temporary: waiting up to ${humanMs(noticeMs)} for the jobs that have run tasks on it. A second \`shoal stop ${name}\` stops it at once.`,
+    )
+  const killed = await stopPeers(directory, running, { wait: settings.wait, kill: kill === true, noticeMs })
   if (settings.json) printJson({ stopped: running.map(peer => peer.name), killed })
   else if (running.length === 0) print(`${name} does not run`)
   else if (killed.length === 0)

@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline/promises'
 import { asMeshId } from '../../base/ids.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
+  checkRecoverable,
   inspectDirectory,
   noteRestored,
   recoverMesh,
@@ -51,6 +52,7 @@ export async function recover(
     return
   }
   const [report] = reports
+  checkRecoverable(report!)
   if (yes !== true) await confirm(report!)
   const { meshId, was } = await recoverMesh(report!.directory)
   if (settings.json) {
@@ -91,12 +93,14 @@ async function restore(
 
 /**
  * The directory with the best log: the latest last term, then the most entries, as in an election. One that lost its
- * log comes last.
+ * log comes last, and a temporary peer is no choice.
  */
 function bestOf(reports: readonly DirectoryReport[]): DirectoryReport | undefined {
-  return reports.toSorted(
-    (a, b) => Number(a.forgot) - Number(b.forgot) || b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex,
-  )[0]
+  return reports
+    .filter(({ temporary }) => temporary !== true)
+    .toSorted(
+      (a, b) => Number(a.forgot) - Number(b.forgot) || b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex,
+    )[0]
 }
 
 function describe(reports: readonly DirectoryReport[]): string {
@@ -114,9 +118,10 @@ function describe(reports: readonly DirectoryReport[]): string {
   return `${overview}\n\n* has the longest log: what a majority acknowledged is most likely there`
 }
 
-function remarksOn({ pid, isDamaged, forgot }: DirectoryReport): string {
+function remarksOn({ pid, isDamaged, forgot, temporary }: DirectoryReport): string {
   return [
     ...(pid === undefined ? [] : [`runs (${pid})`]),
+    ...(temporary === true ? ['temporary'] : []),
     ...(isDamaged ? [colors.red('damaged')] : []),
     ...(forgot ? [colors.yellow('lost its log before')] : []),
   ].join(', ')

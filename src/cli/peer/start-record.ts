@@ -1,9 +1,10 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
+import { parseJson } from '../../base/fallbacks.ts'
 import { resourcesText } from '../../base/resources.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
-import type { MeshDirectory } from '../../node/control.ts'
+import { readMeshRecord, type MeshDirectory } from '../../node/control.ts'
 
 /** The options of a local peer's last start, which `shoal start` reuses. Each is named after its flag of `shoal peer`. */
 const record = z.object({
@@ -14,6 +15,10 @@ const record = z.object({
   /** @default the host name with `listen`, else the peer's name */
   host: z.string().exactOptional(),
   zone: z.string().exactOptional(),
+  /** Counts only until the peer has joined. From then on its data directory has its kind. */
+  temporary: z.boolean().exactOptional(),
+  /** Milliseconds. */
+  notice: z.number().exactOptional(),
   resources: resourcesSchema.exactOptional(),
   tasks: z.enum(['processes', 'threads']).exactOptional(),
   /** Bytes, as are the other sizes. @default based on system memory */
@@ -37,17 +42,24 @@ const record = z.object({
 })
 export type StartRecord = z.infer<typeof record>
 
-const placement = record.pick({ listen: true, announce: true, host: true, zone: true })
+const lasting = record.pick({
+  listen: true,
+  announce: true,
+  host: true,
+  zone: true,
+  temporary: true,
+  notice: true,
+})
 /** A peer keeps these when it is started without them. */
-export const PLACEMENT_OPTIONS = Object.keys(placement.shape)
+export const LASTING_OPTIONS = Object.keys(lasting.shape)
 
-/** Stores and returns the options of a new start. Addresses and failure domains that it omits stay as they were. */
+/** Stores and returns the options of a new start. `LASTING_OPTIONS` that it omits stay as they were. */
 export async function renewStartRecord(
   directory: MeshDirectory,
   name: string,
   given: StartRecord,
 ): Promise<StartRecord> {
-  const before = placement.parse((await readStartRecord(directory, name)) ?? {})
+  const before = lasting.parse((await readStartRecord(directory, name)) ?? {})
   const renewed = record.parse({ ...before, ...given })
   await writeStartRecord(directory, name, renewed)
   return renewed
@@ -60,6 +72,8 @@ export function flagsOf({
   http,
   resultCache,
   allowChaos,
+  temporary,
+  notice,
   ...values
 }: Partial<StartRecord>): string[] {
   const flags = announce.flatMap(address => ['--announce', address])
@@ -70,6 +84,8 @@ export function flagsOf({
   else if (http !== undefined) flags.push('--http', http)
   if (resultCache === false) flags.push('--no-result-cache')
   if (allowChaos === true) flags.push('--allow-chaos')
+  if (temporary !== undefined) flags.push(temporary ? '--temporary' : '--no-temporary')
+  if (notice !== undefined) flags.push('--notice', `${notice / 1_000}s`)
   return flags
 }
 
@@ -98,11 +114,23 @@ export async function readStartRecord(
   directory: MeshDirectory,
   name: string,
 ): Promise<StartRecord | undefined> {
-  try {
-    return record.parse(JSON.parse(await readFile(pathOf(directory, name), 'utf8')))
-  } catch {
-    return undefined
-  }
+  const text = await readFile(pathOf(directory, name), 'utf8').catch(() => '')
+  const { data } = record.safeParse(parseJson(text))
+  if (data === undefined) return undefined
+  // The mesh may have refused the change of kind that the last start asked for.
+  const { temporary = false, ...rest } = data
+  return ((await kindOfMember(directory, name)) ?? temporary) ? { ...rest, temporary: true } : rest
+}
+
+/** Whether a local peer is temporary, running or not. */
+export async function isTemporary(directory: MeshDirectory, name: string): Promise<boolean> {
+  return (await kindOfMember(directory, name)) ?? (await readStartRecord(directory, name))?.temporary === true
+}
+
+/** @returns whether the peer is temporary; undefined before it has joined */
+async function kindOfMember(directory: MeshDirectory, name: string): Promise<boolean | undefined> {
+  const mesh = await readMeshRecord(directory.dataDirectory(name)).catch(() => undefined)
+  return mesh === undefined ? undefined : mesh.temporary === true
 }
 
 function pathOf(directory: MeshDirectory, name: string): string {

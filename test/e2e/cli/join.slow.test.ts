@@ -61,7 +61,11 @@ afterAll(async () => {
 test('an invitation adds one peer, which commands find from any folder and the same join restarts', async () => {
   expect(await fails('a', 'invite')).toMatch(/only a loopback address.*shoal up --listen 0\.0\.0\.0/)
   const line = await invitation()
-  expect(await succeeds('b', ...line, '--name', 'b', ...SMALL)).toContain('b has joined the mesh')
+  expect(await on('b', ...line, '--name', 'b', ...SMALL)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('b has joined the mesh'),
+    stderr: expect.stringMatching(/^b will store data.*--temporary/),
+  })
   expect(await membersOn('b')).toEqual(['p1', 'b'])
   expect(readdirSync(homeOf('b')).filter(name => name.startsWith('.shoal'))).toEqual(['.shoal'])
   expect(await fails('thief', ...line)).toContain('this code has been used')
