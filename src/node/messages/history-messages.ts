@@ -34,6 +34,8 @@ const meshEvent = z.discriminatedUnion('type', [
     name: z.string(),
     /** `silent`: it does not answer. `gone`: it was declared dead. `stopped`: it was shut down. `left`: it is not a member. */
     state: z.enum(['up', 'silent', 'gone', 'stopped', 'left']),
+    /** True for a temporary peer, which has left as soon as it is stopped or dead. */
+    temporary: z.boolean().optional(),
   }),
   documented({
     /** When the change was observed, in epoch milliseconds. */

@@ -153,13 +153,14 @@ export class HistoryRecorder implements Disposable {
     this.#observedIndex = status.appliedIndex
     this.#events.record([
       ...state.members.members().map((member): MeshEvent => {
-        const { peerId, name } = member
+        const { peerId, name, temporary } = member
         return {
           timeMs,
           type: 'peer',
           peerId,
           name,
           state: presenceOf(memberStatus(member, this.#parts, status)),
+          ...(temporary === true && { temporary }),
         }
       }),
       { timeMs, type: 'voters', voters: voters.toSorted() },
@@ -173,9 +174,11 @@ export class HistoryRecorder implements Disposable {
 function presenceOf({
   state,
   liveness,
+  temporary,
 }: PeerStatus['members'][number]): Extract<MeshEvent, { type: 'peer' }>['state'] {
   if (state === 'left' || liveness === 'left') return 'left'
   if (liveness === 'alive') return 'up'
+  if (temporary === true && (liveness === 'stopped' || liveness === 'dead')) return 'left'
   if (liveness === 'stopped') return 'stopped'
   return liveness === 'dead' || state === 'down' ? 'gone' : 'silent'
 }

@@ -157,3 +157,23 @@ test('overlapping histories merge without duplicate samples or events, in either
     expect(peers[0]!.samples.map(({ timeMs }) => Math.round(timeMs / 1_000))).toEqual([2, 4, 6, 8])
   }
 })
+
+test('a temporary peer is marked, and its loss is no fault', () => {
+  const spot = (timeMs: number, state: 'up' | 'silent' | 'left'): MeshEvent => ({
+    timeMs,
+    type: 'peer',
+    peerId: 't1',
+    name: 't1',
+    state,
+    temporary: true,
+  })
+  const events = [...eventsAt(0), spot(1, 'up'), spot(2, 'silent'), spot(3, 'left')]
+  const silent = snapshotAt(events, 2)
+  expect(silent.peers.filter(({ temporary }) => temporary).map(({ name }) => name)).toEqual(['t1'])
+  expect(healthSummary(silent, false, undefined)).toMatchObject({ level: 'ok', head: 'The mesh is healthy.' })
+  expect(eventLogOf(events).map(({ level, text }) => `${level}: ${text}`)).toEqual([
+    'ok: t1 joins as a temporary peer.',
+    'ok: t1 does not answer.',
+    'ok: t1 has left the mesh.',
+  ])
+})

@@ -12,6 +12,8 @@ export interface RingPeer {
   name: string
   state: Presence
   leads: boolean
+  /** It is drawn with a dotted outline, or as a hollow dot. */
+  temporary?: boolean
   /** A line at the foot of its card. */
   caption?: Child
   /** Relative length of its bar, when drawn as a dot. */
@@ -20,7 +22,7 @@ export interface RingPeer {
 
 /** @param attributesOf the class and event handlers of a replica's square */
 export function peerCard(
-  { name, state, leads, caption }: RingPeer,
+  { name, state, leads, temporary = false, caption }: RingPeer,
   place: PeerPosition,
   card: CardSize,
   attributesOf: (replica: Partition) => { class: string },
@@ -35,7 +37,7 @@ export function peerCard(
   const letters = Math.max(3, Math.floor((width - (state === 'up' ? 32 : 58)) / 7.5))
   return el(
     'g.card',
-    { key: name, class: classes(state, leads && 'leads') },
+    { key: name, class: classes(state, leads && 'leads', temporary && 'temporary') },
     el('rect.box', { x: left, y: top, width, height, rx: 9 }),
     el('text.name', { x: left + 8, y: top + 18 }, shortName(name, letters), el('title', name)),
     state === 'up'
@@ -50,7 +52,7 @@ export function peerCard(
 }
 
 export function peerDot(
-  { name, state, leads, amount }: RingPeer,
+  { name, state, leads, temporary = false, amount }: RingPeer,
   { at, turn }: PeerPosition,
   { middle, radius, width, places }: RingLayout,
   most: number,
@@ -63,8 +65,8 @@ export function peerDot(
   const mark = state === 'up' ? (leads ? '♛ ' : '') : state === 'silent' ? '? ' : '✕ '
   return el(
     'g.dot',
-    { key: name, class: classes(state, leads && 'leads') },
-    el('title', `${name}: ${state}`),
+    { key: name, class: classes(state, leads && 'leads', temporary && 'temporary') },
+    el('title', `${name}: ${temporary ? 'temporary, ' : ''}${state}`),
     el('path', {
       style: { strokeWidth: Math.min(5, arc / 2.5) },
       d: `M${xy(at)}L${xy(around(at, turn, (-0.28 * radius * amount) / most))}`,

@@ -29,7 +29,9 @@ export function eventLogOf(events: readonly MeshEvent[]): LogLine[] {
     if (event.type === 'peer') {
       const [level, text] = OF_PEER[event.state]
       const isNew = event.state === 'up' && !names.has(event.peerId)
-      lines.push([level, `${event.name} ${isNew ? 'joins' : text}.`])
+      const isTemporary = event.temporary === true
+      const joins = isTemporary ? 'joins as a temporary peer' : 'joins'
+      lines.push([isTemporary ? 'ok' : level, `${event.name} ${isNew ? joins : text}.`])
       names.set(event.peerId, event.name)
     } else if (event.type === 'leader') {
       const { leader, term } = event

@@ -24,7 +24,7 @@ export function healthSummary(
   const voters = peers.filter(({ votes }) => votes)
   const absent = voters.filter(({ state }) => state !== 'up').map(({ name }) => name)
   const spare = voters.length - absent.length - (Math.floor(voters.length / 2) + 1)
-  const away = awayOf(peers)
+  const away = awayOf(peers.filter(({ temporary }) => temporary !== true))
   const margin = marginOf(spare, voters.length, absent.length, connectivity)
   if (voters.length === 0)
     return summary('warn', 'This peer is joining.', 'It does not know the members of its mesh yet.')

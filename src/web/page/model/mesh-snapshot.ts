@@ -10,6 +10,8 @@ export interface PeerSnapshot {
   state: Presence
   leads: boolean
   votes: boolean
+  /** It only runs tasks, so its absence is no fault. */
+  temporary?: boolean
 }
 
 /** The mesh at one moment. */
@@ -49,12 +51,13 @@ export function snapshotAt(events: readonly MeshEvent[], timeMs: number): MeshSn
   return {
     peers: [...peers.values()]
       .filter(({ state }) => state !== 'left')
-      .map(({ peerId, name, state }) => ({
+      .map(({ peerId, name, state, temporary }) => ({
         peerId,
         name,
         state,
         leads: peerId === leader,
         votes: voters.includes(peerId),
+        ...(temporary === true && { temporary }),
       }))
       .sort((a, b) => byName(a.name, b.name)),
     copies,

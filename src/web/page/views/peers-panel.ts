@@ -146,12 +146,13 @@ function notableFirst(rows: readonly Row[]): Row[] {
   return rows.toSorted((a, b) => rank(a) - rank(b) || cores(b) - cores(a))
 }
 
-function nameCell({ name, state, leads, isDraining }: Row): Child {
-  const level = state === 'up' ? 'ok' : state === 'gone' ? 'bad' : 'warn'
-  const role = state === 'up' ? classes(leads && 'leads', isDraining && 'draining') : state
+function nameCell({ name, state, leads, isDraining, temporary = false }: Row): Child {
+  const level = state === 'up' || temporary ? 'ok' : state === 'gone' ? 'bad' : 'warn'
+  const doing = state === 'up' ? classes(leads && 'leads', isDraining && 'draining') : state
+  const role = [temporary && 'temporary', doing].filter(Boolean).join(', ')
   return el(
     'div.peer',
-    el('i.light', { class: level }),
+    el('i.light', { class: classes(level, temporary && 'temporary') }),
     el('b', { title: name }, shortName(name, 13)),
     ' ',
     el('span.role', { class: level }, role),
