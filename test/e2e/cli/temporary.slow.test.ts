@@ -51,7 +51,7 @@ async function runPeer(name: string, args: string[], env = {}): Promise<RunningC
 async function heldJob(name: string) {
   const folder = join(cwd, `job-${name}`)
   await mkdir(folder)
-  const client = await connect({ peers: [await seed()], keyFile })
+  const client = await connect({ peer: await seed(), keyFile })
   const result = client
     .parallelize([0, 1], 2)
     .map(async index => {

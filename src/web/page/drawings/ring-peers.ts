@@ -34,16 +34,17 @@ export function peerCard(
     const [x, y] = squareAt(place, card, at)
     return el('rect.copy', { x, y, width: square, height: square, rx: square / 5, ...attributesOf(replica) })
   })
-  const letters = Math.max(3, Math.floor((width - (state === 'up' ? 32 : 58)) / 7.5))
+  const word = state !== 'up' ? state : temporary ? 'temp' : undefined
+  const letters = Math.max(3, Math.floor((width - (word === undefined ? 32 : 58)) / 7.5))
   return el(
     'g.card',
     { key: name, class: classes(state, leads && 'leads', temporary && 'temporary') },
     el('rect.box', { x: left, y: top, width, height, rx: 9 }),
     el('text.name', { x: left + 8, y: top + 18 }, shortName(name, letters), el('title', name)),
-    state === 'up'
+    word === undefined
       ? leads &&
           el('path.crown', { d: `M${xy([left + width - 21, top + 17])}v-8l3.5 3.5 3-4.5 3 4.5 3.5-3.5v8z` })
-      : el('text.word', { x: left + width - 7, y: top + 18 }, state),
+      : el('text.word', { x: left + width - 7, y: top + 18 }, word),
     squares,
     state === 'up' &&
       caption !== undefined &&

@@ -38,11 +38,7 @@ export function DataPanel({
   const own = partitions.filter(each => each.path === path)
   const chosen = own.find(each => each.index === index)
   const replicas = new Map(mesh.peers.map(({ peerId, vitals }) => [peerId, vitals?.store.blocks]))
-  const peers = moment.peers.map(peer => ({
-    ...peer,
-    amount: replicas.get(peer.peerId) ?? 0,
-    ...(peer.temporary === true && { caption: 'temporary' }),
-  }))
+  const peers = moment.peers.map(peer => ({ ...peer, amount: replicas.get(peer.peerId) ?? 0 }))
   const step = (label: string, text: string, to: number): Child =>
     el(
       'button',
