@@ -51,13 +51,15 @@ async function runPeer(name: string, args: string[], env = {}): Promise<RunningC
 async function heldJob(name: string) {
   const folder = join(cwd, `job-${name}`)
   await mkdir(folder)
+  // Only p1 and the peer of the test are left to run them.
+  await mesh.run('stop', 't1')
   const client = await connect({ peer: await seed(), keyFile })
   const result = client
     .parallelize([0, 1], 2)
-    .map(async index => {
+    .map(index => {
       const fs = process.getBuiltinModule('node:fs')
       fs.appendFileSync(`${folder}/starts`, String(index))
-      while (!fs.existsSync(`${folder}/go`)) await new Promise(resolve => setTimeout(resolve, 50))
+      while (!fs.existsSync(`${folder}/go`)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
       return index
     })
     .collect()

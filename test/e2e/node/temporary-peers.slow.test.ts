@@ -83,6 +83,25 @@ test('a temporary peer leaves when it stops, and keeps its kind until a start sa
   await peer.drained
 })
 
+test('a voter is refused as temporary, even if it stores nothing', async () => {
+  await (await start('witness', { join: [], weight: 0 })).stop()
+  await using peer = await start('witness', { join: [], temporary: true })
+  await expect(peer.ready()).rejects.toThrow('witness is a voter')
+})
+
+test('a running temporary peer whose record was removed joins again', async () => {
+  using opened = vi.spyOn(MeshLog, 'start')
+  await using peer = await start('sleeper', { temporary: true })
+  await peer.ready()
+  // What the leader proposes after an hour. The peer gets no further entries, so it may never apply this one.
+  const log: MeshLog = await opened.mock.results[0]!.value
+  void log.proposeMember({ type: 'peer-remove', peerId: peer.id }).catch(() => {})
+  await waitFor('its removal', async () => (await recordOf('sleeper')) === undefined)
+  await waitFor('its return', async () => (await recordOf('sleeper'))?.state === 'up')
+  expect(await recordOf('sleeper')).toMatchObject({ weight: 0, temporary: true })
+})
+
+// It adds voters and stops them, so it comes last.
 test('a peer that stores data is refused as temporary until it has been drained', async () => {
   {
     await using peer = await start('store')
@@ -101,29 +120,18 @@ test('a peer that stores data is refused as temporary until it has been drained'
     await first().mesh.drain('store', { degraded: true })
     await peer.drained
   }
+  {
+    await using peer = await start('store', { temporary: true })
+    await expect(peer.ready()).rejects.toThrow('Add a permanent peer first')
+    expect(await recordOf('store')).toMatchObject({ state: 'left' })
+  }
+  await using _second = await start('second')
+  await using _third = await start('third')
+  await waitFor('its data to have moved', async () => {
+    const { slots, blocks } = await first().mesh.drainStatus('store')
+    return slots + blocks === 0
+  })
   await using peer = await start('store', { temporary: true })
   await peer.ready()
   expect(await recordOf('store')).toMatchObject({ state: 'up', weight: 0, temporary: true })
-  await waitFor(
-    'no replica to be listed on it',
-    async () => (await first().mesh.drainStatus('store')).blocks === 0,
-  )
-})
-
-test('a voter is refused as temporary, even if it stores nothing', async () => {
-  await (await start('witness', { join: [], weight: 0 })).stop()
-  await using peer = await start('witness', { join: [], temporary: true })
-  await expect(peer.ready()).rejects.toThrow('witness is a voter')
-})
-
-test('a running temporary peer whose record was removed joins again', async () => {
-  using opened = vi.spyOn(MeshLog, 'start')
-  await using peer = await start('sleeper', { temporary: true })
-  await peer.ready()
-  // What the leader proposes after an hour. The peer gets no further entries, so it may never apply this one.
-  const log: MeshLog = await opened.mock.results[0]!.value
-  void log.proposeMember({ type: 'peer-remove', peerId: peer.id }).catch(() => {})
-  await waitFor('its removal', async () => (await recordOf('sleeper')) === undefined)
-  await waitFor('its return', async () => (await recordOf('sleeper'))?.state === 'up')
-  expect(await recordOf('sleeper')).toMatchObject({ weight: 0, temporary: true })
 })

@@ -194,8 +194,9 @@ describe('temporary members', () => {
     expect(copy.member(asPeerId('b'))).not.toHaveProperty('temporary')
   })
 
-  it('a member that holds data becomes temporary only once it has left, and gets the default weight back', () => {
-    const members = new Members(() => true)
+  it('a member that holds data becomes temporary only once that has moved, and gets the default weight back', () => {
+    let holdsData = true
+    const members = new Members(() => holdsData)
     members.apply({ ...join('a'), weight: 4 }, at(1))
     const before = members.snapshot()
     expect(members.apply(temporary('a'), at(2))).toMatchObject({
@@ -204,6 +205,10 @@ describe('temporary members', () => {
     })
     expect(members.snapshot()).toEqual(before)
     members.apply(to('peer-leave', 'a'), at(3))
+    expect(members.apply(temporary('a'), at(4))).toMatchObject({
+      error: { message: expect.stringContaining('Add a permanent peer') },
+    })
+    holdsData = false
     expect(members.apply(temporary('a'), at(4))).toMatchObject({
       member: { state: 'up', weight: 0, temporary: true },
     })
