@@ -9,4 +9,4 @@ SHOAL_KEY=mesh.key "$tools/compose/bin/docker-compose" --file examples/service/c
 
 python3 -m venv "$tools/kubernetes"
 "$tools/kubernetes/bin/pip" install --quiet kubernetes-validate
-"$tools/kubernetes/bin/kubernetes-validate" --strict examples/service/kubernetes.yaml examples/service/recovery-pod.yaml
+"$tools/kubernetes/bin/kubernetes-validate" --strict examples/service/kubernetes*.yaml examples/service/recovery-pod.yaml

@@ -64,4 +64,23 @@ describe.runIf(PrivateLan.isPossible())('the containers of examples/service', { 
     expect(await formedMesh(containers)).toBe(meshId)
     expect(await containers.exec(0, 'shoal', 'fs', 'cat', '/stored')).toBe('hosts: files\n')
   })
+
+  test('Kubernetes: a pod of the Deployment joins as a temporary peer, and has left after SIGTERM', async () => {
+    using lan = await PrivateLan.create(4)
+    await using folder = await tempFolder('deployment')
+    const pods = [...kubernetesPods(), ...kubernetesPods('kubernetes-temporary.yaml')]
+    await using containers = new Containers(lan, folder.path, pods)
+    // Its seeds do not resolve yet.
+    for (const index of [3, ...ALL]) containers.start(index, KEY)
+    await formedMesh(containers)
+    await expect.poll(() => containers.probe(3), POLLING).toBeUndefined()
+    const temporary = async () => {
+      const { members } = JSON.parse(await containers.exec(0, 'shoal', 'status', '--json'))
+      return members.find(({ name }) => name === 'shoal-temporary-0')
+    }
+    await expect.poll(temporary, POLLING).toMatchObject({ state: 'up', temporary: true })
+    expect(await containers.stop(3)).toBe(0)
+    await expect.poll(temporary, POLLING).toMatchObject({ state: 'left' })
+    expect(await containers.exec(0, 'shoal', 'status', '--check')).toMatch(/^well/)
+  })
 })

@@ -44,15 +44,16 @@ export function composeServices(): ContainerSpec[] {
   })
 }
 
-export function kubernetesPods(): ContainerSpec[] {
-  const { metadata, spec } = parseAllDocuments(example('kubernetes.yaml'))
+/** The pods of a manifest's StatefulSet, or one pod of its Deployment. */
+export function kubernetesPods(manifest = 'kubernetes.yaml'): ContainerSpec[] {
+  const { metadata, spec } = parseAllDocuments(example(manifest))
     .map(each => each.toJS())
-    .find(({ kind }) => kind === 'StatefulSet')
+    .find(({ kind }) => kind === 'StatefulSet' || kind === 'Deployment')
   const [{ env: variables, volumeMounts, ports, readinessProbe }] = spec.template.spec.containers
   const mountOf = (volume: string) => volumeMounts.find(({ name }) => name === volume).mountPath
   const { path, port } = readinessProbe.httpGet
   const { containerPort } = ports.find(({ name }) => name === port)
-  return Array.from({ length: spec.replicas }, (_, index) => {
+  return Array.from({ length: spec.replicas ?? 1 }, (_, index) => {
     const pod = `${metadata.name}-${index}`
     const fields = { 'metadata.name': pod, 'spec.nodeName': `node-${index}` }
     const env = {}
@@ -61,9 +62,9 @@ export function kubernetesPods(): ContainerSpec[] {
         value?.replaceAll(/\$\((\w+)\)/g, (_all, earlier) => env[earlier]) ??
         fields[valueFrom.fieldRef.fieldPath]
     return {
-      dnsName: `${pod}.${spec.serviceName}`,
+      dnsName: `${pod}.${spec.serviceName ?? 'pod'}`,
       env,
-      volume: mountOf(spec.volumeClaimTemplates[0].metadata.name),
+      volume: mountOf('data'),
       secret: `${mountOf('key')}/mesh.key`,
       probe: address => ({
         isInside: false,
