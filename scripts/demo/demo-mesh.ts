@@ -33,7 +33,16 @@ export class DemoMesh implements AsyncDisposable {
 
   /** Runs `shoal up`, which exits once the mesh is ready. */
   async up(peers: number, signal: AbortSignal): Promise<void> {
-    const options = ['--peers', `${peers}`, '--workers', '1', '--dir', this.folder]
+    await this.#up(['--peers', `${peers}`], signal)
+  }
+
+  /** Adds one temporary peer to the running mesh. */
+  async addTemporary(signal: AbortSignal): Promise<void> {
+    await this.#up(['--temporary', '1'], signal)
+  }
+
+  async #up(peers: readonly string[], signal: AbortSignal): Promise<void> {
+    const options = [...peers, '--workers', '1', '--dir', this.folder]
     // In its own process group, the child gets Ctrl-C only once, through us.
     const child = spawn(process.execPath, [PROGRAM, 'up', ...options], {
       detached: true,

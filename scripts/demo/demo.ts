@@ -13,11 +13,12 @@ import { readInputs } from './inputs.ts'
 import { runExampleJobs, delayByAirport } from './example-jobs.ts'
 import { Screen } from './screen.ts'
 import { runFailoverScene } from './failover-scene.ts'
+import { runTemporaryScene } from './temporary-scene.ts'
 import { watchedJob } from './watched-job.ts'
 
 /**
- * `npm run demo`: starts five peer processes, stores real files, runs jobs, and kills two peers mid-job. Each result is
- * compared with a plain loop's, and a mismatch exits with 1. `--keep` leaves the mesh running. `--watch` shows one slow
+ * `npm run demo`: starts five peer processes, stores real files, runs jobs, adds and kills a temporary peer, and kills
+ * two of the five mid-job. Each result is compared with a plain loop's, and a mismatch exits with 1. `--keep` leaves the mesh running. `--watch` shows one slow
  * job with the two failures in the browser instead.
  */
 
@@ -72,6 +73,12 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
     'between stages, the peers shuffle rows.',
   )
   screen.quote(await delayByAirport(mesh).explain({ signal }))
+
+  screen.scene(
+    'A machine joins a running job, and vanishes',
+    'A temporary peer only runs tasks. It stores no data and never votes, so its loss costs only the tasks that it ran.',
+  )
+  await runTemporaryScene(screen, { local, mesh, signal })
 
   screen.scene(
     'Two peers die in the middle of a job',
