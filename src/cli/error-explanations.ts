@@ -289,7 +289,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'Yes.',
   ),
   TASK_POISON: explain(
-    'A task crashed its worker and then a new one, for example in a native module.',
+    'A task crashed its worker and then a new one, for example in a native module, or several peers were lost under it.',
     'Check what your code does with the element or partition that the message names.',
   ),
   CHECKPOINT_LOST: explain(
