@@ -123,7 +123,7 @@ async function checkRddJob(mesh: Mesh, turn: number, attempts: string) {
   )
   expect((await mesh.textFile(`/sums/${turn}`).collect(options)).map(Number)).toEqual(expected)
   expect(await kept.values().sum(options)).toBe(SUM + turn * ROWS)
-  await kept.unpersist()
+  kept.unpersist()
 }
 
 /** A join and an aggregation that are shuffled, stored in a table, and read back. */
