@@ -63,7 +63,8 @@ export function servePlacementAdmin(
     const moves = await drainProgress(drain, peer, signal)
     if (!moves.draining || moves.state !== 'up') return { ...moves, ...NO_DELAYS }
     // The rest of the progress is worth showing without a leader, which no drain can end without.
-    const delays = await delaysOf(peer, { signal }).catch(ignoring('NO_QUORUM', 'TIMEOUT'))
+    const delays =
+      meshLog.log.leader() && (await delaysOf(peer, { signal }).catch(ignoring('NO_QUORUM', 'TIMEOUT')))
     return { ...moves, ...(delays ?? NO_DELAYS), done: moves.done && delays?.jobs === 0 }
   }
   transport.handle(drainPeer, async ({ head: { peer, cancel, degraded, forGood, noticeMs }, signal }) => {
@@ -88,7 +89,9 @@ export function servePlacementAdmin(
         .catch(ignoring('UNKNOWN_MESSAGE', 'UNREACHABLE'))
     return await progress(peerId, signal)
   })
-  transport.handle(giveNotice, ({ head }) => {
+  transport.handle(giveNotice, async ({ head, signal }) => {
+    // The notice can overtake the log entries of its drain, and of the cancellation of an earlier one.
+    await files.readBarrier({ signal })
     parts.onNotice(head.noticeMs)
     return {}
   })
