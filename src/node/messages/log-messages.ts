@@ -110,7 +110,7 @@ const meshStatus = documented({
       folder: z.string(),
     }),
   ),
-  /** All members of the mesh. */
+  /** All members of the mesh. Of the temporary peers that have left, only the latest 200. */
   members: z.array(memberStatus),
   /** Totals and replication health of the file system. */
   files: documented({

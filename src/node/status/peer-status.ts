@@ -16,6 +16,7 @@ import { RUNS } from '../run-config.ts'
 import { placementOf } from './placement-of.ts'
 
 const CATCH_UP_MS = 500
+const LEFT_TEMPORARY_MAX = 200
 
 export interface StatusParts {
   transport: Transport
@@ -82,6 +83,13 @@ export function countOwnedSlots({ meshLog: { state }, transport }: StatusParts):
   return slotsOwned
 }
 
+/** Omits all but the latest of the temporary peers that have left. Thousands of them would not fit into a reply. */
+function listed(members: readonly MemberRecord[]): MemberRecord[] {
+  const departed = members.filter(({ state, temporary }) => state === 'left' && temporary === true)
+  const omitted = new Set(departed.sort((a, b) => b.sinceMs - a.sinceMs).slice(LEFT_TEMPORARY_MAX))
+  return members.filter(member => !omitted.has(member))
+}
+
 function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
   const { transport, meshLog, meshId, name, workers, resources, version } = parts
   const log = meshLog.log.status()
@@ -110,7 +118,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
     space: log.space,
     forgot: log.forgot,
     damagedLogs: [...log.damages],
-    members: state.members.members().map(member => memberStatus(member, parts, log)),
+    members: listed(state.members.members()).map(member => memberStatus(member, parts, log)),
     files: {
       files,
       directories,
