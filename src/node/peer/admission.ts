@@ -1,5 +1,5 @@
 import { fromWire, hasCode, toWire, type Logger, type ShoalError } from '../../base/index.ts'
-import type { MemberCommand } from '../../gossip/index.ts'
+import type { MemberCommand, MemberRecord } from '../../gossip/index.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 import { joinBackoff } from './dial-seeds.ts'
@@ -10,30 +10,30 @@ type Candidate = Omit<Extract<MemberCommand, { type: 'peer-join' }>, 'type'>
 /**
  * Proposes this peer as a member until the log accepts or rejects it, or the signal aborts. Until then the peer gets no
  * data and no tasks.
- * @returns the rejection, if any
+ * @returns the member's record as of its join, or the rejection; neither after an abort
  */
 export async function requestAdmission(
   meshLog: MeshLog,
   candidate: Candidate,
   { signal, log }: { signal: AbortSignal; log: Logger },
-): Promise<ShoalError | undefined> {
+): Promise<{ member?: MemberRecord | undefined; refusal?: ShoalError }> {
   const backoff = joinBackoff()
   const isTemporary = candidate.temporary === true
   const askVersion = (): Promise<VersionStatus> => meshLog.leader.call(meshVersion, {}, { signal })
   while (!signal.aborted) {
     try {
       const tooOld = isTemporary ? await awaitTemporarySupport(askVersion, { signal }) : undefined
-      if (tooOld !== undefined) return tooOld
+      if (tooOld !== undefined) return { refusal: tooOld }
       const result = await meshLog.proposeMember({ type: 'peer-join', ...candidate }, { signal })
-      return result.ok ? undefined : fromWire(result.error)
+      return result.ok ? { member: result.member } : { refusal: fromWire(result.error) }
     } catch (error) {
-      if (signal.aborted) return undefined
+      if (signal.aborted) return {}
       // The leader refuses a voter before anything is logged.
       if (isTemporary && hasCode(error, 'CONFIG_INVALID') && error.details.option === 'temporary')
-        return error
+        return { refusal: error }
       log.debug({ error: toWire(error) }, 'not admitted yet')
       await backoff.wait({ signal }).catch(() => {})
     }
   }
-  return undefined
+  return {}
 }

@@ -3,8 +3,11 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { createPeer, type Peer, type PeerOptions } from '../../../src/node/index.ts'
+import { DataDirectory } from '../../../src/node/disk/data-directory.ts'
 import { recoverMesh } from '../../../src/node/disk/recover.ts'
+import { DrainMonitor } from '../../../src/node/leader/drain-monitor.ts'
 import { MeshLog } from '../../../src/node/log/mesh-log.ts'
+import { PeerMembership } from '../../../src/node/peer/peer-membership.ts'
 import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -99,6 +102,34 @@ test('a running temporary peer whose record was removed joins again', async () =
   await waitFor('its removal', async () => (await recordOf('sleeper')) === undefined)
   await waitFor('its return', async () => (await recordOf('sleeper'))?.state === 'up')
   expect(await recordOf('sleeper')).toMatchObject({ weight: 0, temporary: true })
+})
+
+test('a temporary peer obeys a drain that begins right after its join', async () => {
+  // The peer records its kind between its join and its check for the drain of an earlier process.
+  using written = vi.spyOn(DataDirectory.prototype, 'writeTemporary')
+  const started = Promise.withResolvers<Peer>()
+  written.mockImplementationOnce(async () => {
+    const { id, mesh: own } = await started.promise
+    await own.drain(id)
+  })
+  await using peer = await start('brief', { temporary: true })
+  started.resolve(peer)
+  await waitFor('it to have left', async () => (await recordOf('brief'))?.state === 'left')
+  await peer.drained
+})
+
+test('a temporary peer does not continue the drain of its previous process', async () => {
+  {
+    // As if it were killed while it waits for a job.
+    using _waits = vi.spyOn(DrainMonitor.prototype, 'onMembers').mockReturnValue()
+    using _silent = vi.spyOn(PeerMembership.prototype, 'announceStop').mockReturnValue()
+    await using peer = await start('killed', { temporary: true })
+    await peer.ready()
+    await first().mesh.drain('killed')
+  }
+  await using peer = await start('killed')
+  await peer.ready()
+  expect(await recordOf('killed')).toMatchObject({ state: 'up', draining: false })
 })
 
 // It adds voters and stops them, so it comes last.
