@@ -104,7 +104,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/net/libp2p': [{ tls: 'handshake-queue secured-stream threaded-tls' }],
   'src/net/rpc': [{ bodies: '*' }],
   'src/node': [
-    { peer: 'create-peer peer peer-kind peer-meter reader-service', local: 'create-local' },
+    { peer: 'create-peer joining/peer-kind peer peer-meter reader-service', local: 'create-local' },
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },
     {
       client:
@@ -122,6 +122,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { access: '*', disk: '*', files: '*', messages: '*' },
   ],
+  'src/node/peer': [{ joining: '*' }],
   'src/node/executor': [
     { results: '*' },
     { pool: 'task-counters task-host worker-pool worker-processes worker-services worker-threads' },

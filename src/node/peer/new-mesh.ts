@@ -1,7 +1,7 @@
 import { silentLogger, sleep } from '../../base/index.ts'
 import { ClientTransport } from '../../net/client.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
-import { foundersOf } from './founders.ts'
+import { foundersOf } from './joining/founders.ts'
 import type { PeerCore } from './peer-core.ts'
 
 /** The fewest voters of which one may fail. */

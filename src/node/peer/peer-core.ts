@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../base/index.ts'
 import { DiskBlockStore } from '../../dht/index.ts'
-import { bootstrap, type Bootstrapped } from './bootstrap.ts'
+import { bootstrap, type Bootstrapped } from './joining/bootstrap.ts'
 import { FaultInjector } from '../messages/fault-injector.ts'
 import { DataDirectory } from '../disk/data-directory.ts'
 import { EventLog } from '../jobs/events/event-log.ts'

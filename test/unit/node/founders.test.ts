@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createPeer } from '../../../src/index.ts'
-import { decideFounding, type FounderAnswer } from '../../../src/node/peer/founders.machine.ts'
+import { decideFounding, type FounderAnswer } from '../../../src/node/peer/joining/founders.machine.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 
 const FOUNDERS = ['a', 'b', 'c']

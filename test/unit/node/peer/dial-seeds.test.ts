@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { asPeerId, silentLogger } from '../../../../src/base/index.ts'
-import { dialSeeds } from '../../../../src/node/peer/dial-seeds.ts'
+import { dialSeeds } from '../../../../src/node/peer/joining/dial-seeds.ts'
 
 test('only a few of many seeds are dialled, and one that fails is replaced by the next', async () => {
   const dialled = new Set<string>()

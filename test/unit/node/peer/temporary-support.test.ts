@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import type { VersionStatus } from '../../../../src/node/messages/log-messages.ts'
-import { awaitTemporarySupport } from '../../../../src/node/peer/temporary-support.ts'
+import { awaitTemporarySupport } from '../../../../src/node/peer/joining/temporary-support.ts'
 
 afterEach(() => void vi.useRealTimers())
 

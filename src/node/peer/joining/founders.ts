@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { hasCode, invalidOption, message, silentLogger, toWire, type Logger } from '../../base/index.ts'
-import { asMultiaddr, ClientTransport, isAddress } from '../../net/client.ts'
-import type { PeerTransport } from '../../net/index.ts'
-import type { PeerOptions } from '../peer-options.ts'
+import { hasCode, invalidOption, message, silentLogger, toWire, type Logger } from '../../../base/index.ts'
+import { asMultiaddr, ClientTransport, isAddress } from '../../../net/client.ts'
+import type { PeerTransport } from '../../../net/index.ts'
+import type { PeerOptions } from '../../peer-options.ts'
 import { joinBackoff } from './dial-seeds.ts'
 import {
   decideFounding,

@@ -1,7 +1,7 @@
-import { fromWire, hasCode, toWire, type Logger, type ShoalError } from '../../base/index.ts'
-import type { MemberCommand, MemberRecord } from '../../gossip/index.ts'
-import type { MeshLog } from '../log/mesh-log.ts'
-import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
+import { fromWire, hasCode, toWire, type Logger, type ShoalError } from '../../../base/index.ts'
+import type { MemberCommand, MemberRecord } from '../../../gossip/index.ts'
+import type { MeshLog } from '../../log/mesh-log.ts'
+import { meshVersion, type VersionStatus } from '../../messages/log-messages.ts'
 import { joinBackoff } from './dial-seeds.ts'
 import { awaitTemporarySupport } from './temporary-support.ts'
 

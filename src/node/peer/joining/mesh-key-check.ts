@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { hasCode, ShoalError } from '../../base/index.ts'
-import { MESH_KEY_FILE } from '../../net/client.ts'
-import type { PeerTransport } from '../../net/index.ts'
+import { hasCode, ShoalError } from '../../../base/index.ts'
+import { MESH_KEY_FILE } from '../../../net/client.ts'
+import type { PeerTransport } from '../../../net/index.ts'
 
 interface KeyCheckParts {
   transport: Pick<PeerTransport, 'self' | 'dialAddress'>

@@ -1,10 +1,10 @@
-import { hasCode, type Logger } from '../../base/index.ts'
-import { ClientTransport, readMeshKey } from '../../net/client.ts'
-import { PEER } from '../config.ts'
-import { readMeshRecord } from '../disk/data-directory.ts'
-import { KnownAddresses } from '../disk/known-addresses.ts'
-import type { PeerOptions } from '../peer-options.ts'
-import { VERSION } from '../version.ts'
+import { hasCode, type Logger } from '../../../base/index.ts'
+import { ClientTransport, readMeshKey } from '../../../net/client.ts'
+import { PEER } from '../../config.ts'
+import { readMeshRecord } from '../../disk/data-directory.ts'
+import { KnownAddresses } from '../../disk/known-addresses.ts'
+import type { PeerOptions } from '../../peer-options.ts'
+import { VERSION } from '../../version.ts'
 
 /** Seeds that a new peer asks for their release. */
 const SEEDS_MAX = 3

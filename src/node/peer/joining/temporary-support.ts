@@ -1,7 +1,7 @@
-import { adaptiveClock, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
-import { REPORT, VERSION_GATE, VERSION_MONITOR } from '../config.ts'
-import { TEMPORARY_SINCE } from '../log/mesh-version.machine.ts'
-import type { VersionStatus } from '../messages/log-messages.ts'
+import { adaptiveClock, ShoalError, sleep, type AbortOptions } from '../../../base/index.ts'
+import { REPORT, VERSION_GATE, VERSION_MONITOR } from '../../config.ts'
+import { TEMPORARY_SINCE } from '../../log/mesh-version.machine.ts'
+import type { VersionStatus } from '../../messages/log-messages.ts'
 
 /** A leader's answer tells of its last check of the peers. Within this time, it has finished a new one. */
 const NEXT_CHECK_MS = 2 * VERSION_MONITOR.everyMs + REPORT.peerTimeoutMs

@@ -11,12 +11,12 @@ import {
   type MeshId,
   type PeerId,
   type Transport,
-} from '../../base/index.ts'
-import { PEER } from '../config.ts'
-import type { DataDirectory } from '../disk/data-directory.ts'
-import { KeyStore } from '../disk/key-store.ts'
-import { KnownAddresses } from '../disk/known-addresses.ts'
-import { keyRound, keyStep } from '../messages/key-messages.ts'
+} from '../../../base/index.ts'
+import { PEER } from '../../config.ts'
+import type { DataDirectory } from '../../disk/data-directory.ts'
+import { KeyStore } from '../../disk/key-store.ts'
+import { KnownAddresses } from '../../disk/known-addresses.ts'
+import { keyRound, keyStep } from '../../messages/key-messages.ts'
 import {
   asMultiaddr,
   MESH_KEY_FILE,
@@ -24,10 +24,10 @@ import {
   readMeshKey,
   replaceMeshKeyFile,
   writeMeshKey,
-} from '../../net/client.ts'
-import { loadIdentity, PeerTransport } from '../../net/index.ts'
-import { isErrno } from '../../net/security/secret-file.ts'
-import type { PeerOptions } from '../peer-options.ts'
+} from '../../../net/client.ts'
+import { loadIdentity, PeerTransport } from '../../../net/index.ts'
+import { isErrno } from '../../../net/security/secret-file.ts'
+import type { PeerOptions } from '../../peer-options.ts'
 import { joinBackoff } from './dial-seeds.ts'
 import { awaitFounders, foundersOf, serveFounders } from './founders.ts'
 import { cannotFound } from './peer-kind.ts'

@@ -1,6 +1,6 @@
-import { invalidOption, ShoalError, type Logger } from '../../base/index.ts'
-import { readMeshRecord } from '../disk/data-directory.ts'
-import type { PeerOptions } from '../peer-options.ts'
+import { invalidOption, ShoalError, type Logger } from '../../../base/index.ts'
+import { readMeshRecord } from '../../disk/data-directory.ts'
+import type { PeerOptions } from '../../peer-options.ts'
 
 /**
  * Decides whether a starting peer is temporary, before anything is created on disk. Without the option it keeps its

@@ -1,6 +1,6 @@
-import { hasCode, sleep, toWire, type Logger, Backoff, slowdown, type PeerId } from '../../base/index.ts'
-import { MEMBER_RECONCILER } from '../config.ts'
-import type { PeerTransport } from '../../net/index.ts'
+import { hasCode, sleep, toWire, type Logger, Backoff, slowdown, type PeerId } from '../../../base/index.ts'
+import { MEMBER_RECONCILER } from '../../config.ts'
+import type { PeerTransport } from '../../../net/index.ts'
 
 export interface DialSeedsParts {
   transport: Pick<PeerTransport, 'dialAddress' | 'connections'>
