@@ -87,9 +87,13 @@ export class LeaderRole {
       jobs: parts.jobs.jobsOn(asPeerId(head.peer)),
       fullPeers: parts.repair.fullPeers().map(peer => meshLog.state.members.member(peer)?.name ?? peer),
     }))
-    membership.onChange(() => parts.jobs.leading?.wake())
+    membership.onChange(() => {
+      parts.jobs.leading?.executors.checkDrains()
+      parts.jobs.leading?.wake()
+    })
     meshLog.onApplied(({ part }) => {
       parts.jobs.leading?.wake()
+      if (part === 'gossip') parts.jobs.leading?.executors.checkDrains()
       // The mesh version may have risen, and an outdated executor must get no more tasks.
       if (part === 'mesh') void parts.jobs.leading?.executors.refresh()
     })

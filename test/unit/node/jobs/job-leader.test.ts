@@ -362,7 +362,7 @@ test('a drain takes effect when it is logged, without waiting for a tick', async
   leader = leaderOf(network.join('second'), ['leaving', 'other'], draining)
   await leader.executors.refresh()
   draining.push('leaving')
-  leader.wake()
+  leader.executors.checkDrains()
   submit()
   await vi.waitFor(() => expect([leaving.handed, other.handed]).toEqual([[], [0]]), { ...WAIT, interval: 1 })
 })
