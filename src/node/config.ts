@@ -100,6 +100,8 @@ export const JOB_CLIENT = {
 
 /** The leader's side of jobs. */
 export const JOB_LEADER = {
+  /** How long a draining peer waits for a program's next job, which may read what the last one has left there. */
+  nextJobMs: 5_000,
   /** How often the leader checks leases and registers new executors. */
   tickMs: 500,
   /** A tick this late means that the process was paused, not merely busy. */

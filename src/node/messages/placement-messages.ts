@@ -29,7 +29,7 @@ const drainProgress = documented({
   unsafe: count,
   /** True while the member still votes and another peer could take its place. */
   votes: z.boolean(),
-  /** Running jobs that have run tasks on it, or read its outputs. It waits for them until its notice is over. */
+  /** Jobs that have run tasks on it, or may read its outputs or cached partitions. It waits for them until its notice is over. */
   jobs: count.default(0),
   /** The names of the peers that refuse copies because their disks are full. Data moves to the others. */
   fullPeers: z.array(z.string()).default([]),

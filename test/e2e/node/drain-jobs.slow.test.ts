@@ -124,3 +124,42 @@ test('a draining peer does not wait for a job that began without it', async () =
   await running
   await expect(mesh.drain('p3', { noticeMs: -1 })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
 })
+
+test('a draining peer stays between the two jobs of a save, so that no call is made twice', async () => {
+  const { mesh, peer, log, gate, attempts } = await withTemporaryPeer('save')
+  const saved = mesh
+    .range(0, TASKS, 1, TASKS)
+    .mapAsync(async n => {
+      recordAttempt(log, 'call', n)
+      while (!existsSync(gate)) await new Promise(resolve => setTimeout(resolve, 20))
+      return { n }
+    })
+    .saveAsTable('called')
+  await waitFor('a call on the peer', () => attempts('call').some(({ pid }) => pid === peer.pid))
+  await mesh.drain(peer.id)
+  writeFileSync(gate, '')
+  await saved
+  await peer.drained(60_000)
+  expect(attempts('call')).toHaveLength(TASKS)
+})
+
+test('a draining peer stays for the next action of a program that has cached partitions on it', async () => {
+  const { mesh, peer, log, gate, attempts } = await withTemporaryPeer('cache')
+  const cached = mesh
+    .range(0, TASKS, 1, TASKS)
+    .map(n => {
+      recordAttempt(log, 'call', n)
+      while (!existsSync(gate)) sleepSync(20)
+      return n
+    })
+    .cache()
+  const counted = cached.count({ speculation: false })
+  await waitFor('a call on the peer', () => attempts('call').some(({ pid }) => pid === peer.pid))
+  await mesh.drain(peer.id)
+  writeFileSync(gate, '')
+  await counted
+  await wait(STAYS_MS)
+  expect(await cached.collect()).toHaveLength(TASKS)
+  expect(attempts('call')).toHaveLength(TASKS)
+  await peer.drained(60_000)
+})

@@ -95,6 +95,12 @@ export class CacheTracker {
     return [...(this.#replicas.get(fingerprint)?.get(partition)?.keys() ?? [])]
   }
 
+  /** The sessions that have a cached partition on the peer. */
+  sessionsOn(peer: string): Set<string> {
+    const partitions = this.#replicas.values().flatMap(each => each.values())
+    return new Set(partitions.flatMap(peers => (peers.has(peer) ? [peers.get(peer)!.session] : [])))
+  }
+
   /** @param fingerprints of the RDDs to list. @default all that have a cached partition */
   list(fingerprints: readonly string[] = [...this.#replicas.keys()]): CachedRdd[] {
     return fingerprints.flatMap(fingerprint => {
