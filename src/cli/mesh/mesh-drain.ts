@@ -37,7 +37,10 @@ export async function drain(
       else print(text)
     }
     if (options.cancel === true) {
-      say(`${begun.name} stays and takes its share again`, begun)
+      const { members } = await mesh.status({ signal })
+      const isTemporary = members.some(({ peerId, temporary }) => peerId === begun.peerId && temporary)
+      const future = isTemporary ? 'gets tasks again, unless it has had SIGTERM' : 'takes its share again'
+      say(`${begun.name} stays and ${future}`, begun)
       return
     }
     if (begun.state === 'left') {

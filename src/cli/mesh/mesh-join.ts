@@ -187,5 +187,9 @@ function report(
   if (peers.length === 0) return
   const stays = `; ${form('its', 'their')} data stays in ${directory.dataDirectory(form(who, ''))}`
   print(`${cyan('shoal down')}     stop the ${form('peer', 'peers')}${isTemporary ? '' : stays}`)
-  print(`${cyan('shoal join')}     start ${form('it', 'them')} again, as after a reboot`)
+  const again =
+    directory.path === MeshDirectory.home().path
+      ? `${cyan('shoal join')}     `
+      : `${cyan('shoal join --dir .')}   `
+  print(`${again}start ${form('it', 'them')} again, as after a reboot`)
 }

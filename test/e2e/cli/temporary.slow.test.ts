@@ -133,17 +133,29 @@ test('a peer that missed a key rotation says so, and joins with the current key'
 })
 
 test('after SIGTERM a peer waits for its job, and no task runs twice', async () => {
-  const peer = await runPeer('patient', ['--temporary'])
-  await untilState('patient', 'up')
-  const job = await heldJob('patient')
+  const peer = await runPeer('waiting', ['--temporary'])
+  await untilState('waiting', 'up')
+  const job = await heldJob('waiting')
   peer.kill('SIGTERM')
-  await waitFor('the drain', async () => (await recordOf('patient'))?.draining)
+  await waitFor('the drain', async () => (await recordOf('waiting'))?.draining)
   // An idle peer would be gone by then.
   await new Promise(resolve => setTimeout(resolve, 3_000))
-  const during = await recordOf('patient')
+  const during = await recordOf('waiting')
   expect([await job.finish(), during?.state]).toEqual([2, 'up'])
   expect(await peer.ended).toMatchObject({ code: 0 })
-  expect(await recordOf('patient')).toMatchObject({ state: 'left' })
+  expect(await recordOf('waiting')).toMatchObject({ state: 'left' })
+})
+
+test('a cancelled drain begins again after SIGTERM', async () => {
+  const peer = await runPeer('firm', ['--temporary'])
+  await untilState('firm', 'up')
+  const job = await heldJob('firm')
+  peer.kill('SIGTERM')
+  await waitFor('the drain', async () => (await recordOf('firm'))?.draining)
+  expect((await mesh.run('drain', 'firm', '--cancel')).stdout).toContain('unless it has had SIGTERM')
+  await waitFor('the second drain', async () => (await recordOf('firm'))?.draining)
+  expect(await job.finish()).toBe(2)
+  expect(await peer.ended).toMatchObject({ code: 0 })
 })
 
 test('the notice ends the wait for a job', async () => {
@@ -183,6 +195,7 @@ test('`shoal join` follows an invitation for a temporary peer, and changes the k
     stdout: expect.stringContaining('guest has joined the mesh as a temporary peer'),
     stderr: '',
   })
+  expect((await joins()).stdout).toContain('shoal join --dir .   start it again')
   expect((await guest.run('stop', 'guest')).stderr).toMatch(/waiting up to 5(\.0+)? s/)
 
   expect(await joins('--no-temporary', '--weight', '2')).toMatchObject({ code: 0 })
