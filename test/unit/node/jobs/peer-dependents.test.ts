@@ -7,7 +7,7 @@ import { STEP_GAP_MS } from '../../../../src/rdd/index.ts'
 const LATER_MS = STEP_GAP_MS - 1
 
 /** A job's id is the name of the peer that ran it, and a shuffle's key that of its holder. */
-function job(peer: string, { shuffleOn = undefined, query = undefined, session = 's' } = {}) {
+function job(peer: string, { shuffleOn, query, session = 's' } = {}) {
   return { spec: { jobId: peer, session, shuffles: shuffleOn ? { 0: { key: shuffleOn } } : {} }, query }
 }
 
