@@ -13,10 +13,11 @@ test('status and SQL work after thousands of temporary peers have left within an
   await using mesh = await InProcessMesh.start(1)
   const { state }: MeshLog = await opened.mock.results[0]!.value
   const count = 6_000
+  const nowMs = Date.now()
   for (let n = 0; n < count; n++) {
     const peerId = asPeerId(`12D3KooW${String(n).padStart(44, 'x')}`)
     // The first to join is the last to leave.
-    const context = { index: 1_000 + n, term: 1, timeMs: Date.now() - n }
+    const context = { index: 1_000 + n, term: 1, timeMs: nowMs - n }
     const addresses = [`/ip4/10.0.0.1/tcp/4001/p2p/${peerId}`]
     const member = { peerId, name: `t${n}`, addresses, labels: { host: `t${n}`, zone: '' }, directoryId: 'd' }
     state.members.apply({ type: 'peer-join', ...member, temporary: true }, context)
