@@ -1,3 +1,4 @@
+import { amountOf, amountOfSplits, evenly, type Amount, type Work } from './steps/cost-model.ts'
 import { heldBytes, heldOfTables, peersFor, peersHolding, type BytesByPeer } from './steps/locality.ts'
 import {
   bytesOf,
@@ -14,6 +15,7 @@ import type { ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
 import { inputsByRange, rangesOf } from './keys/key-ranges.ts'
+import { localInputsByRange } from './keys/local-ranges.ts'
 import { shuffleByKeys } from './keys/shuffle-by-keys.ts'
 import {
   bucketsFor,
@@ -36,16 +38,17 @@ export interface PartitionedInputs extends Pick<Step, 'how' | 'parts' | 'inputs'
   isTogether: boolean
 }
 
-/** A candidate physical partitioning with its cost. Nothing executes until `run`. */
-export interface Layout {
-  how: Step['how']
+/** A candidate physical partitioning with its work. Nothing executes until `run`. */
+export interface Layout extends Work, Pick<PartitionedInputs, 'isTogether'> {
   /** The names of the tables that it partitions. */
   partitioned: string[]
-  /** Where each task would run. */
-  peers: string[]
-  /** The estimated network traffic for the partitioned tables. */
-  bytes: number
   run(): Promise<PartitionedInputs>
+}
+
+/** Each task has one range of keys, in their order. */
+export interface RangeLayout extends Layout {
+  /** The same tables in ranges that follow the replicas. Undefined where reading from another peer costs nothing. */
+  onHolders(): Layout | undefined
 }
 
 /**
@@ -86,7 +89,7 @@ export class Layouts {
     bytesMin: number,
     parallelism?: Parallelism,
     accepts: (cut: string[]) => boolean = () => true,
-  ): Layout | undefined {
+  ): RangeLayout | undefined {
     const planning = this.#on(parallelism, this.#analysis.occurrences)
     const choices = keyGroups.flatMap(joinGroup => {
       const isTogether = this.isTogether(joinGroup, together)
@@ -101,18 +104,25 @@ export class Layouts {
       const inputs = all.filter(input => isEven(input) || !isLargeInput(input, ranges.length, planning))
       if (inputs[0] !== all[0] || !accepts(inputs.map(({ name }) => name))) return []
       const bytes = inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
+      const keys = joinGroup.filter(({ occurrence }) => inputs.some(({ name }) => name === occurrence.name))
       return bytes >= bytesMin && inputs.length > (isTogether ? 0 : 1)
-        ? [{ key: joinGroup[0]!.column.name, inputs, bytes, isTogether, parts: ranges.length }]
+        ? [{ keys, inputs, bytes, isTogether, parts: ranges.length }]
         : []
     })
     const best = largest(choices, ({ bytes, isTogether }) => (isTogether ? 2 : 1) * bytes)
     if (best === undefined) return undefined
-    const { key, inputs, isTogether, parts } = best
+    const { keys, inputs, isTogether, parts } = best
+    const common = { how: 'by range', key: keys[0]!.column.name, isTogether } as const
     const peers = peersFor(
       Array.from({ length: parts }, (_, part) => heldOfPart(inputs, part)),
       planning.workers,
     )
-    return this.#scanning({ how: 'by range', key, parts, inputs, isTogether }, peers)
+    const onHolders = (): Layout | undefined => {
+      const local = planning.workers.overNetwork && localInputsByRange(keys, best, planning.workers)
+      if (!local) return undefined
+      return this.#scanning({ ...common, parts: local.peers.length, inputs: local.inputs }, local.peers)
+    }
+    return { ...this.#scanning({ ...common, parts, inputs }, peers), onHolders }
   }
 
   /**
@@ -180,10 +190,15 @@ export class Layouts {
       return { ...this.#at(readers, aligned), ...properties }
     }
     return {
-      how: 'by key',
       partitioned: keys.map(({ occurrence }) => occurrence.name),
+      isTogether: properties.isTogether,
       peers,
-      bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
+      partitions: keys.map(({ occurrence }) => {
+        const relation = shrunk.get(occurrence) ?? occurrence.relation
+        return evenly(amountOf({ relation, columns: occurrence.columns }), parts)
+      }),
+      shuffled: keys.flatMap(({ occurrence }) => (shrunk.has(occurrence) ? [] : [amountOf(occurrence)])),
+      movedBytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
       run,
     }
   }
@@ -197,12 +212,14 @@ export class Layouts {
   }
 
   #scanning(partitioned: PartitionedInputs, peers: string[]): Layout {
-    const { how, inputs } = partitioned
+    const { inputs, isTogether, parts } = partitioned
     return {
-      how,
+      isTogether,
+      partitions: inputs.map(input => amountsOf(input, parts)),
+      shuffled: [],
       partitioned: inputs.map(({ name }) => name),
       peers,
-      bytes: inputs.reduce((sum, input) => sum + scanBytes(input, peers, this.#planning.workers), 0),
+      movedBytes: inputs.reduce((sum, input) => sum + scanBytes(input, peers, this.#planning.workers), 0),
       run: async () => this.#at(peers, partitioned),
     }
   }
@@ -222,6 +239,11 @@ export class Layouts {
       ? { ...planning, workers: narrowed(planning.workers, parallelism, wanted, scanned) }
       : planning
   }
+}
+
+function amountsOf(input: Input, parts: number): Amount[] {
+  if (!('splits' in input)) return evenly(amountOf(input), parts)
+  return input.splits.map(own => amountOfSplits(own, input))
 }
 
 /** A task may get this multiple of an even share of a table, or two splits. */

@@ -2,8 +2,14 @@ import type { Parallelism } from './steps/traffic.ts'
 import { sizeOf, type ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import { HashKeys, type CoPartitionGroup } from './keys/hash-keys.ts'
-import { bytesOfKeys, type Layout, type Layouts } from './layouts.ts'
-import { isLargeInput, largest, partsOfTables, type PlannerContext } from './planner-context.ts'
+import { bytesOfKeys, type Layouts, type RangeLayout } from './layouts.ts'
+import {
+  isLargeInput,
+  isWorthShuffle,
+  largest,
+  partsOfTables,
+  type PlannerContext,
+} from './planner-context.ts'
 import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
 /** The tables of a SELECT to co-partition, chosen to cover the most bytes of its large tables. Nothing has run yet. */
@@ -20,8 +26,8 @@ export type Partitioning = {
   | {
       by: 'range'
       driving: TableOccurrence
-      ranged: Layout
-      layoutOn: (parallelism: Parallelism) => Layout | undefined
+      ranged: RangeLayout
+      layoutOn: (parallelism: Parallelism) => RangeLayout | undefined
     }
 )
 
@@ -34,7 +40,7 @@ export async function partitioningOf(
 ): Promise<Partitioning> {
   const { occurrences, rows } = analysis
   const parts = partsOfTables(occurrences, planning)
-  const large = occurrences.filter(each => isLargeInput(each, parts, planning))
+  const large = largeTablesOf(occurrences, planning)
   const partitioning = (partitioned: TableOccurrence[]): Pick<Partitioning, 'partitioned' | 'broadcast'> => ({
     partitioned,
     broadcast: large.filter(each => !partitioned.includes(each)),
@@ -64,13 +70,25 @@ export async function partitioningOf(
   const forJoins = layouts.byRange(keyGroups, [], bytesMin, undefined, isNoWorse)
   // The optimizer assumed the partitioning for the joins alone, so no further table may be broadcast.
   const { broadcast } = forJoins === undefined ? hashed : partitioning(tablesNamed(forJoins.partitioned))
-  const layoutOn = (parallelism?: Parallelism): Layout | undefined =>
+  const layoutOn = (parallelism?: Parallelism): RangeLayout | undefined =>
     layouts.byRange(keyGroups, together, bytesMin, parallelism, names =>
       partitioning(tablesNamed(names)).broadcast.every(each => broadcast.includes(each)),
     )
   const ranged = together.length === 0 ? forJoins : layoutOn()
   if (ranged === undefined) return { by: 'hash', joinGroup, main, ...hashed }
   return { by: 'range', driving, ranged, layoutOn, ...partitioning(tablesNamed(ranged.partitioned)) }
+}
+
+/** The tables that no task should read whole. The more tasks would repeat that work, the smaller they may be. */
+export function largeTablesOf(
+  occurrences: readonly TableOccurrence[],
+  planning: PlannerContext,
+): TableOccurrence[] {
+  const parts = partsOfTables(occurrences, planning)
+  const isLarge = (table: TableOccurrence): boolean => isLargeInput(table, parts, planning)
+  const main = largest(occurrences, sizeOf)
+  if (main === undefined || !isLarge(main)) return occurrences.filter(isLarge)
+  return occurrences.filter(each => isLarge(each) || isWorthShuffle(main, [each], parts, planning))
 }
 
 /** The group of the largest linear table, unless another group partitions more bytes of the large tables. */

@@ -1,14 +1,23 @@
 import { weightOfAll, type Exchange, type ReadTable } from './steps/relation.ts'
 import { allOf, type Input, type Step } from './steps/step.ts'
 import { broadcastBytes, firstAffordable, parallelismLevels, type Parallelism } from './steps/traffic.ts'
-import { SHUFFLE_COST, PART_BYTES } from './steps/tuning.ts'
+import { costOf, joinCosts, type Cost } from './steps/cost-model.ts'
+import { peersHolding } from './steps/locality.ts'
+import { PART_BYTES } from './steps/tuning.ts'
 import type { BaseTable } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
 import { sizeOf, titleOf, type ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
 import { spreadsNullKeys, shuffleByKeys } from './keys/shuffle-by-keys.ts'
-import { Layouts, partsOfKeys, weightOfKeys, type PartitionedInputs, type Layout } from './layouts.ts'
+import {
+  Layouts,
+  partsOfKeys,
+  weightOfKeys,
+  type PartitionedInputs,
+  type Layout,
+  type RangeLayout,
+} from './layouts.ts'
 import { partitioningOf } from './partitioning.ts'
 import {
   bucketsFor,
@@ -17,7 +26,8 @@ import {
   exceedsTask,
   hashCut,
   isLargeInput,
-  partsFor,
+  isWorthShuffle,
+  mayShuffle,
   type PlannerContext,
 } from './planner-context.ts'
 import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.ts'
@@ -33,16 +43,18 @@ export interface PlacementHints {
   afterGroups?: readonly BaseTable[]
 }
 
-/** The candidate layouts for a degree of parallelism, the cheapest in processor time first. */
-type Choices = (parallelism?: Parallelism) => (Layout | undefined)[]
+/** The candidate layouts on the whole mesh, or on a part of it. The first wins a tie. */
+type Choices = (parallelism?: Parallelism) => Layout[]
 
-/** Below this fraction of `broadcastBytes`, a shuffle never pays, whatever the number of tasks. */
-const SHUFFLE_FRACTION_MIN = 1 / 16
+interface Plan extends Cost {
+  layout: Layout
+  /** The broadcast inputs that need no further step. */
+  ready: Input[]
+}
 
 /**
  * Chooses the join strategy of a SELECT. The driving table, in which the SELECT is linear, is partitioned. Tables
- * joined on its key may be co-partitioned, and all others are broadcast. The cost is processor time on one machine, and
- * network traffic on several.
+ * joined on its key may be co-partitioned, and all others are broadcast. The layout with the shortest estimated time wins.
  */
 export class Placer {
   readonly #analysis: QueryAnalysis
@@ -76,12 +88,16 @@ export class Placer {
       this.#analysis.occurrences.filter(each => each !== driving && ranged.partitioned.includes(each.name)),
     )
     return await this.#best(parallelism => {
-      const narrow = parallelism && layoutOn(parallelism)
+      const narrow = parallelism ? layoutOn(parallelism) : ranged
       // The other tables may already have been prescanned.
       const isSame = narrow?.partitioned.join() === ranged.partitioned.join()
-      return parallelism === undefined || !mayBroadcast
-        ? [isSame ? narrow : ranged]
-        : [isSame ? narrow : undefined, layouts.inPlace(driving, hints.keepsOrder, parallelism)]
+      return [
+        ...variantsOf(isSame ? narrow : undefined, hints.keepsOrder),
+        // Ranges that keep groups together also spare the shuffle of these groups.
+        ...(mayBroadcast && !(isSame && narrow?.isTogether)
+          ? [layouts.inPlace(driving, hints.keepsOrder, parallelism)]
+          : []),
+      ]
     })
   }
 
@@ -91,7 +107,8 @@ export class Placer {
     together: readonly ColumnOrigin[],
   ): Promise<Placement | undefined> {
     const layout = this.#layouts.byRange(keyGroups, together, 0)
-    return layout && (await this.withBroadcasts(await layout.run()))
+    if (layout === undefined) return undefined
+    return await this.#best(parallelism => (parallelism ? [] : variantsOf(layout, false)))
   }
 
   /** Hash-partitions one table by these expressions, and broadcasts the others. */
@@ -116,20 +133,13 @@ export class Placer {
     const others = joinGroup.filter(({ occurrence }) => occurrence !== main)
     const sizes = this.#sizesOf([{ occurrence: main }, ...others])
     const { parts, buckets } = sizes
-    const isNotable = (tables: readonly ReadTable[]): boolean =>
-      bytesOfAll(tables) > SHUFFLE_FRACTION_MIN * planning.tuning.broadcastBytes
-    const isWorthShuffle = (tables: readonly ReadTable[]): boolean =>
-      this.#isTooLarge(tables) ||
-      tables.some(each => isLargeInput(each, parts, planning)) ||
-      (isNotable(tables) &&
-        bytesOfAll(tables) * (parts - 1) > SHUFFLE_COST * (bytesOfAll(tables) + sizeOf(main)))
-    const mayShuffle = (tables: readonly ReadTable[]): boolean =>
-      isWorthShuffle(tables) || (planning.workers.overNetwork === true && !keepsOrder && isNotable(tables))
     // Writing buckets costs three times as much as one file, and is wasted if the table is then broadcast.
-    const atMost = others.map(({ occurrence }) =>
-      planning.workers.overNetwork === true ? occurrence : this.#scanPlanner.afterPrescan(occurrence, parts),
-    )
-    const large = mayShuffle(atMost)
+    const atMost = others.map(({ occurrence }) => this.#scanPlanner.afterPrescan(occurrence, parts))
+    const mayNeedBuckets =
+      this.#isTooLarge(atMost) ||
+      isWorthShuffle(main, atMost, parts, planning) ||
+      (!keepsOrder && mayShuffle(atMost, planning) && this.#mayExceedBudget(main, parts))
+    const large = mayNeedBuckets
       ? others.filter(
           ({ occurrence }) =>
             sizeOf(occurrence) * parts >= planning.tuning.wholeBytes ||
@@ -161,11 +171,11 @@ export class Placer {
       parallelism => {
         const keyed = (): Layout =>
           layouts.byKey([...hashed.slice(1), hashed[0]!], properties, sizes, shrunk, parallelism)
-        if (parallelism === undefined ? isWorthShuffle(left) : this.#isTooLarge(left)) return [keyed()]
+        if (this.#isTooLarge(left)) return [keyed()]
+        const ranged = layouts.byRange(groups, together, 0, parallelism)
         return [
-          layouts.byRange(groups, together, 0, parallelism),
-          layouts.inPlace(main, keepsOrder, parallelism),
-          parallelism && mayShuffle(left) ? keyed() : undefined,
+          ...(ranged ? variantsOf(ranged, keepsOrder) : [layouts.inPlace(main, keepsOrder, parallelism)]),
+          ...(mayShuffle(left, planning) ? [keyed()] : []),
         ]
       },
       new Map([...shrunk].map(([occurrence, exchange]) => [occurrence, allPrescanned(occurrence, exchange)])),
@@ -195,53 +205,60 @@ export class Placer {
     return { joinGroup: [{ ...driving, unmatched: [] }, ...followers], isTogether: true }
   }
 
+  /** Whether broadcasting all other tables to a scan of this one would exceed the network budget. */
+  #mayExceedBudget(main: TableOccurrence, parts: number): boolean {
+    const { workers, budgetBytes } = this.#planning
+    if (workers.overNetwork !== true) return false
+    const others = this.#analysis.occurrences.filter(each => each !== main)
+    const { broadcast } = joinCosts(main, others, peersHolding(new Map(), parts, workers), this.#planning)
+    return broadcast.movedBytes > budgetBytes
+  }
+
   /**
-   * On one machine, runs the first layout. On several, runs the one with the least traffic, at the highest parallelism
-   * within the network budget.
+   * Runs the fastest layout within the network budget. Only if there is none does it try fewer workers.
    * @param prescanned Broadcast inputs for the tables that have already been prescanned.
    */
   async #best(choices: Choices, prescanned = new Map<TableOccurrence, Input>()): Promise<Placement> {
     const planning = this.#planning
-    const { workers, tuning, budgetBytes } = planning
+    const { workers, tuning } = planning
     const { occurrences } = this.#analysis
-    if (workers.overNetwork !== true)
-      return await this.withBroadcasts(await choices().find(Boolean)!.run(), [...prescanned.values()])
-    const levels = parallelismLevels(workers, bytesOfAll(occurrences)).slice(
-      0,
-      tuning.parts === undefined ? undefined : 1,
-    )
-    const widest = choices(levels[0]).filter(layout => layout !== undefined)
+    const isLimited = workers.overNetwork === true && occurrences.length > 1
+    const widest = choices()
     // Prescan first, so that layouts are costed with the filtered sizes.
-    const readers = partsFor(bytesOfAll(occurrences), weightOfAll(occurrences), planning)
-    const wholes = new Map(
-      await Promise.all(
-        occurrences.map(async each => {
-          const mayBePartitioned = widest.some(({ partitioned }) => partitioned.includes(each.name))
-          const ready = prescanned.get(each) ?? (mayBePartitioned ? allOf(each, each.relation) : undefined)
-          return [each, ready ?? (await this.broadcastInput(each, readers))] as const
-        }),
-      ),
+    const readers = Math.max(...widest.map(({ peers }) => peers.length))
+    const wholes = new Map(prescanned)
+    await Promise.all(
+      occurrences
+        .filter(
+          each => !wholes.has(each) && !widest.some(({ partitioned }) => partitioned.includes(each.name)),
+        )
+        .map(async each => wholes.set(each, await this.broadcastInput(each, readers))),
     )
-    const weigh = (layout: Layout): { layout: Layout; others: Input[]; bytes: number } => {
-      const others = occurrences
-        .filter(({ name }) => !layout.partitioned.includes(name))
-        .map(each => this.#cheaperSource(each, wholes.get(each)!, layout.peers))
-      const bytes = others.reduce(
-        (sum, each) => sum + broadcastBytes(each, layout.peers, workers),
-        layout.bytes,
+    const planOf = (layout: Layout): Plan => {
+      const others = occurrences.filter(({ name }) => !layout.partitioned.includes(name))
+      const ready = new Map(
+        others.flatMap(each => {
+          const whole = wholes.get(each)
+          return whole ? [[each, this.#cheaperSource(each, whole, layout.peers)] as const] : []
+        }),
       )
-      return { layout, others, bytes }
+      const cost = costOf(
+        layout,
+        others.map(each => ready.get(each) ?? each),
+        planning,
+      )
+      return { ...cost, layout, ready: [...ready.values()] }
     }
-    const plans = levels.values().flatMap((parallelism, at) => {
-      const weighed = (at === 0 ? widest : choices(parallelism)).flatMap(layout =>
-        layout ? [weigh(layout)] : [],
-      )
-      // Ranges also spare later steps a shuffle.
-      const isFirst = ({ layout }: { layout: Layout }): number => Number(layout.how === 'by range')
-      return weighed.sort((a, b) => isFirst(b) - isFirst(a) || a.bytes - b.bytes)
-    })
-    const { layout, others } = firstAffordable(plans, occurrences.length > 1 ? budgetBytes : Infinity)
-    return await this.withBroadcasts(await layout.run(), others)
+    const fastestFirst = (layouts: readonly Layout[]): Plan[] =>
+      layouts.map(planOf).sort((a, b) => a.elapsedNs - b.elapsedNs)
+    function* plans(): Generator<Plan> {
+      yield* fastestFirst(widest)
+      if (tuning.parts !== undefined) return
+      for (const fewer of parallelismLevels(workers, bytesOfAll(occurrences)).slice(1))
+        yield* fastestFirst(choices(fewer))
+    }
+    const { layout, ready } = firstAffordable(plans(), isLimited ? planning.budgetBytes : Infinity)
+    return await this.withBroadcasts(await layout.run(), ready)
   }
 
   /**
@@ -252,6 +269,7 @@ export class Placer {
     // If the prescan dropped columns, its filter is no longer in the query.
     if (relation.kind !== 'stored' || !relation.columnFractions || whole.columns !== columns) return whole
     const { workers } = this.#planning
+    if (workers.overNetwork !== true) return whole
     const savedBytes = broadcastBytes(whole, peers, workers) - broadcastBytes(occurrence, peers, workers)
     return savedBytes > PART_BYTES.min && !this.#isTooLarge([occurrence])
       ? allOf(occurrence, relation)
@@ -297,6 +315,10 @@ export class Placer {
     const parts = partsOfKeys(keys, this.#planning)
     return { parts, buckets: bucketsFor(parts, weightOfKeys(keys), this.#planning) }
   }
+}
+
+function variantsOf(layout: RangeLayout | undefined, keepsOrder: boolean): Layout[] {
+  return [layout, keepsOrder ? undefined : layout?.onHolders()].filter(each => each !== undefined)
 }
 
 function allPrescanned({ name }: TableOccurrence, exchange: Exchange): Input {

@@ -10,7 +10,8 @@ import {
   type ReadTable,
   type Relation,
 } from './steps/relation.ts'
-import { countOf, type Workers } from './steps/locality.ts'
+import { joinCosts } from './steps/cost-model.ts'
+import { countOf, peersHolding, type Workers } from './steps/locality.ts'
 import { evenRuns, assignSplits, type ScanAssignment } from './steps/scan-assignment.ts'
 import type { StepRunner } from './steps/step-runner.ts'
 import { bucketOf, hashOf, reading, ROWS, type Input, type Step, type View } from './steps/step.ts'
@@ -146,6 +147,31 @@ export function isLargeInput(table: ReadTable, parts: number, planning: PlannerC
     (parts > SHUFFLE_COST ? load : (bytes * (parts - 1)) / SHUFFLE_COST) > planning.tuning.broadcastBytes ||
     exceedsTask(weight, planning)
   )
+}
+
+/** Below this fraction of `broadcastBytes`, tables are broadcast, whatever the number of tasks. */
+const SHUFFLE_FRACTION_MIN = 1 / 16
+
+/** Whether the tables together are large enough to consider a shuffle. */
+export function mayShuffle(tables: readonly ReadTable[], { tuning }: Sizing): boolean {
+  return bytesOfAll(tables) > SHUFFLE_FRACTION_MIN * tuning.broadcastBytes
+}
+
+/** Whether a shuffle of all these tables would take less time than `parts` tasks that each read all of the others. */
+export function isWorthShuffle(
+  main: ReadTable,
+  others: readonly ReadTable[],
+  parts: number,
+  planning: PlannerContext,
+): boolean {
+  if (!mayShuffle(others, planning)) return false
+  const { broadcast, shuffle } = joinCosts(
+    main,
+    others,
+    peersHolding(new Map(), parts, planning.workers),
+    planning,
+  )
+  return shuffle.elapsedNs < broadcast.elapsedNs
 }
 
 /**

@@ -8,7 +8,7 @@ import { runs } from '../seeds.ts'
 import { Dice } from './dice.ts'
 import { nastyTables } from './nasty-tables.ts'
 import { scattered } from './scattered.ts'
-import { WAYS } from './ways.ts'
+import { OVER_NETWORK, WAYS } from './ways.ts'
 
 interface RandomQuery {
   sql: string
@@ -20,7 +20,7 @@ interface RuleCheck {
   rule: string
   /** Generates a query over t, u and v of nasty-tables.ts, and over e, which has the columns of t and no rows. */
   select: (dice: Dice) => string | RandomQuery
-  /** The number of queries. `SHOAL_SQL_SEEDS=100-999` selects other seeds. @default 3, or 30 with `SHOAL_SEEDS=many` */
+  /** The number of queries. `SHOAL_SQL_SEEDS=100-999` selects other seeds. @default 4, or 32 with `SHOAL_SEEDS=many` */
   seeds?: number
   /** Overrides the planner settings of every query. */
   tuning?: Partial<SqlTuning>
@@ -32,13 +32,14 @@ const TUNINGS = [
   { ...WAYS['by key'], parts: 5 },
   WAYS['by range'],
   { ...WAYS['by key'], parts: 4, network: true, joinBudget: 0 },
+  OVER_NETWORK,
 ]
 
 /**
  * Asserts that seeded random queries give the same results as standalone DuckDB, and that the rule fires for at least
  * one. Each group of ten seeds shares its tables.
  */
-export async function checkRule({ rule, select, seeds = runs(3, 30), tuning }: RuleCheck): Promise<void> {
+export async function checkRule({ rule, select, seeds = runs(4, 32), tuning }: RuleCheck): Promise<void> {
   const [first = 0, last = first] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${9 + seeds}`)
     .split('-')
     .map(Number)

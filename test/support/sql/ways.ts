@@ -4,3 +4,6 @@ export const WAYS = {
   'by key': { wholeBytes: 0, broadcastBytes: 0, mergeRows: 0, parts: 3, ranges: false },
   'by range': { wholeBytes: 0, broadcastBytes: 0, parts: 3, ranges: true },
 }
+
+/** Plans as for several machines, with the default network budget. Use it with `scattered`. */
+export const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 0, parts: 5, network: true }

@@ -4,7 +4,7 @@ import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { randomSelect } from '../../support/sql/random-select.ts'
 import { referenceAnswer } from '../../support/sql/rule-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
-import { WAYS } from '../../support/sql/ways.ts'
+import { OVER_NETWORK, WAYS } from '../../support/sql/ways.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 import { inRotation, runs } from '../../support/seeds.ts'
 
@@ -18,6 +18,7 @@ const TUNINGS = {
   ...WAYS,
   'small tasks': { taskBytes: 200 },
   'by key, from all replicas': { ...WAYS['by key'], network: true, joinBudget: 0 },
+  'over a network': OVER_NETWORK,
   'by bytes': { wholeBytes: 0, broadcastBytes: 800, parts: 5, network: true, joinBudget: 0 },
 }
 describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(

@@ -4,11 +4,11 @@ import { frameOf } from '../../../scripts/bench/tpch/frames.ts'
 import { answerOf, difference, rowsDifference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, SCALE, smallTpch, tables } from '../../support/sql/small-tpch.ts'
-import { WAYS } from '../../support/sql/ways.ts'
+import { OVER_NETWORK, WAYS } from '../../support/sql/ways.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 import { inRotation, runs } from '../../support/seeds.ts'
 
-const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
+const SMALL_BUDGET = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
 
 const stack = new AsyncDisposableStack()
 let judge: Judge
@@ -26,7 +26,11 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync())
 
 describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
-  const ways = Object.entries({ ...WAYS, 'over a network': OVER_NETWORK })
+  const ways = Object.entries({
+    ...WAYS,
+    'over a network': { ...OVER_NETWORK, broadcastBytes: 100_000 },
+    'on a small budget': SMALL_BUDGET,
+  })
 
   async function check(way, tuning) {
     const wanted = await judge.answer(sql)

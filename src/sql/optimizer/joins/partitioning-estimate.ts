@@ -1,8 +1,8 @@
 import { ScanPlanner } from '../../planner/scan-planner.ts'
 import type { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { Layouts } from '../../planner/layouts.ts'
-import { partitioningOf, type Partitioning } from '../../planner/partitioning.ts'
-import { isLargeInput, partsOfTables, type PlannerContext } from '../../planner/planner-context.ts'
+import { largeTablesOf, partitioningOf, type Partitioning } from '../../planner/partitioning.ts'
+import { partsOfTables, type PlannerContext } from '../../planner/planner-context.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'
 import { tablesIn } from '../../parser/tree.ts'
 
@@ -19,10 +19,8 @@ export async function estimatePartitioning(
   planning: PlannerContext,
 ): Promise<PartitioningEstimate | undefined> {
   const { occurrences, rows } = analysis
-  const largeOnes = (): TableOccurrence[] =>
-    occurrences.filter(each => isLargeInput(each, partsOfTables(occurrences, planning), planning))
   if (occurrences.length < 2 || analysis.hasOuterAggregate) return undefined
-  const [first, second] = largeOnes()
+  const [first, second] = largeTablesOf(occurrences, planning)
   if (first === undefined || (second === undefined && rows.linear.includes(first))) return undefined
   const scanPlanner = new ScanPlanner(analysis, planning)
   await scanPlanner.pruneFiles()
@@ -37,7 +35,7 @@ export async function estimatePartitioning(
     by,
     partitioned,
     broadcast,
-    large: largeOnes(),
+    large: largeTablesOf(occurrences, planning),
     parts: partsOfTables(occurrences, planning),
     scanPlanner,
   }

@@ -15,7 +15,7 @@ const OVERLAP_MAX = 1.25
 const DAYS_MAX = 10_000_000n
 
 /** Both bounds are inclusive. */
-interface Range {
+export interface Range {
   min: bigint
   max: bigint
 }
@@ -25,17 +25,23 @@ export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined 
   const bounded = boundedSplits(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
   const starts = [...new Set(evenSplits(bounded, parts).map(([first]) => first!.min))]
   if (starts.length < 2 || starts.length <= parts / 2) return undefined
-  if (key.column.type.kind === 'date' && starts.some(days => days > DAYS_MAX || days < -DAYS_MAX))
-    return undefined
-  const ranges = starts.map((min, at) => ({
-    min: at === 0 ? -(2n ** 63n) : min,
-    max: (starts[at + 1] ?? 2n ** 63n) - 1n,
-  }))
+  const ranges = rangesFrom(starts, key)
+  if (ranges === undefined) return undefined
   // Unclustered row groups all start near the minimum, so the last task would get them all.
   const bytesMax = (OVERLAP_MAX / ranges.length + 2 / bounded.length) * bytesOfSplits(bounded)
   return splitsIn(key, ranges)?.every(splits => bytesOfSplits(splits) <= bytesMax) === true
     ? ranges
     : undefined
+}
+
+/** The ranges that start at these ascending values, and cover all others. Undefined if SQL cannot name one of them. */
+export function rangesFrom(starts: readonly bigint[], { column }: ColumnOrigin): Range[] | undefined {
+  if (column.type.kind === 'date' && starts.some(days => days > DAYS_MAX || days < -DAYS_MAX))
+    return undefined
+  return starts.map((min, at) => ({
+    min: at === 0 ? -(2n ** 63n) : min,
+    max: (starts[at + 1] ?? 2n ** 63n) - 1n,
+  }))
 }
 
 /**
@@ -82,7 +88,8 @@ export function inputsByRange(
   ]
 }
 
-function conditionsOf({ name, type }: ColumnOrigin['column'], ranges: readonly Range[]): string[] {
+/** A condition for each of the ranges of `rangesFrom`. */
+export function conditionsOf({ name, type }: ColumnOrigin['column'], ranges: readonly Range[]): string[] {
   const borders = ranges
     .slice(1)
     .map(({ min }) => (type.kind === 'date' ? `DATE '1970-01-01' + (${min})` : String(min)))
@@ -100,7 +107,8 @@ function splitsIn(key: ColumnOrigin, ranges: readonly Range[]): (InputSplit & Ra
   return bytesOfSplits(splits.flat()) > bytesMax ? undefined : splits
 }
 
-function boundedSplits({
+/** Undefined unless every split has bounds of the key. */
+export function boundedSplits({
   occurrence: { relation },
   column,
 }: ColumnOrigin): (InputSplit & Range)[] | undefined {

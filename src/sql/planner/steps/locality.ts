@@ -6,9 +6,9 @@ import { readFractionOf, type InputSplit, type ReadTable } from './relation.ts'
 export interface Workers extends ReadonlyMap<string, number> {
   /** The smallest memory per worker among the peers. */
   readonly taskBytes?: number
-  /** The peers span several machines, so plans minimize network traffic. */
+  /** The peers span several machines, so a fetched byte has a price. */
   readonly overNetwork?: boolean
-  /** The peers that store nothing. They were added to run tasks, so they get their share although they read remotely. */
+  /** The peers that store nothing. They were added to run tasks, so they may read any split from its holders. */
   readonly computeOnly?: ReadonlySet<string>
 }
 

@@ -1,3 +1,5 @@
+import { fetchPrice } from './cost-model.ts'
+import { balanced, type Item } from './load-balance.ts'
 import { countOf, heldBytes, peersFor, type Workers } from './locality.ts'
 import { bytesOfSplits, type InputSplit } from './relation.ts'
 
@@ -8,6 +10,12 @@ export interface ScanAssignment {
   /** The preferred peer of each task. Empty if there are no workers. */
   peers: string[]
 }
+
+/** The splits of other tables that the reader of a split needs too, with bytes in proportion to the split's own. */
+export type ReadWith = (split: InputSplit) => { split: InputSplit; bytes: number }[]
+
+/** What a typical task spends on a stored byte, in nanoseconds, with its filters, joins and aggregates. */
+const TASK_BYTE_NS = 12
 
 /** A peer scans up to this multiple of its even share to avoid remote reads. */
 const OVERLOAD_MAX = 2
@@ -36,6 +44,7 @@ export function assignSplits(
   count: number,
   workers: Workers,
   keepsOrder: boolean,
+  readWith: ReadWith = () => [],
 ): ScanAssignment {
   const placed = (runs: InputSplit[][]): ScanAssignment => ({
     splits: runs,
@@ -56,14 +65,17 @@ export function assignSplits(
   // On one machine, reading from another peer is cheap.
   const isHeld = (run: InputSplit[], at: number): boolean =>
     workers.overNetwork !== true ||
-    remoteReaders.includes(runs.peers[at]!) ||
-    run.every(({ holders }) => holders.includes(runs.peers[at]!))
+    run
+      .flatMap(split => [split, ...readWith(split).map(other => other.split)])
+      .every(({ holders }) => holders.includes(runs.peers[at]!))
   if (runs.splits.length === even.length && runs.splits.every(isHeld)) return runs
   const bytesPerTask = bytesOfSplits(splits) / count
   const rounds = Math.ceil(count / countOf(workers))
-  const assigned = [...byPeer(splits, bytesPerTask, workers, remoteReaders)].flatMap(([peer, own]) => {
-    const tasks = Math.max(1, Math.round(bytesOfSplits(own) / bytesPerTask))
+  const assigned = [...byPeer(splits, workers, remoteReaders, readWith)].flatMap(([peer, own]) => {
     const capacity = rounds * workers.get(peer)!
+    // A remote reader's tasks read less in the same time.
+    const least = remoteReaders.includes(peer) ? workers.get(peer)! : 1
+    const tasks = Math.max(least, Math.round(bytesOfSplits(own) / bytesPerTask))
     const keepsAll = workers.overNetwork === true && tasks <= OVERLOAD_MAX * capacity
     return evenSplits(own, keepsAll ? Math.min(tasks, capacity) : tasks).map(run => ({ run, peer }))
   })
@@ -99,43 +111,31 @@ function heldRuns(splits: readonly InputSplit[], workers: Workers): InputSplit[]
   return runs
 }
 
-/** Assigns each split to the least loaded, per worker, of the peers that hold most of it and the remote readers. */
+/** Gives each split to one of the peers that hold most of it, or to a remote reader, so that all finish together. */
 function byPeer(
   splits: readonly InputSplit[],
-  bytesPerTask: number,
   workers: Workers,
   remoteReaders: readonly string[],
+  readWith: ReadWith,
 ): Map<string, InputSplit[]> {
-  const loads = new Map<string, number>()
-  const readers = new Map<InputSplit, string>()
-  const groups = groupsOf(splits, bytesPerTask, workers).map(group => {
-    const held = heldBytes(group)
-    const most = Math.max(...workers.keys().map(peer => held.get(peer) ?? 0))
-    const holders = [...workers.keys()].filter(peer => (held.get(peer) ?? 0) === most)
-    return { group, peers: [...holders, ...remoteReaders] }
+  const price = fetchPrice(workers)
+  const items = splits.map((split): Item => {
+    const held = heldBytes([split])
+    const holders = [...held].filter(([peer]) => workers.has(peer))
+    const most = Math.max(0, ...holders.map(([, bytes]) => bytes))
+    const best = holders.flatMap(([peer, bytes]) => (bytes === most ? [peer] : []))
+    const readers = best.length === 0 ? [...workers.keys()] : [...best, ...remoteReaders]
+    let bytes = split.end - split.start
+    for (const other of readWith(split)) {
+      heldBytes([other.split], other.bytes / (other.split.end - other.split.start), held)
+      bytes += other.bytes
+    }
+    const costOf = (peer: string): number => TASK_BYTE_NS * bytes + price * (bytes - (held.get(peer) ?? 0))
+    return {
+      costs: new Map(readers.map(peer => [peer, costOf(peer)])),
+      group: split.spans ? split : split.blockId,
+    }
   })
-  for (const { group, peers } of groups.sort((a, b) => a.peers.length - b.peers.length)) {
-    const loadOf = (peer: string): number => (loads.get(peer) ?? 0) + bytesOfSplits(group)
-    const reader = peers.reduce((least, peer) =>
-      loadOf(peer) / workers.get(peer)! < loadOf(least) / workers.get(least)! ? peer : least,
-    )
-    loads.set(reader, loadOf(reader))
-    for (const split of group) readers.set(split, reader)
-  }
-  return Map.groupBy(splits, split => readers.get(split)!)
-}
-
-/** Splits that go to one peer together: those of a block, unless they are too many for an even load. */
-function groupsOf(splits: readonly InputSplit[], bytesPerTask: number, workers: Workers): InputSplit[][] {
-  // A row group that spans two blocks may have no full holder. If there are few, one task does all remote reads.
-  const scattered = splits.filter(({ spans, holders }) => spans && !holders.some(peer => workers.has(peer)))
-  const together = new Set(bytesOfSplits(scattered) <= OVERLOAD_MAX * bytesPerTask ? scattered : [])
-  const blocks = Map.groupBy(
-    splits.filter(split => !together.has(split)),
-    split => (split.spans ? split : split.blockId),
-  )
-  const groups = [...blocks.values()].flatMap(block =>
-    evenSplits(block, Math.ceil((2 * bytesOfSplits(block)) / bytesPerTask)),
-  )
-  return together.size === 0 ? groups : [scattered, ...groups]
+  const readers = balanced(items, workers)
+  return Map.groupBy(splits, (_, at) => readers[at]!)
 }

@@ -2,9 +2,9 @@ import { ofPart } from '../../../rdd/plan/fragment.ts'
 import { byHeld, countOf, heldBytes, heldOfTables, type Workers } from './locality.ts'
 import { bytesOf, bytesOfSplits, readFractionOf, type ReadTable, type Relation } from './relation.ts'
 import type { Input } from './step.ts'
-import { PART_BYTES, TUNING } from './tuning.ts'
+import { PART_BYTES } from './tuning.ts'
 
-/** The network cost model, and the search for a plan with little traffic. */
+/** The traffic of plans, and the search for one within the network budget. */
 
 /** If no plan meets the budget, reducing parallelism must save more than this factor. */
 const TRAFFIC_TOLERANCE = 1.1
@@ -12,9 +12,7 @@ const TRAFFIC_TOLERANCE = 1.1
 const TEXT_SHRINKS_TO = 0.6
 
 /** The traffic that a query over these tables may cause before its parallelism is reduced. */
-export function budgetOf(relations: readonly Relation[], fraction: number, mesh: Workers): number {
-  // The default budget would leave out the peers that store nothing, and they were added to run tasks.
-  if (fraction === TUNING.joinBudget && (mesh.computeOnly?.size ?? 0) > 0) return Infinity
+export function budgetOf(relations: readonly Relation[], fraction: number): number {
   // Objects in S3 or on the web cross a network in any case, and many downloads at once are the fastest.
   const isRemote = (relation: Relation): boolean =>
     relation.kind === 'stored' &&
@@ -28,10 +26,10 @@ export function budgetOf(relations: readonly Relation[], fraction: number, mesh:
   return fraction * relations.reduce((sum, relation) => sum + sizeOf(relation), 0)
 }
 
-/** The traffic of a broadcast. A peer's workers share only their copies of Parquet files. */
+/** The traffic of a broadcast. A peer's workers share what they fetch, unless it is text. */
 export function broadcastBytes(table: ReadTable, peers: readonly string[], mesh: Workers): number {
   const { relation, columns } = table
-  if (relation.kind === 'exchange') return peers.length * remoteBytes(relation.bytes, mesh)
+  if (relation.kind === 'exchange') return new Set(peers).size * remoteBytes(relation.bytes, mesh)
   const held = heldOfTables([table])
   const bytes = bytesOf(relation, columns)
   const readers = relation.columnFractions === undefined ? peers : [...new Set(peers)]
@@ -104,17 +102,20 @@ export function narrowed(
     left = left.filter(({ holders }) => !holders.includes(best))
   }
   if (countOf(chosen) === countOf(mesh)) return mesh
-  const { taskBytes } = mesh
-  return Object.assign(chosen, { overNetwork: true }, taskBytes !== undefined && { taskBytes })
+  const { taskBytes, computeOnly = new Set<string>() } = mesh
+  return Object.assign(chosen, { overNetwork: true, computeOnly }, taskBytes !== undefined && { taskBytes })
 }
 
 /** The first plan within the budget, or else the first within `TRAFFIC_TOLERANCE` of the cheapest. */
-export function firstAffordable<Plan extends { bytes: number }>(plans: Iterable<Plan>, budget: number): Plan {
+export function firstAffordable<Plan extends { movedBytes: number }>(
+  plans: Iterable<Plan>,
+  budget: number,
+): Plan {
   const tried: Plan[] = []
   for (const plan of plans) {
-    if (plan.bytes <= budget) return plan
+    if (plan.movedBytes <= budget) return plan
     tried.push(plan)
   }
-  const least = Math.min(...tried.map(({ bytes }) => bytes))
-  return tried.find(({ bytes }) => bytes <= TRAFFIC_TOLERANCE * least)!
+  const least = Math.min(...tried.map(({ movedBytes }) => movedBytes))
+  return tried.find(({ movedBytes }) => movedBytes <= TRAFFIC_TOLERANCE * least)!
 }

@@ -18,11 +18,11 @@ export interface SqlTuning {
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
   ranges: boolean
-  /** Minimizes network traffic instead of processor time. @default whether the peers are on several machines */
+  /** Plans count the time of bytes that move between peers. @default whether the peers are on several machines */
   network?: boolean
   /**
-   * What a join may move between machines, as a fraction of its tables' size. Beyond it, fewer workers run it. The
-   * default does not apply while the mesh has temporary peers. @default 0.68
+   * What a join may move between machines, as a fraction of its tables' size. Beyond it, fewer workers run it.
+   * @default 0.68
    */
   joinBudget: number
   /** Reuses the output of a step that this connection recently ran over the same files. @default true */
@@ -42,6 +42,20 @@ export const TUNING: SqlTuning = {
 
 /** Input bytes per task. `min` amortizes building the join tables, and `max` bounds the work lost with a peer. */
 export const PART_BYTES = { min: 4 * MIB, max: 512 * MIB } as const
+
+/**
+ * The nanoseconds that the cost model charges for a row and for a stored byte: to scan it, to build a hash table of it, to
+ * write it to a shuffle, and to fetch it from another machine. They are fixed, so that a query's plan is too.
+ */
+export const PRICES = {
+  scanRow: 10,
+  scanByte: 5,
+  buildRow: 50,
+  buildByte: 5,
+  writeRow: 75,
+  writeByte: 10,
+  fetchByte: 12,
+} as const
 
 /** The cost of writing and reading a byte of an exchange, relative to scanning it in place. */
 export const SHUFFLE_COST = 3

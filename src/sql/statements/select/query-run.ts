@@ -265,7 +265,7 @@ class QueryRun {
     )
     const { relations } = catalog
     if (overNetwork) for (const [name, relation] of relations) relations.set(name, withFooters(relation))
-    const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget, workers)
+    const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget)
     const runner = this.#runner
     if (taskBytes !== undefined) runner.assumeTaskBytes(taskBytes)
     const store = this.#store.bind(this)

@@ -4,7 +4,8 @@ import { splitAcross } from '../../../../src/sql/sources/files/file-inspection.t
 import { bytesOfSplits, type InputSplit } from '../../../../src/sql/planner/steps/relation.ts'
 import { assignToReplicas } from '../../../../src/sql/planner/steps/replica-assignment.ts'
 import { assignSplits } from '../../../../src/sql/planner/steps/scan-assignment.ts'
-import { budgetOf, firstAffordable, parallelismLevels } from '../../../../src/sql/planner/steps/traffic.ts'
+import { heldBytes } from '../../../../src/sql/planner/steps/locality.ts'
+import { firstAffordable, parallelismLevels } from '../../../../src/sql/planner/steps/traffic.ts'
 
 const PEERS = Array.from({ length: 9 }, (_, at) => `p${at}`)
 const meshOf = (workersEach: number) =>
@@ -28,15 +29,35 @@ function rowGroups(seed: number, groupBytes: number): InputSplit[] {
   })
 }
 
-test('a scan usually has at most one task with remote reads, even if row groups span blocks', () => {
-  const remoteTasks = SEEDS.map(seed => {
+test('a row group that spans blocks is read by a peer that holds the most of it', () => {
+  for (const seed of SEEDS) {
     const groups = rowGroups(seed, 3.5e6)
     const { splits, peers } = assignSplits(groups, 9, meshOf(1), false)
     expect(splits.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
-    return splits.filter((own, at) => own.some(({ holders }) => !holders.includes(peers[at]!))).length
-  })
-  // If many row groups are not entirely on any peer, a single task for them would be too slow.
-  expect(remoteTasks.filter(count => count <= 1).length).toBeGreaterThan(0.8 * SEEDS.length)
+    for (const [task, own] of splits.entries())
+      for (const held of own.map(split => heldBytes([split])))
+        expect(held.get(peers[task]!)).toBe(Math.max(...held.values()))
+  }
+})
+
+test.for([1, 4])('the tasks of a scan are local and even, with %i workers on each peer', workersEach => {
+  for (const seed of SEEDS.slice(0, 10)) {
+    const random = seededRandom(seed)
+    const groups = Array.from({ length: 40 }, (_, file) => {
+      const holders = shuffled(random, PEERS).slice(0, 3)
+      return Array.from({ length: 10 + below(random, 30) }, (_group, at) => ({
+        file,
+        start: at * 1e6,
+        end: (at + 1) * 1e6,
+        blockId: `${file}`,
+        holders,
+      }))
+    }).flat()
+    const { splits, peers } = assignSplits(groups, 9 * workersEach, meshOf(workersEach), false)
+    expect(splits).toHaveLength(9 * workersEach)
+    expect(splits.every((own, task) => own.every(({ holders }) => holders.includes(peers[task]!)))).toBe(true)
+    expect(Math.max(...splits.map(bytesOfSplits))).toBeLessThan((1.1 * bytesOfSplits(groups)) / splits.length)
+  }
 })
 
 test.for(SEEDS.slice(0, 10))(
@@ -69,9 +90,9 @@ test('a shuffle from three replicas on nine peers moves 2/3 of the data instead 
 test('a join uses fewer workers only to meet its budget or save much traffic, with a floor set by its size', () => {
   const chosen = (budget: number) =>
     firstAffordable(
-      [200, 105, 100].map(bytes => ({ bytes })),
+      [200, 105, 100].map(movedBytes => ({ movedBytes })),
       budget,
-    ).bytes
+    ).movedBytes
   expect([200, 150, 100, 0].map(chosen)).toEqual([200, 105, 100, 105])
   expect(parallelismLevels(meshOf(1), 1e6).at(-1)).toEqual({ peers: 1, workersEach: 1 })
   expect(parallelismLevels(meshOf(1), 2 ** 31).at(-1)).toEqual({ peers: 4, workersEach: 1 })
@@ -92,28 +113,25 @@ const ON_THREE = rowGroups(1, 5e5).map(({ file, start, end, blockId }) => ({
   holders: PEERS.slice(0, 3),
 }))
 
-test.for([1, 4])('peers that store nothing get their share of a scan, with %i workers each', workersEach => {
-  // Other replicas make the planner assign the splits one by one.
-  const uneven = ON_THREE.map((split, at) => ({ ...split, holders: split.holders.toSpliced(at % 3, 1) }))
-  for (const groups of [ON_THREE, uneven]) {
-    const { splits, peers } = assignSplits(groups, 8 * workersEach, withComputeOnly(workersEach), false)
-    expect(splits.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
-    for (const peer of PEERS.slice(0, 8)) {
-      const own = splits.filter((_, task) => peers[task] === peer)
-      expect(own).toHaveLength(workersEach)
-      expect(bytesOfSplits(own.flat())).toBeGreaterThan((0.7 * 60e6) / 8)
+test.for([1, 4])(
+  'peers that store nothing get a share of a scan that allows for their remote reads, with %i workers each',
+  workersEach => {
+    // Other replicas make the planner assign the splits one by one.
+    const uneven = ON_THREE.map((split, at) => ({ ...split, holders: split.holders.toSpliced(at % 3, 1) }))
+    for (const groups of [ON_THREE, uneven]) {
+      const { splits, peers } = assignSplits(groups, 8 * workersEach, withComputeOnly(workersEach), false)
+      expect(splits.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
+      const shares = PEERS.slice(0, 8).map(peer => splits.filter((_, task) => peers[task] === peer))
+      for (const own of shares) expect(own).toHaveLength(workersEach)
+      const bytes = shares.map(own => bytesOfSplits(own.flat()))
+      expect(Math.min(...bytes.slice(3))).toBeGreaterThan((0.5 * 60e6) / 8)
+      expect(Math.max(...bytes.slice(3))).toBeLessThan(Math.min(...bytes.slice(0, 3)))
     }
-  }
-})
+  },
+)
 
 test('a scan stays on the holders if they have a worker for each task, or if the others store data too', () => {
   const holders = new Set(PEERS.slice(0, 3))
   expect(new Set(assignSplits(ON_THREE, 3, withComputeOnly(1), false).peers)).toEqual(holders)
   expect(new Set(assignSplits(ON_THREE, 8, withComputeOnly(1, []), false).peers)).toEqual(holders)
-})
-
-test('only a network budget that the program has set keeps a join from peers that store nothing', () => {
-  expect(budgetOf([], 0.68, withComputeOnly(1))).toBe(Infinity)
-  expect(budgetOf([], 0.5, withComputeOnly(1))).toBe(0)
-  expect(budgetOf([], 0.68, withComputeOnly(1, []))).toBe(0)
 })

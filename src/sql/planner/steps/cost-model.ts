@@ -1,0 +1,127 @@
+import { countOf, type Workers } from './locality.ts'
+import { bytesOf, readFractionOf, type InputSplit, type ReadTable, type StoredTable } from './relation.ts'
+import { broadcastBytes, shuffleBytes } from './traffic.ts'
+import { PRICES, type SqlTuning } from './tuning.ts'
+
+/** Estimates the elapsed time of a join, in nanoseconds. Filters are assumed to drop nothing. */
+
+/** Some rows, and the stored size of the columns that are read. */
+export interface Amount {
+  rows: number
+  bytes: number
+}
+
+/** What a partitioning costs before any table is broadcast. */
+export interface Work {
+  /** Where each task of the joining step runs. */
+  peers: readonly string[]
+  /** For each partitioned table, what each of these tasks reads of it. */
+  partitions: readonly (readonly Amount[])[]
+  /** The tables that are scanned and shuffled before that step. */
+  shuffled: readonly Amount[]
+  /** The bytes of the partitioned tables that move between peers. */
+  movedBytes: number
+}
+
+export interface Cost {
+  elapsedNs: number
+  movedBytes: number
+}
+
+interface Mesh {
+  workers: Workers
+  tuning: Pick<SqlTuning, 'wholeBytes'>
+}
+
+/** Text is not counted before it is read. */
+const TEXT_ROW_BYTES = 100
+
+/** The time of the shuffles, and then that of the busiest peer. Every task repeats the work on `broadcast`. */
+export function costOf(work: Work, broadcast: readonly ReadTable[], { workers, tuning }: Mesh): Cost {
+  const { peers, partitions, shuffled } = work
+  const repeated = broadcast.map(amountOf)
+  const tasks = peers.map((peer, task) => ({
+    peer,
+    ns: joinNs([...partitions.flatMap(amounts => amounts[task] ?? []), ...repeated]),
+  }))
+  const byPeer = Map.groupBy(tasks, ({ peer }) => peer)
+  const busyNs = [...byPeer].map(([peer, own]) =>
+    Math.max(sum(own.map(({ ns }) => ns)) / (workers.get(peer) ?? 1), ...own.map(({ ns }) => ns)),
+  )
+  const movedBytes = work.movedBytes + sum(broadcast.map(each => broadcastBytes(each, peers, workers)))
+  // A peer's workers share its link.
+  const fetchNs = (fetchPrice(workers) * movedBytes) / Math.max(1, byPeer.size)
+  // A step's fixed cost is why a query below `wholeBytes` is not distributed.
+  const stepNs = shuffled.length > 0 ? PRICES.scanByte * tuning.wholeBytes : 0
+  const writers = Math.max(1, Math.min(peers.length, countOf(workers)))
+  const shuffleNs = sum(shuffled.map(each => scanNs(each) + writeNs(each))) / writers
+  return { elapsedNs: stepNs + shuffleNs + fetchNs + Math.max(0, ...busyNs), movedBytes }
+}
+
+/** The two ways to join tables to a larger one in tasks on these peers, if all are spread evenly. */
+export function joinCosts(
+  main: ReadTable,
+  others: readonly ReadTable[],
+  peers: readonly string[],
+  mesh: Mesh,
+): { broadcast: Cost; shuffle: Cost } {
+  const all = [main, ...others]
+  const spread = (table: ReadTable): Amount[] => evenly(amountOf(table), peers.length)
+  const movedBytes = sum(all.map(each => shuffleBytes(each, mesh.workers)))
+  return {
+    broadcast: costOf({ peers, partitions: [spread(main)], shuffled: [], movedBytes: 0 }, others, mesh),
+    shuffle: costOf(
+      { peers, partitions: all.map(spread), shuffled: all.map(amountOf), movedBytes },
+      [],
+      mesh,
+    ),
+  }
+}
+
+/** What a byte from another peer costs. */
+export function fetchPrice({ overNetwork }: Workers): number {
+  return overNetwork === true ? PRICES.fetchByte : 0
+}
+
+export function amountOf({ relation, columns }: ReadTable): Amount {
+  if (relation.kind === 'stored') return amountOfSplits(relation.splits, { relation, columns })
+  return { rows: relation.rows, bytes: bytesOf(relation, columns) }
+}
+
+export function amountOfSplits(
+  splits: readonly InputSplit[],
+  { relation, columns }: ReadTable & { relation: StoredTable },
+): Amount {
+  const amount = { rows: 0, bytes: 0 }
+  for (const { start, end, rows = (end - start) / TEXT_ROW_BYTES } of splits) {
+    amount.rows += rows
+    amount.bytes += end - start
+  }
+  return { ...amount, bytes: amount.bytes * readFractionOf(relation, columns) }
+}
+
+export function evenly({ rows, bytes }: Amount, tasks: number): Amount[] {
+  return Array.from({ length: tasks }, () => ({ rows: rows / tasks, bytes: bytes / tasks }))
+}
+
+/** A task scans all its inputs, and builds a hash table of each but the one with the most rows. */
+function joinNs(inputs: readonly Amount[]): number {
+  const built = inputs.toSorted((a, b) => b.rows - a.rows).slice(1)
+  return sum(inputs.map(scanNs)) + sum(built.map(buildNs))
+}
+
+function scanNs({ rows, bytes }: Amount): number {
+  return PRICES.scanRow * rows + PRICES.scanByte * bytes
+}
+
+function buildNs({ rows, bytes }: Amount): number {
+  return PRICES.buildRow * rows + PRICES.buildByte * bytes
+}
+
+function writeNs({ rows, bytes }: Amount): number {
+  return PRICES.writeRow * rows + PRICES.writeByte * bytes
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0)
+}
