@@ -26,6 +26,8 @@ export class QueryCatalog {
   readonly results = new Set<string>()
   /** Tables that a prescan has already filtered. */
   readonly filtered = new Set<string>()
+  /** Tables whose duplicate rows cannot affect the result, and are worth removing in each task of a scan. */
+  readonly deduplicated = new Set<string>()
   readonly #binder: Binder
   #named = 0
   #fresh = 0

@@ -82,8 +82,8 @@ export class ScanPlanner {
     const sparedBytes = sizeOf(occurrence) * Math.max(1, readers - 1)
     const { catalog, tuning, workers } = this.#planning
     if (sparedBytes < tuning.wholeBytes || catalog.filtered.has(occurrence.name)) return false
-    if (isText || conditions.length > 0) return true
-    const reducers = [...new Set(this.#reducersOf(occurrence).map(({ by }) => by.occurrence))]
+    if (isText || conditions.length > 0 || catalog.deduplicated.has(occurrence.name)) return true
+    const reducers = this.reducingTablesOf(occurrence)
     if (reducers.length === 0) return false
     const weight = weightOfAll([occurrence])
     const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
@@ -97,6 +97,11 @@ export class ScanPlanner {
   /** Whether semi-join reduction applies to the table. */
   hasReducer(occurrence: TableOccurrence): boolean {
     return this.#reducersOf(occurrence).length > 0
+  }
+
+  /** The tables by whose keys a scan of this one is filtered. */
+  reducingTablesOf(occurrence: TableOccurrence): TableOccurrence[] {
+    return [...new Set(this.#reducersOf(occurrence).map(({ by }) => by.occurrence))]
   }
 
   /** An upper bound on what each reader gets. A prescan drops the columns that only its filters use. */
@@ -144,12 +149,14 @@ export class ScanPlanner {
       )
     }
     const [, ...reducers] = inputs.keys()
+    const isDistinct = this.#planning.catalog.deduplicated.has(occurrence.name)
     const what = [
       `${columns.length} of ${occurrence.relation.columns.length} columns of ${titleOf(occurrence)}`,
       ...(occurrence.conditions.length > 0 ? ['filtered'] : []),
       ...reducers.map(reducer => `only keys of ${titleOf(reducer)}`),
+      ...(isDistinct ? ['distinct in each task'] : []),
     ].join(', ')
-    const sql = `SELECT ${nameList(columns)} FROM ${occurrence.name}${where(tests)}`
+    const sql = `SELECT ${isDistinct ? 'DISTINCT ' : ''}${nameList(columns)} FROM ${occurrence.name}${where(tests)}`
     return { how: 'in place', what, parts, sql, columns, inputs: [...inputs.values()] }
   }
 

@@ -19,16 +19,21 @@ export async function shuffleByKeys(
   member: KeyedTable,
   cut: Cut & { by: 'hash' },
   scanPlanner: ScanPlanner,
-  { runner }: PlannerContext,
+  { catalog, runner }: PlannerContext,
   assignment?: ScanAssignment,
 ): Promise<Exchange> {
   const { occurrence, dropped, unmatched } = member
+  const { relation } = occurrence
+  if (relation.kind === 'exchange' && hasBuckets(relation, cut)) return relation
   const scan = await scanPlanner.scan(occurrence, { assignment })
   scanPlanner.dropPushedFilters(occurrence, scan)
   const filtered = (tests: readonly string[]): typeof scan =>
     tests.length === 0 ? scan : { ...scan, sql: `FROM (${scan.sql}) WHERE ${tests.join(' AND ')}` }
   const tests = dropped.flatMap(key => key.isPresent ?? [])
-  if (!spreadsNullKeys(member) || assignment !== undefined) return await runner.exchange(filtered(tests), cut)
+  if (!spreadsNullKeys(member) || assignment !== undefined) {
+    const isDistinct = catalog.deduplicated.has(occurrence.name)
+    return await runner.exchange(filtered(tests), isDistinct ? { ...cut, isAggregation: true } : cut)
+  }
   const isKeyed = unmatched.flatMap(key => key.isPresent ?? []).join(' AND ')
   const hash = (salt: string): string =>
     `CASE WHEN ${isKeyed} THEN ${cut.hash} ELSE hash(${nameList(scan.columns)}) // 2${salt} END`
@@ -40,4 +45,9 @@ export async function shuffleByKeys(
   })
   // Readers use this hash only for slicing.
   return { ...exchange, cut: { ...cut, hash: hash(''), rowsMin: 0 } }
+}
+
+/** Whether an earlier step has already written the rows to these buckets. */
+function hasBuckets({ cut: own }: Exchange, { hash, buckets }: Cut & { by: 'hash' }): boolean {
+  return own.by === 'hash' && own.hash === hash && own.buckets === buckets
 }
