@@ -58,9 +58,14 @@ export function emptied(table: string): string {
 
 /**
  * Creates random tables of edge-case values in the reference DuckDB.
+ * @param copies How often each row is repeated, by table.
  * @returns the same rows as Parquet files `/TABLE/N.parquet`, some of them empty
  */
-export async function nastyTables(judge: Judge, seed: number): Promise<Record<string, Uint8Array>> {
+export async function nastyTables(
+  judge: Judge,
+  seed: number,
+  copies: Partial<Record<string, number>> = {},
+): Promise<Record<string, Uint8Array>> {
   const dice = new Dice(seed)
   await using folder = await tempFolder('nasty')
   const scratch = join(folder.path, 'part.parquet')
@@ -73,15 +78,17 @@ export async function nastyTables(judge: Judge, seed: number): Promise<Record<st
     let rowCount = 0
     for (const file of dice.several(2, 4, at => `/${table}/${at}.parquet`)) {
       const nullShare = dice.one(0, 0.2, 0.2, 0.2, 0.9)
-      const rows = dice.several(0, 8, at => {
-        // Aggregates and top-Ns start from the first row, so NULLs matter most there.
-        const share = at === 0 && nullShare > 0 ? Math.max(nullShare, 0.5) : nullShare
-        id += dice.one(0, 1, 1, 2)
-        const values = columns
-          .slice(1)
-          .map(([, kind]) => (dice.chance(share) ? 'null' : dice.one(...VALUES[kind])))
-        return `(${id}, ${values.join(', ')})`
-      })
+      const rows = dice
+        .several(0, 8, at => {
+          // Aggregates and top-Ns start from the first row, so NULLs matter most there.
+          const share = at === 0 && nullShare > 0 ? Math.max(nullShare, 0.5) : nullShare
+          id += dice.one(0, 1, 1, 2)
+          const values = columns
+            .slice(1)
+            .map(([, kind]) => (dice.chance(share) ? 'null' : dice.one(...VALUES[kind])))
+          return `(${id}, ${values.join(', ')})`
+        })
+        .flatMap(row => Array.from({ length: copies[table] ?? 1 }, () => row))
       if (rows.length > 0) await judge.run(`insert into ${table} values ${rows.join(', ')}`)
       await judge.run(`copy (from ${table} offset ${rowCount}) to $1 (format parquet)`, [scratch])
       rowCount += rows.length

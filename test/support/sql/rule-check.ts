@@ -20,6 +20,8 @@ interface RuleCheck {
   rule: string
   /** Generates a query over t, u and v of nasty-tables.ts, and over e, which has the columns of t and no rows. */
   select: (dice: Dice) => string | RandomQuery
+  /** How often each row of a table is repeated, for rules that need many rows for each key. @default 1 */
+  copies?: Partial<Record<'t' | 'u' | 'v', number>>
   /** The number of queries. `SHOAL_SQL_SEEDS=100-999` selects other seeds. @default 4, or 32 with `SHOAL_SEEDS=many` */
   seeds?: number
   /** Overrides the planner settings of every query. */
@@ -39,7 +41,8 @@ const TUNINGS = [
  * Asserts that seeded random queries give the same results as standalone DuckDB, and that the rule fires for at least
  * one. Each group of ten seeds shares its tables.
  */
-export async function checkRule({ rule, select, seeds = runs(4, 32), tuning }: RuleCheck): Promise<void> {
+export async function checkRule(check: RuleCheck): Promise<void> {
+  const { rule, select, copies, seeds = runs(4, 32), tuning } = check
   const [first = 0, last = first] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${9 + seeds}`)
     .split('-')
     .map(Number)
@@ -47,7 +50,10 @@ export async function checkRule({ rule, select, seeds = runs(4, 32), tuning }: R
   let hasFired = false
   for (const [tablesSeed, some] of Map.groupBy(all, seed => Math.floor(seed / 10))) {
     using judge = await Judge.open()
-    const local = scattered({ ...(await nastyTables(judge, tablesSeed)), ...(await emptyTable(judge)) }, 5)
+    const local = scattered(
+      { ...(await nastyTables(judge, tablesSeed, copies)), ...(await emptyTable(judge)) },
+      5,
+    )
     for (const seed of some) {
       const made = select(new Dice(seed))
       const query = typeof made === 'string' ? { sql: made, isOrdered: false } : made
