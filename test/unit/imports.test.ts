@@ -280,11 +280,13 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       quantiles: 'exact-quantiles frequent-groups',
       random: 'seeded-random',
+      reduction: 'aggregate-first distinct-keys distinct-subquery wide-table-last',
       udfs: 'calls-first calls-last early-stop spread-calls',
     },
     {
       expansions: 'expand-stars pivot-cells-first summarize-in-parts union-by-position',
-      joins: 'correlated-aggregates filter-first in-as-exists split-joins split-subqueries',
+      joins:
+        'correlated-aggregates filter-first in-as-exists join-order partitioning-estimate split-joins split-subqueries',
       subqueries: 'any-as-extremes exists-over-or join-over-or key-out-of-or subquery-over-groups',
       windows:
         'first-rows total-window window-aliases window-analysis window-keys window-levels window-over-groups window-over-join',

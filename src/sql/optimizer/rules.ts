@@ -16,6 +16,10 @@ import { keyOutOfOr } from './subqueries/key-out-of-or.ts'
 import { subqueryOverGroups } from './subqueries/subquery-over-groups.ts'
 import { exactQuantiles } from './quantiles/exact-quantiles.ts'
 import { frequentGroups } from './quantiles/frequent-groups.ts'
+import { aggregateFirst } from './reduction/aggregate-first.ts'
+import { distinctKeys } from './reduction/distinct-keys.ts'
+import { distinctSubquery } from './reduction/distinct-subquery.ts'
+import { wideTableLast } from './reduction/wide-table-last.ts'
 import { callsFirst } from './udfs/calls-first.ts'
 import { callsLast } from './udfs/calls-last.ts'
 import { spreadCalls } from './udfs/spread-calls.ts'
@@ -55,10 +59,14 @@ export const OPTIMIZER_RULES: readonly OptimizerRule[] = [
   windowLevels,
   exactQuantiles,
   frequentGroups,
-  // Join rules that enable co-partitioning come first, and those that add a shuffle last.
+  // Join rules that enable co-partitioning come first, then those that shrink a table, and those that add a step last.
   inAsExists,
   correlatedAggregates,
   filterFirst,
+  distinctSubquery,
+  distinctKeys,
+  aggregateFirst,
   splitJoins,
   splitSubqueries,
+  wideTableLast,
 ]

@@ -1,0 +1,172 @@
+/**
+ * Eager aggregation: groups a large table by its join keys before it is shuffled or broadcast.
+ *
+ *   SELECT u.id, count(e.page), count(*) FROM users u LEFT JOIN events e ON e.user_id = u.id GROUP BY u.id
+ *
+ *   SELECT u.id, coalesce(sum(a), 0), sum(coalesce(n, 1))
+ *   FROM users u LEFT JOIN (SELECT user_id, count(page) AS a, count(*) AS n FROM events GROUP BY user_id) e
+ *     ON e.user_id = u.id
+ *   GROUP BY u.id
+ *
+ * The table is grouped by all columns that the rest of the query uses, so the rows of a group have the same matches.
+ * No key need be unique, because the outer aggregates merge a group once for each match. Where an outer join supplies
+ * NULLs instead of a group, they count as one row of NULLs.
+ *
+ * Each task groups only its own rows, and writes them to the buckets of the join. The outer aggregates merge the groups
+ * of different tasks anyway, so the query has no more steps than before.
+ */
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { resultsOf } from '../../parser/functions.ts'
+import { argumentsOf, column, groupedBy, select, table, trueLiteral } from '../../parser/nodes.ts'
+import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
+import { copied, ownExpressions, type Expression, type FunctionCall, type Select } from '../../parser/tree.ts'
+import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
+import { resultOf } from '../../planner/inner-queries.ts'
+import { NeededColumns } from '../../planner/needed-columns.ts'
+import { planSelect } from '../../planner/plan-select.ts'
+import { bucketsFor, hashCut } from '../../planner/planner-context.ts'
+import { titleOf } from '../../planner/scan-planner.ts'
+import { isMethodCall, isOrigin, overOneTable, type TableOccurrence } from '../../planner/scope.ts'
+import { weightOfAll } from '../../planner/steps/relation.ts'
+import { keyText, type Step } from '../../planner/steps/step.ts'
+import { SHUFFLE_COST } from '../../planner/steps/tuning.ts'
+import { joinsOf, visibleLeavesOf } from '../from-columns.ts'
+import { estimatePartitioning, type PartitioningEstimate } from '../joins/partitioning-estimate.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
+import { runEarly } from '../run-early.ts'
+import { conjunction, named } from '../trees.ts'
+import { isMovedWhole } from './moved-whole.ts'
+import { groupCostOf, isMergeable, PartialAggregates } from './partial-aggregates.ts'
+import { hasRepeatedKeys, rowsOf } from './row-estimates.ts'
+
+interface EagerAggregation {
+  grouped: TableOccurrence
+  keys: readonly TypedColumn[]
+  /** The aggregates of the query that its groups compute in part, each restated over the table's columns. */
+  moved: ReadonlyMap<Expression, FunctionCall>
+}
+
+/** These give the same result however often a row is repeated. */
+const IGNORE_DUPLICATES = new Set(['min', 'max', 'bool_and', 'bool_or', 'any_value'])
+
+export const aggregateFirst: OptimizerRule = {
+  name: 'aggregate-first',
+  stage: 'select',
+  async apply(query, context) {
+    const { binder, functions } = context
+    const joins = joinsOf(query.from_table)
+    if (joins.length === 0 || !functions.isGrouped(query)) return undefined
+    if (joins.some(({ ref_type: kind }) => kind !== 'REGULAR')) return undefined
+    const aggregates = functions.aggregatesIn(resultsOf(query))
+    const lambdas = ownExpressions(resultsOf(query)).filter(each => each.class === 'LAMBDA')
+    if (functions.aggregatesIn(lambdas).length > 0 || !aggregates.every(isPlain)) return undefined
+    const leaves = visibleLeavesOf(query.from_table)
+    for (const grouped of context.analysis.occurrences) {
+      if (!leaves.includes(grouped.table) || grouped.table.column_name_alias.length > 0) continue
+      if (!context.isLarge(grouped) || !context.analysis.graph.isKeyed(grouped)) continue
+      const moved = movedAggregates(aggregates, grouped, context)
+      const filters = grouped.conditions.map(({ conjunct }) => conjunct)
+      if (moved === undefined || binder.callsUdf([...moved.keys(), filters])) continue
+      const needed = new NeededColumns(query, [...moved.keys(), ...filters])
+      // Only a query that uses the whole row needs a column that it does not name. That row must not gain columns.
+      if (needed.includes(grouped.table, '')) continue
+      const keys = needed.of(grouped.table, grouped.relation)
+      const groupCost = groupCostOf([...moved.values()], keys.length)
+      if (!(await hasRepeatedKeys(grouped, keys, context, { groupCost }))) continue
+      const estimate = await estimatePartitioning(context.analysis, context)
+      if (estimate === undefined || !isMovedWhole(grouped, estimate, context)) continue
+      const made = await ifDistributable(() => withGroups(query, { grouped, keys, moved }, estimate, context))
+      if (made !== undefined) return made
+    }
+    return undefined
+  },
+}
+
+function isPlain(call: FunctionCall): boolean {
+  const hasFormula = isMergeable(call) || IGNORE_DUPLICATES.has(call.function_name)
+  const isOrdered = call.order_bys.orders.length > 0
+  return hasFormula && argumentsOf(call).length < 2 && !isOrdered && !call.export_state && !isMethodCall(call)
+}
+
+/** Undefined if an aggregate that stays above the join depends on how many rows a group has. */
+function movedAggregates(
+  aggregates: readonly FunctionCall[],
+  grouped: TableOccurrence,
+  { analysis }: SelectRuleContext,
+): Map<Expression, FunctionCall> | undefined {
+  const moved = new Map<Expression, FunctionCall>()
+  for (const call of aggregates) {
+    const isConstant = ownExpressions(call).every(
+      ({ class: kind }) => kind === 'FUNCTION' || kind === 'CONSTANT',
+    )
+    const found = isConstant ? { occurrence: grouped, own: call } : overOneTable(call, analysis.rows)
+    const own = found?.occurrence === grouped ? found.own : undefined
+    if (own?.class === 'FUNCTION' && !call.distinct && isMergeable(call)) moved.set(call, own)
+    else if (!call.distinct && !IGNORE_DUPLICATES.has(call.function_name)) return undefined
+  }
+  return moved
+}
+
+/** Runs the groups. @returns a copy of the query that reads them, or its last step @throws NotDistributable */
+async function withGroups(
+  query: Select,
+  { grouped, keys, moved }: EagerAggregation,
+  estimate: PartitioningEstimate,
+  context: SelectRuleContext,
+): Promise<Select | Step> {
+  const { binder, catalog, tuning } = context
+  const partials = new PartialAggregates(grouped, context)
+  const replacements = new Map<object, object>(grouped.conditions.map(each => [each.conjunct, trueLiteral()]))
+  for (const [call, own] of moved) replacements.set(call, named(await partials.merged(own), call.alias))
+  const keyColumns = keys.map(({ name }) => column(name))
+  const groups: Select = {
+    ...select([...keyColumns, ...partials.items], table(grouped.name)),
+    where_clause: conjunction(grouped.conditions.map(({ own }) => own)),
+    ...groupedBy(keyColumns),
+  }
+  const columns = await binder.describe(groups)
+  const name = await catalog.declare(columns)
+  replacements.set(grouped.table, { ...grouped.table, table_name: name })
+  const made = copied(query, node => replacements.get(node))
+  if (!haveSameTypes(await binder.describe(made), context.columns))
+    throw new NotDistributable('its aggregates would change their types')
+
+  const scan = await estimate.scanPlanner.scan(grouped)
+  const step = {
+    ...scan,
+    what: `partial groups of ${titleOf(grouped)}`,
+    sql: await binder.print(groups),
+    columns,
+  }
+  const buckets = bucketsFor(estimate.parts, weightOfAll(estimate.partitioned), context)
+  const joinKeys = joinKeysOf(grouped, estimate, context)
+  const cut = { ...hashCut(joinKeys.map(keyText), buckets, context, true), isAggregation: true } as const
+  const isHashed = joinKeys.length > 0
+  const relation = await runEarly(() =>
+    isHashed ? context.runner.exchange(step, cut) : resultOf(step, context),
+  )
+  catalog.relations.set(name, relation)
+  // Other rules may have to split the join.
+  if (!isHashed || estimate.broadcast.length > 0 || relation.rows <= tuning.mergeRows) return made
+  const partners = estimate.partitioned.filter(each => each !== grouped)
+  const partnerRows = partners.reduce((sum, each) => sum + (rowsOf(each.relation) ?? Infinity), 0)
+  if (relation.rows * (buckets - 1) <= SHUFFLE_COST * partnerRows) return made
+  // The shuffle still beats a broadcast. Groups compress so well that their bytes would suggest one, or a single task.
+  const broadcastBytes = Math.min(tuning.broadcastBytes, relation.bytes - 1)
+  return await planSelect(made, { ...context, tuning: { ...tuning, parts: buckets, broadcastBytes } })
+}
+
+/** The columns by which the join is expected to shuffle the table. If it chooses others, it shuffles the groups again. */
+function joinKeysOf(
+  grouped: TableOccurrence,
+  { partitioned, large }: PartitioningEstimate,
+  { analysis }: SelectRuleContext,
+): TypedColumn[] {
+  if (!partitioned.includes(grouped)) return []
+  const others = partitioned.filter(each => each !== grouped)
+  const partner = others.find(each => large.includes(each)) ?? others[0]
+  const ends = analysis.links.flatMap(({ from, to }) =>
+    from.occurrence === partner ? [to] : to.occurrence === partner ? [from] : [],
+  )
+  return [...new Set(ends.flatMap(end => (end.occurrence === grouped && isOrigin(end) ? [end.column] : [])))]
+}
