@@ -203,6 +203,8 @@ export interface NativePorts {
   pathPrefix: string
   /** For files that the workers of the peer share. It is emptied when the peer starts. */
   copiesDirectory?: string
+  /** The same for the tasks of the running job. They create it, and the peer removes it when the job has ended. */
+  jobDirectory?(): string
   /** Disk space to leave free. */
   diskReserveBytes: number
   /** The peer's number of workers, and the memory budget of all their tasks. */

@@ -31,6 +31,11 @@ export interface FragmentHost {
     maps: MapRange | undefined,
     take: (piece: Uint8Array) => void,
   ): Promise<void>
+  /**
+   * Where the workers of this peer may share what `readParent` gives, until the job ends. The path changes with the
+   * content. Undefined outside a peer, and for a parent that is not read from a shuffle.
+   */
+  sharedPathOf?(parent: number, partition: number, maps: MapRange | undefined): string | undefined
   /** Requests a total memory reservation from the peer. @param isNeeded See `TaskPorts.reserveMemory`. */
   reserve(totalBytes: number, isNeeded?: boolean): boolean
   /** Waits for at least this total, which may be a loan. False if the peer can never grant it. */

@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto'
+import { join } from 'node:path'
 import { collectGarbage } from '../../base/process/garbage.ts'
 import { rowSelection } from '../../rows/selection.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
@@ -57,6 +59,15 @@ export function fragmentSource(
       }
       const branch = { ...branchOf(plan, node.parents[parent]!, bucket), maps }
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
+    },
+    sharedPathOf(parent, bucket, maps) {
+      const id = node.parents[parent]!
+      const { leaf, cached } = branchOf(plan, id, bucket)
+      const shuffle = cached ? undefined : task.input.shuffles.find(each => each.node === leaf)
+      const directory = ports.native?.jobDirectory?.()
+      if (shuffle === undefined || directory === undefined) return undefined
+      const content = [plan.nodes[id]!.fingerprint, shuffle.version, bucket, maps]
+      return join(directory, hash('sha256', JSON.stringify(content)))
     },
     reserve(totalBytes, isNeeded) {
       const isGranted = ports.reserveMemory(totalBytes, isNeeded)

@@ -4,6 +4,7 @@ import {
   cachedBlockId,
   narrowAncestry,
   partitionInputs,
+  sharedBucketTest,
   type PartitionOf,
   type Plan,
   type runTasks,
@@ -75,21 +76,29 @@ function withPrefetch(
   cache: CacheTracker,
 ): RunRequest['tasks'] {
   let left: number = JOB_LEADER.prefetchBucketsMax
+  const isShared = sharedBucketTest(plan)
+  // A peer fetches a shared bucket for its first task only.
+  const isSkipped = (each: PartitionOf): boolean => {
+    const { cached, fingerprint } = plan.nodes[each.node]!
+    return isShared(each) || (cached && cache.peers(fingerprint, each.partition).length > 0)
+  }
   return tasks.map(task => {
-    const prefetch = [...bucketsRead(plan, { node: root, partition: task.id.partition }, cache).take(left)]
+    const prefetch = [
+      ...bucketsRead(plan, { node: root, partition: task.id.partition }, isSkipped).take(left),
+    ]
     left -= prefetch.length
     return prefetch.length === 0 ? task : { ...task, prefetch }
   })
 }
 
-/** The shuffle partitions that a partition depends on, excluding those upstream of a cached partition. */
-function bucketsRead(plan: Plan, root: PartitionOf, cache: CacheTracker): IteratorObject<PartitionOf> {
-  const isCached = ({ node, partition }: PartitionOf): boolean => {
-    const { cached, fingerprint } = plan.nodes[node]!
-    return cached && cache.peers(fingerprint, partition).length > 0
-  }
-  return narrowAncestry(plan, root, isCached).filter(
-    each => plan.nodes[each.node]!.op === 'shuffle' && !isCached(each),
+/** The shuffle partitions that a partition depends on, excluding those upstream of a skipped partition. */
+function bucketsRead(
+  plan: Plan,
+  root: PartitionOf,
+  isSkipped: (each: PartitionOf) => boolean,
+): IteratorObject<PartitionOf> {
+  return narrowAncestry(plan, root, isSkipped).filter(
+    each => plan.nodes[each.node]!.op === 'shuffle' && !isSkipped(each),
   )
 }
 

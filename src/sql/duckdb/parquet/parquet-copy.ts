@@ -11,7 +11,7 @@ const SWEEP_EVERY_MS = 15_000
 /** The unit of `Stats.blocks`. */
 const DISK_BLOCK_BYTES = 512
 /** A claim is a lease. It is taken over if its worker stops renewing it. */
-const CLAIM = { renewMs: 500, staleMs: 5_000, pollMs: 10 } as const
+const CLAIM = { renewMs: 500, staleMs: 5_000, pollMaxMs: 10 } as const
 
 interface CopyLayout {
   /** The size of the original file, plus any chunks appended to it. */
@@ -100,7 +100,7 @@ function tryLink(existing: string, path: string): boolean {
  */
 export async function claimCopy(shared: string, signal: AbortSignal): Promise<Disposable | undefined> {
   const path = `${shared}.claim`
-  for (;;) {
+  for (let pollMs = 1; ; pollMs = Math.min(pollMs + 1, CLAIM.pollMaxMs)) {
     try {
       mkdirSync(dirname(path), { recursive: true })
       closeSync(openSync(path, 'wx'))
@@ -110,7 +110,7 @@ export async function claimCopy(shared: string, signal: AbortSignal): Promise<Di
     }
     const renewedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()
     if (Math.abs(Date.now() - renewedMs) > CLAIM.staleMs) rmSync(path, { force: true })
-    else await sleep(CLAIM.pollMs, { signal })
+    else await sleep(pollMs, { signal })
   }
   const renew = (): void => void utimes(path, new Date(), new Date()).catch(() => undefined)
   const timer = setInterval(renew, CLAIM.renewMs)
