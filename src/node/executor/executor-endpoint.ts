@@ -146,12 +146,13 @@ export class ExecutorEndpoint {
   }
 
   async #forgetJobs(jobIds: readonly string[]): Promise<void> {
-    const { attempts, jobs, output, pool, store } = this.#parts
+    const { attempts, cached, jobs, output, pool, store } = this.#parts
     for (const jobId of jobIds) {
       jobs.forget(jobId)
       attempts.cancel(jobId)
       output.forgetJob(jobId)
       pool.forgetJob(jobId)
+      cached.files.removeOfJob(jobId)
       await store.dropJob(jobId)
     }
   }

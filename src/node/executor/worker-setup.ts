@@ -79,7 +79,11 @@ function workerServices(
     },
     usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
     fetchCached: (key, holders, signal) => cached.fetch(key, holders, signal),
-    taskOver: task => cache.release(task),
+    taskOver: task => {
+      cache.release(task)
+      // A cancelled task may outlive its job.
+      if (jobs.get(task.jobId) === undefined) cached.files.removeOfJob(task.jobId)
+    },
     openDrafts: task => parts.openDrafts(task),
     writeOutput: (task, piece) => parts.write(task, piece),
     sendFilePiece: ({ jobId }, piece, signal) =>

@@ -1,42 +1,49 @@
 import { appendFileSync } from 'node:fs'
 import { ofPart, type InputSource } from '../../rdd/plan/fragment.ts'
+import { sharedBuckets } from '../../rdd/plan/inputs/shared-buckets.ts'
 import type { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { MEASURED_BYTES_MIN } from '../duckdb/long-rows.ts'
 import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { sizeOfGroups } from '../sources/files/staged-size.ts'
+import { sharedBucket, type BucketFile } from './shared-bucket.ts'
 import type { InputFile } from './staged-input.ts'
 
-interface Fetched {
-  path: string
-  bytes: number
-}
-
-/** Writes the Parquet files of a task's buckets to DuckDB's directory. */
+/** Puts the Parquet files of a task's buckets into DuckDB's directory. */
 export async function fetchExchange(
-  { parent, buckets, maps }: Extract<InputSource, { kind: 'exchange' }>,
+  source: Extract<InputSource, { kind: 'exchange' }>,
   database: Database,
   host: FragmentHost,
   signal: AbortSignal,
 ): Promise<InputFile[]> {
-  const files: Fetched[] = []
-  for (const bucket of ofPart(buckets, host.partition)) {
+  const maps = source.maps && ofPart(source.maps, host.partition)
+  const newPath = (): string => database.newPath()
+  const fetchBucket = async (bucket: number): Promise<BucketFile[]> => {
+    const files: BucketFile[] = []
     let isOpen = false
-    await host.readParent(parent, bucket, maps && ofPart(maps, host.partition), piece => {
+    await host.readParent(source.parent, bucket, maps, piece => {
       signal.throwIfAborted()
-      if (!isOpen && piece.length > 0) files.push({ path: database.newPath(), bytes: 0 })
+      if (!isOpen && piece.length > 0) files.push({ path: newPath(), bytes: 0 })
       isOpen = piece.length > 0
       if (!isOpen) return
       const file = files.at(-1)!
       appendFileSync(file.path, piece)
       file.bytes += piece.length
     })
+    return files
   }
-  return await measured(files)
+  const shared = sharedBuckets(source, host.partitions)
+  const buckets: BucketFile[][] = []
+  for (const bucket of ofPart(source.buckets, host.partition)) {
+    const fetch = (): Promise<BucketFile[]> => fetchBucket(bucket)
+    const path = shared.has(bucket) ? host.sharedPathOf?.(source.parent, bucket, maps) : undefined
+    buckets.push(await (path === undefined ? fetch() : sharedBucket(path, { signal, newPath, fetch })))
+  }
+  return await measured(buckets.flat())
 }
 
 /** There may be thousands of files, so the largest stands for all. */
-async function measured(files: readonly Fetched[]): Promise<InputFile[]> {
+async function measured(files: readonly BucketFile[]): Promise<InputFile[]> {
   if (files.reduce((sum, { bytes }) => sum + bytes, 0) < MEASURED_BYTES_MIN)
     return files.map(({ path, bytes }) => ({ path, decodedBytes: bytes, rowBytes: 0 }))
   const largest = files.reduce((a, b) => (b.bytes > a.bytes ? b : a))

@@ -13,6 +13,7 @@ import {
 } from '../../../rdd/worker.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
 import { readFully } from './file-part.ts'
+import { jobDirectoryOf } from './worker-protocol.ts'
 
 /**
  * The files of cached partitions, in which each chunk is a frame with a checksum. `CacheManager` writes evicted
@@ -59,6 +60,11 @@ export class CacheFiles {
     void rm(path, { force: true, recursive: true }).catch(() => {
       // It is removed when the peer restarts.
     })
+  }
+
+  /** Removes the files that the tasks of a job have shared. */
+  removeOfJob(jobId: string): void {
+    this.remove(jobDirectoryOf(this.directory, jobId))
   }
 
   /** Removes the orphaned files of a dead worker. @param isKnown True for files that the cache owns. */

@@ -39,6 +39,7 @@ import { threadPort } from './worker-port.ts'
 import {
   bytesOfChunk,
   callFileOf,
+  jobDirectoryOf,
   outputFileOf,
   OUTPUT_CREDIT_BYTES,
   type FromWorker,
@@ -173,6 +174,7 @@ const ports: TaskPorts = {
     peer: settings.self,
     pathPrefix: join(settings.cacheDirectory, filePrefix),
     copiesDirectory: copiesDirectoryIn(settings.cacheDirectory),
+    jobDirectory: () => jobDirectoryOf(settings.cacheDirectory, running.jobId),
     diskReserveBytes: settings.diskReserveBytes,
     workers: settings.workers,
     tasksBytes: settings.tasksBytes,

@@ -43,7 +43,16 @@ export const PIPE_LOST_CODE = 70
 
 /** The name of an attempt's output file in the output store's directory. */
 export function outputFileOf({ jobId, input }: { jobId: string; input: TaskInput }): string {
-  return `${createHash('sha256').update(jobId).digest('hex').slice(0, 16)}-${attemptKey(input.id)}.out`
+  return `${fileNameOf(jobId)}-${attemptKey(input.id)}.out`
+}
+
+/** The directory of the files that a job's tasks on one peer share. */
+export function jobDirectoryOf(cacheDirectory: string, jobId: string): string {
+  return join(cacheDirectory, 'jobs', fileNameOf(jobId))
+}
+
+function fileNameOf(jobId: string): string {
+  return createHash('sha256').update(jobId).digest('hex').slice(0, 16)
 }
 
 /** The path of a worker's `CallFile`, which is deleted with its other files. */

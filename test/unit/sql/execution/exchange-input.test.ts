@@ -1,0 +1,54 @@
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, test, vi } from 'vitest'
+import { TaskRunner, type TaskPorts } from '../../../../src/rdd/index.ts'
+import { sharedBucketTest } from '../../../../src/rdd/plan/inputs/shared-buckets.ts'
+import { withoutPeer } from '../../../../src/sql/duckdb/fragment-host.ts'
+import { measurements } from '../../../support/sql/measurements.ts'
+
+const { checked } = measurements()
+
+/** Without an equality, a left join must broadcast the subquery. */
+const QUERY = `select count(*), sum(d.n) from m left join (from m order by id limit 500) d on m.id between d.id and d.id + 1`
+
+test.for([
+  { versions: [7, 7, 7], fetches: 1 },
+  { versions: [7, 8, 8], fetches: 2 },
+])(
+  'tasks that are given the versions $versions of a broadcast fetch it $fetches times',
+  async ({ versions, fetches }) => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-job-'))
+    const readers = new Set<number>()
+    let fetched = 0
+    const { runTask } = TaskRunner.prototype
+    using _onPeer = vi.spyOn(TaskRunner.prototype, 'runTask').mockImplementation(function (
+      this: TaskRunner,
+      jobId,
+      plan,
+      input,
+      ports,
+    ) {
+      const root = plan.nodes[input.root]!
+      const isShared = sharedBucketTest(plan)
+      const readsBroadcast =
+        root.op === 'fragment' && root.parents.some(node => isShared({ node, partition: 0 }))
+      if (!readsBroadcast) return runTask.call(this, jobId, plan, input, ports)
+      readers.add(input.id.partition)
+      const version = versions[input.id.partition]!
+      const shuffles = input.shuffles.map(each => ({ ...each, version }))
+      const counting: TaskPorts = {
+        ...ports,
+        native: { ...withoutPeer('task', ports.memoryLimitBytes), jobDirectory: () => folder.path },
+        fetchBuckets(...args) {
+          fetched += 1
+          return ports.fetchBuckets(...args)
+        },
+      }
+      return runTask.call(this, jobId, plan, { ...input, shuffles }, counting)
+    })
+    await checked(QUERY, { wholeBytes: 0, parts: 3, reuse: false, network: false })
+    expect(readers.size).toBe(3)
+    expect(fetched).toBe(fetches)
+  },
+)
