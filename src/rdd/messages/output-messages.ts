@@ -23,10 +23,14 @@ export const fetchBuckets = message({
     offset: count.exactOptional(),
     /** The caller is on another host, so the body may be compressed as one zstd stream. */
     mayPack: z.boolean().exactOptional(),
+    /** The caller prefers pieces that are compressed one by one to that stream. Peers of 0.7.0 ignore it. */
+    takesPieces: z.boolean().exactOptional(),
   }),
   reply: z.object({
     /** The body is compressed. */
     packed: z.boolean(),
+    /** It consists of such pieces. */
+    inPieces: z.literal(true).exactOptional(),
     /** The uncompressed size of the buckets, without their headers. */
     sizeBytes: count,
     /** If the body has several partitions: the uncompressed length of each. */

@@ -12,6 +12,7 @@ import {
 } from './bucket-stream.ts'
 import { compress, compressWhole } from './compression.ts'
 import { SHUFFLE } from './config.ts'
+import type { PiecePacker } from './packed-pieces.ts'
 import type { StoredBuckets } from './stored-buckets.ts'
 
 /** Replies smaller than a few packets are not compressed. */
@@ -23,8 +24,9 @@ const COMPRESS_BYTES_MIN = 8 * 1024
  * @param onProgress Reading thousands of files may take longer than the caller waits for the head.
  */
 export async function bucketReply(
-  { reduce, also = [], offset = 0, mayPack = false }: BucketRequest,
+  { reduce, also = [], offset = 0, mayPack = false, takesPieces = false }: BucketRequest,
   bucketsOf: (reduce: number) => StoredBuckets,
+  packer: PiecePacker,
   onProgress: () => void,
 ): Promise<BucketReply> {
   const first = bucketsOf(reduce)
@@ -40,11 +42,19 @@ export async function bucketReply(
   }
   const packed = mayPack && sizeBytes >= COMPRESS_BYTES_MIN
   const head: BucketReply['head'] = { packed, sizeBytes, checksum: first.checksum }
+  if (partitions.length > 1) head.sizes = partitions.map(buckets => buckets.framedBytes)
+  if (packed && takesPieces) {
+    const isAhead = framedBytes <= SHUFFLE.packedAheadBytesMax
+    const pieces = packer.pack(
+      sentFrom(offset, framed(partitions, framedBytes, isAhead ? onProgress : undefined)),
+    )
+    const body = isAhead ? bodyOf(...(await Array.fromAsync(pieces))) : pieces
+    return { head: { ...head, inPieces: true }, body }
+  }
   if (!isWhole) {
     const rest = sentFrom(offset, framed(partitions, framedBytes))
     return { head, body: packed ? compress(rest) : rest }
   }
-  if (partitions.length > 1) head.sizes = partitions.map(buckets => buckets.framedBytes)
   const bytes = await collect(framed(partitions, framedBytes, onProgress), Infinity)
   return { head, body: bodyOf(packed ? compressWhole(bytes) : bytes) }
 }

@@ -15,8 +15,8 @@ const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_check
 const chunkSize = EXECUTOR.chunkBytes
 
 /**
- * Compresses a body between hosts as one zstd stream. Level 1 keeps up with a network of several gigabits, and shrinks
- * encoded rows two to four times. It does not pay within one host.
+ * Compresses a body as one zstd stream. This file serves only fetches from and by peers of 0.7.0, which do not know the
+ * format of `packed-pieces.ts`.
  */
 export async function* compress(
   chunks: AsyncIterable<Uint8Array>,

@@ -16,6 +16,12 @@ export const SHUFFLE = {
   retryMaxMs: 1_000,
   /** The buffer that a holder fills for a reply at a time. */
   replyBufferBytes: 512 * 1024,
+  /** The largest piece of a reply that a peer accepts. A piece is one such buffer, and is compressed by itself. */
+  pieceBytesMax: 4 * 1024 * 1024,
+  /** Replies up to this size are compressed before their head is sent, since they may then fit into its frame. */
+  packedAheadBytesMax: 256 * 1024,
+  /** Shuffles of which a holder remembers whether they compress. */
+  packersMax: 256,
   /** A holder reports progress once an inline reply has taken this long to read. */
   progressAfterMs: 1_000,
   /** Concurrent disk reads for one request. */

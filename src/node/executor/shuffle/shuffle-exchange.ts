@@ -1,8 +1,10 @@
 import { crc32 } from 'node:zlib'
+import { LRUCache } from 'lru-cache'
 import {
   Backoff,
   bodyOf,
   hasCode,
+  markSingleWrite,
   slowdown,
   untilAborted,
   WholeBody,
@@ -26,6 +28,7 @@ import { decompress, decompressWhole } from './compression.ts'
 import { SHUFFLE } from './config.ts'
 import { FetchQueue, type FetchSource } from './fetch-queue.ts'
 import type { OutputStore } from './output-store.ts'
+import { PiecePacker, unpackPieces } from './packed-pieces.ts'
 import type { StoredBuckets } from './stored-buckets.ts'
 
 /**
@@ -41,6 +44,11 @@ export class ShuffleExchange {
   readonly #queue: FetchQueue
   /** By the list of maps, which all tasks with the same locations share. */
   readonly #sources = new WeakMap<number[], FetchSource & { version: number }>()
+  /** By shuffle. */
+  readonly #packers = new LRUCache<string, PiecePacker>({
+    max: SHUFFLE.packersMax,
+    memoMethod: () => new PiecePacker(),
+  })
   /** Differs between peers, so that they do not all ask the same holder first. */
   readonly #rotation: number
   #fetchedBytes = 0
@@ -74,7 +82,8 @@ export class ShuffleExchange {
 
   serve(request: BucketRequest, onProgress: () => void = () => {}): Promise<BucketReply> {
     const { shuffle, maps } = request
-    return bucketReply(request, reduce => this.#stored({ shuffle, reduce, maps }), onProgress)
+    const bucketsOf = (reduce: number): StoredBuckets => this.#stored({ shuffle, reduce, maps })
+    return bucketReply(request, bucketsOf, this.#packers.memo(shuffle), onProgress)
   }
 
   /** Prefetches the remote buckets of a queued task. @returns A handle that drops those left unread. */
@@ -148,7 +157,9 @@ export class ShuffleExchange {
             if (reply.head.checksum !== checksum) throw badReply('the map outputs changed during the fetch')
             offset += chunk.length
             retries = 0
-            yield parser.push(chunk)
+            const segments = parser.push(chunk)
+            if (reply.head.inPieces === true) freeOnceWritten(chunk, segments)
+            yield segments
           }
         }
         return parser.end()
@@ -173,9 +184,9 @@ export class ShuffleExchange {
 
   /** Decompresses and counts the reply. The call has the transport's timeout. */
   async #ask(peer: PeerId, request: BucketRequest): Promise<BucketReply> {
-    const asked = this.#isFar(peer) ? { ...request, mayPack: true } : request
+    const asked = this.#isFar(peer) ? { ...request, mayPack: true, takesPieces: true } : request
     const { head, body } = await this.#transport.call(peer, fetchBuckets, asked)
-    if (body instanceof WholeBody) {
+    if (body instanceof WholeBody && head.inPieces !== true) {
       const plain = head.packed
         ? bodyOf(decompressWhole(Buffer.concat(body.chunks), 2 * EXECUTOR.wholeReplyBytesMax))
         : body
@@ -184,11 +195,15 @@ export class ShuffleExchange {
       return { head, body: plain }
     }
     const wire = counted(body, bytes => (this.#wireBytes += bytes))
-    return {
-      head,
-      body: counted(head.packed ? decompress(wire) : wire, bytes => (this.#fetchedBytes += bytes), wire),
-    }
+    const plain = head.inPieces === true ? unpackPieces(wire) : head.packed ? decompress(wire) : wire
+    return { head, body: counted(plain, bytes => (this.#fetchedBytes += bytes), wire) }
   }
+}
+
+/** Frees a piece when its segments have gone to a worker's pipe. Their headers stay behind, and so do not count. */
+function freeOnceWritten(piece: Uint8Array, segments: readonly BucketSegment[]): void {
+  const writtenBytes = segments.reduce((sum, { start, end }) => sum + end - start, 0)
+  markSingleWrite(piece.subarray(0, writtenBytes))
 }
 
 /** @param source Closed as well: a generator does not pass on a `return` before its first step, or while it waits. */

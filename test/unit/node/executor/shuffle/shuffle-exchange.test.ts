@@ -1,7 +1,10 @@
 import { readdir, rm } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { ShoalError, WholeBody } from '../../../../../src/base/index.ts'
+import type { BucketRequest } from '../../../../../src/node/executor/shuffle/bucket-stream.ts'
+import { SHUFFLE as SHUFFLE_CONFIG } from '../../../../../src/node/executor/shuffle/config.ts'
+import { CHANNEL_LIMITS } from '../../../../../src/net/config.ts'
 import { OutputStore } from '../../../../../src/node/executor/shuffle/output-store.ts'
 import { compress } from '../../../../../src/node/executor/shuffle/compression.ts'
 import { ShuffleExchange } from '../../../../../src/node/executor/shuffle/shuffle-exchange.ts'
@@ -66,9 +69,10 @@ async function exchange(transport: MemoryTransport, bucket?: Uint8Array): Promis
 
 async function fetched(
   bucket: Uint8Array,
+  understood = (request: BucketRequest): BucketRequest => request,
 ): Promise<{ bytes: Buffer; wireBytes: number; fetchedBytes: number }> {
   const server = await exchange(there, bucket)
-  there.handle(fetchBuckets, ({ head }) => server.serve(head))
+  there.handle(fetchBuckets, ({ head }) => server.serve(understood(head)))
   const client = await exchange(here)
   const pieces = await gather(
     client.fetch(
@@ -86,6 +90,56 @@ test('map outputs are compressed between hosts, and arrive intact', async () => 
   expect(bytes.equals(BUCKET)).toBe(true)
   expect(fetchedBytes).toBeGreaterThan(BUCKET.length)
   expect(wireBytes).toBeLessThan(BUCKET.length / 2)
+})
+
+test.for([1_000, 20_000])(
+  '%i rows are compressed as one zstd stream if either peer knows no pieces',
+  async rows => {
+    hosts('one', 'two')
+    const bucket = encodeRows(Array.from({ length: rows }, (_, i) => ['key', `some text of row ${i}`]))
+    const { bytes, wireBytes } = await fetched(bucket, ({ takesPieces: _, ...older }) => older)
+    expect(bytes.equals(bucket)).toBe(true)
+    expect(wireBytes).toBeLessThan(bucket.length / 2)
+  },
+)
+
+test('a reply that is small only once it is compressed is sent inline', async () => {
+  const bucket = encodeRows(Array.from({ length: 5_000 }, (_, i) => ['key', `some text of row ${i}`]))
+  const server = await exchange(there, bucket)
+  const { head, body } = await server.serve({
+    shuffle: SHUFFLE,
+    reduce: 0,
+    maps: [0],
+    mayPack: true,
+    takesPieces: true,
+  })
+  expect(head.sizeBytes).toBeGreaterThan(CHANNEL_LIMITS.inlineBodyBytesMax)
+  expect(body instanceof WholeBody && body.sizeBytes).toSatisfy(
+    bytes => bytes > 0 && bytes < CHANNEL_LIMITS.inlineBodyBytesMax,
+  )
+})
+
+test('a fetch of pieces resumes after the last whole one', async () => {
+  hosts('one', 'two')
+  const bucket = encodeRows(Array.from({ length: 60_000 }, (_, i) => ['key', `some text of row ${i}`]))
+  const server = await exchange(there, bucket)
+  const offsets: number[] = []
+  const client = await exchange(here)
+  there.handle(fetchBuckets, async ({ head }) => {
+    const reply = await server.serve(head)
+    if (offsets.push(head.offset ?? 0) > 1) return reply
+    async function* broken(): AsyncGenerator<Uint8Array> {
+      const [first, second] = await gather(reply.body)
+      yield* [first!, second!.subarray(0, 100)]
+      await vi.waitFor(() => expect(client.traffic.fetchedBytes).toBeGreaterThan(0))
+      throw TIMEOUT
+    }
+    return { head: reply.head, body: broken() }
+  })
+  const locations = { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 }
+  const content = contentOf(await gather(client.fetch(locations, 0, new AbortController().signal)))
+  expect(content.equals(bucket)).toBe(true)
+  expect(offsets).toEqual([0, SHUFFLE_CONFIG.replyBufferBytes])
 })
 
 test('map outputs are not compressed within a host, as detected by label or loopback address', async () => {
