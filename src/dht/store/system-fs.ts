@@ -1,4 +1,4 @@
-import { close, closeSync, fdatasync, fsync, open, openSync, read, writev } from 'node:fs'
+import { close, closeSync, fdatasync, fstatSync, fsync, open, openSync, read, writev } from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { CHANGED_DIRECTORY, WRITE_THROUGH, type StoreFile, type StoreFs } from './store-fs.ts'
@@ -22,6 +22,21 @@ export const systemFs: StoreFs = {
     // The kernel has it in memory, so this does not wait for the disk.
     if (flags === CHANGED_DIRECTORY) return new OpenFile(openSync(path, flags), false)
     return new OpenFile(await calls.open(path, flags), flags === WRITE_THROUGH && flags !== 'wx')
+  },
+  /** For small files. Node's own makes four calls in the pool, of which only these two wait for the disk. */
+  async readFile(path) {
+    const descriptor = await calls.open(path, 'r')
+    try {
+      const bytes = Buffer.allocUnsafe(fstatSync(descriptor).size)
+      for (let at = 0; at < bytes.length;) {
+        const { bytesRead } = await calls.read(descriptor, bytes, at, bytes.length - at, at)
+        if (bytesRead === 0) return bytes.subarray(0, at)
+        at += bytesRead
+      }
+      return bytes
+    } finally {
+      closeSync(descriptor)
+    }
   },
 }
 

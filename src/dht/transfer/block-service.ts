@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { pipe } from 'it-pipe'
 import type { z } from 'zod'
 import {
+  bodyOf,
   hasCode,
   markSingleWrite,
   raceAbort,
@@ -180,15 +181,17 @@ export class BlockService implements Disposable {
 
   async #read({ head, signal }: Incoming<z.infer<typeof blockRead.request>>) {
     const { blockId, isCopy = false } = head
-    const stored = await this.#ports.store.stat(blockId)
-    if (stored === undefined) {
-      const { self } = this.#ports.transport
-      throw new ShoalError('NOT_FOUND', { path: blockId }, `block ${blockId} is not on ${self}`)
-    }
-    const end = Math.min(head.end ?? stored.sizeBytes, stored.sizeBytes)
-    const start = Math.min(head.start ?? 0, end)
-    const body = freedOnceSent(this.#ports.store.read(blockId, { start, end, signal, isCopy }))
-    return { head: { bytes: end - start, ...(isCopy && { isIdle: this.#isIdle() }) }, body }
+    const { store, transport } = this.#ports
+    const sizeBytes = store.sizeOf(blockId)
+    if (sizeBytes === undefined)
+      throw new ShoalError('NOT_FOUND', { path: blockId }, `block ${blockId} is not on ${transport.self}`)
+    const { start = 0, end = Infinity } = head
+    const bytes = Math.max(0, Math.min(end, sizeBytes) - start)
+    const chunks = store.read(blockId, { start, end, signal, isCopy })
+    // A body that comes with its head needs no credit, which saves a round trip and several frames.
+    const body =
+      bytes <= SMALL_BLOCK_BYTES ? bodyOf(...(await Array.fromAsync(chunks))) : freedOnceSent(chunks)
+    return { head: { bytes, ...(isCopy && { isIdle: this.#isIdle() }) }, body }
   }
 
   async #copy(request: CopyRequest, report: () => void): Promise<CopyResult> {
