@@ -1,3 +1,4 @@
+import { inParallel } from '../../../base/parallel.ts'
 import type { ParquetCopy } from './parquet-copy.ts'
 import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import type {
@@ -8,6 +9,8 @@ import type {
 
 /** Reads separated by a smaller gap are coalesced, because a checksum covers 64 KiB anyway. */
 const GAP_BYTES = 64 * 1024
+/** Concurrent reads of one file, so that their round trips to another peer overlap. */
+const READS_MAX = 4
 
 /** The parts of a stored Parquet file that a task needs locally. */
 export interface CopyRequest {
@@ -36,15 +39,15 @@ export async function copyChunks(
   isInPlace: (chunk: ColumnChunk) => boolean = () => true,
 ): Promise<void> {
   const extents = [...chunks.filter(isInPlace), ...chunks.flatMap(({ bloomFilter }) => bloomFilter ?? [])]
-  for (const { start, end } of coalesced(extents)) {
+  await inParallel(coalesced(extents), READS_MAX, signal, async ({ start, end }, stopped) => {
     let at = start
     for await (const bytes of source.bytes(start, end)) {
-      signal.throwIfAborted()
+      stopped.throwIfAborted()
       copy.write(bytes, at)
       at += bytes.length
       host.free(bytes)
     }
-  }
+  })
   for (const column of new Set(chunks.map(chunk => chunk.column))) copy.mark(column)
 }
 
