@@ -110,6 +110,8 @@ export class BulkLane implements BulkOwner {
       fail: error => writer.control(encodeFrame(FRAME.error, id, encodeError(error))),
       onDone: () => {
         bulk?.endBody()
+        // The end then shares the system call of the last bytes.
+        writer.flush()
         onDone()
       },
     }

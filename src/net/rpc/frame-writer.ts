@@ -137,7 +137,7 @@ export class FrameWriter {
   /** Sends what was written, and drops writes that wait. */
   close(): void {
     this.#closed = true
-    this.#flush()
+    this.flush()
     const waiting = [...this.#notes.splice(0), ...this.#waiting]
     this.#waiting = []
     for (const write of waiting) write()
@@ -192,23 +192,24 @@ export class FrameWriter {
     if (!this.meter.wrote(bytes, clock)) return
     this.ping()
     // It shares the system call of the frame before it.
-    this.#flush()
+    this.flush()
   }
 
   #put(bytes: Uint8Array): void {
     if (this.#closed) return
     if (bytes.byteLength > COPY_BYTES_MAX) {
-      this.#flush()
+      this.flush()
       this.#send(bytes)
       return
     }
     this.#batch.push(bytes)
     this.#batchBytes += bytes.byteLength
-    if (this.#batchBytes > COPY_BYTES_MAX) this.#flush()
-    else this.#flushing ??= setImmediate(() => this.#flush())
+    if (this.#batchBytes > COPY_BYTES_MAX) this.flush()
+    else this.#flushing ??= setImmediate(() => this.flush())
   }
 
-  #flush(): void {
+  /** Sends the small frames of this turn now. */
+  flush(): void {
     clearImmediate(this.#flushing)
     this.#flushing = undefined
     const batch = this.#batch

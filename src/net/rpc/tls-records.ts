@@ -76,14 +76,14 @@ function reuseReadBuffer(socket: Readable, onRecord: (record: Uint8Array) => voi
 }
 
 /**
- * Corks the socket until the next microtask, so that a header does not cost its own record, system call and remote
- * wake-up.
+ * Corks the socket until all pending microtasks have run, so that neither a header nor the end of a body costs its own
+ * record, system call and remote wake-up.
  * @returns false when the socket is full
  */
 export function writeCorked(socket: Writable, bytes: Uint8Array): boolean {
   if (socket.writableCorked === 0) {
     socket.cork()
-    queueMicrotask(() => socket.uncork())
+    queueMicrotask(() => process.nextTick(() => socket.uncork()))
   }
   return writeAndFree(socket, bytes)
 }
