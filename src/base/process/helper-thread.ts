@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import { Worker, type MessagePort } from 'node:worker_threads'
 
 /** Threads that take checksums and TLS off the main thread. */
@@ -28,6 +29,7 @@ export class HelperThread {
   #worker: Worker | undefined
   #state: State = 'stopped'
   #channels = 0
+  #cores = { count: 0, checkedMs: -Infinity }
   #idle: NodeJS.Timeout | undefined
 
   constructor(module: URL) {
@@ -36,7 +38,7 @@ export class HelperThread {
 
   /** A thread that has failed is not started again, so its work stays on the calling thread. */
   get state(): State {
-    return isDisabled ? 'unavailable' : this.#state
+    return isDisabled || (this.#state === 'stopped' && !this.#hasSecondCore()) ? 'unavailable' : this.#state
   }
 
   get channels(): number {
@@ -72,6 +74,14 @@ export class HelperThread {
       this.#channels--
       this.#stopWhenIdle()
     })
+  }
+
+  /** With one core, a thread only adds its start and its copies. A container's quota counts, and may change. */
+  #hasSecondCore(): boolean {
+    const nowMs = performance.now()
+    if (nowMs - this.#cores.checkedMs > HELPER_THREADS.windowMs)
+      this.#cores = { count: availableParallelism(), checkedMs: nowMs }
+    return this.#cores.count > 1
   }
 
   #stopWhenIdle(): void {

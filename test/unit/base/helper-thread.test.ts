@@ -1,4 +1,6 @@
 import { once } from 'node:events'
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import { MessageChannel } from 'node:worker_threads'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { HELPER_THREADS, HelperThread } from '../../../src/base/process/helper-thread.ts'
@@ -48,4 +50,21 @@ test('a thread that fails closes its channels, and is not used again', async () 
   )
   await vi.waitFor(() => expect(warn).toHaveBeenCalled(), { timeout: 20_000 })
   expect(thread.state).toBe('unavailable')
+})
+
+test('a helper thread does not start while the process has only one core', () => {
+  const cores = vi.spyOn(os, 'availableParallelism').mockReturnValue(1)
+  const now = vi.spyOn(performance, 'now')
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    for (const spy of [cores, now]) spy.mockRestore()
+    syncBuiltinESMExports()
+  })
+  const thread = threadOf('() => {}')
+  now.mockReturnValue(0)
+  thread.start()
+  expect(thread.state).toBe('unavailable')
+  cores.mockReturnValue(2)
+  now.mockReturnValue(2 * HELPER_THREADS.windowMs)
+  expect(thread.state).toBe('stopped')
 })
