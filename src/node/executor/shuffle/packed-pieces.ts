@@ -146,13 +146,13 @@ function ownChunkBytes(sizeBytes: number): number {
   return Math.max(Buffer.poolSize, sizeBytes + 1024)
 }
 
+/** It leaves out both ends, where a file's dictionary and footer would make any piece look compressible. */
 function sampleOf(piece: Uint8Array): Uint8Array {
-  const stride = Math.floor((piece.length - SAMPLE.sliceBytes) / (SAMPLE.slices - 1))
-  return Buffer.concat(
-    Array.from({ length: SAMPLE.slices }, (_, slice) =>
-      piece.subarray(slice * stride, slice * stride + SAMPLE.sliceBytes),
-    ),
-  )
+  const slices = Array.from({ length: SAMPLE.slices }, (_, slice) => {
+    const start = Math.floor(((slice + 0.5) * piece.length) / SAMPLE.slices)
+    return piece.subarray(start, start + SAMPLE.sliceBytes)
+  })
+  return Buffer.concat(slices)
 }
 
 function hasShrunk(bytes: Uint8Array, compressed: Uint8Array): boolean {

@@ -97,7 +97,7 @@ test.for([1_000, 20_000])(
   async rows => {
     hosts('one', 'two')
     const bucket = encodeRows(Array.from({ length: rows }, (_, i) => ['key', `some text of row ${i}`]))
-    const { bytes, wireBytes } = await fetched(bucket, ({ takesPieces: _, ...older }) => older)
+    const { bytes, wireBytes } = await fetched(bucket, request => ({ ...request, takesPieces: false }))
     expect(bytes.equals(bucket)).toBe(true)
     expect(wireBytes).toBeLessThan(bucket.length / 2)
   },
