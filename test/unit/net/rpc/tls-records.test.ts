@@ -47,6 +47,17 @@ test('writeCorked sends a header and its payload in one write', async () => {
   expect(writes).toEqual([2])
 })
 
+test('writeCorked sends the end of a body, which follows some microtasks later, in the same write', async () => {
+  const writes: number[] = []
+  const socket = new Writable({ writev: chunks => void writes.push(chunks.length) })
+  for (const bytes of [9, 1000, 9]) {
+    writeCorked(socket, Buffer.alloc(bytes))
+    await Promise.resolve()
+  }
+  await turn()
+  expect(writes).toEqual([3])
+})
+
 test('compacted copies a small slice to release its large buffer, and does not copy a large slice', () => {
   const piece = Buffer.alloc(2 ** 19)
   expect(compacted(piece.subarray(0, 100)).buffer === piece.buffer).toBe(false)

@@ -21,7 +21,7 @@ test.for([
     using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-job-'))
     const readers = new Set<number>()
     let fetched = 0
-    const { runTask } = TaskRunner.prototype
+    const runTask = Reflect.get(TaskRunner.prototype, 'runTask')
     using _onPeer = vi.spyOn(TaskRunner.prototype, 'runTask').mockImplementation(function (
       this: TaskRunner,
       jobId,
