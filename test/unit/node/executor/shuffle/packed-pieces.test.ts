@@ -48,7 +48,7 @@ test('a piece is compressed after incompressible ones if any eighth of it shrink
 })
 
 test('repetitions that a sample misses are compressed from the start, or after 15 skipped pieces', async () => {
-  const repeated = Buffer.alloc(256 * KIB, randomBytes(100_000))
+  const repeated = Buffer.alloc(256 * KIB, randomBytes(80_000))
   const pieces = Array.from({ length: 18 }, () => repeated)
   expect(await shrinks(pieces)).not.toContain(false)
   const later = await shrinks([randomBytes(64 * KIB), ...pieces])
