@@ -20,6 +20,8 @@ import { heavy, HEAVY_CASES, HEAVY_PARTS, type HeavyOptions } from './heavy/heav
 import { hotPaths } from './hot-paths.ts'
 import { idle } from './idle.ts'
 import { latency } from './latency.ts'
+import { KEPT_ACTIONS } from './machines/kept.ts'
+import { machines, SHAPES, type MachinesOptions } from './machines/machines.ts'
 import { membership } from './membership.ts'
 import { memory, type MemoryOptions } from './memory.ts'
 import { packages } from './packages.ts'
@@ -69,6 +71,7 @@ type BenchOptions = HeavyOptions &
   AnalyticsOptions &
   ChangesOptions &
   ConnectorsOptions &
+  MachinesOptions &
   MemoryOptions &
   PeersOptions &
   PostgresOptions &
@@ -104,6 +107,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   http,
   webhdfs: webHdfs,
   failover,
+  machines,
   'main-thread': mainThread,
   membership,
   memory,
@@ -136,6 +140,12 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   workers,
 }
 
+/** Defaults that differ for one benchmark. */
+const OWN_DEFAULTS: Record<string, Partial<BenchOptions>> = {
+  machines: { scales: [4], tpcdsScale: 4 },
+  network: { scales: [1] },
+}
+
 function size(name: string, text: string, what: string): Option {
   const parse = byteCount(name, 2 ** 20)
   return new Option(`${name} <size>`, what).argParser(parse).default(parse(text), text)
@@ -159,7 +169,7 @@ const program = new Command('npm run bench --')
   .option('--mesh <peers,workers>', 'of sql-memory', listOf(wholeNumber('--mesh', 1, 64)), [1, 1])
   .option(
     '--scales <list>',
-    'of TPC-H in tables and frames',
+    'of TPC-H in tables and frames; in machines 4 by default, and in network 1',
     listOf(numberFrom('--scales', 0.01, 1000)),
     [1, 3, 10],
   )
@@ -172,8 +182,17 @@ const program = new Command('npm run bench --')
     1,
   )
   .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')
-  .option('--tpcds-scale <factor>', 'of TPC-DS', numberFrom('--tpcds-scale', 0.01, 100), 0.1)
-  .option('--queries <list>', 'of TPC-DS (default: all)', listOf(wholeNumber('--queries', 1, 99)))
+  .option(
+    '--tpcds-scale <factor>',
+    'of TPC-DS; in machines 4 by default',
+    numberFrom('--tpcds-scale', 0.01, 100),
+    0.1,
+  )
+  .option(
+    '--queries <list>',
+    'of TPC-DS (default: all; in machines a sample)',
+    listOf(wholeNumber('--queries', 1, 99)),
+  )
   .option('--tpcds <folder>', 'keeps the tables of TPC-DS for the next time')
   .addOption(
     names('--jobs', 'of peers, growth, cores and records', [
@@ -198,11 +217,11 @@ const program = new Command('npm run bench --')
   .option('--peer-memory <size>', 'of each peer of the everyday-* jobs in records, and in tables')
   .option(
     '--baseline-commit <commit>',
-    'what regressions, starts, tables-release and tpcds-release compare with (default: the previous release)',
+    'what machines, network, regressions, starts, tables-release and tpcds-release compare with (default: the previous release)',
   )
   .option(
     '--match <regex>',
-    'selects jobs of regressions and queries of analytics by name, such as nested/ or sql-sort',
+    'selects jobs of analytics, machines, network and regressions by name, such as nested/ or tpch/q5',
     text => new RegExp(text),
   )
   .option(
@@ -258,8 +277,25 @@ const program = new Command('npm run bench --')
     folder => resolve(folder),
     join(tmpdir(), 'shoal-heavy-inputs'),
   )
+  .addOption(
+    new Option('--machines <shape>', 'that machines compares with one: their number x the workers of each')
+      .choices(Object.keys(SHAPES))
+      .default('8x1'),
+  )
+  .option('--baseline-mesh', 'adds as many machines of the previous release to machines')
+  .option('--alone', 'runs only the several machines of this checkout in machines')
+  .option('--steps', 'prints when each step of a job of machines ran')
+  .option('--explain', 'runs each query of machines again, unmeasured, and prints its analyzed plan')
+  .option('--keep', 'leaves the meshes of machines running')
+  .option('--kept <folder>', 'runs machines on the meshes that --keep has left', folder => resolve(folder))
+  .addOption(
+    new Option(
+      '--kept-action <action>',
+      'what machines does to the kept meshes, instead of running jobs',
+    ).choices(KEPT_ACTIONS),
+  )
   .option('--no-faults', 'kills no peers in scale')
-  .option('--no-baseline', 'leaves the previous release out of functions, scale and main-thread')
+  .option('--no-baseline', 'leaves the previous release out of functions, machines, scale and main-thread')
   .addOption(
     names('--engines', 'that peers and records compare with; peers always runs node', [
       'node',
@@ -281,9 +317,12 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 const figures = new Figures()
 for (const [name, bench] of Object.entries(BENCHES)) {
   if (program.args.length > 0 && !program.args.includes(name)) continue
+  const defaults = Object.entries(OWN_DEFAULTS[name] ?? {}).filter(
+    ([key]) => program.getOptionValueSource(key) === 'default',
+  )
   for (let run = 0; run < options.repeat; run++) {
     console.log(`${name} …`)
-    await bench(figures, options)
+    await bench(figures, { ...options, ...Object.fromEntries(defaults) })
   }
 }
 figures.print()

@@ -4,10 +4,10 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createConnection } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from '../../../src/index.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { addressOf, CLIENT, trafficAt, type Traffic } from './lab.ts'
+import { settle } from './settle.ts'
 
 const [switchName = '', stepName = '', argument] = process.argv.slice(2)
 const WAIT_MS = 180_000
@@ -33,18 +33,6 @@ function traffic(): Traffic[] {
   }))
 }
 
-/** Until all voters and replicas are there, and stay. */
-async function settle(): Promise<void> {
-  let calm = 0
-  const isSettled = async (): Promise<boolean> => {
-    await sleep(400)
-    const { voters, votersTarget, files } = await mesh.status()
-    calm = voters.length >= votersTarget && files.underReplicated + files.slotsMoving === 0 ? calm + 1 : 0
-    return calm >= 4
-  }
-  await waitFor('the mesh to settle', isSettled, WAIT_MS)
-}
-
 /** Tasks that wait, so that every peer gets some. */
 function waitingTasks(count: number) {
   return mesh
@@ -61,7 +49,7 @@ async function putTable(path: string, select: string): Promise<void> {
 const STEPS: Record<string, (number: number) => Promise<number | void>> = {
   /** Also starts the workers. */
   async settle(peers) {
-    await settle()
+    await settle(mesh)
     await waitingTasks(4 * peers).count()
   },
   async tcp(bytes) {
@@ -106,7 +94,7 @@ const STEPS: Record<string, (number: number) => Promise<number | void>> = {
     await putTable('/tables/facts.parquet', rows(FACTS))
     for (let file = 0; file < KEY_FILES; file++)
       await putTable(`/tables/keys/${file}.parquet`, `${rows(KEYS)} where i % ${KEY_FILES} = ${file}`)
-    await settle()
+    await settle(mesh)
   },
   async join() {
     const { sizeBytes } = await mesh.fs.usage('/tables')
@@ -123,7 +111,7 @@ const STEPS: Record<string, (number: number) => Promise<number | void>> = {
     const areGone = async (): Promise<boolean> =>
       (await mesh.status()).members.filter(({ liveness }) => liveness === 'dead').length >= gone
     await waitFor('the peers to be found dead', areGone, WAIT_MS)
-    await settle()
+    await settle(mesh)
   },
   /** Until the mesh knows a living peer at that host's address, and that peer serves. */
   async back(host) {

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { ms, timeMs, type Figures } from '../figures.ts'
+import { tpchOnSlowLinks, type SlowLinksOptions } from '../machines/slow-links.ts'
 import { Lab } from './lab.ts'
 
 const LAB_CLIENT = fileURLToPath(new URL('lab-client.ts', import.meta.url))
@@ -15,11 +16,17 @@ const ASLEEP_MS = 15_000
 
 const outcomeSchema = z.object({ tookMs: z.number(), dataBytes: z.number(), sentBytes: z.array(z.number()) })
 
-/** A mesh that grows from 3 to 9 hosts with slow links. Times are in T, which plain TCP needs for the data over one link. */
-export async function network(figures: Figures): Promise<void> {
-  const obstacle = Lab.obstacle()
+/** Meshes on slow links. `--match` selects among `transfers`, and `tpch/q1` to `tpch/q22`. */
+export async function network(figures: Figures, options: SlowLinksOptions): Promise<void> {
+  const obstacle = Lab.obstacle({ hasRates: true })
   if (obstacle !== undefined) return console.log(`  skipped: ${obstacle}`)
-  using lab = new Lab()
+  if (options.match?.test('transfers') ?? true) await transfers(figures)
+  await tpchOnSlowLinks(figures, options)
+}
+
+/** A mesh that grows from 3 to 9 hosts. Times are in T, which plain TCP needs for the data over one link. */
+async function transfers(figures: Figures): Promise<void> {
+  using lab = new Lab({ hasRates: true })
   lab.open()
   const bench = new LabBench(lab, figures)
   await bench.growTo(3)
