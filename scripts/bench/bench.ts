@@ -22,6 +22,7 @@ import { idle } from './idle.ts'
 import { latency } from './latency.ts'
 import { KEPT_ACTIONS } from './machines/kept.ts'
 import { machines, SHAPES, type MachinesOptions } from './machines/machines.ts'
+import { planRows } from './machines/plan-rows.ts'
 import { membership } from './membership.ts'
 import { memory, type MemoryOptions } from './memory.ts'
 import { packages } from './packages.ts'
@@ -116,6 +117,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   notebook,
   packages,
   placement,
+  'plan-rows': planRows,
   records,
   regressions,
   restore,
@@ -144,6 +146,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
 const OWN_DEFAULTS: Record<string, Partial<BenchOptions>> = {
   machines: { scales: [4], tpcdsScale: 4 },
   network: { scales: [1] },
+  'plan-rows': { scales: [4] },
 }
 
 function size(name: string, text: string, what: string): Option {
@@ -169,7 +172,7 @@ const program = new Command('npm run bench --')
   .option('--mesh <peers,workers>', 'of sql-memory', listOf(wholeNumber('--mesh', 1, 64)), [1, 1])
   .option(
     '--scales <list>',
-    'of TPC-H in tables and frames; in machines 4 by default, and in network 1',
+    'of TPC-H in tables and frames; in machines and plan-rows 4 by default, and in network 1',
     listOf(numberFrom('--scales', 0.01, 1000)),
     [1, 3, 10],
   )
@@ -217,7 +220,7 @@ const program = new Command('npm run bench --')
   .option('--peer-memory <size>', 'of each peer of the everyday-* jobs in records, and in tables')
   .option(
     '--baseline-commit <commit>',
-    'what machines, network, regressions, starts, tables-release and tpcds-release compare with (default: the previous release)',
+    'what machines, network, plan-rows, regressions, starts, tables-release and tpcds-release compare with (default: the previous release)',
   )
   .option(
     '--match <regex>',

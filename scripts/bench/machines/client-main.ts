@@ -1,7 +1,10 @@
-/** The client of one build, on the client's host of a lab: `client-main.ts PROGRAM`. It obeys its parent's messages. */
+/** The client of one build, on the client's host of a lab: `client-main.ts PROGRAM PLANNED_WORKERS`. */
 import assert from 'node:assert/strict'
 import { pathToFileURL } from 'node:url'
 import type { connect, ShoalError, Table } from '../../../src/index.ts'
+import type { MeshControl } from '../../../src/node/client/mesh-control.ts'
+import type { PeerStatus } from '../../../src/node/control.ts'
+import type { QueryStep } from '../../../src/rdd/plan/query-trace.ts'
 import { settle } from '../network/settle.ts'
 import { NO_REUSE } from '../releases/job.ts'
 import { answerOf, type Answer } from '../tpch/judge.ts'
@@ -18,13 +21,15 @@ export type Request =
   | { kind: 'settle' }
   | { kind: 'warm up'; workers: number }
   | { kind: 'has'; path: string }
+  | { kind: 'plan of job'; jobId: string }
   | { kind: 'upload'; file: string; path: string }
   | { kind: 'create table'; file: string; table: string }
-  | ({ kind: 'query' | 'plan' | 'explain' } & Query)
+  | ({ kind: 'query' | 'dry run' | 'explain' } & Query)
   | { kind: 'run' | 'finish'; program: ProgramName; scale: number }
 
 /** A job of the mesh. Each step of a query is one. */
 export interface TimedStep {
+  jobId: string
   name: string
   /** Since the request began. */
   startMs: number
@@ -36,16 +41,36 @@ export interface Reply {
   steps: TimedStep[]
   /** Of a query. */
   rows?: Answer
+  plan?: QueryStep[]
   /** Of any other request. */
   value?: unknown
 }
 
-const [program] = process.argv.slice(2)
+const [program, plannedWorkers] = process.argv.slice(2)
 assert(program !== undefined)
+if (Number(plannedWorkers) > 1) await multiplyWorkers(pathToFileURL(program), Number(plannedWorkers))
 const library: { connect: typeof connect; ShoalError: typeof ShoalError } = await import(
   new URL('library.js', pathToFileURL(program)).href
 )
 const mesh = await library.connect()
+
+/** The planner learns the size of the mesh from each peer's status, so it then plans for a mesh that no small computer holds. */
+async function multiplyWorkers(command: URL, factor: number): Promise<void> {
+  const control: { MeshControl: typeof MeshControl } = await import(
+    new URL('../src/node/client/mesh-control.ts', command).href
+  )
+  const { prototype } = control.MeshControl
+  const multiplied = <Args extends unknown[]>(
+    ask: (this: MeshControl, ...args: Args) => Promise<PeerStatus>,
+  ) =>
+    async function (this: MeshControl, ...args: Args): Promise<PeerStatus> {
+      const status = await ask.apply(this, args)
+      const { workers, tasksBytes = Infinity } = status
+      return { ...status, workers: factor * workers, tasksBytes: factor * tasksBytes }
+    }
+  prototype.status = multiplied(Reflect.get(prototype, 'status'))
+  prototype.statusOf = multiplied(Reflect.get(prototype, 'statusOf'))
+}
 
 function tableOf({ sql, tables = {} }: Query): Table {
   return mesh.sql(sql, { ...NO_REUSE, asText: true, tables })
@@ -59,6 +84,13 @@ async function has(path: string): Promise<boolean> {
     if (error instanceof library.ShoalError && error.code === 'NOT_FOUND') return false
     throw error
   }
+}
+
+/** The steps of a job's query, up to the one that the job runs. */
+async function planOf(jobId: string): Promise<QueryStep[]> {
+  for await (const event of mesh.jobEvents(jobId, { follow: true }))
+    if (event.type === 'job-started' && event.query !== undefined) return event.query.steps
+  throw new Error(`the events of job ${jobId} have no plan of a query`)
 }
 
 /** Starts all workers and loads DuckDB in them, or that would be charged to the first job. */
@@ -80,7 +112,7 @@ async function createTable(table: string, file: string): Promise<void> {
   await mesh.fs.rm(path, { skipTrash: true })
 }
 
-async function perform(request: Request): Promise<Pick<Reply, 'rows' | 'value'> | void> {
+async function perform(request: Request): Promise<Pick<Reply, 'rows' | 'plan' | 'value'> | void> {
   switch (request.kind) {
     case 'settle':
       return await settle(mesh)
@@ -88,13 +120,15 @@ async function perform(request: Request): Promise<Pick<Reply, 'rows' | 'value'> 
       return await warmUp(request.workers)
     case 'has':
       return { value: await has(request.path) }
+    case 'plan of job':
+      return { plan: await planOf(request.jobId) }
     case 'upload':
       return void (await mesh.fs.upload(request.file, request.path))
     case 'create table':
       return await createTable(request.table, request.file)
     case 'query':
       return { rows: await answerOf(tableOf(request)) }
-    case 'plan':
+    case 'dry run':
       return void (await tableOf(request).steps())
     case 'explain':
       return { value: await tableOf(request).explain({ analyze: true }) }
@@ -113,8 +147,9 @@ serve(async (request: Request): Promise<Reply> => {
   const steps = new Map<string, TimedStep>()
   using _events = mesh.onJobEvent(event => {
     const atMs = performance.now() - beganMs
-    const step = steps.get(event.jobId)
-    if (event.type === 'submitted') steps.set(event.jobId, { name: event.name, startMs: atMs, endMs: atMs })
+    const { jobId } = event
+    const step = steps.get(jobId)
+    if (event.type === 'submitted') steps.set(jobId, { jobId, name: event.name, startMs: atMs, endMs: atMs })
     if (event.type === 'settled' && step !== undefined) step.endMs = atMs
   })
   const result = await perform(request)

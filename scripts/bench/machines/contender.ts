@@ -17,6 +17,8 @@ const setup = z.object({
   temporary: z.int().optional(),
   /** Of each machine. */
   workers: z.int(),
+  /** The planner takes each worker for this many, each with the same memory. @default 1 */
+  plannedWorkers: z.int().optional(),
   /** Each worker adds 1 / slowdown of a core to the quota of its machine. Without it, there are no quotas. */
   slowdown: z.number().optional(),
 })
@@ -85,7 +87,11 @@ export class Contender implements Disposable {
   async ask(request: Request): Promise<Reply> {
     this.#client ??= new HostProcess(
       `the client of ${this.name}`,
-      this.lab.fork(CLIENT, [join(import.meta.dirname, 'client-main.ts'), this.program]),
+      this.lab.fork(CLIENT, [
+        join(import.meta.dirname, 'client-main.ts'),
+        this.program,
+        String(this.setup.plannedWorkers ?? 1),
+      ]),
     )
     return await this.#client.ask(request)
   }
@@ -115,8 +121,8 @@ export class Contender implements Disposable {
     return {
       ...reply,
       tookMs: reply.tookMs / slowdown,
-      steps: reply.steps.map(({ name, startMs, endMs }) => ({
-        name,
+      steps: reply.steps.map(({ startMs, endMs, ...step }) => ({
+        ...step,
         startMs: startMs / slowdown,
         endMs: endMs / slowdown,
       })),
@@ -132,7 +138,11 @@ export class Contender implements Disposable {
     if (slowdown === undefined) return
     const core = isOn ? 1 / slowdown : Infinity
     this.lab.cgroupOf(CLIENT).limit(core)
-    for (const host of this.lab.peerHosts) this.lab.cgroupOf(host).limit(workers * core)
+    for (const cgroup of this.lab.peerHosts.map(host => this.lab.cgroupOf(host))) {
+      // Otherwise a single task would run as fast as all cores of its machine together.
+      if (workers > 1) cgroup.limitEach(core)
+      cgroup.limit(workers * core)
+    }
   }
 
   /** The new peers run the build's sources as they are now. */

@@ -114,7 +114,8 @@ export function totalsOf(results: readonly Result[]): Result[] {
   })
 }
 
-function faultOf(given: Measurement, wanted: Measurement): string | undefined {
+/** How two answers differ, if they do. */
+export function faultOf(given: Measurement, wanted: Measurement): string | undefined {
   // Some queries of TPC-DS leave the order of ties open.
   if (given.rows !== undefined && wanted.rows !== undefined)
     return difference(given.rows, wanted.rows) && difference(given.rows, wanted.rows, { isOrdered: false })

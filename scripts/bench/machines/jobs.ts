@@ -26,10 +26,10 @@ import type { ProgramName } from './programs.ts'
 const TPCDS_SAMPLE = {
   4: 'a CTE of three unions, joined with itself six times',
   13: 'a star join with disjunctions',
+  14: 'intersections, and unions with a subquery in HAVING',
   22: 'a rollup',
   23: 'CTEs in subqueries',
   28: 'six independent distinct counts',
-  38: 'intersections',
   51: 'running totals and a full join',
   64: 'a join of 18 tables',
   67: 'ranks over a rollup',

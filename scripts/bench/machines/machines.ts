@@ -5,7 +5,8 @@
  * such host for its client. While a job is measured, each of the several machines gets a fifth of a core for each of its
  * workers (4 ms in each 20 ms), and so does their client. Together that is 1.8 cores, so they do not compete. The client
  * measures the job's elapsed time, planning and collecting included, and that time is divided by five. The one machine and
- * its client get a whole core each, and their time counts as it is.
+ * its client get a whole core each, and their time counts as it is. On a machine of four workers, no single process gets
+ * more than a fifth.
  *
  * - The speedup is the one machine's elapsed time, divided by that of the several.
  * - The work is the processor time of the several machines, divided by that of the one. Clients are shown apart.
@@ -14,7 +15,7 @@
  *
  * Peers cache fetched columns, so the jobs keep their order and run once each, after four unmeasured queries. The two
  * controls exchange no data, and show the method's ceiling: the machines share processor caches, and an idle peer's timers
- * count five times. A machine of four workers has one quota for all, so its serial work runs up to four times too fast.
+ * count five times.
  */
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
@@ -138,7 +139,7 @@ async function onKeptMeshes(figures: Figures, folder: string, options: MachinesO
   await prepare(contenders, jobs)
   // The clients are new, and have yet to read the tables' metadata and to compile the planner.
   for (const contender of contenders)
-    for (const { query } of jobs) if (query !== undefined) await contender.ask({ kind: 'plan', ...query })
+    for (const { query } of jobs) if (query !== undefined) await contender.ask({ kind: 'dry run', ...query })
   await contest(figures, `kept machines ${data.scale}`, contenders, jobs, options)
 }
 

@@ -1,10 +1,12 @@
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** A quota is granted anew in each period. A short one keeps a limited process from stalling for long. */
 const PERIOD_US = 20_000
 /** A killed process stays in its group until the kernel has freed its memory. */
-const REMOVAL = { attempts: 200, pauseMs: 50 } as const
+const REMOVAL = { attempts: 600, pauseMs: 50 } as const
+/** The subgroup in which processes start. In version 2, a group with subgroups can have no processes of its own. */
+const STARTED = 'started'
 
 /** The mount points of the controllers that limit and count processor time. Version 1 may mount them apart. */
 export interface CpuControllers {
@@ -45,20 +47,36 @@ export class Cgroup {
   }
 
   create(): void {
-    for (const folder of this.#folders) mkdirSync(folder)
+    for (const folder of this.#folders) mkdirSync(join(folder, STARTED), { recursive: true })
+    if (this.#version === 2) writeFileSync(join(this.#limiting, 'cgroup.subtree_control'), '+cpu')
   }
 
   /** A command that joins the group, and then becomes the command that follows it. */
   get launcher(): string[] {
-    return this.#folders.flatMap(folder => ['sh', '-c', 'echo $$ >"$0/cgroup.procs" && exec "$@"', folder])
+    const script = 'echo $$ >"$0/cgroup.procs" && exec "$@"'
+    return this.#folders.flatMap(folder => ['sh', '-c', script, join(folder, STARTED)])
   }
 
-  /** @param cores Infinity lifts the limit. */
+  /** Limits all processes together. @param cores Infinity lifts the limit. */
   limit(cores: number): void {
-    const quotaUs = Number.isFinite(cores) ? Math.round(cores * PERIOD_US) : undefined
-    if (this.#version === 2) return this.#set('cpu.max', `${quotaUs ?? 'max'} ${PERIOD_US}`)
-    this.#set('cpu.cfs_period_us', String(PERIOD_US))
-    this.#set('cpu.cfs_quota_us', String(quotaUs ?? -1))
+    this.#setQuota(this.#limiting, cores)
+  }
+
+  /** Limits each of the present processes by itself. One that starts later shares the limit of its parent. */
+  limitEach(cores: number): void {
+    for (const subgroup of subgroupsOf(this.#limiting)) {
+      for (const pid of readFileSync(join(subgroup, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? []) {
+        const own = join(this.#limiting, pid)
+        if (own === subgroup) continue
+        mkdirSync(own, { recursive: true })
+        try {
+          writeFileSync(join(own, 'cgroup.procs'), pid)
+        } catch (error) {
+          if (existsSync(`/proc/${pid}`)) throw error
+        }
+      }
+    }
+    for (const subgroup of subgroupsOf(this.#limiting)) this.#setQuota(subgroup, cores)
   }
 
   /** The processor time so far, including that of processes that have ended. */
@@ -68,26 +86,38 @@ export class Cgroup {
     return Number(/^usage_usec (\d+)$/m.exec(statistics)?.[1]) / 1e3
   }
 
-  /** Call it after killing the processes. It blocks, so that it also works while this process exits. */
+  /** Call it after killing the processes. */
   remove(): void {
-    if (existsSync(this.#limiting)) this.limit(Infinity)
-    for (const folder of this.#folders) {
-      for (let attempt = 1; existsSync(folder); attempt++) {
-        try {
-          rmdirSync(folder)
-        } catch (error) {
-          if (attempt === REMOVAL.attempts) throw error
-          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, REMOVAL.pauseMs)
-        }
-      }
-    }
+    for (const folder of this.#folders.filter(each => existsSync(each)))
+      for (const group of [...subgroupsOf(folder), folder]) removeOnceEmpty(group)
   }
 
   get #folders(): string[] {
     return [...new Set([this.#limiting, this.#counting])]
   }
 
-  #set(file: string, value: string): void {
-    writeFileSync(join(this.#limiting, file), value)
+  #setQuota(group: string, cores: number): void {
+    const quotaUs = Number.isFinite(cores) ? Math.round(cores * PERIOD_US) : undefined
+    if (this.#version === 2) return writeFileSync(join(group, 'cpu.max'), `${quotaUs ?? 'max'} ${PERIOD_US}`)
+    writeFileSync(join(group, 'cpu.cfs_period_us'), String(PERIOD_US))
+    writeFileSync(join(group, 'cpu.cfs_quota_us'), String(quotaUs ?? -1))
+  }
+}
+
+function subgroupsOf(group: string): string[] {
+  return readdirSync(group, { withFileTypes: true })
+    .filter(entry => entry.isDirectory())
+    .map(({ name }) => join(group, name))
+}
+
+/** It blocks, so that it also works while this process exits. */
+function removeOnceEmpty(group: string): void {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return rmdirSync(group)
+    } catch (error) {
+      if (attempt === REMOVAL.attempts) throw error
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, REMOVAL.pauseMs)
+    }
   }
 }

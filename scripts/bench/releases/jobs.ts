@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { checksum, NO_REUSE, query, times, type Job } from './job.ts'
+import { NETWORK_JOBS } from './network-jobs.ts'
 import { SHAPE_JOBS } from './shape-jobs.ts'
 import { runLocalQuery, startPeer } from './started-processes.ts'
 
@@ -126,6 +127,7 @@ const START_JOBS: Job[] = [
 /** The jobs of `regressions`. Each can run alone. */
 export const JOBS: readonly Job[] = [
   ...SHAPE_JOBS,
+  ...NETWORK_JOBS,
   ...TABLE_JOBS,
   ...SMALL_FILE_JOBS,
   ...MESH_JOBS,
