@@ -127,12 +127,10 @@ export class Lab implements Disposable {
   /** The command that runs the command after it on a host. Programs on the client's attach to p2, or else to p1. */
   launcher(host: number): string[] {
     const peer = `${addressOf(Math.min(2, this.peers))}:${PORT}`
-    return [
-      // The cgroup comes first, because `ip netns exec` hides its files.
-      ...(this.#options.hasQuotas ? this.cgroupOf(host).launcher : []),
-      ...['ip', 'netns', 'exec', this.#namespaceOf(host)],
-      ...(host === CLIENT ? ['env', `SHOAL_PEER=${peer}`, `SHOAL_KEY=${this.#keyFile}`] : []),
-    ]
+    const mesh = host === CLIENT ? ['env', `SHOAL_PEER=${peer}`, `SHOAL_KEY=${this.#keyFile}`] : []
+    // The cgroup comes first, because `ip netns exec` hides its files.
+    const cgroup = this.#options.hasQuotas ? this.cgroupOf(host).launcher : []
+    return [...cgroup, 'ip', 'netns', 'exec', this.#namespaceOf(host), ...mesh]
   }
 
   /** Starts Node on a host. */
