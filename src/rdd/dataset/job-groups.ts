@@ -3,10 +3,13 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { actionSite } from '../call-site.ts'
 import { isCalling } from '../plan/calls.ts'
 import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
+import { isLineageNeeded, omitsLineage } from '../plan/omitted-lineage.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
+import { hasAnySideEffects } from '../plan/run-once.ts'
 import { writeOrigin } from '../plan/write-origin.ts'
 import { checkOptimize } from '../lineage/arguments.ts'
+import { markWritten, withWholeLineage } from '../lineage/assemble-plan.ts'
 import { resultPartitions } from '../lineage/requester.ts'
 import { shuffleOwners } from '../lineage/shuffle-owners.ts'
 import type { Optimizer } from '../optimizer/optimizer.ts'
@@ -29,6 +32,8 @@ export interface JobLimits {
   /** How much of a query's result its tasks may write ahead of the consumer. See `fileBytes`. */
   unfetchedBytes?: number
 }
+
+type LabelledOptions = RunOptions & { labels: JobLabels }
 
 type JobDefaults = Required<Pick<JobLabels, 'speculation' | 'optimize'>>
 
@@ -135,6 +140,37 @@ export class JobGroups implements JobRunner {
     const chosen = optimized ?? plan
     const pooled = pool === undefined ? chosen : { ...chosen, pool }
     yield* this.#runner.run(pooled, { ...options, shuffleOwners: shuffleOwners(plan) })
+    if (this.#runner.acceptsOmittedLineage !== undefined) markWritten(chosen)
+  }
+
+  /** If the job turns out to need the lineage that its plan omits, a second job computes the remaining partitions. */
+  async *#runOmitting(plan: Plan, options: LabelledOptions): AsyncGenerator<PartialResult> {
+    const missing = new Set(resultPartitions(plan))
+    // A second job repeats the tasks whose results had not been taken, and a cancelled job would end its query.
+    const mayOmit = !hasAnySideEffects(plan) && options.query === undefined
+    if (mayOmit && (await this.#runner.acceptsOmittedLineage?.(options))) {
+      try {
+        for await (const partial of this.#runGranted(plan, options)) {
+          missing.delete(partial.partition)
+          yield partial
+        }
+        return
+      } catch (error) {
+        if (!isLineageNeeded(error)) throw error
+      }
+    }
+    yield* this.#runGranted({ ...withWholeLineage(plan), only: [...missing] }, options)
+  }
+
+  async *#runGranted(plan: Plan, options: LabelledOptions): AsyncGenerator<PartialResult> {
+    const { labels, signal } = options
+    try {
+      const granted = await this.#files.withAccess(plan, false, { signal })
+      const subject = subjectOf(plan, labels.output)
+      yield* this.drops.run(withSpeculation(granted, labels), { ...options, subject }, labels)
+    } catch (error) {
+      throw explainLostPart(error, plan)
+    }
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {
@@ -149,26 +185,22 @@ export class JobGroups implements JobRunner {
     if (write !== undefined) write.lastQuery = query
     const updates = this.#variables.resultUpdates(resultPartitions(plan))
     try {
-      const granted = await this.#files.withAccess(plan, false, { signal })
-      for await (const partial of this.drops.run(
-        withSpeculation(granted, labels),
-        {
-          ...options,
-          labels,
-          signal,
-          subject: subjectOf(plan, labels.output),
-          ...(name !== undefined && { name }),
-          ...(query !== undefined && { query }),
-          ...(callSite !== undefined && { callSite }),
-        },
+      const job = {
+        ...options,
         labels,
-      )) {
+        signal,
+        ...(name !== undefined && { name }),
+        ...(query !== undefined && { query }),
+        ...(callSite !== undefined && { callSite }),
+      }
+      const partials = omitsLineage(plan) ? this.#runOmitting(plan, job) : this.#runGranted(plan, job)
+      for await (const partial of partials) {
         if (options.isHelper !== true) updates.take(partial.partition, partial.updates)
         yield partial
       }
     } catch (error) {
       if (write !== undefined) write.lastQuery = undefined
-      throw this.#files.explainFailure(explainLostPart(error, plan))
+      throw this.#files.explainFailure(error)
     } finally {
       this.#running.delete(stop)
       updates.flush()

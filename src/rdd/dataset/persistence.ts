@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { invalid } from '../lineage/arguments.ts'
 import { origin } from '../lineage/builders.ts'
-import { redirectToCheckpoint } from '../lineage/freeze.ts'
+import { freeze, redirectToCheckpoint } from '../lineage/freeze.ts'
 import { givenPartitioner, type Lineage } from '../lineage/lineage.ts'
 import { objectSink } from '../lineage/saved-lineage.ts'
 import { releaseSnapshot } from '../lineage/snapshots.ts'
@@ -71,9 +71,11 @@ export async function localCheckpoint(dataset: Dataset, options: ActionOptions =
   if (marks.checkpoint !== undefined) return
   const wanted = marks.level ?? StorageLevel.MEMORY_AND_DISK
   const level: CacheLevel = { ...cacheLevelOf(wanted), disk: true, pinned: true }
-  const plan = await frozen(dataset, { kind: 'count' }, options)
+  const labels = dataset.environment.runner.labels(options)
+  // A node is added to this plan, so it must have its whole lineage.
+  const plan = await freeze(dataset.lineage, { kind: 'count' }, dataset.environment, { ...options, labels })
   const { signal, name = 'localCheckpoint' } = options
-  const cached = await cacheAll(plan, level, dataset.environment.runner, { name, signal })
+  const cached = await cacheAll({ ...plan, labels }, level, dataset.environment.runner, { name, signal })
   const lineage: Lineage = { op: 'kept', ...origin('localCheckpoint'), ...cached }
   if (marks.snapshot !== undefined)
     await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)

@@ -75,7 +75,10 @@ export async function frozen(
   options: ActionOptions,
   labels = environment.runner.labels(options),
 ): Promise<LabelledPlan> {
-  return { ...(await freeze(lineage, action, environment, { ...options, labels })), labels }
+  return {
+    ...(await freeze(lineage, action, environment, { ...options, labels, omitsLineage: true })),
+    labels,
+  }
 }
 
 /** The plan as far as it is known without running helper jobs. */

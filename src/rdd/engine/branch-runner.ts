@@ -247,6 +247,7 @@ export class BranchRunner {
       case 'union':
       case 'prune':
       case 'kept':
+      case 'omitted':
         break
     }
     throw invalid(`node ${leaf} (${node.label}) is not a source`)

@@ -7,8 +7,10 @@ import {
 } from '../../closure/index.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { encodeModules } from '../plan/modules-codec.ts'
+import { omittedParent } from '../plan/omitted-lineage.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { Action, ClosureRef, Plan, PlanNode } from '../plan/plan.ts'
+import { planStages } from '../plan/planner.ts'
 import { cacheLevelOf, strongerLevel } from '../plan/storage-level.ts'
 import { Accumulator } from '../shared/accumulator.ts'
 import { Broadcast } from '../shared/broadcast.ts'
@@ -22,30 +24,52 @@ import {
 } from './frozen-node.ts'
 import { dependsOn } from './snapshots.ts'
 
+export interface AssemblyOptions {
+  /** Embeds broadcast values, for a plan that outlives its requester. @default false: they belong to the session */
+  withValues?: boolean
+  /** Omits the long lineages of written shuffles. The caller must not change the plan's nodes. @default false */
+  omitsLineage?: boolean
+}
+
+interface Origin {
+  frozen: readonly FrozenNode[]
+  closures: readonly FrozenClosure[]
+  /** Assembles the plan again, and omits nothing. */
+  whole(): Plan
+}
+
+/** A shorter lineage costs too little to risk a second job for it. */
+const OMITTED_DEPTH_MIN = 32
+
 /** A plan and its copies hold their nodes, or a stored result could be collected as garbage while a job reads it. */
-const origins = new WeakMap<Plan['closures'], { root: FrozenNode; closures: readonly FrozenClosure[] }>()
+const origins = new WeakMap<Plan['closures'], Origin>()
 /** The statistics of each Delta table, by the `files` of its plan node, which copies of the node share. */
 export const fileStatistics = new WeakMap<object, RddMarks['statistics']>()
 
 /**
  * The last step of `freeze`: numbers `root`, its ancestors and their closures, and returns them as a plan. Nodes with
  * equal fingerprints are merged into one, and parents come before their children.
- * @param withValues Embeds broadcast values, for a plan that outlives its requester.
  */
 export function assemblePlan(
   root: FrozenNode,
   action: Action,
-  { classes, packages }: ClassRegistry,
-  withValues: boolean,
+  registry: ClassRegistry,
+  { withValues = false, omitsLineage = false }: AssemblyOptions,
 ): Plan {
+  const { classes, packages } = registry
   const closures = new PlanClosures()
   const untried = new Map<Snapshot, RddMarks>()
   const ids = new Map<string, number>()
   const nodes: PlanNode[] = []
-  const frozen = ancestors(root)
+  const written = omitsLineage ? nearestWritten(root) : new Set<string>()
+  const frozen = ancestors(root, node => written.has(node.fingerprint))
   for (const [fingerprint, twins] of Map.groupBy(frozen, node => node.fingerprint)) {
     const { draft, parents: frozenParents, label, at } = twins[0]!
-    const parents = frozenParents.map(parent => ids.get((parent.checkpoint ?? parent).fingerprint))
+    const parents = frozenParents.map(parent =>
+      written.has(fingerprint)
+        ? nodes.push(omittedParent({ fingerprint }, parent.draft.partitions)) - 1
+        : ids.get((parent.checkpoint ?? parent).fingerprint),
+    )
     const node = {
       ...closures.numbered(
         draft,
@@ -76,15 +100,44 @@ export function assemblePlan(
     ...sharedBy(users, withValues),
   }
   dependsOn(plan, untried)
-  origins.set(plan.closures, { root, closures: closures.distinct })
+  const whole = (): Plan => assemblePlan(root, action, registry, { withValues })
+  origins.set(plan.closures, { frozen, closures: closures.distinct, whole })
   return plan
+}
+
+/** The same job as a plan that omits lineage, with that lineage. */
+export function withWholeLineage(plan: Plan): Plan {
+  const whole = origins.get(plan.closures)!.whole()
+  // Closures have other ids now. An action without any may have been changed, as `take` does in each round.
+  return { ...plan, ...whole, action: closureRefs(plan.action).length > 0 ? whole.action : plan.action }
+}
+
+/**
+ * Lets later plans omit the lineage behind the shuffles of a job that has succeeded. Only the nodes that a persisted RDD
+ * retains are part of a later plan. A shuffle that the optimizer has changed has another fingerprint, and is not marked.
+ */
+export function markWritten(plan: Plan): void {
+  const frozen = origins.get(plan.closures)?.frozen ?? []
+  const shuffles = frozen.filter(({ draft, depth }) => draft.op === 'shuffle' && depth >= OMITTED_DEPTH_MIN)
+  if (shuffles.length === 0) return
+  const written = new Set(
+    planStages(plan).flatMap(({ sink }) =>
+      sink.kind === 'shuffle' ? plan.nodes[sink.node]!.fingerprint : [],
+    ),
+  )
+  for (const node of shuffles) if (written.has(node.fingerprint)) node.isWritten = true
+}
+
+/** The fingerprints of the first written shuffles on the paths from `root` to its sources. */
+function nearestWritten(root: FrozenNode): Set<string> {
+  const isWritten = (node: FrozenNode): boolean => node.isWritten === true
+  return new Set(ancestors(root, isWritten).flatMap(node => (isWritten(node) ? node.fingerprint : [])))
 }
 
 /** The marks of the RDDs that each node of a plan computes. They are reachable for as long as those RDDs are. */
 export function ownersByFingerprint(plan: Plan): Map<string, RddMarks[]> {
-  const root = origins.get(plan.closures)?.root
   const found = new Map<string, RddMarks[]>()
-  for (const { fingerprint, owners } of root === undefined ? [] : ancestors(root))
+  for (const { fingerprint, owners } of origins.get(plan.closures)?.frozen ?? [])
     getOrInsert(found, fingerprint, () => []).push(...owners)
   return found
 }
@@ -97,10 +150,11 @@ export function pureNodesOf(plan: Plan, closureId: number): readonly number[] {
 const ONE_PARENT: ReadonlySet<PlanNode['op']> = new Set(['steps', 'shuffle', 'coalesce', 'prune'])
 const SOURCES: ReadonlySet<PlanNode['op']> = new Set(['parallelize', 'range', 'textFile', 'files', 'kept'])
 
-/** Parents first, `root` last. */
-function ancestors(root: FrozenNode): FrozenNode[] {
+/** Parents first, `root` last. @param isLast Whether to leave out the parents of a node. */
+function ancestors(root: FrozenNode, isLast: (node: FrozenNode) => boolean): FrozenNode[] {
   const found = new Set([root])
-  for (const { parents } of found) for (const parent of parents) found.add(parent.checkpoint ?? parent)
+  for (const node of found)
+    if (!isLast(node)) for (const parent of node.parents) found.add(parent.checkpoint ?? parent)
   return [...found].sort((a, b) => a.serial - b.serial)
 }
 

@@ -8,7 +8,7 @@ import { checkPartitions } from '../plan/partition-limit.ts'
 import type { Action, CombineSpec, FunctionRef, PartitionerSpec, Plan, Step } from '../plan/plan.ts'
 import { beginQuery } from '../plan/query-trace.ts'
 import { invalid } from './arguments.ts'
-import { assemblePlan } from './assemble-plan.ts'
+import { assemblePlan, type AssemblyOptions } from './assemble-plan.ts'
 import {
   callsWhenRead,
   dataFingerprint,
@@ -46,15 +46,13 @@ export interface FreezeEnvironment extends CaptureEnvironment {
   classes: ClassRegistry
 }
 
-export interface FreezeOptions extends AbortOptions, Pick<Probe['options'], 'mergesSchema'> {
+export interface FreezeOptions extends AbortOptions, AssemblyOptions, Pick<Probe['options'], 'mergesSchema'> {
   /** Run the sampling jobs that sorts need; false leaves their bounds empty, good enough to explain. @default true */
   sample?: boolean
   /** Does not apply to helper jobs. @default none */
   taskTimeoutMs?: number | undefined
   /** The action's labels, for its helper jobs. @default those set when they run */
   labels?: JobLabels
-  /** Embeds broadcast values, for a plan that outlives its requester. @default false: they belong to the session */
-  withValues?: boolean
 }
 
 /**
@@ -159,7 +157,7 @@ class Freezer {
   }
 
   #assembled(root: FrozenNode, action: Action): Plan {
-    return assemblePlan(root, action, this.#environment.classes, this.#options.withValues === true)
+    return assemblePlan(root, action, this.#environment.classes, this.#options)
   }
 
   #nodeOf(lineage: Lineage): FrozenNode {

@@ -98,6 +98,8 @@ export interface FrozenNode {
   readonly at: string | undefined
   /** Greater than those of its parents. */
   readonly serial: number
+  /** The number of nodes on the longest path to it from a source. */
+  readonly depth: number
   /** It, or something that it is computed from, runs a function or a command of the user. */
   readonly runsUserCode: boolean
   /** Computing it runs `mapAsync`, `flatMapAsync` or `mapBatches` in the same stage. */
@@ -108,6 +110,8 @@ export interface FrozenNode {
   readonly owners: Set<RddMarks>
   /** Reads the same elements from a checkpoint that was made later. */
   checkpoint?: FrozenNode
+  /** Set on a shuffle whose long lineage later plans may omit, because a job has written it. */
+  isWritten?: boolean
 }
 
 /** Enough of a SHA-256 that no two lineages collide. */
@@ -138,6 +142,7 @@ export function frozenNode(
     label,
     at,
     serial: ++serials,
+    depth: 1 + parents.reduce((most, { depth }) => Math.max(most, depth), 0),
     runsUserCode,
     makesCalls,
     owners: new Set(),

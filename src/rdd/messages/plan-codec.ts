@@ -108,6 +108,7 @@ function derivedPartitions(plan: Plan, node: PlanNode): number {
     case 'cogroup':
     case 'zip':
     case 'kept':
+    case 'omitted':
     case 'fragment':
       return node.partitions
     case 'coalesce':

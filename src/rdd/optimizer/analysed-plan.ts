@@ -27,18 +27,27 @@ export interface AnalysedNode {
   hasSourceRows: boolean
 }
 
-/** @param sources By node id. */
+const DECODED: ReadonlySet<PlanNode['op']> = new Set(['parallelize', 'kept', 'omitted'])
+
+/** What the descendants of a node inherit from it. */
+export type Inherited = Pick<AnalysedNode, 'level' | 'unrepeatable'>
+
+/**
+ * @param sources By node id.
+ * @param omitted By the fingerprint of an omitted node: what an earlier analysis found for the node that it stands for.
+ */
 export function analysePlan(
   plan: Plan,
   sources: readonly (RecordSource | undefined)[],
   premises: Premises,
+  omitted: ReadonlyMap<string, Inherited> = new Map(),
 ): AnalysedPlan {
   const rules = new OperatorRules(plan, premises)
   const nodes: AnalysedNode[] = []
   for (const [id, node] of plan.nodes.entries()) {
     const source = sources[id]
     const parents = parentIds(node).map(parent => nodes[parent]!)
-    const isDecoded = node.op === 'parallelize' || node.op === 'kept' || (node.op === 'files' && !source)
+    const isDecoded = DECODED.has(node.op) || (node.op === 'files' && !source)
     const before = parents
       .map(({ level }) => level)
       .reduce(higher, isDecoded ? rules.decodedLevel : LEVELS.own)
@@ -54,11 +63,12 @@ export function analysePlan(
     nodes.push({
       ...analysed,
       unrepeatable: inherited ?? (isRepeatable(analysed, plan) ? undefined : operatorName(node)),
+      ...omitted.get(node.fingerprint),
     })
   }
   const action = rules.ofAction(nodes.at(-1)!.level)
   if (!premises.areCapturesConstant || !rules.hasUserEffects) return { nodes, action }
-  return analysePlan(plan, sources, { ...premises, areCapturesConstant: false })
+  return analysePlan(plan, sources, { ...premises, areCapturesConstant: false }, omitted)
 }
 
 /** Whether the node gives the same elements and counts, at no great cost, when it is computed again from the same parents. */
@@ -77,5 +87,5 @@ function isRepeatable(analysed: Omit<AnalysedNode, 'unrepeatable'>, plan: Plan):
 function mayReadDifferently(node: PlanNode, { remote }: Plan): boolean {
   if (node.op === 'files' || node.op === 'textFile')
     return node.tolerance !== undefined || remote !== undefined
-  return node.op === 'kept' || (node.op === 'fragment' && remote !== undefined)
+  return node.op === 'kept' || node.op === 'omitted' || (node.op === 'fragment' && remote !== undefined)
 }

@@ -26,7 +26,10 @@ export interface DemandedNode extends AnalysedNode {
   need: Need
   /** For each reader, a condition for the elements that matter to it; undefined if all do. */
   conditions: (RowCondition | undefined)[]
-  /** A cache downstream must not be computed again, which it would be if a shuffle in its stage changed. */
+  /**
+   * A cache downstream must not be computed again, which it would be if a shuffle in its stage changed. Nor must a shuffle
+   * whose lineage is omitted.
+   */
   isPinned: boolean
   /** It leads only to shuffles that earlier jobs have written, so an unoptimized job would not compute it. */
   isOnlyRepeated: boolean
@@ -48,7 +51,7 @@ export function deriveDemands(
       parents,
       need: NOTHING,
       conditions: [],
-      isPinned: false,
+      isPinned: parents.some(({ node }) => node.op === 'omitted'),
       isOnlyRepeated: true,
       demands: [],
     })

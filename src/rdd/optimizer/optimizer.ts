@@ -1,9 +1,11 @@
 import { debuglog, isDeepStrictEqual } from 'node:util'
 import { invariant } from '../../base/index.ts'
+import { setBounded } from '../../base/maps.ts'
 import { attributed, WHOLE } from '../../closure/analysis/need.ts'
 import { rowSelection, type FieldSelection } from '../../rows/selection.ts'
+import { omittedFingerprint } from '../plan/omitted-lineage.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
-import { analysePlan, type AnalysedNode } from './analysed-plan.ts'
+import { analysePlan, type AnalysedNode, type Inherited } from './analysed-plan.ts'
 import { deriveDemands, printDemands } from './demands.ts'
 import { holdSources, type Holder } from './hold-sources.ts'
 import { pruneNodes } from './pruned-nodes.ts'
@@ -12,6 +14,9 @@ import { WrittenShuffles, type ShuffleDraft } from './written-shuffles.ts'
 
 /** `NODE_DEBUG=shoal-optimizer` prints what the analysis has found for each plan. */
 const debug = debuglog('shoal-optimizer')
+
+/** Forgetting an entry only keeps the shuffles after it whole. */
+const OMITTED_MAX = 4096
 
 export interface JobTerms {
   /** The job only inspects its elements, and the action's own job will read the same shuffles. */
@@ -27,12 +32,19 @@ export interface JobTerms {
  */
 export class Optimizer {
   readonly #shuffles = new WrittenShuffles()
+  /** For the parent of each shuffle, which a later plan may omit. */
+  readonly #omitted = new Map<string, Inherited>()
 
   /** The plan to run: `plan` itself if nothing is pruned. Node ids and partitions stay as they are. */
   optimize(plan: Plan, isHelper = false): Plan {
     const shuffles = this.#shuffles.draft()
-    const { pruned } = optimized(plan, shuffles, { isHelper })
+    const { pruned, analysed } = optimized(plan, shuffles, { isHelper, omitted: this.#omitted })
     this.#shuffles.commit(shuffles)
+    for (const node of plan.nodes) {
+      if (node.op !== 'shuffle') continue
+      const { level, unrepeatable } = analysed[node.parent]!
+      setBounded(this.#omitted, omittedFingerprint(node), { level, unrepeatable }, OMITTED_MAX)
+    }
     return pruned
   }
 
@@ -84,12 +96,22 @@ function selectionsOf({ nodes }: Plan): (FieldSelection | undefined)[] {
 function optimized(
   plan: Plan,
   shuffles: ShuffleDraft,
-  { isHelper = false, mayPruneShuffles = true, areAllPure = false } = {},
+  {
+    isHelper = false,
+    mayPruneShuffles = true,
+    areAllPure = false,
+    omitted = new Map<string, Inherited>(),
+  } = {},
 ): { pruned: Plan; analysed: AnalysedNode[] } {
   const sources = recordSources(plan)
   const hasShuffle = plan.nodes.some(({ op }) => op === 'shuffle')
   if (!hasShuffle && sources.every(source => source === undefined)) return { pruned: plan, analysed: [] }
-  const { nodes: analysed, action } = analysePlan(plan, sources, { areCapturesConstant: true, areAllPure })
+  const { nodes: analysed, action } = analysePlan(
+    plan,
+    sources,
+    { areCapturesConstant: true, areAllPure },
+    omitted,
+  )
   if (!mayPruneShuffles) for (const each of analysed) each.unrepeatable ??= 'the scan of its files'
   const { kind } = plan.action
   const read = isHelper && hasShuffle ? WHOLE : action.demand(WHOLE).args[0]!

@@ -225,6 +225,8 @@ function describe(plan: Plan, id: NodeId): string {
       return node.parents.length === 0 ? 'in DuckDB' : `in DuckDB, of ${ids(node.parents)}`
     case 'coalesce':
       return `of the ${plan.nodes[node.parent]!.partitions} of #${node.parent}, no shuffle`
+    case 'omitted':
+      return 'left out of the plan'
     case 'kept':
       return 'what it was computed from is forgotten'
     case 'prune':

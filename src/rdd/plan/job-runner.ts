@@ -106,6 +106,8 @@ export interface JobRunner {
    * cancels the remaining tasks. Rejects with the job's error, or with the signal's reason.
    */
   run(plan: Plan, options: RunOptions): AsyncIterable<PartialResult>
+  /** Whether it runs plans that omit lineage (omitted-lineage.ts). @default false */
+  acceptsOmittedLineage?(options: AbortOptions): Promise<boolean>
   /** The number of workers of all live peers. */
   workerCount?(options: AbortOptions): Promise<number>
   /** Reports that a query was cancelled, or has failed, before its last job; best effort, does not wait. */

@@ -21,6 +21,7 @@ export function narrowInputs(plan: Plan, id: NodeId, partition: number): Partiti
     case 'textFile':
     case 'files':
     case 'kept':
+    case 'omitted':
     case 'shuffle':
       return []
     case 'steps':

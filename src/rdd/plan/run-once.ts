@@ -1,5 +1,5 @@
 import { parentIds } from './plan-graph.ts'
-import type { FunctionRef, Plan, PlanNode } from './plan.ts'
+import type { Action, FunctionRef, Plan, PlanNode } from './plan.ts'
 import type { Stage } from './task.ts'
 
 /** The builtins of operators and actions that exist for their side effects, such as calls to a service. */
@@ -15,6 +15,11 @@ const SIDE_EFFECTS: ReadonlySet<string> = new Set([
   'doForPartition',
 ])
 
+/** Whether the plan has an operator or an action that exists for its side effects. */
+export function hasAnySideEffects({ nodes, action }: Plan): boolean {
+  return nodes.some(hasSideEffects) || isActing(action)
+}
+
 /** The ids of the stages that must get no speculative attempts: all if the plan says so, else those with side effects. */
 export function runOnceStages(plan: Plan, stages: readonly Stage[]): number[] {
   const { nodes, action, speculation = true } = plan
@@ -22,10 +27,14 @@ export function runOnceStages(plan: Plan, stages: readonly Stage[]): number[] {
   const acts: boolean[] = []
   for (const node of nodes)
     acts.push(node.op !== 'shuffle' && (hasSideEffects(node) || parentIds(node).some(id => acts[id])))
-  const resultActs = action.kind === 'forEach' || (action.kind === 'partition' && isSideEffect(action.fn))
+  const resultActs = isActing(action)
   return stages
     .filter(({ root, sink }) => !speculation || acts[root] === true || (sink.kind === 'result' && resultActs))
     .map(({ id }) => id)
+}
+
+function isActing(action: Action): boolean {
+  return action.kind === 'forEach' || (action.kind === 'partition' && isSideEffect(action.fn))
 }
 
 function hasSideEffects(node: PlanNode): boolean {

@@ -261,6 +261,8 @@ export const node = z.discriminatedUnion('op', [
   z.object({ ...base, op: z.literal('prune'), parent: count, kept: z.array(count) }),
   /** A local checkpoint: partitions cached under this fingerprint, without lineage. Always `cached`. */
   z.object({ ...base, op: z.literal('kept') }),
+  /** Stands for the parent of a shuffle that an earlier job has written (omitted-lineage.ts). No task computes it. */
+  z.object({ ...base, op: z.literal('omitted') }),
   /** SQL over stored files and over partitions of the parents. */
   z.object({ ...base, op: z.literal('fragment'), parents: z.array(count), fragment }),
 ])

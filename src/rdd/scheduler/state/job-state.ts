@@ -277,7 +277,17 @@ export class JobState {
 
   /** Stages with tasks to start now. */
   #due(outputs: MapOutputTracker): StageTasks[] {
-    return this.isHeld ? [] : this.#needed(outputs, false)
+    return this.isHeld ? [] : this.#needed(outputs, false).filter(tasks => !this.#isOmitted(tasks))
+  }
+
+  /** Whether the job cannot go on without a stage that its plan omits. Running attempts may finish first. */
+  needsLineage(outputs: MapOutputTracker): boolean {
+    if (this.spec.omitted === undefined || this.#running > 0) return false
+    return this.#needed(outputs, false).some(tasks => this.#isOmitted(tasks))
+  }
+
+  #isOmitted({ stage }: StageTasks): boolean {
+    return this.spec.omitted?.includes(stage.id) === true
   }
 
   /**
