@@ -1,5 +1,5 @@
 import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
-import type { Plan } from '../../rdd/client.ts'
+import { omitsLineage, type Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
@@ -7,12 +7,15 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 /** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.7.0, so they need 6. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 6, 3: 6 }
 
+/** The mesh version from which a plan may omit lineage. */
+export const OMITTED_LINEAGE_SINCE = 7
+
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
  * older clients must be able to decode a stored plan to resume its job.
  */
-export function meshVersionFor({ version }: Plan): number {
-  return PLANS_SINCE[version]
+export function meshVersionFor(plan: Plan): number {
+  return omitsLineage(plan) ? OMITTED_LINEAGE_SINCE : PLANS_SINCE[plan.version]
 }
 
 /**
@@ -29,13 +32,24 @@ export class VersionGate {
     this.#access = access
   }
 
+  /** For a feature that a plan can do without. It does not wait for the version to rise. */
+  async supports(needed: number, options: AbortOptions): Promise<boolean> {
+    if (this.#version < needed) await this.#ask(options)
+    return this.#version >= needed
+  }
+
+  async #ask({ signal }: AbortOptions): Promise<VersionStatus> {
+    this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
+    const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
+    this.#version = Math.max(this.#version, status.version)
+    return status
+  }
+
   /** @throws TOO_OLD */
   async admit(needed: number, { signal }: AbortOptions): Promise<void> {
     const untilMs = performance.now() + VERSION_GATE.waitMs
     while (this.#version < needed) {
-      this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
-      const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
-      this.#version = Math.max(this.#version, status.version)
+      const status = await this.#ask({ signal })
       if (this.#version >= needed) return
       // A silent peer soon answers or is marked down, and either may let the version rise.
       const isUndecided = status.outdated.length === 0 && status.silent.length > 0

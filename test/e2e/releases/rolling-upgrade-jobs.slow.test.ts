@@ -13,6 +13,13 @@ import {
 } from '../../support/releases/client-programs.ts'
 import { RollingUpgrade, UPGRADE_TEST_MS } from '../../support/releases/rolling-upgrade.ts'
 import { PREVIOUS, run, UP, useReleases } from '../../support/releases/use-releases.ts'
+import {
+  expectedPairs,
+  initialState,
+  iteratedWithActions,
+  SHUFFLED_STEPS,
+  sortedPairs,
+} from '../../support/rdd/loops.ts'
 import { inRotation } from '../../support/seeds.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -85,6 +92,9 @@ test(
     await upgrade.upgradeSecond()
     await expectJobs(mesh, PROGRAM, last, '/new-leader/new')
     await expectRound('new-leader', 1)
+    // The plans of a long loop omit no lineage while a peer could not decode them.
+    const state = await iteratedWithActions(initialState(client), SHUFFLED_STEPS.union)
+    expect(await sortedPairs(state)).toEqual(expectedPairs())
 
     await upgradeDuringSql(mesh, last, PROGRAM)
     await expectRound('upgraded', 1)

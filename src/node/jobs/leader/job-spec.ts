@@ -53,6 +53,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
   const runsOnce = runOnceStages(plan, stages)
+  const omitted = stages.flatMap(({ id, root }) => (plan.nodes[root]!.op === 'omitted' ? id : []))
   const where = { preferred, cachedAt, plannedAt, holders }
   const hasBroadcasts = (plan.broadcasts?.length ?? 0) > 0
   return {
@@ -68,6 +69,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
     hasBroadcasts,
     readsCheckpoint: plan.nodes.some(({ op }) => op === 'kept'),
     runsOnce,
+    ...(omitted.length > 0 && { omitted }),
     accepted,
   }
 }

@@ -13,6 +13,7 @@ import {
   asJobEvent,
   encodePlan,
   filePiece,
+  isLineageNeeded,
   JOB_EVENT_VERSION,
   jobUpdate,
   listCached,
@@ -35,7 +36,7 @@ import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newSessionId } from '../../run-identity.ts'
-import { meshVersionFor } from '../version-gate.ts'
+import { meshVersionFor, OMITTED_LINEAGE_SINCE } from '../version-gate.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
@@ -161,6 +162,10 @@ export class JobClient implements JobRunner {
     return { [Symbol.dispose]: () => this.#listeners.delete(listener) }
   }
 
+  acceptsOmittedLineage(options: AbortOptions): Promise<boolean> {
+    return this.#submitter.gate.supports(OMITTED_LINEAGE_SINCE, options)
+  }
+
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
@@ -220,7 +225,7 @@ export class JobClient implements JobRunner {
       if (this.#jobs.size === 0) this.#lease.unref()
       this.#closer.add(job, complete)
       const settled: JobEvent = { ...stamp(job), type: 'settled' }
-      if (failure !== undefined) settled.error = pickError(failure)
+      if (failure !== undefined && !isLineageNeeded(failure)) settled.error = pickError(failure)
       if (job.progress !== undefined) settled.progress = job.progress
       this.#emit(settled)
     }
