@@ -29,6 +29,7 @@ export {
 } from './syntax/closure-traits.ts'
 export { isGenerator, mayWait } from './syntax/may-wait.ts'
 export { statelessFunction } from './syntax/stateless.ts'
+export { reusableSource } from './syntax/reusable-source.ts'
 export { returnsCollection } from './syntax/sync-result.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
 export type { Comparison, RowCondition } from './analysis/row-condition.ts'

@@ -1,4 +1,5 @@
 import vm from 'node:vm'
+import { factories } from '../../rows/codec/factory-cache.ts'
 import type { Capture, FunctionNode } from '../closure-graph.ts'
 import { functionSource } from '../syntax/function-source.ts'
 import { threadPackages } from '../packages/packages.ts'
@@ -34,11 +35,13 @@ interface Built {
  * Compiles one captured function for the deserializer. Each gets its own script, so that it shares no V8 type feedback
  * with others, and its original position, for stack traces. A captured variable becomes a `const`, which V8 can fold,
  * or a `let` if it is assigned or its value is not built yet.
+ * @param step Functions with this name and the same text and position reuse one script, and have their own variables.
  */
 export function buildFunction(
   node: FunctionNode & { helpers?: ReadonlyMap<string, unknown> },
   id: number,
   values: ReadonlyMap<Capture, unknown>,
+  step?: string,
 ): Built {
   const given = freshName('$c', node)
   const held: unknown[] = []
@@ -76,7 +79,8 @@ export function buildFunction(
     lineOffset: node.location.line - 1,
     columnOffset: node.location.column - 1 - prefix.length - before.length,
   }
-  const factory: unknown = new vm.Script(text, place ?? { filename: 'closure' }).runInThisContext()
+  const compile = (): unknown => new vm.Script(text, place ?? { filename: 'closure' }).runInThisContext()
+  const factory = step === undefined ? compile() : factories.get(JSON.stringify([step, place, text]), compile)
   if (typeof factory !== 'function') throw new TypeError('text that ends its own wrapping')
   const [first, ...assigns] = factory(held) as [unknown, ...Assign[]]
   const made = node.form === 'method' ? methodOf(first) : first

@@ -41,7 +41,10 @@ export interface DeserializeContext {
   links?: ClosureLinks | undefined
   /** The shared values built so far. This closure adds its own. @default nothing is shared */
   state?: CapturedState
-  /** A name unique in the thread. It enables `withQuickParsing`, so set it only if no user code sees the function. */
+  /**
+   * Functions with the same name here share their compiled code. It also enables `withQuickParsing`, so set it only if no
+   * user code sees the function.
+   */
   step?: string
 }
 
@@ -301,7 +304,7 @@ class Deserializer {
     this.#inProgress.delete(id)
     // A captured value may have forced this function to be built already.
     if (this.#built.has(id)) return this.#built.get(id)
-    const { made, assigns } = buildFunction(this.#rewritten(id, node), id, values)
+    const { made, assigns } = buildFunction(this.#rewritten(id, node), id, values, this.#context.step)
     this.#register(id, made, () => this.#fillFunction(made, node))
     for (const [capture, assign] of assigns) this.#await(capture, assign)
     for (const assign of this.#waiting.get(id) ?? []) assign(made)

@@ -43,11 +43,11 @@ type Node<Op extends PlanNode['op']> = Extract<PlanNode, { op: Op }>
 
 /** The consumer of a branch: a sink and its state. */
 export interface Destination<State> {
-  /** The sink's name. Together with the branch's path it names the compiled pipeline. */
+  /** The sink's name. Together with the branch's path it identifies the pipeline in its stage. */
   name: string
   /** Makes the code of the sink when the pipeline is compiled. */
   sink: () => SinkCode
-  /** All that the sink's code depends on, as plain data. Stages with equal steps and signatures share a pipeline. */
+  /** All that the sink's code and `lastStep` depend on, as plain data. @default `name` */
   signature?: unknown
   state: State
   hooks?: SinkHooks
@@ -105,14 +105,19 @@ export class BranchRunner {
     source: BlockSource,
     destination: Destination<State>,
   ): Promise<void> {
-    const { name, sink, signature, state, hooks } = destination
-    const shape = this.#shapeOf(branch)
-    const make = (unique: string): Pipeline<State> =>
-      new Pipeline<State>(shape, this.#stepsInto(branch, destination), sink(), unique)
-    const share = (unique: string): Pipeline<State> =>
-      this.#functions.shared([shape, branch.steps, signature, this.#mayReuse(branch)], () => make(unique))
-    const pipeline = this.#functions.once(`${branch.path} ${name}`, signature === undefined ? make : share)
+    const { name, sink, signature = name, state, hooks } = destination
+    const pipeline = this.#functions.pipeline(
+      `${branch.path} ${name}`,
+      () => this.#signatureOf(branch, signature),
+      code => new Pipeline<State>(this.#shapeOf(branch), this.#stepsInto(branch, destination), sink(), code),
+    )
     await pipeline.run(source, state, this.#task, hooks, branch.indexes)
+  }
+
+  /** The leaf's call site stands for the shape of its rows. */
+  #signatureOf(branch: Branch, sink: unknown): unknown {
+    const leaf = operatorName(nodeOf(this.#task.plan, branch.leaf))
+    return [leaf, this.#shapeOf(branch), branch.steps, this.#mayReuse(branch), sink]
   }
 
   /**
@@ -132,7 +137,7 @@ export class BranchRunner {
       await this.#driveFrom(branch, source, destination)
       return true
     }
-    const { name, sink, state, hooks, lines } = destination
+    const { name, sink, signature = name, state, hooks, lines } = destination
     if (lines !== undefined && takesValues(branch)) {
       for (const slice of sorted.sort.sorted(check, { newline: true })) {
         this.#task.countRead(slice.count)
@@ -140,10 +145,14 @@ export class BranchRunner {
       }
       return true
     }
-    const pipeline = this.#functions.once(`${branch.path} sorted ${name}`, unique => {
-      const steps = this.#stepsInto({ ...branch, steps: rest }, destination)
-      return new Pipeline<State>({ kind: 'pairs' }, steps, sink(), unique)
-    })
+    const pipeline = this.#functions.pipeline(
+      `${branch.path} sorted ${name}`,
+      () => this.#signatureOf(branch, ['sorted', signature]),
+      code => {
+        const steps = this.#stepsInto({ ...branch, steps: rest }, destination)
+        return new Pipeline<State>({ kind: 'pairs' }, steps, sink(), code)
+      },
+    )
     const blocks = sortedPairs(sorted.sort, check)
     await pipeline.run({ kind: 'blocks', blocks }, state, this.#task, hooks, branch.indexes)
     return true
@@ -154,11 +163,11 @@ export class BranchRunner {
     branch: Branch,
     name: string,
     result: ResultRows,
-    lastStep?: () => ResolvedStep,
+    last?: Pick<Destination<EncoderState>, 'lastStep' | 'signature'>,
   ): Promise<void> {
     const hooks = this.encoderHooks(branch, result)
     const state: EncoderState = { encoder: result.encoder }
-    await this.drive(branch, { name, sink: () => encoderSink, state, hooks, lastStep, holds: 'rows' })
+    await this.drive(branch, { name, sink: () => encoderSink, state, hooks, ...last, holds: 'rows' })
   }
 
   encoderHooks(branch: Branch, result: ResultRows): SinkHooks {
@@ -310,7 +319,6 @@ export class BranchRunner {
     const state: EncoderState = { encoder }
     await this.drive(branch, {
       name: 'cache',
-      signature: 'cache',
       sink: () => encoderSink,
       state,
       hooks,
@@ -348,11 +356,10 @@ export class BranchRunner {
       return aggregatorOf(node.combine, ref => this.#functions.resolve(ref))
     })
     return this.#aggregated({ operator, aggregator }, async (state, hooks) => {
-      const pipeline = this.#functions.once(`merge ${id}`, unique =>
-        this.#functions.shared(
-          ['merge', operator, node.combine],
-          () => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), unique),
-        ),
+      const pipeline = this.#functions.pipeline(
+        `merge ${id}`,
+        () => ['merge', operator, node.combine],
+        code => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), code),
       )
       await pipeline.run(source, state, this.#task, hooks)
     })
@@ -389,11 +396,12 @@ export class BranchRunner {
     const branch = branchOf(this.#task.plan, node, partition)
     const isAhead =
       opensAhead && this.#functions.once(`${branch.path} has state`, () => hasState(this.#task.plan, branch))
-    const pipeline = this.#functions.once(
+    const pipeline = this.#functions.pipeline(
       `${branch.path} pull${isAhead ? ' ahead' : ''}`,
-      (unique): PullPipeline => {
+      () => this.#signatureOf(branch, ['pull', isAhead && branch.path]),
+      (code): PullPipeline => {
         const steps = resolveSteps(branch, { task: this.#task, functions: this.#functions, isAhead })
-        return new Pipeline(this.#shapeOf(branch), steps, yieldSink, unique)
+        return new Pipeline(this.#shapeOf(branch), steps, yieldSink, code)
       },
     )
     return await pipeline.pull(await this.#open(branch, { isAhead }), this.#task, branch.indexes)

@@ -139,7 +139,7 @@ export function builtinModel(name: string): BuiltinFactory | undefined {
 /**
  * Resolves a function reference of a plan.
  * @param deserialize Returns the function of a closure, possibly a new one for each call.
- * @param name Names the recompiled builtins. Unique in the thread.
+ * @param name Recompiled builtins with the same name share their code.
  */
 export function resolveFunction(ref: FunctionRef, deserialize: (ref: ClosureRef) => Fn, name: string): Fn {
   if (ref.kind === 'closure') return deserialize(ref)

@@ -64,7 +64,7 @@ export class Pipeline<State, Result = number> {
   readonly #breakers: PipelineBreaker[] = []
   readonly #last: Loop<State, Result>
 
-  /** @param name Unique in the thread. */
+  /** @param name Pipelines with the same name share their compiled code. */
   constructor(source: SourceShape, steps: readonly ResolvedStep[], sink: SinkCode, name: string) {
     let shape = source
     let fused: FusedStep[] = []

@@ -104,7 +104,10 @@ export class TaskRun {
         return this.#forEach(branch, action.fn)
       case 'partition':
         if (isBuiltin(action.fn, 'countValues')) return encoder.append(await this.#occurrences(branch))
-        return this.#runner.encode(branch, name, result, () => this.#wholePartition(action.fn))
+        return this.#runner.encode(branch, name, result, {
+          signature: action,
+          lastStep: () => this.#wholePartition(action.fn),
+        })
       case 'saveText':
         return encoder.append(await this.#save(branch, 'saveText', textSink))
       case 'saveBytes':
@@ -141,7 +144,13 @@ export class TaskRun {
       return { op: 'stream', fn, operator: 'forEach' }
     }
     const state: CountState = { count: 0 }
-    await this.#runner.drive(branch, { name: 'forEach', sink: () => countSink, state, lastStep })
+    await this.#runner.drive(branch, {
+      name: 'forEach',
+      signature: ['forEach', ref],
+      sink: () => countSink,
+      state,
+      lastStep,
+    })
   }
 
   async #take(branch: Branch, count: number, result: ResultRows): Promise<void> {

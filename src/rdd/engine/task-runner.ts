@@ -2,11 +2,12 @@ import { crc32 } from 'node:zlib'
 import { deserializeClosure, type DeserializeContext } from '../../closure/index.ts'
 import { declareClass, isDeclared, useClasses, writeForOlderReaders } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
-import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
+import { sessionOf, type TaskInput, type TaskOutcome, type TaskPorts } from '../plan/task.ts'
 import type { CallTimes } from '../shared/call-times.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
 import { CallTracker } from '../task/call-tracker.ts'
 import { ENGINE } from '../task/config.ts'
+import { CodeNames, type CodeUse } from './code-names.ts'
 import { loadModules, type LoadedModules } from './job-modules.ts'
 import { hiddenClassAnchors } from './hidden-class-anchors.ts'
 import { StageFunctions, type JobCode, CodeCache } from './stage-functions.ts'
@@ -23,13 +24,13 @@ export interface TaskRunnerOptions {
   fragmentSource?: FragmentSource | undefined
 }
 
-type Job = Omit<JobCode, 'plan'> & {
+type Job = Omit<JobCode, 'plan' | 'names' | 'uses'> & {
   shared: WorkerVariables
   setups: JobSetups | undefined
   calls?: CallTracker
 }
 
-/** Numbers the runners of a thread, so that no two generate identical source for a loop. */
+/** Numbers the runners of a thread, so that no two share the code of a loop. */
 let runners = 0
 
 /**
@@ -43,6 +44,7 @@ export class TaskRunner {
   readonly #deserialize: (closure: Uint8Array, context: DeserializeContext) => Function
   readonly #fragmentSource: FragmentSource | undefined
   readonly #jobs = new Map<string, Job>()
+  readonly #names = new CodeNames()
   readonly #setups = new SetupCache()
   readonly #modules = new Map<string, Promise<LoadedModules | undefined>>()
   /** The job for which the module variables were last set. */
@@ -74,9 +76,11 @@ export class TaskRunner {
     const { shared } = job
     const tracker = input.tracking && (job.calls ??= new CallTracker())
     using _tracking = tracker?.track(input, ports)
+    const uses = new Set<CodeUse>()
+    const startMs = threadMs()
     const functions = new StageFunctions(
-      { ...job, plan, tracker },
-      `${this.#number}:${jobKey}:${input.id.stage}`,
+      { ...job, plan, tracker, names: this.#names, uses },
+      String(input.id.stage),
     )
     using remote =
       plan.remote && (await import('../io/remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
@@ -99,10 +103,15 @@ export class TaskRunner {
     } finally {
       writeForOlderReaders(false)
       context.close()
+      const processorMs = threadMs() - startMs
+      for (const use of uses) {
+        use.records += context.metrics.recordsRead
+        use.processorMs += processorMs
+      }
     }
   }
 
-  /** Drops what was compiled for the job. */
+  /** Drops the job's functions, with all that they have captured. */
   endJob(jobKey: string): void {
     this.#jobs.get(jobKey)?.setups?.end()
     this.#jobs.delete(jobKey)
@@ -131,6 +140,7 @@ export class TaskRunner {
       const shared = new WorkerVariables(plan)
       const setups = this.#setups.ofJob(plan, shared, this.#deserialize)
       job = {
+        program: `${this.#number}:${sessionOf(jobKey)}`,
         code: new CodeCache(ENGINE.pipelinesMax),
         states: new Map(),
         shared,
@@ -145,6 +155,11 @@ export class TaskRunner {
     }
     return job
   }
+}
+
+function threadMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1_000
 }
 
 /** The requester warns before it repeats slow calls. */

@@ -31,6 +31,10 @@ export const ENGINE = {
   radixKeysMin: 16_384,
   /** Characters of saved text that are encoded at once. */
   saveChunkChars: 64 * 1024,
+  /** A pipeline is compiled anew if its tasks in this worker read more records the last time. */
+  reusedCodeRecordsMax: 4_000_000,
+  /** The same for their processor time. */
+  reusedCodeMsMax: 1_000,
   /** Compiled pipelines cached per job. At the limit, the job's cache is cleared. */
   pipelinesMax: 1024,
 } as const

@@ -1,11 +1,12 @@
 import { compileFunction } from 'node:vm'
+import { factories } from './factory-cache.ts'
 
 /** The file names of generated code begin with this in stack frames. Error reports leave such frames out. */
 export const GENERATED_FILE = 'shoal-generated:'
 
 /**
- * Compiles generated code. V8 shares type feedback between identical sources, so the name is appended to keep copies
- * apart.
+ * Compiles generated code, or returns the function that was compiled for the same name and text. V8 shares type feedback
+ * between identical sources, so the name is appended to keep the copies of different names apart.
  * @param name Also appears in stack traces and profiles.
  */
 export function generateFunction(
@@ -14,7 +15,6 @@ export function generateFunction(
   name: string,
 ): (...values: never[]) => unknown {
   const text = `${body}\n//${name.replaceAll(/[\r\n\u2028\u2029]/g, ' ')}`
-  return compileFunction(text, parameters, { filename: `${GENERATED_FILE}${name}` }) as (
-    ...values: never[]
-  ) => unknown
+  const compile = (): Function => compileFunction(text, parameters, { filename: `${GENERATED_FILE}${name}` })
+  return factories.get(`(${parameters.join()})${text}`, compile) as (...values: never[]) => unknown
 }

@@ -10,8 +10,8 @@ import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
  *
  *     return function(block,p,state){const a=block.a;…;for(;i<e;i++){const x0=a[i];if(f0(x0)){const x1=f1(x0);n++;}}…}
  *
- * The loop calls functions of the user by reference. Each pipeline has a copy of the loop to itself: one whose type
- * feedback comes from several jobs runs at a third of the speed.
+ * The loop calls functions of the user by reference. Pipelines of other functions have their own copy of the loop: one
+ * that has called many different functions runs at a third of the speed.
  */
 
 /**
@@ -20,7 +20,7 @@ import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
  */
 export type Loop<State, Result = number> = (block: Block, position: number, state: State) => Result
 
-/** @param name Unique in the thread. */
+/** @param name Loops with the same name and text share their compiled code. */
 export function compileLoop<State, Result = number>(spec: LoopSpec, name: string): Loop<State, Result> {
   const needs = flatMapDeclarations(spec)
   const parts = { ...spec.sink.parts, ...needs.parts }

@@ -1,0 +1,49 @@
+import type { AnyNode } from 'acorn'
+import { orUndefined } from '../../base/fallbacks.ts'
+import { getOrInsert, setBounded } from '../../base/maps.ts'
+import { decodeClosure } from '../closure-codec.ts'
+import type { FunctionNode } from '../closure-graph.ts'
+import { childrenOf, parseProgram } from './simple-syntax.ts'
+
+const REMEMBERED_MAX = 256
+
+/** Each stage of a job may ask about the same closure again. */
+const sources = new WeakMap<Uint8Array, { text: string | undefined }>()
+/** By source text, which each iteration of a loop has again. */
+const constructs = new Map<string, boolean>()
+
+/**
+ * The text of all functions of a closure, without the values that they capture.
+ * @returns Undefined if it defines a class or a constructor. Its instances have new hidden classes in each copy of the
+ * closure, and code that has seen those of several copies is slower than new code.
+ */
+export function reusableSource(closure: Uint8Array): string | undefined {
+  return getOrInsert(sources, closure, () => {
+    // Deserialization reports a damaged closure.
+    const nodes = orUndefined(() => decodeClosure(closure).nodes) ?? []
+    const functions = nodes.filter(node => node.kind === 'function')
+    const hasOwnPrototypes = nodes.some(node => 'proto' in node && node.proto?.kind === 'node')
+    if (hasOwnPrototypes || functions.some(mayConstruct)) return { text: undefined }
+    return { text: functions.map(({ source }) => source).join('\n') }
+  }).text
+}
+
+function mayConstruct({ source, form }: FunctionNode): boolean {
+  const text = form === 'method' ? `({${source}})` : `(${source})`
+  let may = constructs.get(text)
+  if (may === undefined) {
+    const program = parseProgram(text)
+    may = program === undefined || hasClassOrThis(program)
+    setBounded(constructs, text, may, REMEMBERED_MAX)
+  }
+  return may
+}
+
+function hasClassOrThis(root: AnyNode): boolean {
+  const nodes = [root]
+  for (const node of nodes) {
+    if (node.type === 'ClassBody' || node.type === 'ThisExpression') return true
+    for (const child of childrenOf(node)) nodes.push(child)
+  }
+  return false
+}
