@@ -106,6 +106,8 @@ export let environmentOf: (context: DatasetContext) => DatasetEnvironment
 export class DatasetContext {
   readonly #environment: DatasetEnvironment
   readonly #variables: SharedVariables
+  /** The option `defaultPartitions`, if the program has set it. */
+  readonly #namedPartitions: number | undefined
 
   static {
     checkOptionsOf(DatasetContext.prototype, CONTEXT_OPTIONS, context => context.#environment.onWarning)
@@ -123,6 +125,7 @@ export class DatasetContext {
       maxClosureBytes,
       globals,
     } = options
+    this.#namedPartitions = options.defaultPartitions
     const onWarning = unlessMuted(options.onWarning ?? emitWarning)
     this.#variables = new SharedVariables({
       onWarning,
@@ -163,7 +166,7 @@ export class DatasetContext {
     takeUndeclared()
     const lineage = sources.parallelize(data, numSlices ?? this.#environment.defaultPartitions)
     this.#variables.warnOfUndeclared(takeUndeclared())
-    return this.#made(lineage)
+    return this.#made(lineage, numSlices)
   }
 
   /**
@@ -183,7 +186,10 @@ export class DatasetContext {
     options: AbortOptions = {},
   ): Promise<RDD<T>> {
     const { files, defaultPartitions } = this.#environment
-    return this.#made(await sources.fromAsync(source, numSlices ?? defaultPartitions, files, options))
+    return this.#made(
+      await sources.fromAsync(source, numSlices ?? defaultPartitions, files, options),
+      numSlices,
+    )
   }
 
   /**
@@ -205,7 +211,10 @@ export class DatasetContext {
    */
   range(start: number, end?: number, step = 1, numSlices?: number): RDD<number> {
     const [from, to] = end === undefined ? [0, start] : [start, end]
-    return this.#made(sources.range(from, to, step, numSlices ?? this.#environment.defaultPartitions))
+    return this.#made(
+      sources.range(from, to, step, numSlices ?? this.#environment.defaultPartitions),
+      numSlices,
+    )
   }
 
   /**
@@ -220,7 +229,8 @@ export class DatasetContext {
    * await mesh.textFile('/in/poem.txt').collect() // → [ 'one fish', 'two fish' ]
    */
   textFile(path: string | readonly string[], options?: number | TextFileOptions): RDD<string> {
-    return this.#made(sources.textFile(path, textOptions(options), this.#textPartitions))
+    const given = textOptions(options)
+    return this.#made(sources.textFile(path, given, this.#textPartitions), given.minPartitions)
   }
 
   /**
@@ -237,7 +247,7 @@ export class DatasetContext {
   ): RDD<Pair<string, string>> {
     const given = textOptions(options ?? {})
     const partitions = given.minPartitions ?? this.#environment.defaultPartitions
-    return this.#made(sources.wholeFiles('wholeTextFiles', path, partitions, given))
+    return this.#made(sources.wholeFiles('wholeTextFiles', path, partitions, given), given.minPartitions)
   }
 
   /**
@@ -251,7 +261,7 @@ export class DatasetContext {
    */
   binaryFiles(path: string | readonly string[], minPartitions?: number): RDD<Pair<string, Uint8Array>> {
     const partitions = minPartitions ?? this.#environment.defaultPartitions
-    return this.#made(sources.wholeFiles('binaryFiles', path, partitions))
+    return this.#made(sources.wholeFiles('binaryFiles', path, partitions), minPartitions)
   }
 
   /**
@@ -331,7 +341,8 @@ export class DatasetContext {
    * await mesh.jsonLines<{ id: number }>('/in/users.jsonl').collect() // → [ { id: 1 }, { id: 2 } ]
    */
   jsonLines<T = unknown>(path: string | readonly string[], options?: number | JsonLinesOptions): RDD<T> {
-    return this.#made(sources.jsonLines(path, textOptions(options), this.#textPartitions))
+    const given = textOptions(options)
+    return this.#made(sources.jsonLines(path, given, this.#textPartitions), given.minPartitions)
   }
 
   /**
@@ -505,7 +516,9 @@ export class DatasetContext {
     return Math.min(this.#environment.defaultPartitions, TEXT_PARTITIONS_MIN)
   }
 
-  #made<T>(lineage: Lineage): RDD<T> {
+  /** @param partitions The number that the program has given for this source. */
+  #made<T>(lineage: Lineage, partitions = this.#namedPartitions): RDD<T> {
+    lineage.marks.namedPartitions = partitions
     return new RDD(this.#environment, lineage)
   }
 }

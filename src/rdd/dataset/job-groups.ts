@@ -21,6 +21,7 @@ import { RepeatedReads } from './repeated-reads.ts'
 import { subjectOf } from './job-subjects.ts'
 import { CallWarnings } from './calls/call-warnings.ts'
 import { CopyJobs } from './calls/copy-jobs.ts'
+import { watchIdleWorkers } from './calls/idle-workers.ts'
 
 /** A plan with its job's labels, which are not part of the encoded plan. */
 export type LabelledPlan = Plan & { labels: JobLabels }
@@ -71,7 +72,7 @@ export class JobGroups implements JobRunner {
     this.#runner = runner
     this.#variables = variables
     this.copies = new CopyJobs(text => variables.warn(text))
-    this.calls = new CallWarnings(runner, variables)
+    this.calls = new CallWarnings(variables)
     this.repeatedReads = new RepeatedReads(runner, text => variables.warn(text))
     this.drops = new DropTracker({ run: (plan, options) => this.#runCalls(plan, options) }, variables)
   }
@@ -122,8 +123,14 @@ export class JobGroups implements JobRunner {
     )
   }
 
-  #runChecked(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
-    return this.repeatedReads.run(plan, checked => this.#runOptimized(checked, options))
+  async *#runChecked(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
+    using idle = watchIdleWorkers(plan, {
+      workerCount: async abort => (await this.#runner.workerCount?.(abort)) ?? 0,
+      isCached: node => this.repeatedReads.isCached(node),
+      warn: (topic, text) => this.calls.warnOnce(topic, text),
+    })
+    const watched = { ...options, onProgress: idle.onProgress }
+    yield* this.repeatedReads.run(plan, checked => this.#runOptimized(checked, watched))
   }
 
   /** The drop tracker's own scans have no labels, and run as they are. */

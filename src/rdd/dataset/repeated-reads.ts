@@ -90,6 +90,11 @@ export class RepeatedReads {
     }
   }
 
+  /** Whether an earlier job has cached the node. */
+  isCached(node: PlanNode): boolean {
+    return node.cached && this.#isStored(node)
+  }
+
   #isStored(node: PlanNode): boolean {
     return isKept(node) && this.#computed.has(node.fingerprint)
   }

@@ -142,6 +142,12 @@ export function ownersByFingerprint(plan: Plan): Map<string, RddMarks[]> {
   return found
 }
 
+/** Whether the program has chosen the number of a node's partitions. */
+export function isPartitionCountNamed(plan: Plan, { fingerprint }: PlanNode): boolean {
+  const frozen = origins.get(plan.closures)?.frozen ?? []
+  return frozen.some(node => node.fingerprint === fingerprint && node.isPartitionCountNamed)
+}
+
 /** The nodes of one of the plan's closures that are declared pure. */
 export function pureNodesOf(plan: Plan, closureId: number): readonly number[] {
   return origins.get(plan.closures)?.closures[closureId]?.pureNodes ?? []

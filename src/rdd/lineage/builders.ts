@@ -14,9 +14,9 @@ import {
 /** Builders of single lineage nodes, from which operators are composed. `label` is the operator's public name. */
 
 /** The fields that every new node has: its label, its call site and empty *marks* (its mutable attributes). */
-export function origin(label: string): Pick<Lineage, 'label' | 'at' | 'marks'> {
+export function origin(label: string, namedPartitions?: number): Pick<Lineage, 'label' | 'at' | 'marks'> {
   const at = callSite()
-  return { label, ...(at !== undefined && { at }), marks: { cachedAs: new Set() } }
+  return { label, ...(at !== undefined && { at }), marks: { cachedAs: new Set(), namedPartitions } }
 }
 
 /** Lets an internal node merge with others of equal content and parents, such as the same step of two queries. */
@@ -48,11 +48,11 @@ export function steps(
 }
 
 export function combined(parent: Lineage, label: string, by: Partitioning, combine: LineageCombine): Lineage {
-  return { op: 'combine', ...origin(label), parent, by, combine }
+  return { op: 'combine', ...origin(label, by.partitions), parent, by, combine }
 }
 
 export function cogrouped(parents: readonly Lineage[], label: string, by: Partitioning): Lineage {
-  return { op: 'cogroup', ...origin(label), parents, by }
+  return { op: 'cogroup', ...origin(label, by.partitions), parents, by }
 }
 
 export function zipped(parents: readonly Lineage[], label: string, fn: LineageFn): Lineage {

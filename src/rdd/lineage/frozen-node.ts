@@ -26,6 +26,8 @@ export interface RddMarks {
   cachedAs: Set<string>
   /** For a persisted RDD: the node that its first action froze. */
   snapshot?: Snapshot
+  /** The number of partitions that the program has asked for, if any. */
+  namedPartitions?: number | undefined
   /** For a Delta table: the log's statistics, by file index. They stay at the requester. */
   statistics?: (file: number, field: string) => FieldStatistics | undefined
   /** For a query that only scans stored files. */
@@ -100,6 +102,8 @@ export interface FrozenNode {
   readonly serial: number
   /** The number of nodes on the longest path to it from a source. */
   readonly depth: number
+  /** The program has named its number of partitions, for it or for the ancestors from which it takes that number. */
+  readonly isPartitionCountNamed: boolean
   /** It, or something that it is computed from, runs a function or a command of the user. */
   readonly runsUserCode: boolean
   /** Computing it runs `mapAsync`, `flatMapAsync` or `mapBatches` in the same stage. */
@@ -143,10 +147,17 @@ export function frozenNode(
     at,
     serial: ++serials,
     depth: 1 + parents.reduce((most, { depth }) => Math.max(most, depth), 0),
+    isPartitionCountNamed: marks.namedPartitions === draft.partitions || inheritsNamedCount(draft, parents),
     runsUserCode,
     makesCalls,
     owners: new Set(),
   }
+}
+
+function inheritsNamedCount({ op, partitions }: Draft, parents: readonly FrozenNode[]): boolean {
+  const named = parents.filter(parent => parent.isPartitionCountNamed)
+  if (op === 'union' || op === 'cartesian') return named.length === parents.length
+  return named.some(({ draft }) => draft.partitions === partitions)
 }
 
 /** Equal for a node and its stored copies, so that shuffles and caches downstream are reused with or without these. */

@@ -6,7 +6,6 @@ import { closureRefs, parentIds } from '../../plan/plan-graph.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
 import { callTimesIn } from '../../shared/call-times.ts'
 import type { SharedVariables } from '../../shared/shared-variables.ts'
-import { watchIdleWorkers } from './idle-workers.ts'
 import { pendingWork, type NodeWork } from './pending-work.ts'
 
 /**
@@ -30,9 +29,8 @@ interface History {
   times?: { calls: number; totalMs: number }
 }
 
-/** Warns before a job repeats slow calls or makes all calls for a preview, and while its calls leave workers idle. */
+/** Warns before a job repeats slow calls or makes all calls for a preview. */
 export class CallWarnings {
-  readonly #runner: Pick<JobRunner, 'workerCount'>
   readonly #variables: SharedVariables
   /** These two are by fingerprint. */
   readonly #histories = new Map<string, History>()
@@ -40,8 +38,7 @@ export class CallWarnings {
   /** An operator in a loop gets each warning once. */
   readonly #topics = new Map<string, true>()
 
-  constructor(runner: Pick<JobRunner, 'workerCount'>, variables: SharedVariables) {
-    this.#runner = runner
+  constructor(variables: SharedVariables) {
     this.#variables = variables
   }
 
@@ -54,8 +51,7 @@ export class CallWarnings {
     }
     const record = (updates: Uint8Array | undefined): void => this.#recordTimes(plan, calling, updates)
     using _maps = this.#variables.watchMapUpdates(record)
-    using idle = watchIdleWorkers(plan, calling, this.#runner, (topic, text) => this.#warn(topic, text))
-    for await (const partial of run(plan, { ...options, onProgress: idle.onProgress })) {
+    for await (const partial of run(plan, options)) {
       record(partial.updates)
       yield partial
     }
@@ -72,7 +68,7 @@ export class CallWarnings {
       if (node.op !== 'shuffle') for (const parent of parentIds(node)) repeated.add(parent)
       if (!isCalling(node) || !isSlow(plan, id, this.#histories.get(node.fingerprint))) continue
       const operator = operatorAt(node)
-      this.#warn(
+      this.warnOnce(
         `repeat ${operator}`,
         `a detached job calls ${operator} again for each branch that reads its rows: to make each call only once, ${REMEDIES.detached}`,
       )
@@ -89,7 +85,7 @@ export class CallWarnings {
     if (history === undefined || !partitions.values().some(each => history.partitions.has(each))) return
     if (!isSlow(plan, id, history)) return
     const operator = operatorAt(plan.nodes[id]!)
-    this.#warn(
+    this.warnOnce(
       `repeat ${operator}`,
       `${operator} is about to repeat the calls that an earlier job has made: to make each only once, ${remedy}`,
     )
@@ -98,14 +94,14 @@ export class CallWarnings {
   #warnOfPreview(plan: Plan, id: NodeId): void {
     if (!isSlow(plan, id, this.#histories.get(plan.nodes[id]!.fingerprint), 0)) return
     const operator = operatorAt(plan.nodes[id]!)
-    this.#warn(
+    this.warnOnce(
       `preview ${operator}`,
       `${operator} is about to be called for all rows, because a query computes its whole RDD, even to show a few rows or its plan: ` +
         `to make few calls, use await rdd.take(3), or mesh.parallelize(await rdd.take(3)).toDF()`,
     )
   }
 
-  #warn(topic: string, text: string): void {
+  warnOnce(topic: string, text: string): void {
     if (this.#topics.has(topic)) return
     setBounded(this.#topics, topic, true, REMEMBERED_MAX)
     this.#variables.warn(text)

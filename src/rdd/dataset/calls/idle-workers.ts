@@ -1,19 +1,33 @@
 import { counted } from '../../../base/units.ts'
-import { operatorAt } from '../../plan/calls.ts'
+import { isPartitionCountNamed } from '../../lineage/assemble-plan.ts'
+import { isCalling, operatorAt } from '../../plan/calls.ts'
 import type { JobRunner, RunOptions } from '../../plan/job-runner.ts'
-import type { Plan } from '../../plan/plan.ts'
+import { closureRefs, parentIds } from '../../plan/plan-graph.ts'
+import type { Plan, PlanNode } from '../../plan/plan.ts'
 import { planStages } from '../../plan/planner.ts'
-import type { NodeWork } from './pending-work.ts'
+import type { Stage } from '../../plan/task.ts'
 
-/** How long a stage with calls runs before it is worth more tasks. */
+/** How long a stage runs before it is worth more tasks. */
 const WARN_AFTER_MS = 30_000
 
-/** Warns of a long stage that makes calls in fewer tasks than the mesh has workers. Partitions are cut by bytes, not by work. */
+export interface IdleWorkerPorts extends Pick<JobRunner, 'workerCount'> {
+  /** Whether an earlier job has cached the node. */
+  isCached(node: PlanNode): boolean
+  warn(topic: string, text: string): void
+}
+
+interface Advice {
+  operator: string
+  remedy(workers: number): string
+}
+
+/**
+ * Warns of a long stage that runs the program's functions in fewer tasks than the mesh has workers. Partitions are cut by
+ * bytes, not by work.
+ */
 export function watchIdleWorkers(
   plan: Plan,
-  calling: readonly NodeWork[],
-  runner: Pick<JobRunner, 'workerCount'>,
-  warn: (topic: string, text: string) => void,
+  ports: IdleWorkerPorts,
 ): Disposable & Required<Pick<RunOptions, 'onProgress'>> {
   const timers = new Map<number, NodeJS.Timeout>()
   const stop = new AbortController()
@@ -21,17 +35,15 @@ export function watchIdleWorkers(
     const stage = planStages(plan)[stageId]
     // Only some workers can run a stage that needs resources.
     if (stage === undefined || stage.resources !== undefined) return
-    const work = calling.find(({ roots }) => roots.has(stage.root))
-    if (work === undefined) return
+    const advice = adviceFor(plan, stage, computedNodes(plan, stage, ports))
+    if (advice === undefined) return
     const tasks = plan.nodes[stage.root]!.partitions
-    const workers = (await runner.workerCount?.({ signal: stop.signal })) ?? 0
+    const workers = (await ports.workerCount?.({ signal: stop.signal })) ?? 0
     if (tasks >= workers || stop.signal.aborted) return
-    const node = plan.nodes[work.id]!
-    const where = node.partitions > tasks ? 'in place of the coalesce() after it' : 'before it'
-    warn(
-      `idle ${operatorAt(node)}`,
-      `${operatorAt(node)} has run for ${WARN_AFTER_MS / 1_000} s in ${counted(tasks, 'task')}, but the mesh has ${workers} workers: ` +
-        `to use them all, call repartition(${workers}) ${where}`,
+    ports.warn(
+      `idle ${advice.operator}`,
+      `${advice.operator} has run for ${WARN_AFTER_MS / 1_000} s in ${counted(tasks, 'task')}, but the mesh has ${workers} workers: ` +
+        `to use them all, ${advice.remedy(workers)}`,
     )
   }
   return {
@@ -48,4 +60,62 @@ export function watchIdleWorkers(
       for (const timer of timers.values()) clearTimeout(timer)
     },
   }
+}
+
+/** The nodes that the tasks of a stage compute, parents first. */
+function computedNodes({ nodes }: Plan, { root }: Stage, ports: IdleWorkerPorts): PlanNode[] {
+  const ids = new Set([root])
+  for (const id of ids) {
+    const node = nodes[id]!
+    if (node.op !== 'shuffle' && !ports.isCached(node)) for (const parent of parentIds(node)) ids.add(parent)
+  }
+  return nodes.filter((node, id) => ids.has(id) && !ports.isCached(node))
+}
+
+/** Names the stage's first function, because more partitions there spread all that follow. */
+function adviceFor(plan: Plan, { root, sink }: Stage, computed: readonly PlanNode[]): Advice | undefined {
+  const last = plan.nodes[root]!
+  const calling = computed.findLast(isCalling)
+  if (calling !== undefined) return repartitionFor(calling, last)
+  if (isPartitionCountNamed(plan, last) || computed.some(needsItsPartitions)) return undefined
+  const first = computed.find(runsOwnFunction)
+  if (first?.op === 'shuffle')
+    return {
+      operator: operatorAt(first),
+      remedy: workers => `pass it ${workers} as the number of partitions`,
+    }
+  if (first !== undefined) return sortAdvice(first, computed) ?? repartitionFor(first, last)
+  const remedy = (workers: number): string => `call repartition(${workers}) before it`
+  if (sink.kind === 'shuffle') {
+    const shuffle = plan.nodes[sink.node]!
+    return runsOwnFunction(shuffle) ? { operator: operatorAt(shuffle), remedy } : undefined
+  }
+  const operator = `the action on ${operatorAt(last)}`
+  if (closureRefs(plan.action).length === 0) return undefined
+  return { operator, remedy: workers => `call repartition(${workers}) before the action` }
+}
+
+function repartitionFor(node: PlanNode, last: PlanNode): Advice {
+  const where = node.partitions > last.partitions ? 'in place of the coalesce() after it' : 'before it'
+  return { operator: operatorAt(node), remedy: workers => `call repartition(${workers}) ${where}` }
+}
+
+/** After a sort, `repartition` would undo the order. */
+function sortAdvice(first: PlanNode, computed: readonly PlanNode[]): Advice | undefined {
+  const sort = computed.find(node => node.op === 'shuffle' && node.by.kind === 'range')
+  if (sort === undefined) return undefined
+  const remedy = (workers: number): string =>
+    `pass ${workers} as the number of partitions to ${operatorAt(sort)}`
+  return { operator: operatorAt(first), remedy }
+}
+
+/** The functions that a query calls are left to its own warnings. */
+function runsOwnFunction(node: PlanNode): boolean {
+  if (node.op === 'shuffle') return closureRefs(node.combine).length > 0
+  return node.op === 'steps' && closureRefs(node.steps).length > 0
+}
+
+/** `zip` and `zipPartitions` would fail if one input got other partitions. A union of equal partitioners would not. */
+function needsItsPartitions(node: PlanNode): boolean {
+  return node.op === 'zip' && !(node.fn.kind === 'builtin' && node.fn.name === 'oneAfterOther')
 }

@@ -30,7 +30,7 @@ export function zipPartitions(parents: readonly [Operand, ...Operand[]], fn: Use
 export function coalesce(parent: Operand, numPartitions: number, shuffle: boolean): Lineage {
   if (shuffle) return repartition(parent, numPartitions)
   const partitions = partitionCount('coalesce', numPartitions)
-  return { op: 'coalesce', ...origin('coalesce'), parent: parent.lineage, partitions }
+  return { op: 'coalesce', ...origin('coalesce', partitions), parent: parent.lineage, partitions }
 }
 
 export function repartition(parent: Operand, numPartitions: number): Lineage {

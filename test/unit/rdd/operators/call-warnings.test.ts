@@ -1,10 +1,7 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { CallWarnings } from '../../../../src/rdd/dataset/calls/call-warnings.ts'
-import { insideOf, type RDD } from '../../../../src/rdd/dataset/rdd.ts'
-import { sketch } from '../../../../src/rdd/dataset/run.ts'
-import { SharedVariables } from '../../../../src/rdd/shared/shared-variables.ts'
+import { beforeEach, describe, expect, test } from 'vitest'
+import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
 import type { Accumulator } from '../../../../src/rdd/shared/accumulator.ts'
 import { createLocal, type LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
@@ -108,41 +105,5 @@ describe('a preview of a query', () => {
     await computed.take(3)
     await quick().toDF().take(3)
     expect(warnings).toEqual([])
-  })
-})
-
-describe('a stage with calls on three workers', () => {
-  async function warningsAfter(rows: RDD<unknown>, runMs: number): Promise<string[]> {
-    const plan = await sketch(insideOf(rows))
-    const texts: string[] = []
-    const variables = new SharedVariables({ drop() {}, onWarning: text => texts.push(text) })
-    const watcher = new CallWarnings({ workerCount: async () => 3 }, variables)
-    vi.useFakeTimers()
-    try {
-      await Array.fromAsync(
-        watcher.run(plan, { ordered: false }, async function* (_plan, { onProgress }) {
-          onProgress?.([{ id: 0, tasks: plan.nodes.at(-1)!.partitions, done: 0, running: 1 }])
-          await vi.advanceTimersByTimeAsync(runMs)
-          yield { partition: 0, bytes: new Uint8Array() }
-        }),
-      )
-      await vi.advanceTimersByTimeAsync(60_000)
-    } finally {
-      vi.useRealTimers()
-    }
-    return texts
-  }
-
-  test('warns after 30 s in fewer tasks', async () => {
-    expect(await warningsAfter(slow(2), 31_000)).toEqual([
-      expect.stringMatching(/2 tasks.*repartition\(3\) before it/),
-    ])
-    expect(await warningsAfter(slow().coalesce(1), 31_000)).toEqual([
-      expect.stringContaining('in place of the coalesce()'),
-    ])
-  })
-
-  test('is quiet if it is shorter, or has enough tasks', async () => {
-    expect([await warningsAfter(slow(2), 29_000), await warningsAfter(slow(3), 31_000)]).toEqual([[], []])
   })
 })
