@@ -11,6 +11,7 @@ import { analytics, type AnalyticsOptions } from './analytics/analytics.ts'
 import { stopAll } from './bench-mesh.ts'
 import { calls } from './calls.ts'
 import { connectors, type ConnectorsOptions } from './connectors/connectors.ts'
+import { iterations } from './engine/iterations.ts'
 import { http, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
 import { CHANGE_PARTS, changes, type ChangesOptions } from './changes/changes.ts'
@@ -107,6 +108,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'hot-paths': hotPaths,
   http,
   webhdfs: webHdfs,
+  iterations,
   failover,
   machines,
   'main-thread': mainThread,
