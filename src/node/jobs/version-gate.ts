@@ -6,9 +6,15 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The mesh version that each plan version needs. Plans of versions 2 and 3 may use features of 0.7.0, so they need 6. */
 const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 6, 3: 6 }
-
-/** The mesh version from which a plan may omit lineage. */
-export const OMITTED_LINEAGE_SINCE = 7
+/** The mesh version from which all peers have each feature. An older one would refuse the plan, or write other bytes. */
+export const FEATURES_SINCE = {
+  /** They order their joins by the `rows` of a fragment's inputs. */
+  rowCounts: 7,
+  /** They honour `isTuned` in the output of an exchange. */
+  tunedWriter: 7,
+  /** A plan may have the node `omitted`. */
+  omittedLineage: 7,
+} as const
 
 /**
  * The mesh version that a plan needs. Test for a new field here instead of raising the plan's own version, because
@@ -32,17 +38,10 @@ export class VersionGate {
     this.#access = access
   }
 
-  /** For a feature that a plan can do without. It does not wait for the version to rise. */
-  async supports(needed: number, options: AbortOptions): Promise<boolean> {
+  /** For a feature that has a fallback. It does not wait for silent peers. */
+  async allows(needed: number, options: AbortOptions): Promise<boolean> {
     if (this.#version < needed) await this.#ask(options)
     return this.#version >= needed
-  }
-
-  async #ask({ signal }: AbortOptions): Promise<VersionStatus> {
-    this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
-    const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
-    this.#version = Math.max(this.#version, status.version)
-    return status
   }
 
   /** @throws TOO_OLD */
@@ -75,6 +74,13 @@ export class VersionGate {
     }
     await this.admit(needed, options)
     return await request()
+  }
+
+  async #ask({ signal }: AbortOptions): Promise<VersionStatus> {
+    this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
+    const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
+    this.#version = Math.max(this.#version, status.version)
+    return status
   }
 }
 

@@ -218,6 +218,8 @@ export interface FileResolver {
   readSmall?(files: readonly StoredFile[], options?: SmallReadOptions): AsyncIterable<Uint8Array | undefined>
   /** Stores bytes for as long as the session lasts. */
   keep(content: Uint8Array, options?: AbortOptions): Promise<FoundFile>
+  /** Whether all peers have a feature of tasks, which some may lack during a rolling upgrade. */
+  supports(feature: 'rowCounts' | 'tunedWriter', options: AbortOptions): Promise<boolean>
   /** Names a directory for a stored result, which ends with the session at the latest. */
   newResultPath(): string
   /** Removes such a directory, or a file of `keep`; best effort, does not wait. */

@@ -115,6 +115,14 @@ test('a job is refused at once while a peer is outdated, and waits for a peer wh
   await gate.admit(3, {})
 })
 
+test('a feature with a fallback is used from its version on, and never waits for a silent peer', async () => {
+  const { gate, requests } = gateTo([3, undefined], [3, 3])
+  expect(await gate.allows(3, {})).toBe(false)
+  expect(await gate.allows(3, {})).toBe(true)
+  expect(await gate.allows(3, {})).toBe(true)
+  expect(requests()).toBe(2)
+})
+
 test('VersionGate sends a request optimistically, and asks for the version only after a rejection', async () => {
   const taken = gateTo([3, 3])
   expect(await taken.gate.send(3, {}, () => Promise.resolve('taken'))).toBe('taken')

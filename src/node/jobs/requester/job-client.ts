@@ -36,7 +36,7 @@ import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newSessionId } from '../../run-identity.ts'
-import { meshVersionFor, OMITTED_LINEAGE_SINCE } from '../version-gate.ts'
+import { FEATURES_SINCE, meshVersionFor } from '../version-gate.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
@@ -163,7 +163,7 @@ export class JobClient implements JobRunner {
   }
 
   acceptsOmittedLineage(options: AbortOptions): Promise<boolean> {
-    return this.#submitter.gate.supports(OMITTED_LINEAGE_SINCE, options)
+    return this.#submitter.gate.allows(FEATURES_SINCE.omittedLineage, options)
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
