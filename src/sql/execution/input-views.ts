@@ -31,9 +31,10 @@ import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
 import { placeholderOf } from '../duckdb/sql-types.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { syntaxOf } from '../duckdb/reader-syntax.ts'
+import { countedUnion, unionOf, type Branch } from './counted-rows.ts'
 import { fetchExchange } from './exchange-input.ts'
 import { RangeStager } from './range-stager.ts'
-import type { InputFile, StagedInput } from './staged-input.ts'
+import type { HashSlice, InputFile, StagedInput } from './staged-input.ts'
 
 /** For a larger file, a reader of its own costs less than finding the file of each row to number it. */
 const OWN_READER_BYTES = 2 ** 20
@@ -43,7 +44,7 @@ type Source<Kind> = Extract<InputSource, { kind: Kind }>
 /** The files of an input, and the SELECTs that read some of them. */
 interface InputRows {
   files: InputFile[]
-  selectsOf(files: readonly InputFile[]): string[]
+  branchesOf(files: readonly InputFile[]): Branch[]
 }
 
 /** Stages a task's inputs in DuckDB's directory, and creates a view for each. */
@@ -89,7 +90,8 @@ export class InputViews {
         source.kind === 'files'
           ? await this.#stored(source, columns, inBatches)
           : await this.#exchanged(source, columns)
-      const sqlOf = (files: readonly InputFile[]): string => this.#unionOf(input, rows.selectsOf(files))
+      const sqlOf: StagedInput['sqlOf'] = (files, slice) =>
+        this.#sqlOf(input, rows.branchesOf(files), files.length / rows.files.length, slice)
       inputs.push({ name, files: rows.files, sqlOf })
     }
     this.#areKeysChecked = true
@@ -101,13 +103,27 @@ export class InputViews {
     return inputs
   }
 
-  #unionOf({ columns, source, where }: TypedFragment['inputs'][number], selects: string[]): string {
+  /** @param fileShare The fraction of the input's files that the branches read. */
+  #sqlOf(
+    { columns, source, where, rows }: TypedFragment['inputs'][number],
+    branches: Branch[],
+    fileShare: number,
+    slice: HashSlice | undefined,
+  ): string {
+    const conditions = where === undefined ? [] : [ofPart(where, this.#host.partition)]
+    if (slice !== undefined) conditions.push(slice.condition)
+    const isEmpty = branches.length === 0
     // DuckDB answers max() over one scan from its statistics, where can_have_nan puts NaN. A union makes it read the rows.
     const isParquet = source.kind === 'files' && source.scan.format === 'parquet'
     if (this.#callsMax && isParquet && columns.some(({ type }) => type.kind === 'float'))
-      selects.push(noRows(columns))
-    const rows = selects.join(' UNION ALL ') || noRows(columns, placeholderOf)
-    return where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
+      branches.push({ select: () => noRows(columns), isPlain: false })
+    if (rows === undefined || isEmpty) {
+      const selects = branches.map(branch => branch.select([]))
+      return unionOf(selects.length > 0 ? selects : [noRows(columns, placeholderOf)], conditions)
+    }
+    // A slice counts as smaller, because it may fit into a hash table where the other side of its join does not.
+    const counted = { columns, rows: (rows * fileShare) / (slice?.modulus ?? 1) }
+    return countedUnion(branches, conditions, counted, () => this.#database.newPath())
   }
 
   /** Warns of the suspect values that the query has read. */
@@ -137,9 +153,11 @@ export class InputViews {
     const items = columns.map(decodedColumn).join(', ')
     return {
       files,
-      selectsOf(some) {
+      branchesOf(some) {
         const paths = some.map(({ path }) => path)
-        return paths.length === 0 ? [] : [`SELECT ${items} FROM ${reader('parquet', paths, [])}`]
+        const select: Branch['select'] = options =>
+          `SELECT ${items} FROM ${reader('parquet', paths, options)}`
+        return paths.length === 0 ? [] : [{ select, isPlain: true }]
       },
     }
   }
@@ -264,14 +282,17 @@ function rowsOfRuns(runs: readonly Run[]): InputRows {
       origins.set({ path: staged.path, decodedBytes: 0, rowBytes: 0, ...staged.size }, { run, staged })
   return {
     files: [...origins.keys()],
-    selectsOf(files) {
+    branchesOf(files) {
       const byRun = Map.groupBy(
         files.map(file => origins.get(file)!),
         ({ run }) => run,
       )
       return Array.from(byRun, ([{ scan, where }, own]) => {
-        const select = scan.over(own.map(({ staged }) => staged)).select()
-        return where === undefined ? select : `FROM (${select}) WHERE ${where}`
+        const part = scan.over(own.map(({ staged }) => staged))
+        return {
+          select: options => unionOf([part.select(options)], where === undefined ? [] : [where]),
+          isPlain: where === undefined && part.isPlainParquet,
+        }
       })
     },
   }

@@ -122,7 +122,7 @@ async function* outputOf(
         database,
         renamed(sql, columns),
         columns,
-        output.cut,
+        output,
         host.partition,
         buffers,
       )

@@ -6,6 +6,12 @@ export interface InputFile extends StagedSize {
   path: string
 }
 
+/** The rows of an input whose hash has one remainder. */
+export interface HashSlice {
+  condition: string
+  modulus: number
+}
+
 /** One input of a task, once its files are on the local disk. */
 export interface StagedInput {
   /** The name of its view. */
@@ -13,7 +19,7 @@ export interface StagedInput {
   /** In the order of their rows. */
   files: InputFile[]
   /** The query that reads these of its files. */
-  sqlOf(files: readonly InputFile[]): string
+  sqlOf(files: readonly InputFile[], slice?: HashSlice): string
 }
 
 export function decodedBytesOfFiles(files: readonly InputFile[]): number {

@@ -84,9 +84,10 @@ function split(slice: Slice, fanOut: number, hasHash: boolean): Slice[] {
 }
 
 function rowsOfSlice(input: StagedInput, slice: Slice, { splitBy = [], linearInput }: TypedFragment): string {
-  const rows = input.sqlOf(input.name === linearInput ? slice.files : input.files)
+  const { modulus, remainder } = slice
+  const files = input.name === linearInput ? slice.files : input.files
   const hash = splitBy.find(each => each.input === input.name)?.hash
-  if (hash === undefined || slice.modulus === 1) return rows
+  if (hash === undefined || modulus === 1) return input.sqlOf(files)
   // Uses the high bits, because the hash modulo the bucket count has already selected the bucket.
-  return `FROM (${rows}) WHERE (${hash} >> 32) % ${slice.modulus} = ${slice.remainder}`
+  return input.sqlOf(files, { condition: `(${hash} >> 32) % ${modulus} = ${remainder}`, modulus })
 }

@@ -99,18 +99,21 @@ export function namesGroupRows(options: readonly string[]): boolean {
   return options.some(each => each.startsWith('row_group_size '))
 }
 
-/** @param from An item of FROM with these columns. */
+/**
+ * @param from An item of FROM with these columns.
+ * @param output.isTuned Selects the cheaper writer, whose files differ from those of the default one.
+ */
 export async function writeExchange(
   database: Database,
   from: string,
   columns: readonly TypedColumn[],
-  cut: Cut,
+  { cut, isTuned: isAsked }: { cut: Cut; isTuned?: true },
   partition: number,
   buffers: WriteBuffers | undefined,
 ): Promise<WrittenExchange> {
   const items = columns.map(encodedColumn).join(', ')
-  const isAggregation = cut.by === 'hash' && cut.isAggregation === true
-  const format = exchangeFormat(columns, buffers, isAggregation)
+  const isTuned = isAsked === true || (cut.by === 'hash' && cut.isAggregation === true)
+  const format = exchangeFormat(columns, buffers, isTuned)
   const singleBucket = async (source: string, bucket: number): Promise<WrittenExchange> => {
     const { path, rows } = await writeFile(
       database,
@@ -134,7 +137,7 @@ export async function writeExchange(
     // A table would merge small vectors.
     if (!isSliced && buffers?.hasLongRows !== true) {
       source = '__counted'
-      scansEachBucket = isAggregation && buckets <= BUCKET_SCANS_MAX
+      scansEachBucket = isTuned && buckets <= BUCKET_SCANS_MAX
       const stored = scansEachBucket ? `*, ${bucketItem}` : '*'
       await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS SELECT ${stored} FROM ${from}`)
     }
@@ -222,11 +225,11 @@ async function writeEachBucket(
 export function exchangeFormat(
   columns: readonly TypedColumn[],
   buffers: WriteBuffers | undefined,
-  isAggregation = false,
+  isTuned = false,
 ): string[] {
   // The next step is planned from the size of the files, which a dictionary of long values would hide.
   const dictionary = buffers?.hasLongRows ? ['dictionary_size_limit 0'] : negativeZeroOptions(columns)
-  if (dictionary.length === 0 && isAggregation && !columns.some(hasVariableSize))
+  if (dictionary.length === 0 && isTuned && !columns.some(hasVariableSize))
     dictionary.push(NUMBERS_DICTIONARY)
   return [...EXCHANGE_FORMAT, `parquet_version ${encodingVersion(columns)}`, ...dictionary]
 }

@@ -230,6 +230,8 @@ export const output = z.discriminatedUnion('kind', [
     sizesBucket: count,
     /** Adds `bucketRows` to the sizes. Absent in plans of 0.2.0, which must give the same bytes in every release. */
     countsBuckets: z.literal(true).exactOptional(),
+    /** Tunes the writer as `isAggregation` does, for any rows and any cut. Since mesh version 7. */
+    isTuned: z.literal(true).exactOptional(),
   }),
   /** The bytes of one file, written with these options of COPY. */
   z.object({
@@ -279,8 +281,17 @@ export const fragment = z.object({
   sql: text,
   /** Absent in plans up to 0.6.0, and where the planner has no tree. The task then guesses them from the text. */
   traits: queryTraits.exactOptional(),
-  /** `where` is a `ByPart` of SQL conditions that the rows of each part meet. */
-  inputs: z.array(z.object({ name: text, columns, source, where: texts.exactOptional() })),
+  inputs: z.array(
+    z.object({
+      name: text,
+      columns,
+      source,
+      /** A `ByPart` of SQL conditions that the rows of each part meet. */
+      where: texts.exactOptional(),
+      /** The row count by which every task orders its joins. Since mesh version 7. @default DuckDB's estimate */
+      rows: count.exactOptional(),
+    }),
+  ),
   /** The output columns, by position. */
   columns,
   /** The estimated bytes that one task fetches from exchanges. */

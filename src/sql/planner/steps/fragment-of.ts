@@ -20,8 +20,13 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   const parents: Lineage[] = []
   let fetchedBytes = 0
   const inputs = step.inputs.map((input): FragmentInput => {
-    const { name, columns, where } = input
-    const view = { name, columns: printColumns(columns), ...(where !== undefined && { where }) }
+    const { name, columns, where, plannedRows: rows } = input
+    const view = {
+      name,
+      columns: printColumns(columns),
+      ...(where !== undefined && { where }),
+      ...(rows !== undefined && { rows }),
+    }
     if ('splits' in input)
       return {
         ...view,

@@ -74,12 +74,19 @@ export class CheckedScan {
     return this.#scan.format === 'csv' && this.#reading.dropsMalformed === true
   }
 
-  select(): string {
+  /** Whether the SELECT returns all rows of a Parquet reader. */
+  get isPlainParquet(): boolean {
+    return this.#scan.format === 'parquet' && this.files.every(({ deleted }) => deleted === undefined)
+  }
+
+  /** @param parquetOptions Further arguments for the reader, if the files are Parquet. */
+  select(parquetOptions: readonly string[] = []): string {
+    const rows = this.#rows(this.files, this.#scan.format === 'parquet' ? parquetOptions : [])
     const items = this.#columns.map(
       (column, index) =>
         `(${this.#valueOf(column, index)})::${sqlName(column.type)} AS ${identifier(column.name)}`,
     )
-    return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}${withoutDeletedRows(this.files)}`
+    return `SELECT ${items.join(', ')} FROM ${rows}${withoutDeletedRows(this.files)}`
   }
 
   /** Diagnoses a failed SELECT. Undefined if none of these files caused it. */

@@ -4,7 +4,7 @@ import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { writeExchange } from '../../../../src/sql/execution/written-files.ts'
 import { measurements } from '../../../support/sql/measurements.ts'
 
-const { checked } = measurements()
+const { checked, mesh } = measurements()
 
 test.for([5, 5_000])(
   'both writers put %i rows into the same buckets, and leave out empty ones',
@@ -17,7 +17,7 @@ test.for([5, 5_000])(
         database,
         `range(${count}) r(id)`,
         columns,
-        cut,
+        { cut },
         0,
         undefined,
       )
@@ -31,6 +31,18 @@ test.for([5, 5_000])(
     expect(written).toEqual(await write({}))
   },
 )
+
+test('a shuffle of numbers gives up large dictionaries, once all peers do', async () => {
+  const isTuned = async (): Promise<boolean> => {
+    using run = vi.spyOn(Database.prototype, 'run')
+    const tuning = { parts: 3, wholeBytes: 0, broadcastBytes: 0, ranges: false, reuse: false }
+    await checked('select id, rank() over (partition by n order by id) from m', tuning)
+    return run.mock.calls.some(([sql]) => sql.includes('dictionary_size_limit 2048'))
+  }
+  expect(await isTuned()).toBe(true)
+  using _supports = vi.spyOn(mesh.files, 'supports').mockResolvedValue(false)
+  expect(await isTuned()).toBe(false)
+})
 
 test('partial groups avoid a partitioned COPY', async () => {
   using run = vi.spyOn(Database.prototype, 'run')

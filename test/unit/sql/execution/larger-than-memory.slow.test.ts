@@ -181,7 +181,7 @@ describe('tasks that run out of memory', () => {
           database,
           `(select range % ${plainRows} as id from range(${rows}))`,
           [{ name: 'id', type: 'BIGINT' }],
-          cut,
+          { cut },
           0,
           given,
         )
