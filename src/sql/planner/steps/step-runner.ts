@@ -19,6 +19,7 @@ import { fragmentOf, type StepLineage } from './fragment-of.ts'
 import { reportOf, tablesOf } from './loads.ts'
 import type { StepOutline } from './step-outline.ts'
 import { bytesOf, hasLongRows, type Exchange } from './relation.ts'
+import { withRowCounts } from './row-counts.ts'
 import { plannedPeers, type ProfiledStep, type SqlStep, type Step } from './step.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
@@ -82,7 +83,16 @@ export class StepRunner {
     const { parts, columns } = step
     checkExchangeable(columns)
     const sizesBucket = bucketsOf(cut, parts)
-    const output: FragmentOutput = { kind: 'exchange', cut, sizesBucket, countsBuckets: true }
+    const { runsJobs, options } = this.#action
+    // All attempts of a task must write the same bytes, on a peer of any release.
+    const isTuned = runsJobs && (await this.#environment.files.supports('tunedWriter', options))
+    const output: FragmentOutput = {
+      kind: 'exchange',
+      cut,
+      sizesBucket,
+      countsBuckets: true,
+      ...(isTuned && { isTuned }),
+    }
     const { report, lineage: pairs } = await this.#prepare(step, output, name)
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
     const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
@@ -165,7 +175,8 @@ export class StepRunner {
     const outline = await this.#hooks.outlineOf?.(step)
     const operations = name === undefined ? outline?.operations : [name]
     const planned = outline?.traits ? { ...step, traits: outline.traits } : step
-    const lineage = fragmentOf(planned, output, this.#settings)
+    const counted = await withRowCounts(planned, this.#environment.files, this.#action)
+    const lineage = fragmentOf(counted, output, this.#settings)
     if (operations) lineage.step.operations = report.operations = operations
     if (name === undefined && outline?.computes?.length) lineage.step.computes = outline.computes
     return { report, lineage }

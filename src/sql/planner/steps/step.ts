@@ -68,6 +68,8 @@ export type Input = View & {
   hash?: string
   /** Its rows are divided among tasks arbitrarily, so a task may slice it between any two. */
   isLinear?: boolean
+  /** The row count by which every task orders its joins. Set once the step is planned. */
+  plannedRows?: number | undefined
   /** The preferred peer of each task. */
   peers?: string[]
 } & (

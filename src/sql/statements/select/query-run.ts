@@ -23,6 +23,7 @@ import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf } from '../../planner/steps/locality.ts'
 import { emptyTable, withFooters, type Exchange, type Relation } from '../../planner/steps/relation.ts'
+import { withRowCounts } from '../../planner/steps/row-counts.ts'
 import { StepRunner, type ActionContext, type StepHooks } from '../../planner/steps/step-runner.ts'
 import { allOf, bucketByBucket, wholeStep, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
@@ -365,7 +366,7 @@ class QueryRun {
       binder: this.#binder,
       isDeterministic: async () => tree !== undefined && (await isDeterministic(tree, this.#binder)),
       plan: async rowsMax => {
-        const step = await last(rowsMax)
+        const step = await withRowCounts(await last(rowsMax), this.#spec.environment.files, this.#action)
         if (this.#action.runsJobs) await this.#warnOf(step)
         const scan = tree?.type === 'SELECT_NODE' && isScanQuery(tree, this.#functions) && { scan: tree }
         const outline = await outlineOf(step, this.#binder)
