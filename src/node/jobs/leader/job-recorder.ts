@@ -1,6 +1,10 @@
+import { LRUCache } from 'lru-cache'
 import { slowdown, toWire, type Clock, type Logger } from '../../../base/index.ts'
 import { JOBS, SCHEDULER, type JobChangeBatch, type JobChange } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
+
+/** A query that is forgotten only causes one more entry. */
+const LISTED_QUERIES_MAX = 256
 
 export interface JobRecorderPorts {
   record(command: JobChangeBatch): Promise<unknown>
@@ -18,7 +22,7 @@ interface TimedChange {
 /**
  * Writes the starts and ends of attached jobs to the log for `JobLeader`, in order and in batches. They serve only the
  * list in `shoal jobs`, so no job waits for them, and a batch that fails is dropped. A short query that succeeds
- * causes no entry of its own: it waits for another job's, a full batch, `flush`, or `shortQueriesLingerMs`.
+ * causes no entry of its own, nor does a short inner step of a listed query: it waits for another job's, a full batch, `flush`, or `shortQueriesLingerMs`.
  */
 export class JobRecorder {
   readonly #ports: JobRecorderPorts
@@ -29,6 +33,8 @@ export class JobRecorder {
   #timer: NodeJS.Timeout | undefined
   /** Job → since when it has been listed as running while this leader does not know it. */
   readonly #unclaimed = new Map<string, number>()
+  /** The latest queries that have a job in the log. */
+  readonly #listedQueries = new LRUCache<string, true>({ max: LISTED_QUERIES_MAX })
 
   constructor(ports: JobRecorderPorts) {
     this.#ports = ports
@@ -78,10 +84,15 @@ export class JobRecorder {
       })
   }
 
-  /** Whether this is the start of a query's job, and the query is younger than `shortQueryMs` at that time. */
+  /**
+   * Whether this is the start of a query's job, and the query is younger than `shortQueryMs` at that time. Once the
+   * query is listed, only the job's own age counts. Not so for its last job, without which it would appear to run on.
+   */
   #isYoungQuery({ change, atMs }: TimedChange, nowMs = this.#ports.clock.nowMs()): boolean {
     if (change.type !== 'job-start' || change.query === undefined) return false
-    return change.query.leadMs + nowMs - atMs < JOB_LEADER.shortQueryMs
+    const { id, hasNext, leadMs } = change.query
+    const isInnerStep = hasNext === true && this.#listedQueries.has(id)
+    return (isInnerStep ? 0 : leadMs) + nowMs - atMs < JOB_LEADER.shortQueryMs
   }
 
   /** Writes one entry with up to `count` changes. */
@@ -102,6 +113,8 @@ export class JobRecorder {
     )
     try {
       await this.#ports.record({ type: 'jobs', changes })
+      for (const change of changes)
+        if (change.type === 'job-start' && change.query) this.#listedQueries.set(change.query.id, true)
     } catch (error) {
       const jobs = changes.map(({ jobId }) => jobId)
       log.debug({ jobs, error: toWire(error) }, 'could not record jobs in the log')

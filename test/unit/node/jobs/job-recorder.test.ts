@@ -74,6 +74,17 @@ test('a longer query is recorded while it runs, and when it ends', async () => {
   expect(entries).toEqual([['long'], ['long']])
 })
 
+test('the short steps of a listed query wait for the entry of its last one', async () => {
+  for (let step = 0; step < 5; step++) {
+    const leadMs = JOB_LEADER.shortQueryMs + 600 * step
+    start(`s/${step}`, { query: { ...QUERY, leadMs, ...(step < 4 && { hasNext: true }) } })
+    await vi.advanceTimersByTimeAsync(600)
+    end(`s/${step}`)
+  }
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
+  expect(entries.map(({ length }) => length)).toEqual([1, 1, 7, 1])
+})
+
 test('concurrent flushes write everything once', async () => {
   for (let index = 0; index <= JOBS.changesMax; index++) start(`s/${index}`)
   expect(await Promise.all([recorder.flush(), recorder.flush()])).toEqual([true, true])
