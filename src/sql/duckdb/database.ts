@@ -183,9 +183,18 @@ export class Database implements AsyncDisposable {
     const connection = this.#connection
     const start = (): Promise<DuckDBResult> =>
       this.#isStepwise() ? this.#stepwise(connection.start(sql)) : connection.run(sql)
-    const rows = await this.#enqueue(async () => (await start()).rowsChanged)
+    const rows = await this.#enqueue(async () => this.#rowsWritten(await start()))
     this.onStatementEnd?.()
     return rows
+  }
+
+  /** CREATE TABLE AS reports no changed rows, but returns their count. */
+  #rowsWritten(result: DuckDBResult): number {
+    const { DuckDBMaterializedResult, StatementType } = this.library
+    const isCreation =
+      result instanceof DuckDBMaterializedResult && result.statementType === StatementType.CREATE
+    if (!isCreation || result.chunkCount === 0) return result.rowsChanged
+    return Number(result.getChunk(0).getRows()[0]?.[0] ?? 0)
   }
 
   /** Like `run`, but on this thread alone, so that DuckDB rests while `afterStep` does. It cannot call functions. */

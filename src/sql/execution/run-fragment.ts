@@ -25,6 +25,10 @@ import { savedVectors } from './saved-vectors.ts'
 const MIB = 2 ** 20
 /** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */
 const COPIES = { diskShare: 1 / 4, bytesMax: 8_192 * MIB } as const
+/** A sweep lists and inspects every copy, which costs more than a small task. */
+const SWEEP_PAUSE_MS = 1_000
+
+let sweepTimer: NodeJS.Timeout | undefined
 
 /** Runs one task of a fragment in DuckDB, and yields the elements for its kind of output. */
 export async function* runFragment(
@@ -60,7 +64,7 @@ export async function* runFragment(
         .finally(() => {
           const { copiesDirectory } = host.native
           if (copiesDirectory !== undefined && views.stager.hasStaged)
-            void sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
+            sweepSoon(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
         })
     yield* withinMemory({
       database,
@@ -86,6 +90,14 @@ export async function* runFragment(
   } finally {
     host.addProfile?.(profile.finish(udfs))
   }
+}
+
+/** Sweeps once for all tasks that stage their files until then. */
+function sweepSoon(directory: string, bytesMax: number): void {
+  sweepTimer ??= setTimeout(() => {
+    sweepTimer = undefined
+    void sweepCopies(directory, bytesMax)
+  }, SWEEP_PAUSE_MS).unref()
 }
 
 function withAdvice(reason: string): string {

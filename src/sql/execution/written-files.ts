@@ -27,6 +27,8 @@ const LONG_ROWS_DICTIONARY = `string_dictionary_page_size_limit ${2 ** 20}`
 const NUMBERS_DICTIONARY = 'dictionary_size_limit 2048'
 /** A partitioned COPY costs more for each row than this many filtered scans of a table. */
 const BUCKET_SCANS_MAX = 8
+/** A COPY of its own for a bucket has a fixed cost, which this many rows repay. */
+const SCANNED_BUCKET_ROWS_MIN = 16_384
 
 /** A row group size at which a partitioned COPY keeps the order of rows. Otherwise it writes small remainders late. */
 export const UNBUFFERED = 1
@@ -130,22 +132,25 @@ export async function writeExchange(
   const number = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
   const bucketItem = `(${number})::INTEGER AS __bucket`
   let source = cut.by === 'range' ? `(SELECT *, ${cut.key} AS __sort_key FROM ${from})` : from
-  let scansEachBucket = false
+  let storesBucket = false
+  let storedRows = 0
   let mayFill: number[] | undefined
   if (cut.by === 'hash' && cut.rowsMin > 0) {
     const isSliced = buffers?.isSliced === true
     // A table would merge small vectors.
     if (!isSliced && buffers?.hasLongRows !== true) {
       source = '__counted'
-      scansEachBucket = isTuned && buckets <= BUCKET_SCANS_MAX
-      const stored = scansEachBucket ? `*, ${bucketItem}` : '*'
-      await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS SELECT ${stored} FROM ${from}`)
+      storesBucket = isTuned && buckets <= BUCKET_SCANS_MAX
+      const stored = storesBucket ? `*, ${bucketItem}` : '*'
+      storedRows = await database.run(
+        `CREATE OR REPLACE TEMP TABLE ${source} AS SELECT ${stored} FROM ${from}`,
+      )
     }
-    const unpartitionedRows = await database.rows<BucketRows[number]>(
-      `SELECT (${cut.hash} % ${cut.buckets})::INTEGER, count(*)::DOUBLE ` +
-        `FROM (FROM ${source} LIMIT ${cut.rowsMin}) GROUP BY 1 ORDER BY 1`,
+    const unpartitionedRows = storedRows < cut.rowsMin ? await firstRowsByBucket(database, source, cut) : []
+    const count = Math.max(
+      storedRows,
+      unpartitionedRows.reduce((sum, [, rows]) => sum + rows, 0),
     )
-    const count = unpartitionedRows.reduce((sum, [, rows]) => sum + rows, 0)
     // Each slice may repeat a partial group, so one attempt may partition rows that another writes to a single file.
     if ((isSliced || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
       mayFill = Array.from({ length: cut.buckets + 1 }, (_, bucket) => bucket)
@@ -165,10 +170,25 @@ export async function writeExchange(
     groupBytes: buffers?.hasLongRows ? UNBUFFERED : groupBytes,
     flushRows: buffers?.flushRows ?? FLUSH_ROWS,
   }
+  // For plans with `isAggregation` alone, the choice must be that of 0.7.0.
+  const scansEachBucket =
+    storesBucket && (isAsked !== true || storedRows >= buckets * SCANNED_BUCKET_ROWS_MIN)
+  const bucket = storesBucket ? '__bucket' : bucketItem
   const { rows, files } = scansEachBucket
     ? await writeEachBucket(database, `SELECT ${items} FROM ${source}`, layout)
-    : await writePartitioned(database, `SELECT ${bucketItem}, ${items} FROM ${source}`, layout)
+    : await writePartitioned(database, `SELECT ${bucket}, ${items} FROM ${source}`, layout)
   return { rows, files, filled: mayFill ?? files.map(file => file.bucket) }
+}
+
+/** Counts up to `rowsMin` rows by their buckets. */
+function firstRowsByBucket(
+  database: Database,
+  source: string,
+  { hash, buckets, rowsMin }: Cut & { by: 'hash' },
+): Promise<BucketRows> {
+  return database.rows<BucketRows[number]>(
+    `SELECT (${hash} % ${buckets})::INTEGER, count(*)::DOUBLE FROM (FROM ${source} LIMIT ${rowsMin}) GROUP BY 1 ORDER BY 1`,
+  )
 }
 
 interface BucketLayout {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { BIGINT } from '../../../../src/rows/types/data-type.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { writeExchange } from '../../../../src/sql/execution/written-files.ts'
+import { bucketRowsOf, writeExchange } from '../../../../src/sql/execution/written-files.ts'
 import { measurements } from '../../../support/sql/measurements.ts'
 
 const { checked, mesh } = measurements()
@@ -44,8 +44,19 @@ test('a shuffle of numbers gives up large dictionaries, once all peers do', asyn
   expect(await isTuned()).toBe(false)
 })
 
-test('partial groups avoid a partitioned COPY', async () => {
-  using run = vi.spyOn(Database.prototype, 'run')
-  await checked('select n, sum(id) from m group by n', { parts: 3, wholeBytes: 0, mergeRows: 30 })
-  expect(run.mock.calls.some(([sql]) => sql.includes('partition_by'))).toBe(false)
+test.for([
+  { rows: 1_000, isTuned: true, copies: 1 },
+  { rows: 100_000, isTuned: true, copies: 4 },
+  { rows: 1_000, isTuned: false, copies: 4 },
+])('$rows partial groups take $copies COPY statements and no count, if tuned is $isTuned', async each => {
+  await using database = await Database.open({})
+  using run = vi.spyOn(database, 'run')
+  using lookUp = vi.spyOn(database, 'rows')
+  const cut = { by: 'hash', hash: 'id', buckets: 4, rowsMin: 10, isAggregation: true } as const
+  const output = each.isTuned ? ({ cut, isTuned: true } as const) : { cut }
+  const columns = [{ name: 'id', type: BIGINT }]
+  const written = await writeExchange(database, `range(${each.rows}) r(id)`, columns, output, 0, undefined)
+  expect(await bucketRowsOf(written)).toEqual([0, 1, 2, 3].map(bucket => [bucket, each.rows / 4]))
+  expect(run.mock.calls.filter(([sql]) => sql.startsWith('COPY'))).toHaveLength(each.copies)
+  expect(lookUp).not.toHaveBeenCalled()
 })

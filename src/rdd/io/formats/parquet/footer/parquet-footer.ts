@@ -1,4 +1,4 @@
-import { createReadStream, statSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { collect } from '../../../../../base/body.ts'
 import { badContent } from '../../../../../base/content/bad-content.ts'
 import { CHUNK_METADATA, ELEMENT, FILE, GROUP } from './footer-fields.ts'
@@ -116,12 +116,18 @@ export class ParquetFooter {
     }
   }
 
-  static readLocal(path: string): Promise<ParquetFooter> {
-    return ParquetFooter.read({
-      path,
-      sizeBytes: statSync(path).size,
-      bytes: (start, end) => createReadStream(path, { start, end: end - 1 }),
-    })
+  /** Reads on this thread: a task has just written the file, and a stream would cost several times as much. */
+  static async readLocal(path: string): Promise<ParquetFooter> {
+    const descriptor = openSync(path, 'r')
+    async function* bytes(start: number, end: number): AsyncGenerator<Uint8Array> {
+      const buffer = Buffer.allocUnsafe(end - start)
+      yield buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, start))
+    }
+    try {
+      return await ParquetFooter.read({ path, sizeBytes: fstatSync(descriptor).size, bytes })
+    } finally {
+      closeSync(descriptor)
+    }
   }
 
   /** Parses an edited copy of `bytes`. Row groups keep their extents, by which ranges refer to them. */
