@@ -23,6 +23,9 @@ const EMPTY_PARQUET = Buffer.from(
   'hex',
 )
 
+/** Ends the name of such a file, so that profiles can leave out its scan. */
+export const EMPTY_FILE_SUFFIX = '.empty'
+
 /** @param conditions Applied in this order, each around the last. */
 export function unionOf(selects: readonly string[], conditions: readonly string[]): string {
   return conditions.reduce(
@@ -44,7 +47,7 @@ export function countedUnion(
   const [first, second] = branches
   if (first?.isPlain === true && second === undefined && conditions.length === 0)
     return first.select([countOption(rows)])
-  const path = newPath()
+  const path = newPath() + EMPTY_FILE_SUFFIX
   writeFileSync(path, EMPTY_PARQUET, { flag: 'wx' })
   const carrier = reader('parquet', [path], [countOption(rows - branches.length), schemaOption(columns)])
   const selects = branches.map(branch => branch.select([countOption(1)]))

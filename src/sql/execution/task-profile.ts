@@ -8,6 +8,7 @@ import {
 import { cut } from '../../rdd/plan/query-trace.ts'
 import type { Database } from '../duckdb/database.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
+import { EMPTY_FILE_SUFFIX } from './counted-rows.ts'
 
 const METRICS = [
   'OPERATOR_TYPE',
@@ -118,8 +119,10 @@ function parsed(text: string): StatementProfile {
 function operatorsOf(roots: readonly PlanNode[]): OperatorProfile[] {
   const operators: OperatorProfile[] = []
   const visit = (node: PlanNode): void => {
-    for (const child of node.children) visit(child)
-    operators.push(operatorOf(node))
+    const isUnion = node.operator_type === 'UNION'
+    const children = isUnion ? node.children.filter(child => !carriesCount(child)) : node.children
+    for (const child of children) visit(child)
+    if (!isUnion || children.length > 1) operators.push(operatorOf(node))
   }
   for (const root of roots) visit(root)
   // DuckDB adds many projections of its own. Their times add up, but their rows are the same ones.
@@ -135,6 +138,12 @@ function operatorsOf(roots: readonly PlanNode[]): OperatorProfile[] {
       if (at > 0 && operator.name !== 'read buffer')
         operator.detail = `${operator.detail} (${at + 1})`.trimStart()
   return operators
+}
+
+/** Whether this branch of a union only scans the empty file of `countedUnion`. */
+function carriesCount({ children: [child, other], extra_info: info }: PlanNode): boolean {
+  if (child === undefined) return String(info['Filename(s)']).endsWith(EMPTY_FILE_SUFFIX)
+  return other === undefined && carriesCount(child)
 }
 
 function operatorOf({ operator_type: type, extra_info: info, ...node }: PlanNode): OperatorProfile {

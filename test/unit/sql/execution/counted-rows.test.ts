@@ -51,6 +51,13 @@ test.for([
   expect(joins.filter(condition => !condition.endsWith(' = id'))).toEqual([])
 })
 
+test('a profile shows only the scans of the query', async () => {
+  const sql = `select count(amount) from '/csv/1.csv' join '/items.parquet' on item = id where item < amount`
+  const plan = await mesh.sql(sql).explain({ analyze: true })
+  expect(plan.match(/rows +(?:filtered )?scan/g)).toHaveLength(2)
+  expect(plan).not.toContain('union')
+})
+
 test('DuckDB estimates for itself while a peer would ignore the counts', async () => {
   using _supports = vi.spyOn(mesh.files, 'supports').mockResolvedValue(false)
   expect(new Set(await joinsOf(`'/parquet/*.parquet'`))).toEqual(new Set(['item = id', 'id = item']))
