@@ -1,6 +1,7 @@
-import { randomUUID } from 'node:crypto'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { connect, type JobEvent, type Mesh } from '../../../src/index.ts'
+import { connect, type Mesh } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM } from '../../support/cli/cli-process.ts'
 import { RollingUpgrade, UPGRADE_TEST_MS } from '../../support/releases/rolling-upgrade.ts'
@@ -13,12 +14,13 @@ const FILES = 6
 const FILE_ROWS = 6_000
 const ITEMS = 3_000
 /**
- * Its shuffle has other bytes with either feature of mesh version 7. Without row counts, DuckDB builds the sales, which
- * are text. And the tuned writer has no dictionary of so many items.
+ * It shuffles joined rows, whose bytes change with either feature of mesh version 7: without row counts DuckDB builds the
+ * sales, which are text, and the tuned writer has other dictionaries.
  */
-const QUERY = `select item, id, row_number() over (partition by item order by id) as nth
+const QUERY = `select distinct on (id + price * 100000) id, price
   from '/sales/*.csv' join '/items/*.parquet' using (item)`
-const TUNING = { wholeBytes: 0, parts: FILES, mergeRows: 0, reuse: false }
+/** There are more tasks than workers, so some read the shuffle only after the loss. */
+const TUNING = { wholeBytes: 0, parts: 12, mergeRows: 0, reuse: false }
 
 async function putTables(client: Mesh): Promise<void> {
   for (let file = 0; file < FILES; file++) {
@@ -28,29 +30,36 @@ async function putTables(client: Mesh): Promise<void> {
     )
     await client.fs.put(`/sales/${file}.csv`, Buffer.from(`id,item\n${lines.join('')}`), { parents: true })
   }
-  await client.sql(`select range as item from range(${ITEMS})`).saveAsParquet('/items')
+  await client.sql(`select range as item, range % 13 as price from range(${ITEMS})`).saveAsParquet('/items')
 }
 
-/** Runs the query, stops a peer, and runs its last step again, which needs the map outputs that the peer had. */
-async function eventsAfterLoss(client: Mesh, stop: () => Promise<unknown>): Promise<JobEvent[]> {
-  const table = client.sql(QUERY, { tuning: TUNING })
-  const before = await table.collect()
-  expect(before).toHaveLength(FILES * FILE_ROWS)
-  await stop()
-  const name = randomUUID()
-  expect(await table.collect({ name })).toEqual(before)
-  const { jobId } = await waitFor('the job to be listed', async () =>
-    (await client.jobs()).find(job => job.name === name),
-  )
-  return await Array.fromAsync(client.jobEvents(jobId, { follow: true }))
-}
+/**
+ * Kills a peer while the query's last tasks run. If its map outputs were then recomputed with other bytes, the job would
+ * fail with TASK_NONDETERMINISTIC.
+ */
+async function expectRecomputed(client: Mesh, mesh: CliMesh, peer: string): Promise<void> {
+  const begun = join(mesh.cwd, `begun-${peer}`)
+  const resumed = join(mesh.cwd, `resumed-${peer}`)
+  const name = `without ${peer}`
+  const counted = client
+    .sql(QUERY, { tuning: TUNING })
+    .mapPartitions(rows => {
+      const all = [...rows]
+      writeFileSync(begun, '')
+      while (!existsSync(resumed)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
+      return all
+    })
+    .count({ name })
+  await Promise.race([counted, waitFor('a task of the last step', () => existsSync(begun), 180_000)])
+  mesh.kill(peer)
+  writeFileSync(resumed, '')
+  expect(await counted).toBe(FILES * FILE_ROWS)
 
-function expectSameOutputs(events: readonly JobEvent[]): void {
-  const stages = events.flatMap(event =>
-    event.type === 'task-ended' && event.outcome === 'done' ? event.stage : [],
-  )
-  expect(new Set(stages).size, 'a map stage has run again').toBeGreaterThan(1)
-  expect(events.filter(({ type }) => type === 'nondeterministic')).toEqual([])
+  const job = (await client.jobs()).findLast(each => each.name === name)!
+  const stages = new Set<number>()
+  for await (const event of client.jobEvents(job.jobId, { follow: true }))
+    if (event.type === 'task-ended' && event.outcome === 'done') stages.add(event.stage)
+  expect(stages.size, 'the map stage has run again').toBeGreaterThan(1)
 }
 
 test(
@@ -62,18 +71,18 @@ test(
     const upgrade = await RollingUpgrade.of(mesh, old)
     const [first, , last] = upgrade.order
 
-    // The peer that stops is the only one of its release. It does not lead, so the checksums are remembered.
+    // The peer that dies is the only one of its release. It does not lead, so the checksums are remembered.
     await upgrade.upgradeFirst()
     {
       await using client = await connect({ from: mesh.cwd })
       await putTables(client)
-      expectSameOutputs(await eventsAfterLoss(client, () => run(PROGRAM, mesh, 'stop', first)))
+      await expectRecomputed(client, mesh, first)
     }
     await run(PROGRAM, mesh, ...UP)
 
     await upgrade.upgradeSecond()
     await using client = await connect({ from: mesh.cwd })
-    expectSameOutputs(await eventsAfterLoss(client, () => run(PROGRAM, mesh, 'stop', last)))
+    await expectRecomputed(client, mesh, last)
   },
   UPGRADE_TEST_MS,
 )
