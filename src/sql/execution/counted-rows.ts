@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs'
+import { fileTail, PARQUET_MAGIC } from '../../rdd/io/formats/parquet/footer/file-tail.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { literal, reader } from '../duckdb/sql-text.ts'
@@ -17,11 +18,9 @@ export interface Branch {
   isPlain: boolean
 }
 
-/** A Parquet file with one column and no row group: the magic number, the footer, its length and the magic number. */
-const EMPTY_PARQUET = Buffer.from(
-  '50415231' + '1502192c4801721502001502250218017800' + '1600190c00' + '17000000' + '50415231',
-  'hex',
-)
+/** The Thrift encoding of a footer with one integer column and no row group. */
+const EMPTY_FOOTER = Buffer.from('1502192c48017215020015022502180178001600190c00', 'hex')
+const EMPTY_PARQUET = Buffer.concat([PARQUET_MAGIC, fileTail([EMPTY_FOOTER])])
 
 /** Ends the name of such a file, so that profiles can leave out its scan. */
 export const EMPTY_FILE_SUFFIX = '.empty'

@@ -27,6 +27,7 @@ beforeAll(async () => {
 /** Runs a join of these sales. @returns the condition of each task's hash join, whose right side is built */
 async function joinsOf(sales: string): Promise<string[]> {
   const joins: string[] = []
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with its database.
   const { run } = Database.prototype
   using _spy = vi.spyOn(Database.prototype, 'run').mockImplementation(async function (this: Database, sql) {
     if (sql.startsWith('COPY')) {
