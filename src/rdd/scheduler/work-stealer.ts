@@ -3,6 +3,7 @@ import { isFree, type ExecutorState } from './state/executor-capacity.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
+import { waitsForSiblingStep } from './sibling-steps.ts'
 import { slowPeerFilter } from './slow-peers.ts'
 import { type TaskId, attemptKey } from '../plan/task.ts'
 import { loadOf } from './state/load-order.ts'
@@ -115,8 +116,10 @@ export class WorkStealer {
       const job = jobs.get(jobId)
       const task = job?.task(id)
       if (job === undefined || task === undefined || job.leaderLocal !== undefined) continue
-      if (job.waitsAt(executor.peer, task, nowMs) && !(hasIdleTemporary && job.mayLeavePlan(task, nowMs)))
-        continue
+      const waits =
+        job.waitsAt(executor.peer, task, nowMs) ||
+        (job.cachedAt(task).includes(executor.peer) && waitsForSiblingStep(this.#state, job, task))
+      if (waits && !(hasIdleTemporary && job.mayLeavePlan(task, nowMs))) continue
       if (!isWantedHere) {
         const stage = job.spec.stages[id.stage]!
         const { startedMs } = task.attempts.get(attemptKey(id))!

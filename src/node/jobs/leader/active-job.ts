@@ -106,6 +106,7 @@ export class ActiveJobs {
     const plan = decodePlan(planBytes)
     plan.runtimeEnv &&= decryptVariables(plan.runtimeEnv, submission.variablesKey)
     const spec = jobSpec(submission, plan, this.#ports)
+    if (submission.query !== undefined) spec.queryId = submission.query.id
     const locations = new SentLocations()
     const job = { planBytes, planHash, requester, plan, spec, sentTo: new Set<string>(), locations, listener }
     this.#ports.cache.jobStarted(job, this.#ports.clock.nowMs())
