@@ -21,7 +21,7 @@ export const FEATURES_SINCE = {
  * older clients must be able to decode a stored plan to resume its job.
  */
 export function meshVersionFor(plan: Plan): number {
-  return omitsLineage(plan) ? OMITTED_LINEAGE_SINCE : PLANS_SINCE[plan.version]
+  return omitsLineage(plan) ? FEATURES_SINCE.omittedLineage : PLANS_SINCE[plan.version]
 }
 
 /**

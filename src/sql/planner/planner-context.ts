@@ -21,24 +21,37 @@ import type { Functions } from '../parser/functions.ts'
 
 /** The tables of one query. Each reference has a unique name, so that it can be filtered and projected separately. */
 export class QueryCatalog {
-  readonly relations = new Map<string, Relation>()
+  readonly relations: Map<string, Relation>
   /** Tables that hold a materialized subquery. */
-  readonly results = new Set<string>()
+  readonly results: Set<string>
   /** Tables that a prescan has already filtered. */
-  readonly filtered = new Set<string>()
+  readonly filtered: Set<string>
   /** Tables whose duplicate rows cannot affect the result, and are worth removing in each task of a scan. */
-  readonly deduplicated = new Set<string>()
+  readonly deduplicated: Set<string>
   readonly #binder: Binder
+  /** Precedes the numbers in its names: `2_` in the second branch. */
+  readonly #path: string
   #named = 0
   #fresh = 0
+  #branches = 0
 
-  constructor(binder: Binder) {
+  constructor(binder: Binder, parent?: QueryCatalog) {
     this.#binder = binder
+    this.relations = parent?.relations ?? new Map()
+    this.results = parent?.results ?? new Set()
+    this.filtered = parent?.filtered ?? new Set()
+    this.deduplicated = parent?.deduplicated ?? new Set()
+    this.#path = parent === undefined ? '' : `${parent.#path}${++parent.#branches}_`
+  }
+
+  /** The same tables, with separately numbered names. Names enter fingerprints, so they must not depend on timing. */
+  branch(): QueryCatalog {
+    return new QueryCatalog(this.#binder, this)
   }
 
   /** Declares a table whose relation is supplied later. */
   async declare(columns: readonly TypedColumn[]): Promise<string> {
-    const name = `__t${++this.#named}`
+    const name = `__t${this.#path}${++this.#named}`
     await this.#binder.declare(name, columns)
     return name
   }
@@ -58,7 +71,7 @@ export class QueryCatalog {
 
   /** A unique name for an alias, column or CTE, such as `__w7`. */
   freshName(prefix: string): string {
-    return `__${prefix}${++this.#fresh}`
+    return `__${prefix}${this.#path}${++this.#fresh}`
   }
 }
 

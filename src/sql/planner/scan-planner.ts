@@ -1,3 +1,4 @@
+import pLimit from 'p-limit'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { identifier, nameList } from '../duckdb/sql-text.ts'
 import type { Cut } from '../../rdd/plan/fragment.ts'
@@ -37,7 +38,7 @@ export function sizeOf({ relation, columns }: TableOccurrence): number {
 
 /** The table's name in `explain()`. */
 export function titleOf({ table }: TableOccurrence): string {
-  return /^(?:__[a-z]+\d+)?$/.test(table.alias) ? 'an inner result' : table.alias
+  return /^(?:__[a-z]+\d[\d_]*)?$/.test(table.alias) ? 'an inner result' : table.alias
 }
 
 /**
@@ -47,6 +48,7 @@ export function titleOf({ table }: TableOccurrence): string {
 export class ScanPlanner {
   readonly #analysis: QueryAnalysis
   readonly #planning: PlannerContext
+  readonly #inTurn = pLimit(1)
 
   constructor(analysis: QueryAnalysis, planning: PlannerContext) {
     this.#analysis = analysis
@@ -112,7 +114,8 @@ export class ScanPlanner {
 
   /** Runs the scan. This may remove predicates from the query, which must read the returned exchange from now on. */
   async prescan(occurrence: TableOccurrence, cut: Cut, options: ScanOptions = {}): Promise<Exchange> {
-    const step = await this.scan(occurrence, options)
+    // In turn, or the order of the steps would depend on which conditions other branches have printed already.
+    const step = await this.#inTurn(() => this.scan(occurrence, options))
     this.dropPushedFilters(occurrence, step)
     return await this.#planning.runner.exchange(step, cut)
   }
