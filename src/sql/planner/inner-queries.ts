@@ -11,11 +11,14 @@ import {
   ownExpressions,
   tablesIn,
   walk,
+  type BaseTable,
   type DerivedTable,
   type Modifier,
   type Query,
 } from '../parser/tree.ts'
 import { ifDistributable } from '../parser/not-distributable.ts'
+import { inBranches, type PlanBranch } from './branches.ts'
+import { narrowed, usesOf, type InnerResult, type ResultUse } from './narrow-results.ts'
 import { plainInputs } from './needed-columns.ts'
 import { hasBareNull, standInFor } from './null-columns.ts'
 import { bytesOfAll, type PlannerContext } from './planner-context.ts'
@@ -24,37 +27,64 @@ import { pushRankBounds } from './rank-bounds.ts'
 /** A small result with more buckets is coalesced, because every reader would fetch every bucket. */
 const SCATTERED_BUCKETS = 8
 
-/** Materializes uncorrelated subqueries and CTEs, and substitutes their results. */
+/** An uncorrelated subquery or derived table that runs before the query around it. */
+export interface InnerQuery extends InnerResult {
+  /** Its place in the tree. */
+  holder: { node: Query }
+}
+
+type Cte = Query['cte_map']['map'][number]
+
+/** Materializes uncorrelated subqueries and CTEs, and substitutes their results. Independent ones run concurrently. */
 export class InnerQueries {
   readonly #planning: PlannerContext
-  readonly #plan: (query: Query) => Promise<Step>
+  readonly #plan: PlanBranch
+  readonly #runAll: typeof inBranches
 
-  constructor(planning: PlannerContext, plan: (query: Query) => Promise<Step>) {
+  constructor(planning: PlannerContext, plan: PlanBranch, runAll = inBranches) {
+    this.#runAll = runAll
     this.#planning = planning
     this.#plan = plan
   }
 
-  /** Mutates the tree. The sides of a set operation are left to the caller. */
-  async materialize(query: Query): Promise<void> {
+  /**
+   * Replaces the CTEs, and lists the other inner queries without running them. Mutates the tree. The sides of a set
+   * operation are left to the caller.
+   */
+  async find(query: Query): Promise<InnerQuery[]> {
+    const { binder, functions } = this.#planning
     await this.#materializeCtes(query)
     if (query.type === 'SELECT_NODE') await pushRankBounds(query, this.#planning)
-    const inner: { holder: { node: Query }; isTable: boolean; isExists: boolean }[] = []
+    const candidates: InnerQuery[] = []
     walk(Object.values(query), node => {
-      if (isExpression(node) && node.class === 'SUBQUERY')
-        inner.push({ holder: node.subquery, isTable: false, isExists: node.subquery_type === 'EXISTS' })
+      if (isExpression(node) && node.class === 'SUBQUERY') {
+        const { subquery: holder } = node
+        const asked = node.subquery_type === 'EXISTS' ? anyRowOf(holder.node) : holder.node
+        candidates.push({ holder, query: asked, readers: [] })
+      }
       if (isFrom(node) && node.type === 'SUBQUERY')
-        inner.push({ holder: node.subquery, isTable: true, isExists: false })
+        candidates.push({ holder: node.subquery, query: node.subquery.node, readers: [node] })
       return !isQuery(node)
     })
-    for (const { holder, isTable, isExists } of inner) {
-      const { node } = holder
+    const found: InnerQuery[] = []
+    for (const candidate of candidates) {
+      const { node } = candidate.holder
       if (this.#isResult(node)) continue
-      const isCheap = tablesIn(node).length === 0 && !this.#planning.binder.callsUdf(node)
+      const isCheap = tablesIn(node).length === 0 && !binder.callsUdf(node)
       // A linear derived table is partitioned together with its outer query.
-      const stays = isCheap || (isTable && this.#planning.functions.isLinear(node))
-      const asked = isExists ? anyRowOf(node) : node
-      const result = stays ? undefined : await this.#result(asked)
-      if (result === undefined) await this.materialize(node)
+      const stays = isCheap || (candidate.readers.length > 0 && functions.isLinear(node))
+      if (stays || !(await binder.binds(candidate.query))) found.push(...(await this.find(node)))
+      else found.push(candidate)
+    }
+    return found
+  }
+
+  /** Mutates the tree. @param inner What `find` has returned for it. */
+  async materialize(query: Query, inner: readonly InnerQuery[]): Promise<void> {
+    const results = await this.#results(inner, query)
+    for (const [at, { holder, query: asked }] of inner.entries()) {
+      const result = results[at]
+      if (result === undefined) await this.materialize(holder.node, await this.find(holder.node))
       else holder.node = await this.#reading(result, asked)
     }
   }
@@ -80,7 +110,9 @@ export class InnerQueries {
     // A single task would read most of the input anyway, and can stop at a LIMIT.
     if (volatileBytes > bytesOf(query) / 2) return
     for (const holder of holders) {
-      const result = await this.#result(holder.node)
+      const result = (await binder.binds(holder.node))
+        ? await this.#result(holder.node, this.#planning)
+        : undefined
       if (result !== undefined) holder.node = await this.#reading(result, holder.node)
     }
   }
@@ -100,40 +132,84 @@ export class InnerQueries {
     return isPlain && catalog.results.has(query.from_table.table_name)
   }
 
-  /** Inlines a CTE with one reference, and materializes one with several. */
+  /** Inlines a CTE with one reference, and materializes one with several, together with all that do not read it. */
   async #materializeCtes(query: Query): Promise<void> {
-    for (const entry of query.cte_map.map) {
-      const {
-        aliases,
-        query: { node },
-      } = entry.value
-      const uses = tablesIn(query).filter(each => each.table_name === entry.key)
-      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#planning.binder.binds(node))) continue
-      const result = uses.length > 1 ? await this.#result(node) : undefined
-      if (uses.length > 1 && result === undefined) continue
-      const { length } = await this.#planning.binder.describe(node)
-      for (const use of uses) {
-        const names = [...use.column_name_alias, ...aliases.slice(use.column_name_alias.length, length)]
-        const name = result && (await this.#planning.catalog.add(result))
-        if (name !== undefined && !hasBareNull(node))
-          Object.assign(use, { table_name: name, column_name_alias: names })
-        else {
-          const rows = name === undefined ? node : await standInFor(node, name, this.#planning)
-          replaceNode(use, { ...derivedTable(rows, use.alias, names), sample: use.sample })
+    let entries = query.cte_map.map
+    while (entries.length > 0) {
+      const shared: (InnerResult & { entry: Cte; readers: BaseTable[] })[] = []
+      const postponed: Cte[] = []
+      const missing = new Set<string>()
+      for (const entry of entries) {
+        const { node } = entry.value.query
+        if (tablesIn(node).some(each => missing.has(each.table_name))) {
+          postponed.push(entry)
+          missing.add(entry.key)
+        } else if (node.type !== 'RECURSIVE_CTE_NODE' && (await this.#planning.binder.binds(node))) {
+          const readers = await this.#readersOf(entry, query)
+          if (readers.length > 1) {
+            shared.push({ entry, query: node, readers })
+            missing.add(entry.key)
+          } else await this.#replaceCte(entry, readers, query, undefined)
         }
       }
-      query.cte_map.map = query.cte_map.map.filter(each => each !== entry)
+      const others = query.cte_map.map.filter(each => !shared.some(({ entry }) => entry === each))
+      const results = await this.#results(shared, { ...query, cte_map: { map: others } })
+      for (const [at, { entry, readers }] of shared.entries())
+        if (results[at] !== undefined) await this.#replaceCte(entry, readers, query, results[at])
+      entries = postponed
     }
   }
 
+  /** The references to a CTE. They get its column aliases. */
+  async #readersOf({ key, value }: Cte, query: Query): Promise<BaseTable[]> {
+    const readers = tablesIn(query).filter(each => each.table_name === key)
+    const { length } = await this.#planning.binder.describe(value.query.node)
+    for (const { column_name_alias: names } of readers)
+      names.push(...value.aliases.slice(names.length, length))
+    return readers
+  }
+
+  /** @param result Undefined to inline it. */
+  async #replaceCte(
+    entry: Cte,
+    readers: readonly BaseTable[],
+    query: Query,
+    result: Exchange | undefined,
+  ): Promise<void> {
+    const { node } = entry.value.query
+    for (const reader of readers) {
+      const name = result && (await this.#planning.catalog.add(result))
+      if (name !== undefined && !hasBareNull(node)) reader.table_name = name
+      else {
+        const rows = name === undefined ? node : await standInFor(node, name, this.#planning)
+        replaceNode(reader, {
+          ...derivedTable(rows, reader.alias, reader.column_name_alias),
+          sample: reader.sample,
+        })
+      }
+    }
+    query.cte_map.map = query.cte_map.map.filter(each => each !== entry)
+  }
+
+  /** @param outer The query that reads them. */
+  async #results(inner: readonly InnerResult[], outer: Query): Promise<(Exchange | undefined)[]> {
+    const uses = await usesOf(inner, outer, this.#planning)
+    return await this.#runAll(
+      inner.map(({ query }, at) => ({ query, use: uses[at] })),
+      this.#planning,
+      ({ query, use }, branch) => this.#result(query, branch, use),
+    )
+  }
+
   /** Undefined if the query cannot be materialized. */
-  async #result(query: Query): Promise<Exchange | undefined> {
-    const planning = this.#planning
-    if (!(await planning.binder.binds(query))) return undefined
-    const isVolatile = planning.binder.volatileUdfIn(query) !== undefined
+  async #result(query: Query, planning: PlannerContext, use?: ResultUse): Promise<Exchange | undefined> {
+    const { binder } = planning
     return await ifDistributable(async () => {
-      const step = await this.#plan(unfenced(query))
-      return isVolatile ? await planning.store(step) : await resultOf(step, planning)
+      const last = await this.#plan(unfenced(query), planning)
+      if (binder.volatileUdfIn(query) !== undefined) return await planning.store(last)
+      // All other steps have run. How this one is written may still depend on its readers.
+      const step = use === undefined ? last : await narrowed(last, use, binder)
+      return await resultOf(step, planning)
     })
   }
 }

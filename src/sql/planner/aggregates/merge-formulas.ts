@@ -14,6 +14,9 @@ const GEOMETRIC_MEAN = `exp(sum(sum(ln(x))) / ${COUNT})`
 const WEIGHTED_MEAN = 'sum(sum(x * y)) / sum(sum(CASE WHEN x IS NOT NULL THEN y ELSE 0 END))'
 const OWN_MERGE = ['sum', 'min', 'max', 'bool_and', 'bool_or', 'bit_and', 'bit_or', 'bit_xor', 'any_value']
 
+const ARG_MIN = ['arg_min', 'argmin', 'min_by']
+const ARG_MAX = ['arg_max', 'argmax', 'max_by']
+
 const best = (which: 'min' | 'max'): string =>
   `arg_${which}(arg_${which}(x, y), ${which}(CASE WHEN x IS NOT NULL THEN y END))`
 
@@ -33,8 +36,8 @@ const FORMULAS: readonly Record<string, string>[] = [
     ...MOMENTS_OF_ONE,
   },
   {
-    ...Object.fromEntries(['arg_min', 'argmin', 'min_by'].map(name => [name, best('min')])),
-    ...Object.fromEntries(['arg_max', 'argmax', 'max_by'].map(name => [name, best('max')])),
+    ...Object.fromEntries(ARG_MIN.map(name => [name, best('min')])),
+    ...Object.fromEntries(ARG_MAX.map(name => [name, best('max')])),
     weighted_avg: WEIGHTED_MEAN,
     wavg: WEIGHTED_MEAN,
     ...MOMENTS_OF_TWO,
@@ -48,4 +51,9 @@ export function formulaOf(aggregate: FunctionCall): string | undefined {
   // The parts of a formula would each have their own distinct values, not the distinct pairs.
   if (order.orders.length > 0 || (distinct && arity > 1)) return undefined
   return FORMULAS[arity]?.[name]
+}
+
+/** Whether a decomposable aggregate returns the value of one row, so that the order of the rows breaks its ties. */
+export function picksRow({ function_name: name }: FunctionCall): boolean {
+  return name === 'any_value' || ARG_MIN.includes(name) || ARG_MAX.includes(name)
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import pLimit from 'p-limit'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { parseColumns, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
@@ -20,7 +21,7 @@ import { reportOf, tablesOf } from './loads.ts'
 import type { StepOutline } from './step-outline.ts'
 import { bytesOf, hasLongRows, type Exchange } from './relation.ts'
 import { withRowCounts } from './row-counts.ts'
-import { plannedPeers, type ProfiledStep, type SqlStep, type Step } from './step.ts'
+import type { ProfiledStep, SqlStep, Step } from './step.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
@@ -49,20 +50,23 @@ type HelperName = 'sample' | 'row count' | 'udf trial' | 'repartition' | 'coales
 /** A dry run assumes this selectivity and row size for each step. */
 const DRY_RUN_ESTIMATE = { selectivity: 0.01, rowBytes: 32 } as const
 
+/** The jobs that one query has at the leader at once. Further steps wait in order. */
+const JOBS_MAX = 128
+
 /**
  * Runs each step of a query as a job whose lineage includes the earlier steps. Peers identify step outputs by
  * fingerprint and recompute lost ones, as for any shuffle.
  */
 export class StepRunner {
-  /** The steps so far, in start order. */
+  /** The steps so far, in start order. Those of concurrent branches follow each other in the order of the query. */
   readonly reports: ProfiledStep[] = []
   readonly #environment: FreezeEnvironment
   #settings: QuerySettings
   readonly #action: ActionContext
   readonly #hooks: StepHooks
   #isDeterministic = true
-  /** The tail of the queue of steps with planned peers. */
-  #placed: Promise<unknown> = Promise.resolve()
+  /** All branches of a query share it. */
+  #limit = pLimit(JOBS_MAX)
 
   constructor(
     environment: FreezeEnvironment,
@@ -74,6 +78,18 @@ export class StepRunner {
     this.#environment = environment
     this.#settings = action.options.isProfiled ? { ...settings, nonce: randomUUID() } : settings
     this.#action = action
+  }
+
+  /** A runner with its own reports, whose steps the signal cancels. */
+  branch(signal: AbortSignal): StepRunner {
+    const { options } = this.#action
+    const either = options.signal === undefined ? signal : AbortSignal.any([options.signal, signal])
+    const action = { ...this.#action, options: { ...options, signal: either } }
+    const branch = new StepRunner(this.#environment, this.#settings, action, this.#hooks)
+    branch.#settings = this.#settings
+    branch.#isDeterministic = this.#isDeterministic
+    branch.#limit = this.#limit
+    return branch
   }
 
   /** @throws NotDistributable for column types that cannot be shuffled */
@@ -107,7 +123,7 @@ export class StepRunner {
       return { ...exchange, bytes, rows: bytes / DRY_RUN_ESTIMATE.rowBytes, filled: buckets }
     }
     await this.#hooks.inspect?.(step)
-    const sizes = await this.#enqueue(step, () =>
+    const sizes = await this.#limit(() =>
       this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs, { report }),
     )
     report.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
@@ -180,18 +196,6 @@ export class StepRunner {
     if (operations) lineage.step.operations = report.operations = operations
     if (name === undefined && outline?.computes?.length) lineage.step.computes = outline.computes
     return { report, lineage }
-  }
-
-  /** Steps planned for all workers run one at a time. Otherwise tasks would find their peers busy and lose locality. */
-  #enqueue<T>(step: Step, run: () => Promise<T>): Promise<T> {
-    if (step.parts === 1 || plannedPeers(step) === undefined) return run()
-    const result = this.#placed.then(run)
-    this.#placed = result
-    // Queued steps fail too, but the queue is reset because an optimizer rule may recover.
-    result.catch(() => {
-      if (this.#placed === result) this.#placed = Promise.resolve()
-    })
-    return result
   }
 
   async #collect<Row>(

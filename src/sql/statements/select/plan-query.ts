@@ -6,6 +6,7 @@ import { countOf } from '../../planner/steps/locality.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { ScanPlanner } from '../../planner/scan-planner.ts'
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
+import type { PlanBranch } from '../../planner/branches.ts'
 import { InnerQueries } from '../../planner/inner-queries.ts'
 import { plainInputs } from '../../planner/needed-columns.ts'
 import { Placer } from '../../planner/placement.ts'
@@ -48,7 +49,7 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
   if (!isCostly && partsFor(bytesOfAll(inputs), weightOfAll(inputs), planning) === 1)
     return await singleTask(query, inputs, 'one task is enough', planning)
   divideRowGroups(inputs, planning)
-  const plan = (inner: Query): Promise<Step> => planQuery(inner, planning, depth)
+  const plan: PlanBranch = (inner, branch) => planQuery(inner, { ...planning, ...branch }, depth)
   const rewritten = async (stage: OptimizerRule['stage'], tree: Query): Promise<Step | undefined> =>
     depth < REWRITES_MAX
       ? await planOptimized(stage, tree, planning, made => planQuery(made, planning, depth + 1))
@@ -62,18 +63,28 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
       const outer = copied(query)
       const inner = new InnerQueries(planning, plan)
       const hasVolatileUdf = binder.volatileUdfIn(query) !== undefined
-      await (hasVolatileUdf ? inner.storeVolatile(outer) : inner.materialize(outer))
-      if (!haveSameTypes(await binder.describe(outer), await binder.describe(query)))
-        throw new NotDistributable('its inner queries would change their types')
+      if (hasVolatileUdf) await inner.storeVolatile(outer)
+      else {
+        const found = await inner.find(outer)
+        if (found.length > 0) {
+          await checkSameTypes(outer, query, planning)
+          // The results of its CTEs may have left so little that further steps would not pay.
+          const rest = binder.callsUdf(outer) ? undefined : await planSmallRest(outer, planning)
+          const step = rest ?? (await rewritten('nested', outer))
+          if (step !== undefined) return step
+        }
+        await inner.materialize(outer, found)
+      }
+      await checkSameTypes(outer, query, planning)
       inlined = outer
       const unstored = binder.volatileUdfIn(outer)
       if (unstored !== undefined) throw new NotDistributable(`it calls ${calledName(unstored)}()`)
-      if (hasVolatileUdf) return await plan(outer)
+      if (hasVolatileUdf) return await plan(outer, planning)
       const maySpread = outer.cte_map.map.length === 0 && (await needsMoreTasks(outer, planning))
       const spread = maySpread ? await rewritten('costly', outer) : undefined
       if (spread !== undefined) return spread
-      const rest = await planSmall(outer, planning)
-      if (rest !== undefined) return { ...rest, how: 'merge', what: 'the query around its inner results' }
+      const rest = await planSmallRest(outer, planning)
+      if (rest !== undefined) return rest
       if (outer.cte_map.map.length > 0 || outer.type === 'RECURSIVE_CTE_NODE')
         throw new NotDistributable('its WITH is recursive, or cannot run by itself')
       const step = (await rewritten('inlined', outer)) ?? (await rewritten('select', outer))
@@ -91,6 +102,12 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
       return step
     },
   )
+}
+
+/** @throws NotDistributable */
+async function checkSameTypes(outer: Query, written: Query, { binder }: Basics): Promise<void> {
+  if (!haveSameTypes(await binder.describe(outer), await binder.describe(written)))
+    throw new NotDistributable('its inner queries would change their types')
 }
 
 /** Whether the query has costly udf calls, and an input whose size or splits would leave workers idle. May run a trial. */
@@ -118,6 +135,11 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
     inputs.length === 0 ||
     (bytesOfAll(inputs) < basics.tuning.wholeBytes && !exceedsTask(weightOfAll(inputs), basics))
   return isSmall ? await singleTask(query, inputs, 'it is small', basics) : undefined
+}
+
+async function planSmallRest(outer: Query, basics: Basics): Promise<Step | undefined> {
+  const step = await planSmall(outer, basics)
+  return step && { ...step, how: 'merge', what: 'the query around its inner results' }
 }
 
 /** Gives a table of few, large row groups enough splits for all of its tasks. */

@@ -1,0 +1,94 @@
+/**
+ * Runs a filter, projection, partial aggregate, DISTINCT or top-N in the step that makes the rows of its derived table,
+ * so that those are never written.
+ *
+ *   SELECT count(*) FROM (SELECT d - lag(d) OVER (PARTITION BY k ORDER BY d) AS gap FROM t) WHERE gap > 30
+ *
+ *   each task: WITH gaps AS (SELECT d - lag(d) OVER (PARTITION BY k ORDER BY d) AS gap FROM t OFFSET 0)
+ *              SELECT count(*) AS a0 FROM gaps WHERE gap > 30
+ *   merge:     SELECT sum(a0) FROM partial
+ */
+import { formulaOf, picksRow } from '../../planner/aggregates/merge-formulas.ts'
+import { checkRunsFirst, resultOf, unfenced } from '../../planner/inner-queries.ts'
+import { hasBareNull } from '../../planner/null-columns.ts'
+import { outerQueryOf, planOuterQuery } from '../../planner/outer-query.ts'
+import type { PlannerContext } from '../../planner/planner-context.ts'
+import { resultsOf, windowsOf } from '../../parser/functions.ts'
+import { isPlainStar, select, star, table } from '../../parser/nodes.ts'
+import { withFallback } from '../../parser/not-distributable.ts'
+import {
+  queriesIn,
+  tablesIn,
+  type DerivedTable,
+  type Modifier,
+  type Query,
+  type Select,
+} from '../../parser/tree.ts'
+import type { Step } from '../../planner/steps/step.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
+
+export const fuseOuterQuery: OptimizerRule = {
+  name: 'fuse-outer-query',
+  stage: 'nested',
+  async apply(query, context) {
+    // The rules for costly udfs need the rows in an exchange, to divide them without changing their order.
+    if (query.type !== 'SELECT_NODE' || context.binder.callsUdf(query)) return undefined
+    const nesting = nestingOf(query, context)
+    if (nesting === undefined || !hasPartialForm(query, nesting, context)) return undefined
+    const { subquery } = nesting.inner
+    if (tablesIn(subquery).length === 0 || hasBareNull(subquery.node)) return undefined
+    await checkRunsFirst(subquery.node, context)
+    const outer = await outerQueryOf(query, nesting.inner, context)
+    const source = await context.plan(unfenced(subquery.node))
+    return await withFallback<Query | Step>(
+      () => planOuterQuery(outer, source, context),
+      // Declining would repeat the earlier steps of the derived table.
+      async () => {
+        subquery.node = select([star()], table(await context.catalog.add(await resultOf(source, context))))
+        return query
+      },
+    )
+  },
+}
+
+interface Nesting {
+  /** The first derived table that is not linear. */
+  inner: DerivedTable
+  /** The SELECTs around it, from the outside in. */
+  selects: Select[]
+}
+
+/** Undefined unless each of the SELECTs reads nothing but the next. */
+function nestingOf(query: Select, planning: PlannerContext): Nesting | undefined {
+  const { from_table: from, ...rest } = query
+  if (from.type !== 'SUBQUERY' || queriesIn(Object.values(rest)).length > 0) return undefined
+  const { node } = from.subquery
+  if (node.type !== 'SELECT_NODE' || !planning.functions.isLinear(node))
+    return { inner: from, selects: [query] }
+  const below = nestingOf(node, planning)
+  return below && { ...below, selects: [query, ...below.selects] }
+}
+
+function hasPartialForm(query: Select, { inner, selects }: Nesting, { functions }: PlannerContext): boolean {
+  const isDistinctOn = query.modifiers.some(
+    each => each.type === 'DISTINCT_MODIFIER' && each.distinct_on_targets.length > 0,
+  )
+  const needsOrder = functions
+    .aggregatesIn(resultsOf(query))
+    .some(each => formulaOf(each) === undefined || picksRow(each))
+  if (isDistinctOn || needsOrder || windowsOf(query).length > 0) return false
+  const readsAll =
+    functions.isGrouped(query) || has(query, 'ORDER_MODIFIER') || has(query, 'DISTINCT_MODIFIER')
+  // The order of a sorted table shows in that of groups and ties, if one task reads it.
+  if (readsAll) return !has(inner.subquery.node, 'ORDER_MODIFIER')
+  // Each task would evaluate expressions for its own first rows, which the LIMIT may never reach.
+  return !has(query, 'LIMIT_MODIFIER') || selects.every(onlySelectsColumns)
+}
+
+function has({ modifiers }: Query, type: Modifier['type']): boolean {
+  return modifiers.some(each => each.type === type)
+}
+
+function onlySelectsColumns({ select_list: items, where_clause: where }: Select): boolean {
+  return where === null && items.every(item => item.class === 'COLUMN_REF' || isPlainStar(item))
+}
