@@ -11,6 +11,7 @@ import type { BaseTable, Query, Select } from '../parser/tree.ts'
  * must not match its output. The stages are:
  *
  * - 'written': the original query, with CTEs and volatile functions.
+ * - 'nested': CTEs are inlined or materialized, but derived tables and subqueries have not run.
  * - 'inlined': uncorrelated subqueries are materialized, and no CTE or volatile function is left.
  * - 'select': the same, for a SELECT that is about to be partitioned.
  * - 'costly': as 'inlined', for a query with costly udfs whose input is too small to occupy all workers.
@@ -19,7 +20,7 @@ import type { BaseTable, Query, Select } from '../parser/tree.ts'
  */
 export type OptimizerRule = { /** Its file name, which explain() shows. */ name: string } & (
   | {
-      stage: 'written' | 'inlined' | 'costly'
+      stage: 'written' | 'nested' | 'inlined' | 'costly'
       apply(query: Query, context: RuleContext): Promise<Query | Step | undefined>
     }
   | { stage: 'select'; apply(query: Select, context: SelectRuleContext): Promise<Query | Step | undefined> }

@@ -11,6 +11,7 @@ import { seededRandom } from './random/seeded-random.ts'
 import type { OptimizerRule } from './optimizer-rule.ts'
 import { anyAsExtremes } from './subqueries/any-as-extremes.ts'
 import { existsOverOr } from './subqueries/exists-over-or.ts'
+import { fuseOuterQuery } from './subqueries/fuse-outer-query.ts'
 import { joinOverOr } from './subqueries/join-over-or.ts'
 import { keyOutOfOr } from './subqueries/key-out-of-or.ts'
 import { subqueryOverGroups } from './subqueries/subquery-over-groups.ts'
@@ -34,6 +35,7 @@ import { windowOverJoin } from './windows/window-over-join.ts'
 /** Within a stage, the first rule that matches wins. */
 export const OPTIMIZER_RULES: readonly OptimizerRule[] = [
   seededRandom,
+  fuseOuterQuery,
   // Costly udf calls get a linear SELECT of their own, as late as possible, whose rows are then divided.
   callsLast,
   callsFirst,

@@ -1,3 +1,4 @@
+import { inTurn } from '../../planner/branches.ts'
 import { InnerQueries, resultOf, unfenced } from '../../planner/inner-queries.ts'
 import { standInFor } from '../../planner/null-columns.ts'
 import type { Step } from '../../planner/steps/step.ts'
@@ -68,7 +69,9 @@ async function withSeededValues(query: Query, context: RuleContext): Promise<Que
       },
     )
   }
-  await new InnerQueries(context, each => asStep(each, context)).materialize(query)
+  // The context of a rule has no branches.
+  const inner = new InnerQueries(context, each => asStep(each, context), inTurn)
+  await inner.materialize(query, await inner.find(query))
   if (query.type === 'RECURSIVE_CTE_NODE' || query.cte_map.map.length > 0)
     throw new NotDistributable('its WITH is recursive')
   if (!callsRandom(query)) return query
