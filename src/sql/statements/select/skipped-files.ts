@@ -2,7 +2,7 @@ import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { ZoneFilter } from '../../planner/skipping/zone-filter.ts'
-import { emptyTable, type Relation } from '../../planner/steps/relation.ts'
+import { emptyTable } from '../../planner/steps/relation.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
@@ -10,21 +10,21 @@ import { fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 import { mayLimitScan, scanLimitOf } from './scan-limits.ts'
 
 /**
- * Applies data skipping to a query's tables, so that it is planned from the row groups that it needs.
+ * The filters for data skipping, so that a query is planned from the row groups that it needs.
  * @param sources Keyed by their unique names in the tree. The result has only those to which skipping applies.
  */
-export async function withoutSkippedFiles(
+export async function skippingFiltersOf(
   tree: Query,
   sources: ReadonlyMap<string, TableSource>,
   binder: Binder,
   action: ActionContext,
-): Promise<Map<string, Relation>> {
-  const relations = new Map<string, Relation>()
+): Promise<Map<string, ZoneFilter>> {
+  const filters = new Map<string, ZoneFilter>()
   const isFiltered = hasConditions(tree)
   const limited = queriesIn(tree).filter(mayLimitScan)
   const mayGain = ({ skipping, isTiny }: TableSource): boolean =>
     skipping !== undefined && (isFiltered || (limited.length > 0 && !isTiny))
-  if (!sources.values().some(mayGain)) return relations
+  if (!sources.values().some(mayGain)) return filters
   const catalog = new QueryCatalog(binder)
   for (const [name, source] of sources) catalog.relations.set(name, emptyTable(await source.columns(action)))
   const functions = await Functions.calledIn(tree, binder)
@@ -37,9 +37,9 @@ export async function withoutSkippedFiles(
       ? undefined
       : await scanLimitOf(only, limited, { analysis, functions, binder })
     if (conditions.length > 0 || limit !== undefined)
-      relations.set(name, await source.skipping(new ZoneFilter(conditions, binder, limit), action))
+      filters.set(name, new ZoneFilter(conditions, binder, limit))
   }
-  return relations
+  return filters
 }
 
 function hasConditions(tree: Query): boolean {
