@@ -75,20 +75,7 @@ export class Binder {
   }
 
   async #parse(sql: string): Promise<Query | undefined> {
-    const json = await this.#text(`json_serialize_sql(${literal(sql)})`)
-    // Locations would make equal trees differ, and Infinity (from 1e400) is not valid JSON.
-    const plain = json
-      .replaceAll(/,"query_location":\d+/g, '')
-      .replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
-    const answer = JSON.parse(plain, INEXACT_NUMBER.test(plain) ? keepingDigits : undefined) as Parsed
-    if (!answer.error)
-      return answer.statements.length === 1 ? printable(answer.statements[0]!.node) : undefined
-    if (answer.error_message.startsWith('Only SELECT')) return undefined
-    if (answer.error_message.startsWith('Cannot serialize non-constant type parameter'))
-      throw sqlInvalid(
-        `a cast cannot name ENUM inside a list, map or struct: cast the items, as in list_transform(l, lambda v: v::ENUM('a', 'b')), or use VARCHAR`,
-      )
-    throw syntaxError(sql, answer.error_message, answer.position)
+    return treeOf(sql, await this.#text(`json_serialize_sql(${literal(sql)})`))
   }
 
   async expression(sql: string): Promise<Expression> {
@@ -103,8 +90,15 @@ export class Binder {
     const known = this.#printed.get(wanted)
     if (known !== undefined) return known
     try {
-      const sql = withReusedCtesMaterialized(query, await this.#unchecked(query))
-      if (signature(await this.parse(sql)) === wanted) return this.#printed.set(wanted, sql).get(wanted)!
+      // One statement does both, because each has a fixed cost of about half of either.
+      const [row] = await this.database.rows<[string, string]>(
+        `SELECT printed, json_serialize_sql(printed) FROM (SELECT ${printing(query)} AS printed)`,
+      )
+      const [text, json] = row!
+      const sql = withReusedCtesMaterialized(query, text)
+      if (sql === text && !parsed.has(sql)) parsed.set(sql, treeOf(sql, json))
+      if (signature(parsed.get(sql) ?? (await this.parse(sql))) === wanted)
+        return this.#printed.set(wanted, sql).get(wanted)!
     } catch (error) {
       if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
     }
@@ -135,7 +129,7 @@ export class Binder {
   /** Why a tree does not bind, or undefined if it does. It is faster than `describe`, as it does not verify the printed tree. */
   async failureOf(query: Query): Promise<string | undefined> {
     try {
-      await this.describeText(await this.#unchecked(query))
+      await this.describeText(await this.#text(printing(query)))
       return undefined
     } catch (error) {
       if (error instanceof DuckError) return error.reason
@@ -168,14 +162,29 @@ export class Binder {
     await this.declare(name, columns)
   }
 
-  #unchecked(node: Query): Promise<string> {
-    const json = JSON.stringify({ error: false, statements: [{ node }] })
-    return this.#text(`json_deserialize_sql(${literal(withQuotedStars(json))})`)
-  }
-
   async #text(expression: string): Promise<string> {
     return (await this.database.rows<[string]>(`SELECT ${expression}`))[0]![0]
   }
+}
+
+/** @param json What DuckDB has parsed the text to. @throws SQL_INVALID */
+function treeOf(sql: string, json: string): Query | undefined {
+  // Locations would make equal trees differ, and Infinity (from 1e400) is not valid JSON.
+  const plain = json.replaceAll(/,"query_location":\d+/g, '').replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
+  const answer = JSON.parse(plain, INEXACT_NUMBER.test(plain) ? keepingDigits : undefined) as Parsed
+  if (!answer.error) return answer.statements.length === 1 ? printable(answer.statements[0]!.node) : undefined
+  if (answer.error_message.startsWith('Only SELECT')) return undefined
+  if (answer.error_message.startsWith('Cannot serialize non-constant type parameter'))
+    throw sqlInvalid(
+      `a cast cannot name ENUM inside a list, map or struct: cast the items, as in list_transform(l, lambda v: v::ENUM('a', 'b')), or use VARCHAR`,
+    )
+  throw syntaxError(sql, answer.error_message, answer.position)
+}
+
+/** The SQL expression that prints a tree. */
+function printing(node: Query): string {
+  const json = JSON.stringify({ error: false, statements: [{ node }] })
+  return `json_deserialize_sql(${literal(withQuotedStars(json))})`
 }
 
 /** DuckDB prints the table of `"a-b".*` without its quotes. A replacer would slow the serialization of every tree. */
