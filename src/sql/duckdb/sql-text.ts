@@ -22,7 +22,8 @@ export function literalList(texts: readonly (string | null)[]): string {
 
 /** Case-folds an identifier. Only ASCII letters are folded, because DuckDB distinguishes Ä from ä. */
 export function folded(name: string): string {
-  return name.replaceAll(/[A-Z]+/g, letters => letters.toLowerCase())
+  // Planning folds each name many times, and most have no capital letter.
+  return /[A-Z]/.test(name) ? name.replaceAll(/[A-Z]+/g, letters => letters.toLowerCase()) : name
 }
 
 export function nameList(columns: readonly TypedColumn[]): string {

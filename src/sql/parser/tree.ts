@@ -244,14 +244,17 @@ export function isFrom(node: object): node is From {
 }
 
 /** Excludes the `JSON.rawJSON` objects that hold exact numbers. */
-function isNode(value: unknown): value is object {
+function isNode(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !('rawJSON' in value)
 }
 
 /** Visits each node in pre-order. Returning false skips the node's children. */
 export function walk(tree: unknown, visit: (node: object) => boolean | void): void {
-  if (!isNode(tree) || (!Array.isArray(tree) && visit(tree) === false)) return
-  for (const child of Object.values(tree)) walk(child, visit)
+  if (Array.isArray(tree)) for (const item of tree) walk(item, visit)
+  else if (isNode(tree) && visit(tree) !== false) {
+    // This takes less than half the time of Object.values.
+    for (const key in tree) if (typeof tree[key] === 'object') walk(tree[key], visit)
+  }
 }
 
 function nodesIn<Node extends object>(tree: unknown, is: (node: object) => node is Node): Node[] {
