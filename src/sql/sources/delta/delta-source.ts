@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
+import { getOrInsert } from '../../../base/maps.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { BIGINT, VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import {
@@ -161,11 +162,15 @@ async function relationOf(
     return placed.map(file => read.get(file))
   })
   const groups = new RowGroups({ mapping })
+  const columnsBySchema = new Map<string, TypedColumn[]>()
   const splits: InputSplit[] = []
   for (const [index, file] of found.entries()) {
     const footer = opened[index]
     if (footer === undefined) splits.push(wholeSplit(file, index, rowCountOf(live[index]!.add)))
-    else splits.push(...groups.add(file, index, footer, columnsOf(file, footer), true))
+    else {
+      const own = getOrInsert(columnsBySchema, footer.schema, () => columnsOf(file, footer))
+      splits.push(...groups.add(file, index, footer, own, true))
+    }
   }
   const files = found.map((file, index) => ({
     path: file.path,
