@@ -29,8 +29,8 @@ export type OptimizerRule = { /** Its file name, which explain() shows. */ name:
 export interface RuleContext extends PlannerContext {
   /** The query's output columns. Names may repeat. */
   columns: TypedColumn[]
-  /** Runs all steps of another query but the last. */
-  plan: (query: Query) => Promise<Step>
+  /** Runs all steps of another query but the last. @param branch Given if it is one of several that run concurrently. */
+  plan: (query: Query, branch?: PlannerContext) => Promise<Step>
   /** Runs another query now. @returns a table of the catalog with its result */
   run: (query: Query) => Promise<BaseTable>
 }

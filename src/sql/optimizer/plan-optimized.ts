@@ -1,5 +1,6 @@
 import { withUniqueNames } from '../duckdb/sql-text.ts'
 import { haveSameTypes } from '../planner/aggregates/aggregation.ts'
+import type { PlanBranch } from '../planner/branches.ts'
 import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
 import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
@@ -18,11 +19,12 @@ export async function planOptimized(
   stage: OptimizerRule['stage'],
   query: Query,
   planning: PlannerContext,
-  plan: (query: Query) => Promise<Step>,
+  plan: PlanBranch,
 ): Promise<Step | undefined> {
   const { binder, catalog } = planning
   const columns = await binder.describe(query)
-  const planOther = async (other: Query): Promise<Step> => await plan(await normalized(other, planning))
+  const planOther = async (other: Query, branch = planning): Promise<Step> =>
+    await plan(await normalized(other, branch), branch)
   const context: RuleContext = {
     ...planning,
     columns,
@@ -35,7 +37,7 @@ export async function planOptimized(
       return made && isQuery(made) ? await checked(await normalized(made, planning), context) : made
     })
     if (result === undefined) continue
-    const step = isQuery(result) ? await plan(result) : result
+    const step = isQuery(result) ? await plan(result, planning) : result
     const rules = [...new Set([rule.name, ...(step.rules ?? [])])]
     return { ...step, rules, columns: withUniqueNames(columns) }
   }

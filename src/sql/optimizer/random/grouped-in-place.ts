@@ -21,5 +21,5 @@ export function randomInputOf(query: Query, { functions }: PlannerContext): { no
 export async function groupedInPlace(query: Select, source: Step, planning: PlannerContext): Promise<Step> {
   const { from_table: from } = query
   if (from.type !== 'SUBQUERY') throw new NotDistributable('it reads no derived table')
-  return await planOuterQuery(await outerQueryOf(query, from, planning), source, planning)
+  return await planOuterQuery(await outerQueryOf(query, from, planning), [source], planning)
 }

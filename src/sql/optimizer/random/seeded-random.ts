@@ -69,7 +69,7 @@ async function withSeededValues(query: Query, context: RuleContext): Promise<Que
       },
     )
   }
-  // The context of a rule has no branches.
+  // Its own steps use this context, not that of a branch.
   const inner = new InnerQueries(context, each => asStep(each, context), inTurn)
   await inner.materialize(query, await inner.find(query))
   if (query.type === 'RECURSIVE_CTE_NODE' || query.cte_map.map.length > 0)
