@@ -16,46 +16,60 @@ export async function planSetOperation(
   planning: PlannerContext,
   plan: PlanBranch,
 ): Promise<Step> {
-  const { binder, runner } = planning
   if (query.setop_type === 'UNION_BY_NAME') throw new NotDistributable('it has UNION BY NAME')
-  const modifiers = await resultModifiersOf(query, binder)
+  const modifiers = await resultModifiersOf(query, planning.binder)
   const { columns } = modifiers
-  const operator = query.setop_type + (query.setop_all ? ' ALL' : '')
   checkExchangeable(columns)
-  const queries = sidesOf(query, query).map(side => ({ query: side }))
-  const planSide = async (side: { query: Query }, branch: PlannerContext): Promise<Step> =>
-    asSide(await plan(side.query, branch), columns, !query.setop_all)
-  const views = queries.map((_, index) => ({ name: `__side${index}`, columns }))
-  const common = {
-    what: operator,
-    columns,
-    sql: views.map(({ name }) => `FROM ${name}`).join(` ${operator} `),
-  }
-  if (operator !== 'UNION ALL') {
-    const sides = await inBranches(queries, planning, planSide)
-    const parts = Math.max(...sides.map(side => side.parts))
-    const buckets = bucketsFor(parts, weightOfAll(sides.flatMap(side => side.inputs)), planning)
-    const cut = hashCut(columns.map(keyText), buckets, planning, true)
-    const exchanges = await Promise.all(
-      sides.map(async (side, index) => ({ view: views[index]!, relation: await runner.exchange(side, cut) })),
-    )
-    return await planModifiers({ ...common, ...byKey(exchanges, parts, planning) }, modifiers, planning)
-  }
-  const sides = await inBranches(queries, planning, async (side, branch) => {
-    const step = await planSide(side, branch)
-    return { parts: step.parts, result: await branch.runner.exchange(step, { by: 'part' }) }
-  })
-  const results = sides.map(({ result }) => result)
+  const sides = await planSides(query, columns, planning, plan)
+  const operator = query.setop_type + (query.setop_all ? ' ALL' : '')
+  if (operator === 'UNION ALL')
+    return await planModifiers(await concatenated(sides, planning), modifiers, planning)
+  const parts = Math.max(...sides.map(side => side.parts))
+  const buckets = bucketsFor(parts, weightOfAll(sides.flatMap(side => side.inputs)), planning)
+  const cut = hashCut(columns.map(keyText), buckets, planning, true)
+  const exchanges = await Promise.all(
+    sides.map(async (side, index) => ({
+      view: { name: sideName(index), columns },
+      relation: await planning.runner.exchange(side, cut),
+    })),
+  )
+  const step = { ...combining(sides, operator), ...byKey(exchanges, parts, planning) }
+  return await planModifiers(step, modifiers, planning)
+}
+
+/** Runs all steps of each side but the last. @param columns Those of the result, to which the sides are cast. */
+export async function planSides(
+  query: SetOperation,
+  columns: TypedColumn[],
+  planning: PlannerContext,
+  plan: PlanBranch,
+): Promise<Step[]> {
+  const sides = sidesOf(query, query).map(side => ({ query: side }))
+  return await inBranches(sides, planning, async (side, branch) =>
+    asSide(await plan(side.query, branch), columns, !query.setop_all),
+  )
+}
+
+/** Runs steps with the same columns. @returns the step that reads their rows in order */
+export async function concatenated(sides: readonly Step[], { runner }: PlannerContext): Promise<Step> {
+  const results = await Promise.all(sides.map(side => runner.exchange(side, { by: 'part' })))
   const inputs = results.map((relation, index): Input => ({
-    ...views[index]!,
+    name: sideName(index),
+    columns: relation.columns,
     relation,
     buckets: results.flatMap(each => each.filled.map(bucket => (each === relation ? [bucket] : []))),
   }))
-  return await planModifiers(
-    { ...common, how: 'in place', parts: sides.reduce((sum, { parts }) => sum + parts, 0), inputs },
-    modifiers,
-    planning,
-  )
+  const parts = sides.reduce((sum, side) => sum + side.parts, 0)
+  return { ...combining(sides, 'UNION ALL'), how: 'in place', parts, inputs }
+}
+
+function combining(sides: readonly Step[], operator: string): Pick<Step, 'what' | 'columns' | 'sql'> {
+  const sql = sides.map((_, index) => `FROM ${sideName(index)}`).join(` ${operator} `)
+  return { what: operator, columns: sides[0]!.columns, sql }
+}
+
+function sideName(index: number): string {
+  return `__side${index}`
 }
 
 /** A chain of equal unions is one operation, whose types come from all its sides. */

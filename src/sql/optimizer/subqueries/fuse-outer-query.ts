@@ -1,6 +1,6 @@
 /**
  * Runs a filter, projection, partial aggregate, DISTINCT or top-N in the step that makes the rows of its derived table,
- * so that those are never written.
+ * so that those are never written. Each side of a UNION ALL has such a step.
  *
  *   SELECT count(*) FROM (SELECT d - lag(d) OVER (PARTITION BY k ORDER BY d) AS gap FROM t) WHERE gap > 30
  *
@@ -9,13 +9,13 @@
  *   merge:     SELECT sum(a0) FROM partial
  */
 import { formulaOf, picksRow } from '../../planner/aggregates/merge-formulas.ts'
-import { checkRunsFirst, resultOf, unfenced } from '../../planner/inner-queries.ts'
+import { checkRunsFirst, unfenced } from '../../planner/inner-queries.ts'
 import { hasBareNull } from '../../planner/null-columns.ts'
 import { outerQueryOf, planOuterQuery } from '../../planner/outer-query.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
+import { planSides } from '../../planner/set-operation.ts'
 import { resultsOf, windowsOf } from '../../parser/functions.ts'
-import { isPlainStar, select, star, table } from '../../parser/nodes.ts'
-import { withFallback } from '../../parser/not-distributable.ts'
+import { isPlainStar } from '../../parser/nodes.ts'
 import {
   queriesIn,
   tablesIn,
@@ -23,8 +23,8 @@ import {
   type Modifier,
   type Query,
   type Select,
+  type SetOperation,
 } from '../../parser/tree.ts'
-import type { Step } from '../../planner/steps/step.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 
 export const fuseOuterQuery: OptimizerRule = {
@@ -39,15 +39,11 @@ export const fuseOuterQuery: OptimizerRule = {
     if (tablesIn(subquery).length === 0 || hasBareNull(subquery.node)) return undefined
     await checkRunsFirst(subquery.node, context)
     const outer = await outerQueryOf(query, nesting.inner, context)
-    const source = await context.plan(unfenced(subquery.node))
-    return await withFallback<Query | Step>(
-      () => planOuterQuery(outer, source, context),
-      // Declining would repeat the earlier steps of the derived table.
-      async () => {
-        subquery.node = select([star()], table(await context.catalog.add(await resultOf(source, context))))
-        return query
-      },
-    )
+    const inner = unfenced(subquery.node)
+    const sources = isConcatenation(inner)
+      ? await planSides(inner, outer.view.columns, context, context.plan)
+      : [await context.plan(inner)]
+    return await planOuterQuery(outer, sources, context)
   },
 }
 
@@ -83,6 +79,11 @@ function hasPartialForm(query: Select, { inner, selects }: Nesting, { functions 
   if (readsAll) return !has(inner.subquery.node, 'ORDER_MODIFIER')
   // Each task would evaluate expressions for its own first rows, which the LIMIT may never reach.
   return !has(query, 'LIMIT_MODIFIER') || selects.every(onlySelectsColumns)
+}
+
+function isConcatenation(query: Query): query is SetOperation {
+  const isPlain = query.modifiers.length === 0 && query.cte_map.map.length === 0
+  return isPlain && query.type === 'SET_OPERATION_NODE' && query.setop_type === 'UNION' && query.setop_all
 }
 
 function has({ modifiers }: Query, type: Modifier['type']): boolean {

@@ -4,7 +4,7 @@ import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { hasVariableSize } from '../../duckdb/exchange-types.ts'
 import { weightOfAll } from '../steps/relation.ts'
 import { checkExchangeable } from '../steps/step-runner.ts'
-import { allOf, isPartitioned, type Step } from '../steps/step.ts'
+import { allOf, isPartitioned, type Input, type Step } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { table } from '../../parser/nodes.ts'
 import { tablesIn, type Query, type Select } from '../../parser/tree.ts'
@@ -15,17 +15,25 @@ import { phasesOf, type PartialMode, type AggregationPhases } from './phases.ts'
 import type { Placement } from '../placement.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge, type PlannerContext } from '../planner-context.ts'
 
-/** An aggregate query without its result modifiers, and the placement of its tables. */
-export interface Aggregation {
+/** An aggregate query without its result modifiers. */
+export interface GroupedQuery {
   query: Select
   columns: TypedColumn[]
   grouping: Grouping
-  placement: Placement
-  /** A WITH that computes the query's only table from all inputs of the placement. */
-  prelude?: string
 }
 
-interface BoundPhases extends AggregationPhases {
+/** Tasks that have some of the rows to aggregate. */
+export interface AggregatedRows {
+  placement: Placement
+  /** A WITH that computes the query's only table from all inputs of the placement. */
+  prelude?: string | undefined
+}
+
+interface Aggregation extends GroupedQuery {
+  placement: Placement
+}
+
+export interface BoundPhases extends AggregationPhases {
   mode: PartialMode
   /** The result of the first phase, as the second one reads it. */
   view: { name: string; columns: TypedColumn[] }
@@ -33,12 +41,22 @@ interface BoundPhases extends AggregationPhases {
 
 /** Two-phase aggregation: runs the partial phase. @returns the final step @throws NotDistributable */
 export async function planAggregation(aggregation: Aggregation, planning: PlannerContext): Promise<Step> {
-  const phases = await withFallback(
-    () => bindPhases(aggregation, 'groups', planning),
-    () => bindPhases(aggregation, 'rows', planning),
-  )
+  const { columns, placement } = aggregation
+  const phases = await twoPhasesOf(aggregation, placement.inputs, planning)
   const skipped = await ifDistributable(() => withoutPartialGroups(aggregation, phases, planning))
-  return await planMerge(aggregation, skipped ?? phases, planning)
+  return await planMerge(columns, [{ placement }], skipped ?? phases, planning)
+}
+
+/** Runs no step. @param inputs Those that its subqueries may read. @throws NotDistributable */
+export async function twoPhasesOf(
+  grouped: GroupedQuery,
+  inputs: readonly Input[],
+  planning: PlannerContext,
+): Promise<BoundPhases> {
+  return await withFallback(
+    () => bindPhases(grouped, inputs, 'groups', planning),
+    () => bindPhases(grouped, inputs, 'rows', planning),
+  )
 }
 
 /** Phases that shuffle plain rows, if nearly each is a group of its own. @throws NotDistributable */
@@ -47,12 +65,12 @@ async function withoutPartialGroups(
   { mode, first, second, view }: BoundPhases,
   planning: PlannerContext,
 ): Promise<BoundPhases | undefined> {
-  const { grouping, placement, prelude } = aggregation
+  const { grouping, placement } = aggregation
   const isHashedByKeys = grouping.sets.length === 1 && windowsOf(second).length === 0
-  if (mode === 'rows' || !isHashedByKeys || prelude !== undefined) return undefined
+  if (mode === 'rows' || !isHashedByKeys) return undefined
   const scan = scanToSample(placement, grouping.keys)
   if (scan === undefined || planning.binder.callsUdf(first)) return undefined
-  const plain = await bindPhases(aggregation, 'rows', planning)
+  const plain = await bindPhases(aggregation, placement.inputs, 'rows', planning)
   // Even for one row, the state of `count(text)` is smaller than its argument.
   const isWider =
     plain.view.columns.filter(hasVariableSize).length > view.columns.filter(hasVariableSize).length
@@ -61,13 +79,14 @@ async function withoutPartialGroups(
 
 /** Checks that the final phase binds over the partial results alone, and returns the query's types. */
 async function bindPhases(
-  { query, columns, grouping, placement }: Aggregation,
+  { query, columns, grouping }: GroupedQuery,
+  inputs: readonly Input[],
   mode: PartialMode,
   planning: PlannerContext,
 ): Promise<BoundPhases> {
   const { binder, catalog } = planning
   const phases = await phasesOf(query, grouping, mode, planning)
-  if (inputsOf(phases.second, placement).some(isPartitioned))
+  if (inputsOf(phases.second, inputs).some(isPartitioned))
     throw new NotDistributable('a subquery beside its aggregates needs a table that is cut')
   const passed = await binder.describe(phases.first)
   checkExchangeable(passed)
@@ -83,10 +102,11 @@ async function bindPhases(
  * groups may have many distinct values. Undefined if no split applies.
  */
 async function splitAgain(
-  { columns, placement }: Aggregation,
+  columns: TypedColumn[],
+  inputs: readonly Input[],
   { second: query, view, mode, arguments: values }: BoundPhases,
   planning: PlannerContext,
-): Promise<(Aggregation & { phases: BoundPhases }) | undefined> {
+): Promise<BoundPhases | undefined> {
   const hasSets = query.group_sets.length > 1
   if (mode === 'rows' || windowsOf(query).length > 0 || (!hasSets && values.length === 0)) return undefined
   const leaf = {
@@ -96,65 +116,84 @@ async function splitAgain(
   }
   return await ifDistributable(async () => {
     const grouping = await Grouping.of(query, { leaves: [leaf], merged: new Map() }, planning)
-    const again = { query, columns, grouping, placement }
-    return { ...again, phases: await bindPhases(again, hasSets ? 'sets' : 'distinct groups', planning) }
+    return await bindPhases(
+      { query, columns, grouping },
+      inputs,
+      hasSets ? 'sets' : 'distinct groups',
+      planning,
+    )
   })
 }
 
-async function planMerge(
-  aggregation: Aggregation,
+/** Runs the partial phase over each of the sources. @returns the final step */
+export async function planMerge(
+  columns: TypedColumn[],
+  sources: readonly AggregatedRows[],
   phases: BoundPhases,
   planning: PlannerContext,
 ): Promise<Step> {
   const { binder, runner } = planning
-  const { columns, placement, prelude } = aggregation
   const { first, second, view, mode } = phases
-  const again = await splitAgain(aggregation, phases, planning)
+  const inputs = sources.flatMap(({ placement }) => placement.inputs)
+  const tasks = Math.max(...sources.map(({ placement }) => placement.parts))
+  const again = await splitAgain(columns, inputs, phases, planning)
   // A window needs all groups.
   const keys = again
     ? [...phases.keys, ...phases.arguments]
     : windowsOf(second).length > 0
       ? []
       : phases.commonKeys
-  const buckets = bucketsFor(placement.parts, weightOfAll(placement.inputs), planning)
+  const buckets = bucketsFor(tasks, weightOfAll(inputs), planning)
   const cut: Cut =
     keys.length === 0
       ? { by: 'nothing' }
       : { ...hashCut(keys, buckets, planning, mode !== 'rows'), isAggregation: true }
-  const what = `${mode === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
   const sql = await binder.print(first)
-  const parts = await runner.exchange(
-    {
-      ...placement,
-      what,
-      sql: prelude === undefined ? sql : `${prelude} ${sql}`,
-      columns: view.columns,
-      inputs: prelude === undefined ? inputsOf(first, placement) : placement.inputs,
-    },
-    cut,
+  const partials = await Promise.all(
+    sources.map(async ({ placement, prelude }, at) => {
+      const step = {
+        ...placement,
+        what: `${mode === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`,
+        sql: withPrelude(prelude, sql),
+        columns: view.columns,
+        inputs: prelude === undefined ? inputsOf(first, placement.inputs) : placement.inputs,
+      }
+      const own = sources.length === 1 ? view : { ...view, name: `__side${at}` }
+      return { view: own, relation: await runner.exchange(step, cut) }
+    }),
   )
-  const others = inputsOf(second, placement)
+  const sides = partials.map(each => `FROM ${each.view.name}`)
+  const prelude = sides.length === 1 ? undefined : `WITH ${view.name} AS (${sides.join(' UNION ALL ')})`
+  const others = inputsOf(second, inputs)
   const inOnePlace: Step = {
     how: 'merge',
     what: 'groups',
     parts: 1,
-    sql: await binder.print(second),
+    sql: withPrelude(prelude, await binder.print(second)),
     columns,
-    inputs: [allOf(view, parts), ...others],
+    inputs: [...partials.map(each => allOf(each.view, each.relation)), ...others],
   }
-  if (cut.by !== 'hash' || parts.rows === 0 || fitsOneMerge(parts, planning)) return inOnePlace
-  const keyed = byKey([{ view, relation: parts }], placement.parts, planning)
+  const all = partials
+    .map(({ relation }) => relation)
+    .reduce((sum, each) => ({ ...sum, rows: sum.rows + each.rows, bytes: sum.bytes + each.bytes }))
+  if (cut.by !== 'hash' || all.rows === 0 || fitsOneMerge(all, planning)) return inOnePlace
+  const keyed = byKey(partials, tasks, planning)
   const byBucket: Step = { ...inOnePlace, ...keyed, inputs: [...keyed.inputs, ...others] }
   if (again === undefined) return byBucket
-  const of = again.phases.mode === 'sets' ? 'grouping sets' : 'distinct values'
+  const what = again.mode === 'sets' ? 'grouping sets' : 'distinct values'
   return await planMerge(
-    { ...again, placement: { ...byBucket, what: of, isTogether: false } },
-    again.phases,
+    columns,
+    [{ placement: { ...byBucket, what, isTogether: false }, prelude }],
+    again,
     planning,
   )
 }
 
-function inputsOf(query: Query, { inputs }: Placement): Placement['inputs'] {
+function withPrelude(prelude: string | undefined, sql: string): string {
+  return prelude === undefined ? sql : `${prelude} ${sql}`
+}
+
+function inputsOf(query: Query, inputs: readonly Input[]): Input[] {
   const names = new Set(tablesIn(query).map(each => each.table_name))
   return inputs.filter(({ name }) => names.has(name))
 }

@@ -52,7 +52,9 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
   const plan: PlanBranch = (inner, branch) => planQuery(inner, { ...planning, ...branch }, depth)
   const rewritten = async (stage: OptimizerRule['stage'], tree: Query): Promise<Step | undefined> =>
     depth < REWRITES_MAX
-      ? await planOptimized(stage, tree, planning, made => planQuery(made, planning, depth + 1))
+      ? await planOptimized(stage, tree, planning, (made, branch) =>
+          planQuery(made, { ...planning, ...branch }, depth + 1),
+        )
       : undefined
   let inlined = query
   return await withFallback(

@@ -49,8 +49,8 @@ test.for([
   [`from events qualify row_number() ${OVER} <= 3`, 3, 3],
   [`select id, rank() ${OVER} as r from events qualify r < 3 order by id`, 2, 3],
   [`select id from events qualify dense_rank() ${OVER} between 2 and 4 and id > 9`, 4, 3],
-  [`select id from ${RANKED} where r = 2`, 2, 4],
-  [`with a as ${RANKED}, b as (select id, r as place from a) from b where 3 > place`, 2, 4],
+  [`select id from ${RANKED} where r = 2`, 2, 3],
+  [`with a as ${RANKED}, b as (select id, r as place from a) from b where 3 > place`, 2, 3],
   [`from range(12) t(n) left join ${RANKED} e on n = k and e.r in (1, 2)`, 2, 4],
   [`select distinct on (k) * from events order by k, ts`, 1, 2],
 ] as const)('tasks shuffle only the first rows of each key: %s', async ([sql, first, stepCount]) => {

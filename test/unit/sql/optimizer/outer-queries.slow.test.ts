@@ -58,6 +58,18 @@ describe('an outer query runs in the step that makes its rows', () => {
     expect(steps.at(-2)!.rows).toBe(writtenRows)
   })
 
+  test.for([
+    ['select k % 2, sum(v) from sides group by 1', [2 * TASKS, 2 * TASKS]],
+    ['select k, count(distinct v) from sides where k < 90 group by rollup (k)', [450, 90]],
+    ['select v from sides where k = 7', [5, 1]],
+  ] as const)('in each side of a UNION ALL: %s', async ([select, rows]) => {
+    const steps = await stepsOf(
+      `with sides as (select k, id as v from events union all select k, n from ${COUNTS}) ${select}`,
+    )
+    // The first step has the partial groups of the second side.
+    expect(steps.slice(1, 3).map(step => step.rows)).toEqual(rows)
+  })
+
   test('a filter and projection need no step, and keep the order', async () => {
     const inner = '(from events order by id desc)'
     const steps = await stepsOf(`select id + 1 from ${inner} where k < 50`, true)

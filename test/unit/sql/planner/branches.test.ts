@@ -91,10 +91,12 @@ test('a failure cancels the other branches, and is the error of the query', asyn
   expect((await started.promise).aborted).toBe(true)
 })
 
-test('only some sides of a long union run at once', async () => {
+test('only some of many subqueries run at once', async () => {
   await using mesh = createLocal({ files })
   const seen = watchJobs(() => setTimeout(20))
-  const sql = Array.from({ length: 10 }, (_, side) => `select k + ${side} from a`).join(' union all ')
-  expect(await mesh.sql(sql, { tables, tuning }).collect()).toHaveLength(60)
+  const terms = Array.from({ length: 10 }, (_, at) => `(select max(k + ${at}) from a)`)
+  expect(await mesh.sql(`select ${terms.join(' + ')} as n`, { tables, tuning }).collect()).toEqual([
+    { n: 65 },
+  ])
   expect(seen.most).toBeLessThanOrEqual(8)
 })
