@@ -96,7 +96,7 @@ test('only some of many subqueries run at once', async () => {
   const seen = watchJobs(() => setTimeout(20))
   const terms = Array.from({ length: 10 }, (_, at) => `(select max(k + ${at}) from a)`)
   expect(await mesh.sql(`select ${terms.join(' + ')} as n`, { tables, tuning }).collect()).toEqual([
-    { n: 65 },
+    { n: 65n },
   ])
   expect(seen.most).toBeLessThanOrEqual(8)
 })
