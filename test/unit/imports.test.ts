@@ -287,7 +287,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       expansions: 'expand-stars pivot-cells-first summarize-in-parts union-by-position',
       joins:
         'correlated-aggregates filter-first in-as-exists join-order partitioning-estimate split-joins split-subqueries',
-      subqueries: 'any-as-extremes exists-over-or fuse-outer-query join-over-or key-out-of-or subquery-over-groups',
+      subqueries:
+        'any-as-extremes exists-over-or fuse-outer-query join-over-or key-out-of-or subquery-over-groups',
       windows:
         'first-rows total-window window-aliases window-analysis window-keys window-levels window-over-groups window-over-join',
     },
@@ -297,7 +298,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
     {
       aggregates: 'aggregation grouping merge-formulas moments sketches',
-      keys: 'hash-keys key-ranges key-types row-bytes shuffle-by-keys',
+      keys: 'bucket-results hash-keys key-ranges key-types local-ranges row-bytes shuffle-by-keys',
       skipping: 'leading-zones zone zone-filter',
     },
     { steps: '*' },

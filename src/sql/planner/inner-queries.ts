@@ -18,6 +18,7 @@ import {
 } from '../parser/tree.ts'
 import { ifDistributable } from '../parser/not-distributable.ts'
 import { inBranches, type PlanBranch } from './branches.ts'
+import { inBuckets } from './keys/bucket-results.ts'
 import { narrowed, usesOf, type InnerResult, type ResultUse } from './narrow-results.ts'
 import { plainInputs } from './needed-columns.ts'
 import { hasBareNull, standInFor } from './null-columns.ts'
@@ -209,7 +210,7 @@ export class InnerQueries {
       if (binder.volatileUdfIn(query) !== undefined) return await planning.store(last)
       // All other steps have run. How this one is written may still depend on its readers.
       const step = use === undefined ? last : await narrowed(last, use, binder)
-      return await resultOf(step, planning)
+      return await (use?.nextJoin ? inBuckets(step, use.nextJoin, planning) : resultOf(step, planning))
     })
   }
 }

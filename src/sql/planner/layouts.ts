@@ -16,7 +16,7 @@ import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
 import { inputsByRange, rangesOf } from './keys/key-ranges.ts'
 import { localInputsByRange } from './keys/local-ranges.ts'
-import { shuffleByKeys } from './keys/shuffle-by-keys.ts'
+import { shuffleByKeys, writtenByKeys } from './keys/shuffle-by-keys.ts'
 import {
   bucketsFor,
   byKey,
@@ -128,15 +128,20 @@ export class Layouts {
   /**
    * Shuffles each table by the hash of its keys.
    * @param sizes The task and bucket counts at full parallelism.
-   * @param shrunk Tables that a prescan has already written to those buckets.
+   * @param prescanned Tables that a prescan has already written to those buckets.
    */
   byKey(
     keys: CoPartitionGroup,
     properties: Pick<PartitionedInputs, 'key' | 'isTogether'>,
     sizes: { parts: number; buckets: number },
-    shrunk: ReadonlyMap<TableOccurrence, Exchange>,
+    prescanned: ReadonlyMap<TableOccurrence, Exchange>,
     parallelism?: Parallelism,
   ): Layout {
+    const shrunk = new Map(prescanned)
+    for (const member of keys) {
+      const written = writtenByKeys(member)
+      if (written?.buckets === sizes.buckets) shrunk.set(member.occurrence, written.relation)
+    }
     const { occurrences } = this.#analysis
     const mesh = this.#planning.workers
     const planning = this.#on(parallelism, occurrences)

@@ -23,6 +23,7 @@ import {
   type Expression,
   type Query,
 } from '../parser/tree.ts'
+import { nextJoinOf, type NextJoin } from './keys/bucket-results.ts'
 import { hasBareNull } from './null-columns.ts'
 import { QueryCatalog, type PlannerContext } from './planner-context.ts'
 import { QueryAnalysis } from './query-analysis.ts'
@@ -41,14 +42,17 @@ export interface ResultUse {
   used: TypedColumn[]
   /** For each reader, the conditions that its rows must satisfy. */
   conditions: Expression[][]
+  /** Only for a result with one reader, and with no order to keep. */
+  nextJoin: NextJoin | undefined
 }
 
 /** Analyses a query as if these results were tables. Undefined for those that must be written whole. */
 export async function usesOf(
   results: readonly InnerResult[],
   outer: Query,
-  { binder, catalog, functions }: PlannerContext,
+  planning: PlannerContext,
 ): Promise<(ResultUse | undefined)[]> {
+  const { binder, catalog, functions } = planning
   const assumed = new QueryCatalog(binder)
   const tables = new Map<object, BaseTable>()
   for (const { query, readers } of results) {
@@ -62,19 +66,23 @@ export async function usesOf(
   if (tables.size === 0) return []
   for (const [name, relation] of catalog.relations) assumed.relations.set(name, relation)
   const tree = copied(outer, node => (isFrom(node) ? tables.get(node) : undefined))
-  const { occurrences } = new QueryAnalysis(tree, { catalog: assumed, functions })
-  return results.map(({ readers }) => {
-    const own = occurrences.filter(each => readers.some(reader => tables.get(reader) === each.table))
-    const all = own[0]?.relation.columns
-    if (all === undefined || own.length < readers.length) return undefined
+  const analysis = new QueryAnalysis(tree, { catalog: assumed, functions })
+  const useOf = async ({ query, readers }: InnerResult): Promise<ResultUse | undefined> => {
+    const own = analysis.occurrences.filter(each => readers.some(reader => tables.get(reader) === each.table))
+    const [first] = own
+    if (first === undefined || own.length < readers.length) return undefined
+    const all = first.relation.columns
+    const isSorted = query.modifiers.some(({ type }) => type === 'ORDER_MODIFIER')
     return {
       all,
       used: all.filter(({ name }) => own.some(({ columns }) => columns.some(each => each.name === name))),
       conditions: own.map(({ conditions }) =>
         conditions.map(condition => condition.own).filter(each => !binder.callsUdf(each)),
       ),
+      nextJoin: own.length > 1 || isSorted ? undefined : await nextJoinOf(first, analysis, planning),
     }
-  })
+  }
+  return await Promise.all(results.map(useOf))
 }
 
 /** @param step The last step of an inner query. */

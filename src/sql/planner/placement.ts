@@ -9,7 +9,7 @@ import { NotDistributable } from '../parser/not-distributable.ts'
 import { sizeOf, titleOf, type ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
-import { spreadsNullKeys, shuffleByKeys } from './keys/shuffle-by-keys.ts'
+import { spreadsNullKeys, shuffleByKeys, writtenByKeys } from './keys/shuffle-by-keys.ts'
 import {
   Layouts,
   partsOfKeys,
@@ -131,7 +131,7 @@ export class Placer {
     const { together, keepsOrder } = hints
     const { joinGroup, isTogether } = this.#forGroups(all, hints)
     const others = joinGroup.filter(({ occurrence }) => occurrence !== main)
-    const sizes = this.#sizesOf([{ occurrence: main }, ...others])
+    const sizes = this.#sizesOfJoin([{ occurrence: main }, ...others], joinGroup)
     const { parts, buckets } = sizes
     // Writing buckets costs three times as much as one file, and is wasted if the table is then broadcast.
     const atMost = others.map(({ occurrence }) => this.#scanPlanner.afterPrescan(occurrence, parts))
@@ -309,6 +309,16 @@ export class Placer {
   #isTooLarge(tables: readonly ReadTable[]): boolean {
     const planning = this.#planning
     return bytesOfAll(tables) > planning.tuning.broadcastBytes || exceedsTask(weightOfAll(tables), planning)
+  }
+
+  /** Adopts the buckets of a table that is already hashed by the keys, unless they are far too few. */
+  #sizesOfJoin(
+    tables: readonly Pick<ColumnOrigin, 'occurrence'>[],
+    joinGroup: CoPartitionGroup,
+  ): { parts: number; buckets: number } {
+    const wanted = this.#sizesOf(tables)
+    const written = joinGroup.map(writtenByKeys).find(each => each && 2 * each.buckets >= wanted.buckets)
+    return written ? { parts: Math.min(wanted.parts, written.buckets), buckets: written.buckets } : wanted
   }
 
   #sizesOf(keys: readonly Pick<ColumnOrigin, 'occurrence'>[]): { parts: number; buckets: number } {

@@ -12,10 +12,9 @@
  */
 import { resultOf } from '../../planner/inner-queries.ts'
 import { largest } from '../../planner/planner-context.ts'
-import type { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { sizeOf } from '../../planner/scan-planner.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'
-import type { OptimizerRule } from '../optimizer-rule.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { estimatePartitioning, type PartitioningEstimate } from './partitioning-estimate.ts'
 
 export const filterFirst: OptimizerRule = {
@@ -26,7 +25,7 @@ export const filterFirst: OptimizerRule = {
     const estimate = await estimatePartitioning(analysis, context)
     if (estimate === undefined) return undefined
     const { scanPlanner, broadcast, parts } = estimate
-    const tables = [...new Set([...broadcast, ...filteredReducers(estimate, analysis)])].filter(
+    const tables = [...new Set([...broadcast, ...filteredReducers(estimate, context)])].filter(
       each => analysis.graph.isKeyed(each) && scanPlanner.isWorthPrescan(each, parts),
     )
     // A reducer is smaller than the table that it filters, so there is no cycle. The rule then repeats for the others.
@@ -44,14 +43,23 @@ export const filterFirst: OptimizerRule = {
   },
 }
 
-/** The filtered reducers of the tables that get a scan of their own, which the main one and those in ranges need not. */
+/**
+ * The filtered tables whose keys may reduce a larger one that would be shuffled or broadcast. The main table and those
+ * in ranges are read where they are stored.
+ */
 function filteredReducers(
-  { by, partitioned, scanPlanner, parts }: PartitioningEstimate,
-  { occurrences, rows }: QueryAnalysis,
+  { by, partitioned, parts }: PartitioningEstimate,
+  { analysis, tuning }: SelectRuleContext,
 ): TableOccurrence[] {
-  const inPlace = by === 'range' ? partitioned : [largest(rows.linear, sizeOf)]
-  return occurrences
-    .filter(each => !inPlace.includes(each) && scanPlanner.isWorthPrescan(each, parts))
-    .flatMap(each => scanPlanner.reducingTablesOf(each))
-    .filter(each => !inPlace.includes(each) && each.conditions.length > 0)
+  const inPlace = by === 'range' ? partitioned : [largest(analysis.rows.linear, sizeOf)]
+  const moved = analysis.occurrences.filter(each => !inPlace.includes(each))
+  const mayReduce = (reducer: TableOccurrence, target: TableOccurrence): boolean =>
+    moved.includes(target) && sizeOf(target) > sizeOf(reducer) && sizeOf(target) * parts >= tuning.wholeBytes
+  return moved.filter(
+    reducer =>
+      reducer.conditions.length > 0 &&
+      reducer.columns
+        .flatMap(column => analysis.followersOf({ occurrence: reducer, column }))
+        .some(({ occurrence }) => mayReduce(reducer, occurrence)),
+  )
 }

@@ -3,6 +3,7 @@ import { PART_NUMBER, type Cut } from '../../../rdd/plan/fragment.ts'
 import type { Exchange } from '../steps/relation.ts'
 import type { ScanAssignment } from '../steps/scan-assignment.ts'
 import type { ScanPlanner } from '../scan-planner.ts'
+import { hashOf } from '../steps/step.ts'
 import type { KeyedTable } from './hash-keys.ts'
 import type { PlannerContext } from '../planner-context.ts'
 
@@ -23,8 +24,8 @@ export async function shuffleByKeys(
   assignment?: ScanAssignment,
 ): Promise<Exchange> {
   const { occurrence, dropped, unmatched } = member
-  const { relation } = occurrence
-  if (relation.kind === 'exchange' && hasBuckets(relation, cut)) return relation
+  const written = writtenByKeys(member)
+  if (written?.buckets === cut.buckets) return written.relation
   const scan = await scanPlanner.scan(occurrence, { assignment })
   scanPlanner.dropPushedFilters(occurrence, scan)
   const filtered = (tests: readonly string[]): typeof scan =>
@@ -47,7 +48,12 @@ export async function shuffleByKeys(
   return { ...exchange, cut: { ...cut, hash: hash(''), rowsMin: 0 } }
 }
 
-/** Whether an earlier step has already written the rows to these buckets. */
-function hasBuckets({ cut: own }: Exchange, { hash, buckets }: Cut & { by: 'hash' }): boolean {
-  return own.by === 'hash' && own.hash === hash && own.buckets === buckets
+/** Undefined unless an earlier step has already hashed the table by these keys. */
+export function writtenByKeys({
+  occurrence: { relation },
+  keys,
+}: KeyedTable): { relation: Exchange; buckets: number } | undefined {
+  if (relation.kind !== 'exchange' || relation.cut.by !== 'hash') return undefined
+  const { hash, buckets } = relation.cut
+  return hash === hashOf(keys.map(({ text }) => text)) ? { relation, buckets } : undefined
 }

@@ -39,10 +39,10 @@ const TEXT_ROW_BYTES = 100
 /** The time of the shuffles, and then that of the busiest peer. Every task repeats the work on `broadcast`. */
 export function costOf(work: Work, broadcast: readonly ReadTable[], { workers, tuning }: Mesh): Cost {
   const { peers, partitions, shuffled } = work
-  const repeated = broadcast.map(amountOf)
+  const repeatedNs = sum(broadcast.map(amountOf).map(each => scanNs(each) + buildNs(each)))
   const tasks = peers.map((peer, task) => ({
     peer,
-    ns: joinNs([...partitions.flatMap(amounts => amounts[task] ?? []), ...repeated]),
+    ns: repeatedNs + joinNs(partitions.flatMap(amounts => amounts[task] ?? [])),
   }))
   const byPeer = Map.groupBy(tasks, ({ peer }) => peer)
   const busyNs = [...byPeer].map(([peer, own]) =>
@@ -104,7 +104,7 @@ export function evenly({ rows, bytes }: Amount, tasks: number): Amount[] {
   return Array.from({ length: tasks }, () => ({ rows: rows / tasks, bytes: bytes / tasks }))
 }
 
-/** A task scans all its inputs, and builds a hash table of each but the one with the most rows. */
+/** A task scans its partitions, and builds a hash table of each but the one with the most rows. */
 function joinNs(inputs: readonly Amount[]): number {
   const built = inputs.toSorted((a, b) => b.rows - a.rows).slice(1)
   return sum(inputs.map(scanNs)) + sum(built.map(buildNs))

@@ -15,7 +15,7 @@ export interface ScanAssignment {
 export type ReadWith = (split: InputSplit) => { split: InputSplit; bytes: number }[]
 
 /** What a typical task spends on a stored byte, in nanoseconds, with its filters, joins and aggregates. */
-const TASK_BYTE_NS = 12
+const TASK_BYTE_NS = 16
 
 /** A peer scans up to this multiple of its even share to avoid remote reads. */
 const OVERLOAD_MAX = 2

@@ -54,7 +54,7 @@ export const PRICES = {
   buildByte: 5,
   writeRow: 75,
   writeByte: 10,
-  fetchByte: 12,
+  fetchByte: 20,
 } as const
 
 /** The cost of writing and reading a byte of an exchange, relative to scanning it in place. */

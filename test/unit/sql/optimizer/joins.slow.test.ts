@@ -33,6 +33,7 @@ test.for([
 test.for([
   ['keys', 'by key', randomKeys],
   ['joins on different keys', 'split-joins', randomChain],
+  ['joins that read an inner result', 'bucket-results', randomChain],
   ['joins with USING', 'split-joins', randomUsingChain],
   ['filtered joins', 'filter-first', randomUsingChain],
   ['IN predicates', 'in-as-exists', randomIn],
