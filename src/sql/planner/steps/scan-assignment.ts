@@ -11,9 +11,6 @@ export interface ScanAssignment {
   peers: string[]
 }
 
-/** The splits of other tables that the reader of a split needs too, with bytes in proportion to the split's own. */
-export type ReadWith = (split: InputSplit) => { split: InputSplit; bytes: number }[]
-
 /** What a typical task spends on a stored byte, in nanoseconds, with its filters, joins and aggregates. */
 const TASK_BYTE_NS = 16
 
@@ -44,7 +41,6 @@ export function assignSplits(
   count: number,
   workers: Workers,
   keepsOrder: boolean,
-  readWith: ReadWith = () => [],
 ): ScanAssignment {
   const placed = (runs: InputSplit[][]): ScanAssignment => ({
     splits: runs,
@@ -64,14 +60,11 @@ export function assignSplits(
   const remoteReaders = remoteReadersFor(count, workers)
   // On one machine, reading from another peer is cheap.
   const isHeld = (run: InputSplit[], at: number): boolean =>
-    workers.overNetwork !== true ||
-    run
-      .flatMap(split => [split, ...readWith(split).map(other => other.split)])
-      .every(({ holders }) => holders.includes(runs.peers[at]!))
+    workers.overNetwork !== true || run.every(({ holders }) => holders.includes(runs.peers[at]!))
   if (runs.splits.length === even.length && runs.splits.every(isHeld)) return runs
   const bytesPerTask = bytesOfSplits(splits) / count
   const rounds = Math.ceil(count / countOf(workers))
-  const assigned = [...byPeer(splits, workers, remoteReaders, readWith)].flatMap(([peer, own]) => {
+  const assigned = [...byPeer(splits, workers, remoteReaders)].flatMap(([peer, own]) => {
     const capacity = rounds * workers.get(peer)!
     // A remote reader's tasks read less in the same time.
     const least = remoteReaders.includes(peer) ? workers.get(peer)! : 1
@@ -111,12 +104,14 @@ function heldRuns(splits: readonly InputSplit[], workers: Workers): InputSplit[]
   return runs
 }
 
-/** Gives each split to one of the peers that hold most of it, or to a remote reader, so that all finish together. */
+/**
+ * Gives each split to one of the peers that hold most of it, or to a remote reader, so that all finish together. The
+ * result does not depend on the columns that are read, so that queries of a table share the peers' cached copies.
+ */
 function byPeer(
   splits: readonly InputSplit[],
   workers: Workers,
   remoteReaders: readonly string[],
-  readWith: ReadWith,
 ): Map<string, InputSplit[]> {
   const price = fetchPrice(workers)
   const items = splits.map((split): Item => {
@@ -125,11 +120,7 @@ function byPeer(
     const most = Math.max(0, ...holders.map(([, bytes]) => bytes))
     const best = holders.flatMap(([peer, bytes]) => (bytes === most ? [peer] : []))
     const readers = best.length === 0 ? [...workers.keys()] : [...best, ...remoteReaders]
-    let bytes = split.end - split.start
-    for (const other of readWith(split)) {
-      heldBytes([other.split], other.bytes / (other.split.end - other.split.start), held)
-      bytes += other.bytes
-    }
+    const bytes = split.end - split.start
     const costOf = (peer: string): number => TASK_BYTE_NS * bytes + price * (bytes - (held.get(peer) ?? 0))
     return {
       costs: new Map(readers.map(peer => [peer, costOf(peer)])),
