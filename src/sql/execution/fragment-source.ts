@@ -5,12 +5,13 @@ import { rowSelection } from '../../rows/selection.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { areCostly } from '../udf/trial.ts'
 import { ofPart, PIECE_BYTES } from '../../rdd/plan/fragment.ts'
-import type { PlanNode } from '../../rdd/plan/plan.ts'
-import { branchOf, invalid, operatorName } from '../../rdd/engine/branch.ts'
+import type { Plan, PlanNode } from '../../rdd/plan/plan.ts'
+import { branchOf, invalid, operatorName, type Branch } from '../../rdd/engine/branch.ts'
 import { fileInput } from '../../rdd/io/formats/file-input.ts'
 import { rowsSink, type RowsState } from '../../rdd/engine/sinks/sinks.ts'
 import { awaitMemory } from '../../rdd/task/borrowed-memory.ts'
 import type { StreamFunction } from '../../rdd/task/stream-step.ts'
+import type { MapRange } from '../../rdd/plan/task.ts'
 import type { TaskContext } from '../../rdd/engine/task-context.ts'
 import type { BranchRunner } from '../../rdd/engine/branch-runner.ts'
 import { addProfiles } from '../../rdd/plan/schema/step-profile.ts'
@@ -57,7 +58,8 @@ export function fragmentSource(
           passed(piece.length)
         }
       }
-      const branch = { ...branchOf(plan, node.parents[parent]!, bucket), maps }
+      const path = branchOf(plan, node.parents[parent]!, bucket)
+      const branch = { ...path, maps: maps ?? writerOf(path, plan) }
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
     },
     sharedPathOf(parent, bucket, maps) {
@@ -120,4 +122,12 @@ export function fragmentSource(
       if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
     }
   }
+}
+
+/** If each task of an exchange has its own bucket, only that map output is fetched, instead of one from every peer. */
+function writerOf({ leaf, partition }: Branch, { nodes }: Plan): MapRange | undefined {
+  const shuffle = nodes[leaf]
+  const writer = shuffle?.op === 'shuffle' ? nodes[shuffle.parent] : undefined
+  if (writer?.op !== 'fragment' || writer.fragment.output.kind !== 'exchange') return undefined
+  return writer.fragment.output.cut.by === 'part' ? { start: partition, end: partition + 1 } : undefined
 }

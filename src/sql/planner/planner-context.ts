@@ -225,7 +225,9 @@ export function partitionInPlace(
     Array.from({ length: Math.max(assignment.length, needsSlices ? 2 : 1) }, (_, at) => assignment[at] ?? [])
   if (relation.kind === 'exchange') {
     const buckets = padded(evenRuns(relation.filled, count, () => 1))
-    return { input: { ...view, relation, buckets }, parts: buckets.length }
+    const peers = writersOf(relation, buckets).filter(peer => planning.workers.has(peer))
+    const input = { ...view, relation, buckets, ...(peers.length === buckets.length && { peers }) }
+    return { input, parts: buckets.length }
   }
   const assignment = given ?? assignSplits(relation.splits, count, planning.workers, keepsOrder)
   const splits = padded(assignment.splits)
@@ -234,6 +236,11 @@ export function partitionInPlace(
     input: { ...view, relation, splits, ...(isPlaced && { peers: assignment.peers }) },
     parts: splits.length,
   }
+}
+
+/** The peer that has the first bucket of each task. Empty if that is not known, or if every writer has a part of it. */
+function writersOf({ cut, peers = [] }: Exchange, buckets: readonly number[][]): string[] {
+  return cut.by === 'part' ? buckets.flatMap(([first = 0]) => peers[first] ?? []) : []
 }
 
 /** A step that returns the rows of an exchange, divided among tasks without a shuffle. */

@@ -24,14 +24,21 @@ export const filterFirst: OptimizerRule = {
     const { catalog, analysis } = context
     const estimate = await estimatePartitioning(analysis, context)
     if (estimate === undefined) return undefined
-    const { scanPlanner, broadcast, parts } = estimate
+    const { scanPlanner, broadcast, large, parts } = estimate
     const tables = [...new Set([...broadcast, ...filteredReducers(estimate, context)])].filter(
       each => analysis.graph.isKeyed(each) && scanPlanner.isWorthPrescan(each, parts),
     )
     // A reducer is smaller than the table that it filters, so there is no cycle. The rule then repeats for the others.
     const first = tables.filter(each => !scanPlanner.reducingTablesOf(each).some(by => tables.includes(by)))
     const scans = await Promise.all(first.map(each => scanPlanner.scan(each, { keepsOrder: true })))
-    const results = await Promise.all(scans.map(scan => resultOf(scan, context)))
+    // A table that is small already will be broadcast, and a single bucket takes the fewest requests.
+    const results = await Promise.all(
+      scans.map((scan, at) =>
+        large.includes(first[at]!)
+          ? resultOf(scan, context)
+          : context.runner.exchange(scan, { by: 'nothing' }),
+      ),
+    )
     for (const [at, occurrence] of first.entries()) {
       scanPlanner.dropPushedFilters(occurrence, scans[at]!)
       const name = await catalog.add(results[at]!)

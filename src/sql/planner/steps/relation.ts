@@ -81,6 +81,8 @@ export interface Exchange extends ExchangeSizes {
   cut: Cut
   /** `bucketRows` for each task that wrote it, in their order. */
   mapRows?: BucketRows[]
+  /** Where those tasks were planned to run. */
+  peers?: readonly string[] | undefined
   /** The paths of the source tables of these rows. */
   tables?: string[]
   /** The step that made it. */

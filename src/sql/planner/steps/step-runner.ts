@@ -21,7 +21,7 @@ import { reportOf, tablesOf } from './loads.ts'
 import type { StepOutline } from './step-outline.ts'
 import { bytesOf, hasLongRows, type Exchange } from './relation.ts'
 import { withRowCounts } from './row-counts.ts'
-import type { ProfiledStep, SqlStep, Step } from './step.ts'
+import { plannedPeers, type ProfiledStep, type SqlStep, type Step } from './step.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
@@ -114,7 +114,15 @@ export class StepRunner {
     const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
     const lineage = namedByContent(steps(shuffled, 'exchange', [VALUES]))
     const tables = [...new Set(step.inputs.flatMap(({ relation }) => tablesOf(relation)))]
-    const exchange = { kind: 'exchange', columns, lineage, cut, tables, step: pairs.step } as const
+    const exchange = {
+      kind: 'exchange',
+      columns,
+      lineage,
+      cut,
+      peers: plannedPeers(step),
+      tables,
+      step: pairs.step,
+    } as const
     const buckets = Array.from({ length: sizesBucket }, (_, bucket) => bucket)
     if (!this.#action.runsJobs) {
       const bytes =
