@@ -197,6 +197,7 @@ export class Layouts {
     return {
       partitioned: keys.map(({ occurrence }) => occurrence.name),
       isTogether: properties.isTogether,
+      parts,
       peers,
       partitions: keys.map(({ occurrence }) => {
         const relation = shrunk.get(occurrence) ?? occurrence.relation
@@ -220,6 +221,7 @@ export class Layouts {
     const { inputs, isTogether, parts } = partitioned
     return {
       isTogether,
+      parts,
       partitions: inputs.map(input => amountsOf(input, parts)),
       shuffled: [],
       partitioned: inputs.map(({ name }) => name),

@@ -2,7 +2,6 @@ import { weightOfAll, type Exchange, type ReadTable } from './steps/relation.ts'
 import { allOf, type Input, type Step } from './steps/step.ts'
 import { broadcastBytes, firstAffordable, parallelismLevels, type Parallelism } from './steps/traffic.ts'
 import { costOf, joinCosts, type Cost } from './steps/cost-model.ts'
-import { peersHolding } from './steps/locality.ts'
 import { PART_BYTES } from './steps/tuning.ts'
 import type { BaseTable } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
@@ -207,11 +206,9 @@ export class Placer {
 
   /** Whether broadcasting all other tables to a scan of this one would exceed the network budget. */
   #mayExceedBudget(main: TableOccurrence, parts: number): boolean {
-    const { workers, budgetBytes } = this.#planning
-    if (workers.overNetwork !== true) return false
     const others = this.#analysis.occurrences.filter(each => each !== main)
-    const { broadcast } = joinCosts(main, others, peersHolding(new Map(), parts, workers), this.#planning)
-    return broadcast.movedBytes > budgetBytes
+    const { broadcast } = joinCosts(main, others, parts, this.#planning)
+    return broadcast.movedBytes > this.#planning.budgetBytes
   }
 
   /**
@@ -222,10 +219,9 @@ export class Placer {
     const planning = this.#planning
     const { workers, tuning } = planning
     const { occurrences } = this.#analysis
-    const isLimited = workers.overNetwork === true && occurrences.length > 1
     const widest = choices()
     // Prescan first, so that layouts are costed with the filtered sizes.
-    const readers = Math.max(...widest.map(({ peers }) => peers.length))
+    const readers = Math.max(...widest.map(({ parts }) => parts))
     const wholes = new Map(prescanned)
     await Promise.all(
       occurrences
@@ -257,7 +253,10 @@ export class Placer {
       for (const fewer of parallelismLevels(workers, bytesOfAll(occurrences)).slice(1))
         yield* fastestFirst(choices(fewer))
     }
-    const { layout, ready } = firstAffordable(plans(), isLimited ? planning.budgetBytes : Infinity)
+    const { layout, ready } = firstAffordable(
+      plans(),
+      occurrences.length > 1 ? planning.budgetBytes : Infinity,
+    )
     return await this.withBroadcasts(await layout.run(), ready)
   }
 

@@ -11,7 +11,7 @@ import {
   type Relation,
 } from './steps/relation.ts'
 import { joinCosts } from './steps/cost-model.ts'
-import { countOf, peersHolding, type Workers } from './steps/locality.ts'
+import { countOf, type Workers } from './steps/locality.ts'
 import { evenRuns, assignSplits, type ScanAssignment } from './steps/scan-assignment.ts'
 import type { StepRunner } from './steps/step-runner.ts'
 import { bucketOf, hashOf, reading, ROWS, type Input, type Step, type View } from './steps/step.ts'
@@ -180,12 +180,7 @@ export function isWorthShuffle(
   planning: PlannerContext,
 ): boolean {
   if (!mayShuffle(others, planning)) return false
-  const { broadcast, shuffle } = joinCosts(
-    main,
-    others,
-    peersHolding(new Map(), parts, planning.workers),
-    planning,
-  )
+  const { broadcast, shuffle } = joinCosts(main, others, parts, planning)
   return shuffle.elapsedNs < broadcast.elapsedNs
 }
 

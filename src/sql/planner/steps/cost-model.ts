@@ -1,4 +1,4 @@
-import { countOf, type Workers } from './locality.ts'
+import { countOf, peersHolding, type Workers } from './locality.ts'
 import { bytesOf, readFractionOf, type InputSplit, type ReadTable, type StoredTable } from './relation.ts'
 import { broadcastBytes, shuffleBytes } from './traffic.ts'
 import { PRICES, type SqlTuning } from './tuning.ts'
@@ -13,7 +13,9 @@ export interface Amount {
 
 /** What a partitioning costs before any table is broadcast. */
 export interface Work {
-  /** Where each task of the joining step runs. */
+  /** The tasks of the joining step. */
+  parts: number
+  /** Where each of them runs. Empty without a mesh, where they run in turn. */
   peers: readonly string[]
   /** For each partitioned table, what each of these tasks reads of it. */
   partitions: readonly (readonly Amount[])[]
@@ -25,6 +27,7 @@ export interface Work {
 
 export interface Cost {
   elapsedNs: number
+  /** Zero on one machine. */
   movedBytes: number
 }
 
@@ -38,49 +41,43 @@ const TEXT_ROW_BYTES = 100
 
 /** The time of the shuffles, and then that of the busiest peer. Every task repeats the work on `broadcast`. */
 export function costOf(work: Work, broadcast: readonly ReadTable[], { workers, tuning }: Mesh): Cost {
-  const { peers, partitions, shuffled } = work
+  const { parts, peers, partitions, shuffled } = work
   const repeatedNs = sum(broadcast.map(amountOf).map(each => scanNs(each) + buildNs(each)))
-  const tasks = peers.map((peer, task) => ({
-    peer,
+  const tasks = Array.from({ length: parts }, (_, task) => ({
+    peer: peers[task] ?? '',
     ns: repeatedNs + joinNs(partitions.flatMap(amounts => amounts[task] ?? [])),
   }))
   const byPeer = Map.groupBy(tasks, ({ peer }) => peer)
   const busyNs = [...byPeer].map(([peer, own]) =>
     Math.max(sum(own.map(({ ns }) => ns)) / (workers.get(peer) ?? 1), ...own.map(({ ns }) => ns)),
   )
-  const movedBytes = work.movedBytes + sum(broadcast.map(each => broadcastBytes(each, peers, workers)))
+  const movedBytes =
+    workers.overNetwork === true
+      ? work.movedBytes + sum(broadcast.map(each => broadcastBytes(each, peers, workers)))
+      : 0
   // A peer's workers share its link.
-  const fetchNs = (fetchPrice(workers) * movedBytes) / Math.max(1, byPeer.size)
+  const fetchNs = (PRICES.fetchByte * movedBytes) / byPeer.size
   // A step's fixed cost is why a query below `wholeBytes` is not distributed.
   const stepNs = shuffled.length > 0 ? PRICES.scanByte * tuning.wholeBytes : 0
-  const writers = Math.max(1, Math.min(peers.length, countOf(workers)))
+  const writers = Math.max(1, Math.min(parts, countOf(workers)))
   const shuffleNs = sum(shuffled.map(each => scanNs(each) + writeNs(each))) / writers
-  return { elapsedNs: stepNs + shuffleNs + fetchNs + Math.max(0, ...busyNs), movedBytes }
+  return { elapsedNs: stepNs + shuffleNs + fetchNs + Math.max(...busyNs), movedBytes }
 }
 
-/** The two ways to join tables to a larger one in tasks on these peers, if all are spread evenly. */
+/** The two ways to join tables to a larger one in `parts` tasks, if all are spread evenly. */
 export function joinCosts(
   main: ReadTable,
   others: readonly ReadTable[],
-  peers: readonly string[],
+  parts: number,
   mesh: Mesh,
 ): { broadcast: Cost; shuffle: Cost } {
   const all = [main, ...others]
-  const spread = (table: ReadTable): Amount[] => evenly(amountOf(table), peers.length)
+  const tasks = { parts, peers: peersHolding(new Map(), parts, mesh.workers) }
+  const spread = (table: ReadTable): Amount[] => evenly(amountOf(table), parts)
+  const inPlace = { ...tasks, partitions: [spread(main)], shuffled: [], movedBytes: 0 }
   const movedBytes = sum(all.map(each => shuffleBytes(each, mesh.workers)))
-  return {
-    broadcast: costOf({ peers, partitions: [spread(main)], shuffled: [], movedBytes: 0 }, others, mesh),
-    shuffle: costOf(
-      { peers, partitions: all.map(spread), shuffled: all.map(amountOf), movedBytes },
-      [],
-      mesh,
-    ),
-  }
-}
-
-/** What a byte from another peer costs. */
-export function fetchPrice({ overNetwork }: Workers): number {
-  return overNetwork === true ? PRICES.fetchByte : 0
+  const byKey = { ...tasks, partitions: all.map(spread), shuffled: all.map(amountOf), movedBytes }
+  return { broadcast: costOf(inPlace, others, mesh), shuffle: costOf(byKey, [], mesh) }
 }
 
 export function amountOf({ relation, columns }: ReadTable): Amount {

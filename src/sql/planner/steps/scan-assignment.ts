@@ -1,7 +1,7 @@
-import { fetchPrice } from './cost-model.ts'
 import { balanced, type Item } from './load-balance.ts'
 import { countOf, heldBytes, peersFor, type Workers } from './locality.ts'
 import { bytesOfSplits, type InputSplit } from './relation.ts'
+import { PRICES } from './tuning.ts'
 
 /** Assigns the splits of a table to scan tasks, by size and data locality. */
 
@@ -113,7 +113,7 @@ function byPeer(
   workers: Workers,
   remoteReaders: readonly string[],
 ): Map<string, InputSplit[]> {
-  const price = fetchPrice(workers)
+  const price = workers.overNetwork === true ? PRICES.fetchByte : 0
   const items = splits.map((split): Item => {
     const held = heldBytes([split])
     const holders = [...held].filter(([peer]) => workers.has(peer))

@@ -43,17 +43,21 @@ export const TUNING: SqlTuning = {
 /** Input bytes per task. `min` amortizes building the join tables, and `max` bounds the work lost with a peer. */
 export const PART_BYTES = { min: 4 * MIB, max: 512 * MIB } as const
 
-/**
- * The nanoseconds that the cost model charges for a row and for a stored byte: to scan it, to build a hash table of it, to
- * write it to a shuffle, and to fetch it from another machine. They are fixed, so that a query's plan is too.
- */
+/** The nanoseconds that the cost model charges. They are fixed, so that a query's plan is too. Bytes are stored bytes. */
 export const PRICES = {
+  /** Scanning a row. */
   scanRow: 10,
+  /** Scanning a byte. */
   scanByte: 5,
+  /** Adding a row to a join's hash table. */
   buildRow: 50,
+  /** Adding a byte to it. */
   buildByte: 5,
+  /** Writing a row to a shuffle. */
   writeRow: 75,
+  /** Writing a byte to it. */
   writeByte: 10,
+  /** Fetching a byte from another machine, for its sender and its receiver. */
   fetchByte: 20,
 } as const
 

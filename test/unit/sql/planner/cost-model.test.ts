@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { joinCosts } from '../../../../src/sql/planner/steps/cost-model.ts'
-import { peersHolding } from '../../../../src/sql/planner/steps/locality.ts'
 import { TUNING } from '../../../../src/sql/planner/steps/tuning.ts'
 
 /** A Parquet table on other peers, of which ten bytes are read for each row. */
@@ -13,8 +12,7 @@ function tableOf(rows) {
 function costs(mainRows, otherRows, { peers, workersEach, overNetwork = false }) {
   const counts = new Map(Array.from({ length: peers }, (_, at) => [`p${at}`, workersEach]))
   const workers = Object.assign(counts, { overNetwork })
-  const tasks = peersHolding(new Map(), peers * workersEach, workers)
-  return joinCosts(tableOf(mainRows), [tableOf(otherRows)], tasks, { workers, tuning: TUNING })
+  return joinCosts(tableOf(mainRows), [tableOf(otherRows)], peers * workersEach, { workers, tuning: TUNING })
 }
 
 function faster(...args) {

@@ -33,7 +33,7 @@ function passes(k, where = 'true') {
 function rowsOf(splits) {
   return splits.flatMap(({ start, bounds, where }) => {
     const { min, max } = bounds.get('k')
-    const keys = Array.from({ length: Number(max - min) + 1 }, (_, at) => Number(min) + at)
+    const keys = Array.from({ length: Number(max) - Number(min) + 1 }, (_, at) => Number(min) + at)
     return keys.filter(k => passes(k, where)).map(k => ({ k, id: `${start} ${k}` }))
   })
 }
