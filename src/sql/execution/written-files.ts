@@ -27,6 +27,8 @@ const LONG_ROWS_DICTIONARY = `string_dictionary_page_size_limit ${2 ** 20}`
 const NUMBERS_DICTIONARY = 'dictionary_size_limit 2048'
 /** A partitioned COPY costs more for each row than this many filtered scans of a table. */
 const BUCKET_SCANS_MAX = 8
+/** For wider rows, those scans cost more. */
+const SCANNED_COLUMNS_MAX = 4
 /** A COPY of its own for a bucket has a fixed cost, which this many rows repay. */
 const SCANNED_BUCKET_ROWS_MIN = 16_384
 
@@ -103,19 +105,19 @@ export function namesGroupRows(options: readonly string[]): boolean {
 
 /**
  * @param from An item of FROM with these columns.
- * @param output.isTuned Selects the cheaper writer, whose files differ from those of the default one.
+ * @param output.isTuned Chooses the cheapest way to write the buckets. Its files may differ from those of the default way.
  */
 export async function writeExchange(
   database: Database,
   from: string,
   columns: readonly TypedColumn[],
-  { cut, isTuned: isAsked }: { cut: Cut; isTuned?: true },
+  { cut, isTuned }: { cut: Cut; isTuned?: true },
   partition: number,
   buffers: WriteBuffers | undefined,
 ): Promise<WrittenExchange> {
   const items = columns.map(encodedColumn).join(', ')
-  const isTuned = isAsked === true || (cut.by === 'hash' && cut.isAggregation === true)
-  const format = exchangeFormat(columns, buffers, isTuned)
+  const isAggregation = cut.by === 'hash' && cut.isAggregation === true
+  const format = exchangeFormat(columns, buffers, isAggregation)
   const singleBucket = async (source: string, bucket: number): Promise<WrittenExchange> => {
     const { path, rows } = await writeFile(
       database,
@@ -140,7 +142,8 @@ export async function writeExchange(
     // A table would merge small vectors.
     if (!isSliced && buffers?.hasLongRows !== true) {
       source = '__counted'
-      storesBucket = isTuned && buckets <= BUCKET_SCANS_MAX
+      const isNarrow = isTuned === true && columns.length <= SCANNED_COLUMNS_MAX
+      storesBucket = (isAggregation || isNarrow) && buckets <= BUCKET_SCANS_MAX
       const stored = storesBucket ? `*, ${bucketItem}` : '*'
       storedRows = await database.run(
         `CREATE OR REPLACE TEMP TABLE ${source} AS SELECT ${stored} FROM ${from}`,
@@ -172,7 +175,7 @@ export async function writeExchange(
   }
   // For plans with `isAggregation` alone, the choice must be that of 0.7.0.
   const scansEachBucket =
-    storesBucket && (isAsked !== true || storedRows >= buckets * SCANNED_BUCKET_ROWS_MIN)
+    storesBucket && (isTuned !== true || storedRows >= buckets * SCANNED_BUCKET_ROWS_MIN)
   const bucket = storesBucket ? '__bucket' : bucketItem
   const { rows, files } = scansEachBucket
     ? await writeEachBucket(database, `SELECT ${items} FROM ${source}`, layout)
@@ -245,11 +248,11 @@ async function writeEachBucket(
 export function exchangeFormat(
   columns: readonly TypedColumn[],
   buffers: WriteBuffers | undefined,
-  isTuned = false,
+  isAggregation = false,
 ): string[] {
   // The next step is planned from the size of the files, which a dictionary of long values would hide.
   const dictionary = buffers?.hasLongRows ? ['dictionary_size_limit 0'] : negativeZeroOptions(columns)
-  if (dictionary.length === 0 && isTuned && !columns.some(hasVariableSize))
+  if (dictionary.length === 0 && isAggregation && !columns.some(hasVariableSize))
     dictionary.push(NUMBERS_DICTIONARY)
   return [...EXCHANGE_FORMAT, `parquet_version ${encodingVersion(columns)}`, ...dictionary]
 }

@@ -10,7 +10,7 @@ import {
   type ReadTable,
   type Relation,
 } from './steps/relation.ts'
-import { joinCosts } from './steps/cost-model.ts'
+import { amountOf, joinCosts } from './steps/cost-model.ts'
 import { countOf, type Workers } from './steps/locality.ts'
 import { evenRuns, assignSplits, type ScanAssignment } from './steps/scan-assignment.ts'
 import type { StepRunner } from './steps/step-runner.ts'
@@ -169,7 +169,8 @@ const SHUFFLE_FRACTION_MIN = 1 / 16
 
 /** Whether the tables together are large enough to consider a shuffle. */
 export function mayShuffle(tables: readonly ReadTable[], { tuning }: Sizing): boolean {
-  return bytesOfAll(tables) > SHUFFLE_FRACTION_MIN * tuning.broadcastBytes
+  const hasManyRows = tables.some(table => ROW_BYTES_MIN * amountOf(table).rows > tuning.broadcastBytes)
+  return hasManyRows || bytesOfAll(tables) > SHUFFLE_FRACTION_MIN * tuning.broadcastBytes
 }
 
 /** Whether a shuffle of all these tables would take less time than `parts` tasks that each read all of the others. */

@@ -230,7 +230,7 @@ export const output = z.discriminatedUnion('kind', [
     sizesBucket: count,
     /** Adds `bucketRows` to the sizes. Absent in plans of 0.2.0, which must give the same bytes in every release. */
     countsBuckets: z.literal(true).exactOptional(),
-    /** Tunes the writer as `isAggregation` does, for any rows and any cut. Since mesh version 7. */
+    /** Many narrow rows are copied bucket by bucket, and few rows never are. Since mesh version 7. */
     isTuned: z.literal(true).exactOptional(),
   }),
   /** The bytes of one file, written with these options of COPY. */

@@ -32,12 +32,12 @@ test.for([5, 5_000])(
   },
 )
 
-test('a shuffle of numbers gives up large dictionaries, once all peers do', async () => {
+test('narrow rows are stored with their buckets, once all peers do so', async () => {
   const isTuned = async (): Promise<boolean> => {
     using run = vi.spyOn(Database.prototype, 'run')
     const tuning = { parts: 3, wholeBytes: 0, broadcastBytes: 0, ranges: false, reuse: false }
-    await checked('select id, rank() over (partition by n order by id) from m', tuning)
-    return run.mock.calls.some(([sql]) => sql.includes('dictionary_size_limit 2048'))
+    await checked('select id from m except select n from m', tuning)
+    return run.mock.calls.some(([sql]) => /^CREATE .* AS __bucket/.test(sql))
   }
   expect(await isTuned()).toBe(true)
   using _supports = vi.spyOn(mesh.files, 'supports').mockResolvedValue(false)

@@ -20,6 +20,7 @@ test.for([
     'filter-first',
     `select t.id, u.id, v.id from t join u on t.k = u.k join v on t.id = v.id where u.n > 0 and v.k > 0`,
   ],
+  ['bucket-results', `select t.id, u.id, v.id from t join u on t.s = u.s left join v on t.k = v.k`],
   ['in-as-exists', `select id, k not in (select k from u) from t`],
   ['correlated-aggregates', `select id, (select count(*) from u where u.k = t.k) from t`],
   [
@@ -33,7 +34,6 @@ test.for([
 test.for([
   ['keys', 'by key', randomKeys],
   ['joins on different keys', 'split-joins', randomChain],
-  ['joins that read an inner result', 'bucket-results', randomChain],
   ['joins with USING', 'split-joins', randomUsingChain],
   ['filtered joins', 'filter-first', randomUsingChain],
   ['IN predicates', 'in-as-exists', randomIn],

@@ -193,3 +193,22 @@ test('seeded joins of inner queries give the answers of DuckDB', async () => {
     },
   })
 })
+
+describe('an inner result that is joined to a large table', () => {
+  test.for([
+    `select sum(n * id) from events join ${COUNTS} c on id = c.k`,
+    `select sum(n), count(id) from ${COUNTS} c left join events on id = c.k`,
+    `select sum(n), count(*) from events left join (select nullif(k, 7) as k, n from ${COUNTS} offset 0) c on id = c.k`,
+  ])('is written once, in the buckets of that join: %s', async sql => {
+    const steps = (await stepsOf(sql)).map(({ what }) => what)
+    expect(steps.filter(what => what.includes('bucket-results'))).toHaveLength(1)
+    expect(steps.filter(what => /columns of c\b/.test(what))).toEqual([])
+  })
+
+  test('keeps its NULL keys if they match', async () => {
+    const nullable = `(select nullif(k, 7) as k, n from ${COUNTS} offset 0)`
+    await stepsOf(
+      `select count(*), sum(n) from events join ${nullable} c on nullif(id, 9) is not distinct from c.k`,
+    )
+  })
+})

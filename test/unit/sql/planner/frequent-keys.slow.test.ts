@@ -91,9 +91,9 @@ test.for([
 })
 
 test('a task that shares a bucket still filters the map outputs that were too small to partition', async () => {
-  // Both sides read all these columns, so that the frequent key has enough of the bytes.
-  const sql = `select count(*), sum(a.id + a.k + b.even + b.pair + b.sorted) from events a join events b on a.id = b.k
-    where a.even + a.pair + a.sorted <> b.id and (b.id < 8192 or b.id % 3 = 0)`
+  // The side with the frequent key has more columns, so that this key has enough of the bytes.
+  const sql = `select count(*), sum(a.id + b.even + b.pair + b.sorted) from events a join events b on a.id = b.k
+    where a.k <> b.id and (b.id < 8192 or b.id % 3 = 0)`
   expect(await splitSteps(sql, { mergeRows: 8_000, ranges: false })).toHaveLength(1)
 })
 

@@ -95,8 +95,9 @@ const SLOW = [
 
 test.for([...QUICK, ...SLOW])('tasks get even loads with %s', async ([, from]) => {
   const sql = `select count(*) as n from ${from}`
-  const parts = from!.startsWith('days') ? 8 : tuning.parts
-  const table = local.sql(sql, { tables, tuning: { ...tuning, parts }, asText: true })
+  // The visits compress to less than the other tables' broadcast limit.
+  const own = from!.startsWith('days') && { parts: 8, broadcastBytes: 2 ** 13 }
+  const table = local.sql(sql, { tables, tuning: { ...tuning, ...own }, asText: true })
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered: false })).toBeUndefined()
   const steps = await table.steps({ analyze: true })
   for (const { what, inputs = [], fullestTask } of steps) {

@@ -153,6 +153,5 @@ describe('the warning about overloaded tasks', () => {
 
 test('a small result is not broadcast to filter a table that has fewer rows than the result', async () => {
   const sql = 'select max(page) from (select shop from events offset 0) e join visits v on v.id = e.shop'
-  const inputs = (await stepsOf(sql)).flatMap(step => step.inputs ?? [])
-  expect(inputs.filter(({ isBroadcast, rows }) => isBroadcast && rows === ROWS)).toEqual([])
+  expect((await stepsOf(sql)).filter(({ what }) => what.includes('only keys of'))).toEqual([])
 })

@@ -230,7 +230,8 @@ test.each([
 })
 
 test('a table is still broadcast if only its filter column exceeds the broadcast limit', async () => {
-  const sql = `select count(id) from shops left join sales on sales.shop = shops.shop and note not like 'ab%'`
+  const sql = `select max(other.note), count(sales.id)
+    from sales other left join sales on sales.shop = other.id and sales.note not like 'ab%'`
   // The steps report their bytes, and buckets have more than one file.
   const broadcast = await explained(sql, IN_PLACE)
   expect(broadcast).toMatch(/2 of 8 columns of sales, filtered/)
