@@ -153,12 +153,14 @@ export class JobGroups implements JobRunner {
   /** If the job turns out to need the lineage that its plan omits, a second job computes the remaining partitions. */
   async *#runOmitting(plan: Plan, options: LabelledOptions): AsyncGenerator<PartialResult> {
     const missing = new Set(resultPartitions(plan))
+    let hasEarlierResults = false
     // A second job repeats the tasks whose results had not been taken, and a cancelled job would end its query.
     const mayOmit = !hasAnySideEffects(plan) && options.query === undefined
     if (mayOmit && (await this.#runner.acceptsOmittedLineage?.(options))) {
       try {
         for await (const partial of this.#runGranted(plan, options)) {
           missing.delete(partial.partition)
+          hasEarlierResults = true
           yield partial
         }
         return
@@ -166,7 +168,10 @@ export class JobGroups implements JobRunner {
         if (!isLineageNeeded(error)) throw error
       }
     }
-    yield* this.#runGranted({ ...withWholeLineage(plan), only: [...missing] }, options)
+    yield* this.#runGranted(
+      { ...withWholeLineage(plan), only: [...missing] },
+      { ...options, hasEarlierResults },
+    )
   }
 
   async *#runGranted(plan: Plan, options: LabelledOptions): AsyncGenerator<PartialResult> {

@@ -51,6 +51,8 @@ export interface RunOptions extends AbortOptions {
   ordered: boolean
   /** The job only inspects an RDD for an operator, e.g. for sort bounds. Its results do not update accumulators. */
   isHelper?: boolean
+  /** It continues a job whose results the program has, so it must fail if a shuffle is recomputed differently. */
+  hasEarlierResults?: boolean
   /** The query that the job belongs to. */
   query?: QueryTrace
   /** The step of that query that it runs. @default the last */

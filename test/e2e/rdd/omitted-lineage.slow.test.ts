@@ -1,3 +1,4 @@
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../src/node/index.ts'
@@ -10,6 +11,7 @@ import {
   expectedPairs,
   initialState,
   ITERATIONS,
+  iterated,
   iteratedWithActions,
   KEYS,
   SHUFFLED_STEPS,
@@ -127,5 +129,38 @@ describe.each([4, 1])('a loop with shuffles on peers with %i workers', workers =
     expect(await unsuccessful(mesh, name)).toEqual([CONTINUED])
     const survived = readAttempts(record).filter(attempt => attempt.pid !== pid)
     expect(survived.map(({ partition }) => partition).toSorted((a, b) => a - b)).toEqual([0, 1, 2, 3, 4, 5])
+  })
+})
+
+describe('a long lineage', () => {
+  const cluster = useCluster(3, { workers: 1 })
+  afterEach(() => cluster().heal())
+
+  test('fails with TASK_NONDETERMINISTIC if its second job would mix two versions of a shuffle', async () => {
+    await using mesh = await cluster().connectWith({ speculation: false })
+    const record = join(cluster().directory, 'attempts')
+    const gate = join(cluster().directory, 'gate')
+    const pairs = mesh.range(0, 600, 1, 6).map(n => [n, n] as const)
+    const scattered = iterated(pairs, x => x.mapValues(n => n))
+      .mapPartitionsWithIndex((partition, rows) => {
+        recordAttempt(record, 'map', partition)
+        sleepSync(500)
+        return rows.map(([, n]) => [Math.random(), n] as const)
+      })
+      .partitionBy(6)
+      .cache()
+    await scattered.count()
+    const values = scattered
+      .mapPartitionsWithIndex((partition, rows) => {
+        if (partition > 0) while (!existsSync(gate)) sleepSync(20)
+        return rows.map(([, n]) => n)
+      })
+      .toLocalIterator()
+    await values.next()
+    const writers = readAttempts(record).map(({ pid }) => pid)
+    await (await cluster().followers()).find(({ pid }) => writers.some(each => each === pid))!.kill()
+    await cluster().heal()
+    writeFileSync(gate, '')
+    await expect(Array.fromAsync(values)).rejects.toMatchObject({ code: 'TASK_NONDETERMINISTIC' })
   })
 })

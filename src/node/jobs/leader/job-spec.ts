@@ -9,7 +9,10 @@ import {
 import { JOB_LEADER } from '../../config.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 
-export type JobIdentity = Pick<JobSpec, 'jobId' | 'name' | 'session' | 'requester' | 'accepted'>
+export type JobIdentity = Pick<
+  JobSpec,
+  'jobId' | 'name' | 'session' | 'requester' | 'accepted' | 'hasEarlierResults'
+>
 
 export interface InputLocations {
   cache: CacheTracker
@@ -71,6 +74,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
     runsOnce,
     ...(omitted.length > 0 && { omitted }),
     accepted,
+    ...(submission.hasEarlierResults === true && { hasEarlierResults: true }),
   }
 }
 

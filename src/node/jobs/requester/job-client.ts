@@ -188,6 +188,7 @@ export class JobClient implements JobRunner {
       bundle: runtimeEnv?.bundle,
       partitions: partitions.length,
       isOrdered: options.ordered,
+      hasEarlierResults: options.hasEarlierResults === true,
       results: new ResultQueue(partitions, options.ordered),
       onFilePiece: options.onFilePiece,
       onProgress: options.onProgress,

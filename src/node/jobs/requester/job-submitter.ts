@@ -36,6 +36,7 @@ export class JobSubmitter {
       meshVersion: job.meshVersion,
       requester: this.#access.requester(),
       accepted: job.results.accepted(),
+      ...(job.hasEarlierResults && { hasEarlierResults: true }),
       ...job.report,
       ...job.subject,
       ...(job.callSite === undefined ? {} : { callSite: job.callSite }),

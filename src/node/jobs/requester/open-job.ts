@@ -27,6 +27,7 @@ export interface OpenJob {
   bundle: Bundle | undefined
   partitions: number
   isOrdered: boolean
+  hasEarlierResults: boolean
   results: ResultQueue
   onFilePiece: RunOptions['onFilePiece']
   onProgress: RunOptions['onProgress']

@@ -240,6 +240,7 @@ export class JobState {
 
   /** Once a result task has started, its rows may have reached the requester and cannot be rolled back. */
   get hasBegunResults(): boolean {
+    if (this.spec.hasEarlierResults === true) return true
     for (const task of this.#result.tasks.values())
       if (task.started > task.returned || task.state.is !== 'idle') return true
     return false
