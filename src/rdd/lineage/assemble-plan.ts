@@ -118,7 +118,7 @@ export function withWholeLineage(plan: Plan): Plan {
  */
 export function markWritten(plan: Plan): void {
   const frozen = origins.get(plan.closures)?.frozen ?? []
-  const shuffles = frozen.filter(({ draft, depth }) => draft.op === 'shuffle' && depth >= OMITTED_DEPTH_MIN)
+  const shuffles = frozen.filter(mayOmitLineage)
   if (shuffles.length === 0) return
   const written = new Set(
     planStages(plan).flatMap(({ sink }) =>
@@ -126,6 +126,11 @@ export function markWritten(plan: Plan): void {
     ),
   )
   for (const node of shuffles) if (written.has(node.fingerprint)) node.isWritten = true
+}
+
+/** Each action warns of the records that its sources have dropped, and enforces `maxErrors`, so those must stay in its plan. */
+function mayOmitLineage({ draft, depth, mayDropRecords }: FrozenNode): boolean {
+  return draft.op === 'shuffle' && depth >= OMITTED_DEPTH_MIN && !mayDropRecords
 }
 
 /** The fingerprints of the first written shuffles on the paths from `root` to its sources. */

@@ -106,6 +106,8 @@ export interface FrozenNode {
   readonly isPartitionCountNamed: boolean
   /** It, or something that it is computed from, runs a function or a command of the user. */
   readonly runsUserCode: boolean
+  /** It, or a source that it is computed from, may skip malformed records or corrupt files. */
+  readonly mayDropRecords: boolean
   /** Computing it runs `mapAsync`, `flatMapAsync` or `mapBatches` in the same stage. */
   readonly makesCalls: boolean
   /** For a stored copy: the fingerprint of its original, which stands for it in those of its descendants. */
@@ -149,6 +151,7 @@ export function frozenNode(
     depth: 1 + parents.reduce((most, { depth }) => Math.max(most, depth), 0),
     isPartitionCountNamed: marks.namedPartitions === draft.partitions || inheritsNamedCount(draft, parents),
     runsUserCode,
+    mayDropRecords: 'tolerance' in draft || parents.some(parent => parent.mayDropRecords),
     makesCalls,
     owners: new Set(),
   }

@@ -163,4 +163,16 @@ describe('a long lineage', () => {
     writeFileSync(gate, '')
     await expect(Array.fromAsync(values)).rejects.toMatchObject({ code: 'TASK_NONDETERMINISTIC' })
   })
+
+  test('warns in each action of the malformed records that its source has dropped', async () => {
+    const warnings: string[] = []
+    await using mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+    await mesh.parallelize(['[1, 1]', '[2,', '[3, 3]'], 1).saveAsTextFile('/pairs')
+    const pairs = mesh.jsonLines<readonly [number, number]>('/pairs', { mode: 'dropMalformed' })
+    const state = iterated(pairs, x => x.mapValues(n => n + 1))
+      .partitionBy(2)
+      .cache()
+    expect([await state.count(), await state.count()]).toEqual([2, 2])
+    expect(warnings).toEqual([expect.stringContaining('1 malformed'), warnings[0]])
+  })
 })
