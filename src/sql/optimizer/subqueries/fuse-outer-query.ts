@@ -15,11 +15,12 @@ import { outerQueryOf, planOuterQuery } from '../../planner/outer-query.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
 import { planSides } from '../../planner/set-operation.ts'
 import { resultsOf, windowsOf } from '../../parser/functions.ts'
-import { isPlainStar } from '../../parser/nodes.ts'
+import { bareName, isPlainStar, positionOf, signature } from '../../parser/nodes.ts'
 import {
   queriesIn,
   tablesIn,
   type DerivedTable,
+  type Expression,
   type Modifier,
   type Query,
   type Select,
@@ -73,12 +74,15 @@ function hasPartialForm(query: Select, { inner, selects }: Nesting, { functions 
     .aggregatesIn(resultsOf(query))
     .some(each => formulaOf(each) === undefined || picksRow(each))
   if (isDistinctOn || needsOrder || windowsOf(query).length > 0) return false
-  const readsAll =
-    functions.isGrouped(query) || has(query, 'ORDER_MODIFIER') || has(query, 'DISTINCT_MODIFIER')
+  const usesAllValues = functions.isGrouped(query) || has(query, 'DISTINCT_MODIFIER')
+  const isSorted = has(query, 'ORDER_MODIFIER')
   // The order of a sorted table shows in that of groups and ties, if one task reads it.
-  if (readsAll) return !has(inner.subquery.node, 'ORDER_MODIFIER')
+  if ((usesAllValues || isSorted) && has(inner.subquery.node, 'ORDER_MODIFIER')) return false
+  if (usesAllValues || !has(query, 'LIMIT_MODIFIER')) return true
   // Each task would evaluate expressions for its own first rows, which the LIMIT may never reach.
-  return !has(query, 'LIMIT_MODIFIER') || selects.every(onlySelectsColumns)
+  if (!isSorted) return selects.every(each => each.where_clause === null && each.select_list.every(isColumn))
+  // Over a stored result, DuckDB computes the other columns only for the top rows, and so raises no error for the rest.
+  return selects.every(each => each.select_list.every(item => isColumn(item) || isSortKey(item, query)))
 }
 
 function isConcatenation(query: Query): query is SetOperation {
@@ -90,6 +94,16 @@ function has({ modifiers }: Query, type: Modifier['type']): boolean {
   return modifiers.some(each => each.type === type)
 }
 
-function onlySelectsColumns({ select_list: items, where_clause: where }: Select): boolean {
-  return where === null && items.every(item => item.class === 'COLUMN_REF' || isPlainStar(item))
+function isColumn(item: Expression): boolean {
+  return item.class === 'COLUMN_REF' || isPlainStar(item)
+}
+
+function isSortKey(item: Expression, { modifiers, select_list: items }: Select): boolean {
+  const orders = modifiers.flatMap(each => (each.type === 'ORDER_MODIFIER' ? each.orders : []))
+  return orders.some(
+    ({ expression: key }) =>
+      bareName(key) === item.alias ||
+      items[positionOf(key) ?? -1] === item ||
+      signature(key) === signature({ ...item, alias: '' }),
+  )
 }
