@@ -103,11 +103,11 @@ export class Placer {
   /** Undefined if the tables are not clustered by a useful key. @param keyGroups Keys, each with its followers. */
   async byRange(
     keyGroups: readonly ColumnOrigin[][],
-    together: readonly ColumnOrigin[],
+    { together, keepsOrder }: PlacementHints,
   ): Promise<Placement | undefined> {
     const layout = this.#layouts.byRange(keyGroups, together, 0)
     if (layout === undefined) return undefined
-    return await this.#best(parallelism => (parallelism ? [] : variantsOf(layout, false)))
+    return await this.#best(parallelism => (parallelism ? [] : variantsOf(layout, keepsOrder)))
   }
 
   /** Hash-partitions one table by these expressions, and broadcasts the others. */

@@ -86,10 +86,10 @@ async function placeWindows(
     throw new NotDistributable('its windows have no common PARTITION BY over one table')
   const { driving, keys } = common
   const origins = keys.flatMap(({ key }) => originOf(key, analysis.rows) ?? [])
-  const ranged = await placer.byRange(
-    origins.map(origin => analysis.followersOf(origin)),
-    origins,
-  )
+  // Users expect row_number() and lag() without an order to follow that of the files.
+  const keepsOrder = windows.some(({ orders, type }) => orders.length === 0 && type !== 'WINDOW_AGGREGATE')
+  const keyGroups = origins.map(origin => analysis.followersOf(origin))
+  const ranged = await placer.byRange(keyGroups, { together: origins, keepsOrder })
   if (ranged !== undefined) return ranged
   const texts = await Promise.all(keys.map(({ own }) => binder.printExpression(own)))
   return await placer.byHash(driving, texts)

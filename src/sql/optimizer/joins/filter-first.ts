@@ -14,6 +14,7 @@ import { resultOf } from '../../planner/inner-queries.ts'
 import { largest } from '../../planner/planner-context.ts'
 import { sizeOf } from '../../planner/scan-planner.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'
+import { weightOfAll } from '../../planner/steps/relation.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { estimatePartitioning, type PartitioningEstimate } from './partitioning-estimate.ts'
 
@@ -24,7 +25,7 @@ export const filterFirst: OptimizerRule = {
     const { catalog, analysis } = context
     const estimate = await estimatePartitioning(analysis, context)
     if (estimate === undefined) return undefined
-    const { scanPlanner, broadcast, large, parts } = estimate
+    const { scanPlanner, broadcast, parts } = estimate
     const tables = [...new Set([...broadcast, ...filteredReducers(estimate, context)])].filter(
       each => analysis.graph.isKeyed(each) && scanPlanner.isWorthPrescan(each, parts),
     )
@@ -34,7 +35,7 @@ export const filterFirst: OptimizerRule = {
     // A table that is small already will be broadcast, and a single bucket takes the fewest requests.
     const results = await Promise.all(
       scans.map((scan, at) =>
-        large.includes(first[at]!)
+        weightOfAll([first[at]!]) > context.tuning.broadcastBytes
           ? resultOf(scan, context)
           : context.runner.exchange(scan, { by: 'nothing' }),
       ),

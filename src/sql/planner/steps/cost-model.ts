@@ -9,6 +9,8 @@ import { PRICES, type SqlTuning } from './tuning.ts'
 export interface Amount {
   rows: number
   bytes: number
+  /** The ranges of keys that are read apart. */
+  ranges?: number
 }
 
 /** What a partitioning costs before any table is broadcast. */
@@ -94,7 +96,8 @@ export function amountOfSplits(
     amount.rows += rows
     amount.bytes += end - start
   }
-  return { ...amount, bytes: amount.bytes * readFractionOf(relation, columns) }
+  const ranges = new Set(splits.flatMap(({ where }) => where ?? [])).size
+  return { rows: amount.rows, bytes: amount.bytes * readFractionOf(relation, columns), ranges }
 }
 
 export function evenly({ rows, bytes }: Amount, tasks: number): Amount[] {
@@ -107,8 +110,8 @@ function joinNs(inputs: readonly Amount[]): number {
   return sum(inputs.map(scanNs)) + sum(built.map(buildNs))
 }
 
-function scanNs({ rows, bytes }: Amount): number {
-  return PRICES.scanRow * rows + PRICES.scanByte * bytes
+function scanNs({ rows, bytes, ranges = 0 }: Amount): number {
+  return PRICES.scanRow * rows + PRICES.scanByte * bytes + PRICES.scanRange * ranges
 }
 
 function buildNs({ rows, bytes }: Amount): number {

@@ -49,6 +49,8 @@ export const PRICES = {
   scanRow: 10,
   /** Scanning a byte. */
   scanByte: 5,
+  /** Starting the reader of a range of keys that has its own filter. */
+  scanRange: 600_000,
   /** Adding a row to a join's hash table. */
   buildRow: 50,
   /** Adding a byte to it. */

@@ -1,15 +1,21 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { heldBytes } from '../../../../src/sql/planner/steps/locality.ts'
 import { bytesOfSplits } from '../../../../src/sql/planner/steps/relation.ts'
 import { StepRunner } from '../../../../src/sql/planner/steps/step-runner.ts'
+import { PRICES } from '../../../../src/sql/planner/steps/tuning.ts'
 import { runs } from '../../../support/seeds.ts'
 import { Dice } from '../../../support/sql/dice.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import { OVER_NETWORK } from '../../../support/sql/ways.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
+
+/** These files are so small that a reader for each range would cost more than fetching them. */
+const { scanRange } = PRICES
+beforeEach(() => void Object.assign(PRICES, { scanRange: 0 }))
+afterAll(() => void Object.assign(PRICES, { scanRange }))
 
 const tables = { items: '/items', orders: '/orders' }
 const options = { tables, tuning: { ...OVER_NETWORK, joinBudget: Infinity }, asText: true }
@@ -84,4 +90,15 @@ test('a step that keeps the order of rows keeps one range for each task', async 
   const local = scattered(await sortedTables(judge, 0), 8)
   const sql = 'select k, list(i) as numbers from items group by k order by k limit 10000'
   expect(await remoteFraction(local, judge, sql)).toBeGreaterThan(0.25)
+})
+
+test('an unordered row_number() keeps one range for each task, and so do groups of tiny files', async () => {
+  using judge = await Judge.open()
+  const local = scattered(await sortedTables(judge, 0), 8)
+  const numbered = 'select max(n) as n from (select row_number() over (partition by k) as n from items)'
+  expect(await remoteFraction(local, judge, numbered)).toBeGreaterThan(0.25)
+  const grouped = 'select k, max(v) as v from items group by k order by k limit 10000'
+  const withoutPrice = await remoteFraction(local, judge, grouped)
+  Object.assign(PRICES, { scanRange })
+  expect(await remoteFraction(local, judge, grouped)).toBeGreaterThan(withoutPrice)
 })
