@@ -58,8 +58,10 @@ async function filesRead(sql: string, timeZone = 'UTC'): Promise<string> {
   await duck.query(`set timezone = '${timeZone}'`)
   const expected = await duck.query(sql)
   expect(await mesh.sql(sql, { tables: { t: '/t' }, timeZone }).collect(), sql).toEqual(expected)
-  const paths = resolve.mock.calls.flatMap(([some]) => some)
-  return paths.flatMap(path => /^\/t\/(\d)$/.exec(path)?.[1] ?? []).join('')
+  const numbersOf = paths => paths.flatMap(path => /^\/t\/(\d)$/.exec(path)?.[1] ?? []).join('')
+  // The references to a table are looked up concurrently.
+  const lookups = resolve.mock.calls.map(([paths]) => numbersOf(paths))
+  return lookups.sort((a, b) => a.length - b.length).join('')
 }
 
 test.for([
