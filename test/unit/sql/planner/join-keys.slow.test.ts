@@ -95,8 +95,8 @@ const SLOW = [
 
 test.for([...QUICK, ...SLOW])('tasks get even loads with %s', async ([, from]) => {
   const sql = `select count(*) as n from ${from}`
-  // The visits compress to less than the other tables' broadcast limit.
-  const own = from!.startsWith('days') && { parts: 8, broadcastBytes: 2 ** 13 }
+  // Every table must exceed the broadcast limit, however well it compresses. Below it, a broadcast may be faster.
+  const own = { parts: from!.startsWith('days') ? 8 : tuning.parts, broadcastBytes: 2 ** 13 }
   const table = local.sql(sql, { tables, tuning: { ...tuning, ...own }, asText: true })
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered: false })).toBeUndefined()
   const steps = await table.steps({ analyze: true })
