@@ -67,7 +67,7 @@ export const SCHEDULER = {
   manyQueueMs: 100,
   /** The work that may be queued per worker whose peer caches the tasks' input. */
   cachedQueueMs: 100,
-  /** In a stage of many tasks, executors prefetch buckets if the mean input of a task is at most this. */
+  /** Executors prefetch buckets if the mean input of a task is at most this. */
   smallInputBytes: 256 * 1024,
   /** A stage's input is scattered if it has at least this many holders. Its tasks then go to executors in batches. */
   scatteredHoldersMin: 6,

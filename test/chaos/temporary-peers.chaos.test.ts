@@ -94,7 +94,12 @@ test('temporary peers that join, work and are killed at once cause no wrong answ
       const logs = permanent.map(({ name }) =>
         readFileSync(join(cluster.directory, 'log', `${name}.log`), 'utf8'),
       )
-      expect(logs.flatMap(log => log.match(/.*"a copy (?:was made|failed)".*/g) ?? [])).toEqual([])
+      const lines = logs.flatMap(log => log.split('\n'))
+      const copied = lines
+        .filter(line => /"a copy (?:was made|failed)"/.test(line))
+        .map(line => JSON.parse(line).block)
+      // The other lines about a block tell why it was copied.
+      expect(lines.filter(line => copied.some(block => line.includes(block)))).toEqual([])
     },
     async () => {},
   )

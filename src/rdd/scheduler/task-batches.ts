@@ -45,12 +45,10 @@ export class TaskBatches {
     const hasHighLatency = executors.hasHighLatencyFor(sessions.taskMs(spec.session))
     const tasks = stage.partitions.length
     // Requests that are made together share their writes, and so do the replies.
-    const hasSmallInputs =
-      tasks > SCHEDULER.unknownDepthMax * executors.workers &&
-      shuffles.every(
-        ({ shuffle, peers }) =>
-          (outputs.meanBytes(shuffle) ?? 0) * peers.length <= tasks * SCHEDULER.smallInputBytes,
-      )
+    const hasSmallInputs = shuffles.every(
+      ({ shuffle, peers }) =>
+        (outputs.meanBytes(shuffle) ?? 0) * peers.length <= tasks * SCHEDULER.smallInputBytes,
+    )
     const isScattered = scatteredHolders(this.#state, job, stage) > 0
     if (shuffles.length > 0 && (hasHighLatency || hasSmallInputs || isScattered)) batch.prefetches = true
     return batch

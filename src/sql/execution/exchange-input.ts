@@ -1,4 +1,5 @@
 import { appendFileSync } from 'node:fs'
+import { inParallel } from '../../base/parallel.ts'
 import { ofPart, type InputSource } from '../../rdd/plan/fragment.ts'
 import { sharedBuckets } from '../../rdd/plan/inputs/shared-buckets.ts'
 import type { Database } from '../duckdb/database.ts'
@@ -8,6 +9,9 @@ import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-foote
 import { sizeOfGroups } from '../sources/files/staged-size.ts'
 import { sharedBucket, type BucketFile } from './shared-bucket.ts'
 import type { InputFile } from './staged-input.ts'
+
+/** Concurrent fetches of buckets that lie on one peer each. Any other bucket is fetched from all its peers at once. */
+const BUCKETS_AT_ONCE = 8
 
 /** Puts the Parquet files of a task's buckets into DuckDB's directory. */
 export async function fetchExchange(
@@ -34,11 +38,17 @@ export async function fetchExchange(
   }
   const shared = sharedBuckets(source, host.partitions)
   const buckets: BucketFile[][] = []
-  for (const bucket of ofPart(source.buckets, host.partition)) {
-    const fetch = (): Promise<BucketFile[]> => fetchBucket(bucket)
-    const path = shared.has(bucket) ? host.sharedPathOf?.(source.parent, bucket, maps) : undefined
-    buckets.push(await (path === undefined ? fetch() : sharedBucket(path, { signal, newPath, fetch })))
-  }
+  const concurrency = host.hasBucketPerMap?.(source.parent) === true ? BUCKETS_AT_ONCE : 1
+  await inParallel(
+    ofPart(source.buckets, host.partition).entries(),
+    concurrency,
+    signal,
+    async ([at, bucket]) => {
+      const fetch = (): Promise<BucketFile[]> => fetchBucket(bucket)
+      const path = shared.has(bucket) ? host.sharedPathOf?.(source.parent, bucket, maps) : undefined
+      buckets[at] = await (path === undefined ? fetch() : sharedBucket(path, { signal, newPath, fetch }))
+    },
+  )
   return await measured(buckets.flat())
 }
 

@@ -5,6 +5,7 @@ import { rowSelection } from '../../rows/selection.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { areCostly } from '../udf/trial.ts'
 import { ofPart, PIECE_BYTES } from '../../rdd/plan/fragment.ts'
+import { hasBucketPerMap } from '../../rdd/plan/inputs/shared-buckets.ts'
 import type { Plan, PlanNode } from '../../rdd/plan/plan.ts'
 import { branchOf, invalid, operatorName, type Branch } from '../../rdd/engine/branch.ts'
 import { fileInput } from '../../rdd/io/formats/file-input.ts'
@@ -62,6 +63,7 @@ export function fragmentSource(
       const branch = { ...path, maps: maps ?? writerOf(path, plan) }
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
     },
+    hasBucketPerMap: parent => hasBucketPerMap(plan, branchOf(plan, node.parents[parent]!, 0).leaf),
     sharedPathOf(parent, bucket, maps) {
       const id = node.parents[parent]!
       const { leaf, cached } = branchOf(plan, id, bucket)
@@ -125,9 +127,6 @@ export function fragmentSource(
 }
 
 /** If each task of an exchange has its own bucket, only that map output is fetched, instead of one from every peer. */
-function writerOf({ leaf, partition }: Branch, { nodes }: Plan): MapRange | undefined {
-  const shuffle = nodes[leaf]
-  const writer = shuffle?.op === 'shuffle' ? nodes[shuffle.parent] : undefined
-  if (writer?.op !== 'fragment' || writer.fragment.output.kind !== 'exchange') return undefined
-  return writer.fragment.output.cut.by === 'part' ? { start: partition, end: partition + 1 } : undefined
+function writerOf({ leaf, partition }: Branch, plan: Plan): MapRange | undefined {
+  return hasBucketPerMap(plan, leaf) ? { start: partition, end: partition + 1 } : undefined
 }

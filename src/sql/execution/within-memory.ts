@@ -15,7 +15,7 @@ import type { TaskProfile } from './task-profile.ts'
 /** Runs a fragment's task, and retries with strategies that need less memory when it runs out. */
 
 const MIB = 2 ** 20
-/** An idle DuckDB retains its memory. On an overcommitted peer, it is closed after a task that used more than this. */
+/** An idle DuckDB retains its memory. Where memory is short, it is closed after a task that has retained more than this. */
 const IDLE_BYTES_MAX = 64 * MIB
 /**
  * Thresholds for returning freed memory to the system. That is slow, so only tasks under memory pressure do it early.
@@ -61,10 +61,8 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
   for await (const granted of attemptsOf(fragment, host)) {
     const isSplit = isSliced(granted)
     const isTight = isSplit || fillsMemory(fragment, host)
-    if (isTight) {
-      database.discard()
-      host.economize(granted.bytes)
-    }
+    if (isSplit) database.discard()
+    if (isTight) host.economize(granted.bytes)
     inputs = await task.stage(isSplit)
     const known = await emptyOutput(fragment, inputs)
     if (known !== undefined) {
@@ -85,8 +83,6 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
         hasEmitted = true
         yield elements
       }
-      if (isOvercommitted(host) && process.memoryUsage.rss() > residentBytes + IDLE_BYTES_MAX)
-        database.discard()
       return
     } catch (error) {
       const wantsDisk =
@@ -94,6 +90,10 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
       if (!wantsDisk && !isOutOfMemory(error)) throw error
       failed = { limitBytes: attempt.bytes, isComputed: sql !== fragment.sql }
       if (hasEmitted) break
+    } finally {
+      // A new instance costs a task about 25 ms.
+      const isShort = isTight || isOvercommitted(host)
+      if (isShort && process.memoryUsage.rss() > residentBytes + IDLE_BYTES_MAX) database.discard()
     }
   }
   database.discard()

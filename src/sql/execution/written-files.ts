@@ -137,13 +137,13 @@ export async function writeExchange(
   let storesBucket = false
   let storedRows = 0
   let mayFill: number[] | undefined
-  if (cut.by === 'hash' && cut.rowsMin > 0) {
+  const isNarrow = isTuned === true && columns.length <= SCANNED_COLUMNS_MAX && buckets <= BUCKET_SCANS_MAX
+  if (cut.by === 'hash' && (cut.rowsMin > 0 || isNarrow)) {
     const isSliced = buffers?.isSliced === true
     // A table would merge small vectors.
     if (!isSliced && buffers?.hasLongRows !== true) {
       source = '__counted'
-      const isNarrow = isTuned === true && columns.length <= SCANNED_COLUMNS_MAX
-      storesBucket = (isAggregation || isNarrow) && buckets <= BUCKET_SCANS_MAX
+      storesBucket = isNarrow || (isAggregation && buckets <= BUCKET_SCANS_MAX)
       const stored = storesBucket ? `*, ${bucketItem}` : '*'
       storedRows = await database.run(
         `CREATE OR REPLACE TEMP TABLE ${source} AS SELECT ${stored} FROM ${from}`,
@@ -155,7 +155,7 @@ export async function writeExchange(
       unpartitionedRows.reduce((sum, [, rows]) => sum + rows, 0),
     )
     // Each slice may repeat a partial group, so one attempt may partition rows that another writes to a single file.
-    if ((isSliced || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
+    if (cut.rowsMin > 0 && (isSliced || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
       mayFill = Array.from({ length: cut.buckets + 1 }, (_, bucket) => bucket)
     if (count < cut.rowsMin) {
       const written = await singleBucket(source, cut.buckets)

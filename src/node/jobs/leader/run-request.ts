@@ -1,10 +1,10 @@
 import type { z } from 'zod'
 import {
   JOBS,
+  bucketUses,
   cachedBlockId,
   narrowAncestry,
   partitionInputs,
-  sharedBucketTest,
   type PartitionOf,
   type Plan,
   type runTasks,
@@ -39,7 +39,7 @@ export function runRequest(
     // Only the leader needs the list of all partitions of the stage.
     stage: { ...stage, partitions: [] },
     shuffles: effect.shuffles.map(locations => job.locations.pack(effect.peer, locations)),
-    tasks: effect.prefetches === true ? withPrefetch(plan, stage.root, tasks, cache) : tasks,
+    tasks: effect.prefetches === true ? withPrefetch(plan, stage.root, tasks, { cache, isFirst }) : tasks,
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
     ...(plan.runtimeEnv === undefined ? {} : { runtimeEnv: plan.runtimeEnv }),
@@ -69,20 +69,22 @@ function withCacheLocations(
 }
 
 /** Lists the buckets that the tasks will read. The executor cannot, because only its workers decode the plan. */
-function withPrefetch(
+export function withPrefetch(
   plan: Plan,
   root: number,
   tasks: RunTasks['tasks'],
-  cache: CacheTracker,
+  { cache, isFirst }: { cache: CacheTracker; isFirst: boolean },
 ): RunRequest['tasks'] {
   let left: number = JOB_LEADER.prefetchBucketsMax
-  const isShared = sharedBucketTest(plan)
-  // A peer fetches a shared bucket for its first task only.
-  const isSkipped = (each: PartitionOf): boolean => {
-    const { cached, fingerprint } = plan.nodes[each.node]!
-    return isShared(each) || (cached && cache.peers(fingerprint, each.partition).length > 0)
-  }
-  return tasks.map(task => {
+  const useOf = bucketUses(plan)
+  return tasks.map((task, at) => {
+    const isSkipped = (each: PartitionOf): boolean => {
+      const use = useOf(each)
+      // A prefetch has all maps. A peer fetches a shared bucket for its first task only.
+      if (use === 'some maps' || (use === 'shared' && !(isFirst && at === 0))) return true
+      const { cached, fingerprint } = plan.nodes[each.node]!
+      return cached && cache.peers(fingerprint, each.partition).length > 0
+    }
     const prefetch = [
       ...bucketsRead(plan, { node: root, partition: task.id.partition }, isSkipped).take(left),
     ]

@@ -1,6 +1,6 @@
 import { ofPart, type InputSource } from '../fragment.ts'
 import type { PartitionOf } from '../plan-graph.ts'
-import type { Plan } from '../plan.ts'
+import type { NodeId, Plan } from '../plan.ts'
 
 type ExchangeSource = Extract<InputSource, { kind: 'exchange' }>
 
@@ -30,17 +30,32 @@ function findShared(source: ExchangeSource, tasks: number): ReadonlySet<number> 
   return shared
 }
 
-/** @returns a test of whether a partition is among the `sharedBuckets` of any fragment of the plan */
-export function sharedBucketTest({ nodes }: Plan): (partition: PartitionOf) => boolean {
-  const inputs = nodes
+/** How fragments read a bucket. Only `some maps` leaves out a part of it. */
+export type BucketUse = 'own' | 'shared' | 'some maps'
+
+/** @returns a function that tells how the plan's fragments read a partition. Any other reader counts as `own`. */
+export function bucketUses(plan: Plan): (partition: PartitionOf) => BucketUse {
+  const inputs = plan.nodes
     .filter(node => node.op === 'fragment')
     .flatMap(({ fragment, parents, partitions }) =>
       fragment.inputs.flatMap(({ source }) =>
         source.kind === 'exchange'
-          ? { parent: parents[source.parent], buckets: sharedBuckets(source, partitions) }
+          ? { parent: parents[source.parent], source, shared: sharedBuckets(source, partitions) }
           : [],
       ),
     )
-  return ({ node, partition }) =>
-    inputs.some(({ parent, buckets }) => parent === node && buckets.has(partition))
+  return ({ node, partition }) => {
+    const readers = inputs.filter(({ parent }) => parent === node)
+    if (hasBucketPerMap(plan, node) || readers.some(({ source }) => source.maps !== undefined))
+      return 'some maps'
+    return readers.some(({ shared }) => shared.has(partition)) ? 'shared' : 'own'
+  }
+}
+
+/** Whether the node is an exchange of which each task has written only the bucket with its own number. */
+export function hasBucketPerMap({ nodes }: Plan, node: NodeId): boolean {
+  const shuffle = nodes[node]
+  const writer = shuffle?.op === 'shuffle' ? nodes[shuffle.parent] : undefined
+  const output = writer?.op === 'fragment' ? writer.fragment.output : undefined
+  return output?.kind === 'exchange' && output.cut.by === 'part'
 }

@@ -28,7 +28,7 @@ function countsOf(effects: readonly SchedulerEffect[]): number[] {
 test.each([
   [100, 1_000, true],
   [100, 100 * SCHEDULER.smallInputBytes, undefined],
-  [9, 1_000, undefined],
+  [9, 1_000, true],
 ])(
   'at low latency, %i tasks that read map outputs of %i bytes have prefetches set to %s',
   (tasks, sizeBytes, prefetches) => {

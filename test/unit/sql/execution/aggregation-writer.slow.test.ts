@@ -45,18 +45,23 @@ test('narrow rows are stored with their buckets, once all peers do so', async ()
 })
 
 test.for([
-  { rows: 1_000, isTuned: true, copies: 1 },
-  { rows: 100_000, isTuned: true, copies: 4 },
-  { rows: 1_000, isTuned: false, copies: 4 },
-])('$rows partial groups take $copies COPY statements and no count, if tuned is $isTuned', async each => {
-  await using database = await Database.open({})
-  using run = vi.spyOn(database, 'run')
-  using lookUp = vi.spyOn(database, 'rows')
-  const cut = { by: 'hash', hash: 'id', buckets: 4, rowsMin: 10, isAggregation: true } as const
-  const output = each.isTuned ? ({ cut, isTuned: true } as const) : { cut }
-  const columns = [{ name: 'id', type: BIGINT }]
-  const written = await writeExchange(database, `range(${each.rows}) r(id)`, columns, output, 0, undefined)
-  expect(await bucketRowsOf(written)).toEqual([0, 1, 2, 3].map(bucket => [bucket, each.rows / 4]))
-  expect(run.mock.calls.filter(([sql]) => sql.startsWith('COPY'))).toHaveLength(each.copies)
-  expect(lookUp).not.toHaveBeenCalled()
-})
+  { rows: 1_000, rowsMin: 10, isTuned: true, copies: 1 },
+  { rows: 100_000, rowsMin: 10, isTuned: true, copies: 4 },
+  { rows: 100_000, rowsMin: 0, isTuned: true, copies: 4 },
+  { rows: 1_000, rowsMin: 10, isTuned: false, copies: 4 },
+  { rows: 100_000, rowsMin: 0, isTuned: false, copies: 1 },
+])(
+  '$rows partial groups take $copies COPY statements and no count, if rowsMin is $rowsMin and tuned $isTuned',
+  async each => {
+    await using database = await Database.open({})
+    using run = vi.spyOn(database, 'run')
+    using lookUp = vi.spyOn(database, 'rows')
+    const cut = { by: 'hash', hash: 'id', buckets: 4, rowsMin: each.rowsMin, isAggregation: true } as const
+    const output = each.isTuned ? ({ cut, isTuned: true } as const) : { cut }
+    const columns = [{ name: 'id', type: BIGINT }]
+    const written = await writeExchange(database, `range(${each.rows}) r(id)`, columns, output, 0, undefined)
+    expect(await bucketRowsOf(written)).toEqual([0, 1, 2, 3].map(bucket => [bucket, each.rows / 4]))
+    expect(run.mock.calls.filter(([sql]) => sql.startsWith('COPY'))).toHaveLength(each.copies)
+    expect(lookUp).not.toHaveBeenCalled()
+  },
+)

@@ -1,9 +1,10 @@
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { TaskRunner, type TaskPorts } from '../../../../src/rdd/index.ts'
-import { sharedBucketTest } from '../../../../src/rdd/plan/inputs/shared-buckets.ts'
+import { bucketUses } from '../../../../src/rdd/plan/inputs/shared-buckets.ts'
 import { withoutPeer } from '../../../../src/sql/duckdb/fragment-host.ts'
 import { measurements } from '../../../support/sql/measurements.ts'
 
@@ -30,9 +31,9 @@ test.for([
       ports,
     ) {
       const root = plan.nodes[input.root]!
-      const isShared = sharedBucketTest(plan)
+      const useOf = bucketUses(plan)
       const readsBroadcast =
-        root.op === 'fragment' && root.parents.some(node => isShared({ node, partition: 0 }))
+        root.op === 'fragment' && root.parents.some(node => useOf({ node, partition: 0 }) !== 'own')
       if (!readsBroadcast) return runTask.call(this, jobId, plan, input, ports)
       readers.add(input.id.partition)
       const version = versions[input.id.partition]!
@@ -52,3 +53,32 @@ test.for([
     expect(fetched).toBe(fetches)
   },
 )
+
+test('the buckets of a broadcast that lie on one peer each are fetched concurrently', async () => {
+  let open = 0
+  let openMax = 0
+  const runTask = Reflect.get(TaskRunner.prototype, 'runTask')
+  using _onPeer = vi.spyOn(TaskRunner.prototype, 'runTask').mockImplementation(function (
+    this: TaskRunner,
+    jobId,
+    plan,
+    input,
+    ports,
+  ) {
+    const counting: TaskPorts = {
+      ...ports,
+      async *fetchBuckets(...args) {
+        openMax = Math.max(openMax, ++open)
+        await setImmediate()
+        yield* ports.fetchBuckets(...args)
+        open -= 1
+      },
+    }
+    return runTask.call(this, jobId, plan, input, input.id.partition === 0 ? counting : ports)
+  })
+  await checked(
+    'select count(*) from m left join (select id from m where n < 50 union all select n from m where n < 9) d on m.id between d.id and d.id + 1',
+    { wholeBytes: 0, parts: 3, reuse: false, network: false },
+  )
+  expect(openMax).toBeGreaterThan(1)
+})
