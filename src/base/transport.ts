@@ -75,6 +75,8 @@ export interface Link {
   rttMs?: number
   /** The throughput of recent transfers, in the slower direction. Concurrent transfers with other peers reduce it. */
   bytesPerSecond?: number
+  /** How long the transfers from this end took that went into that rate. Older ones count less. */
+  sampledMs?: number
   /** The member that relays the traffic, if there is no direct connection. */
   relay?: PeerId
 }

@@ -89,6 +89,8 @@ export const SCHEDULER = {
    * A peer is slow if the median peer's link is faster by this factor. Observed rates of equal links differ by less.
    */
   slowLinkFactor: 4,
+  /** The least time that its transfers must have taken. In a shorter one, a busy processor looks like a slow link. */
+  slowLinkSampleMs: 500,
   /**
    * Beyond its share of a shuffle, a slow peer gets the bytes that its link carries in this fraction of the stage's run
    * time.

@@ -59,6 +59,11 @@ export class LinkRate {
     return rate === Infinity ? undefined : Math.round(rate)
   }
 
+  /** See `Link`. */
+  get sampledMs(): number {
+    return Math.max(0, Math.round(this.#timed.ms))
+  }
+
   /** A ping's id carries the outbound rate in KiB/s. */
   pingId(nowMs: number): number {
     return Math.min(Math.ceil((this.#outbound(nowMs) ?? 0) / 1024), 0xffff_ffff)
@@ -137,7 +142,7 @@ export class LinkMeter {
     const bytesPerSecond = this.rate.bytesPerSecond(nowMs)
     return {
       ...(this.#rttMs === undefined || !this.#isRttValid ? {} : { rttMs: this.#currentRtt(this.#rttMs) }),
-      ...(bytesPerSecond === undefined ? {} : { bytesPerSecond }),
+      ...(bytesPerSecond === undefined ? {} : { bytesPerSecond, sampledMs: this.rate.sampledMs }),
     }
   }
 

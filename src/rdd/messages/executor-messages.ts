@@ -130,7 +130,11 @@ export const tasksEnded = message({
     /** Changes to this peer's cached partitions. */
     kept: z.array(cacheChange),
     /** Rates to other peers that it has observed since its last report. */
-    links: z.array(z.object({ peer: z.string(), bytesPerSecond: z.number().min(1) })).exactOptional(),
+    links: z
+      .array(
+        z.object({ peer: z.string(), bytesPerSecond: z.number().min(1), sampledMs: count.exactOptional() }),
+      )
+      .exactOptional(),
   }),
   reply: nothing,
 })

@@ -5,6 +5,7 @@ import type { LinkRate } from '../scheduler-types.ts'
 
 interface Sample {
   bytesPerSecond: number
+  sampledMs: number
   atMs: number
 }
 
@@ -35,8 +36,10 @@ export class LinkRates {
   }
 
   observe(peer: string, rates: readonly LinkRate[], nowMs: number): void {
-    for (const { peer: other, bytesPerSecond } of rates) {
-      const sample = { bytesPerSecond, atMs: nowMs }
+    for (const { peer: other, bytesPerSecond, sampledMs = Infinity } of rates) {
+      // Both ends report the slower direction, which only one of them has timed.
+      const earlierMs = this.#pairsOf(peer).get(other)?.sampledMs ?? 0
+      const sample = { bytesPerSecond, sampledMs: Math.max(sampledMs, earlierMs), atMs: nowMs }
       this.#pairsOf(peer).set(other, sample)
       this.#pairsOf(other).set(peer, sample)
     }
@@ -80,6 +83,7 @@ export class LinkRates {
     this.#slow = new Map()
     for (const [peer, sample] of this.#ofPeer) {
       if (sample.bytesPerSecond * SCHEDULER.slowLinkFactor >= this.#typical) continue
+      if (sample.sampledMs < SCHEDULER.slowLinkSampleMs) continue
       this.#slow.set(peer, { ...sample, sinceMs: before.get(peer)?.sinceMs ?? sample.atMs })
     }
   }

@@ -119,7 +119,7 @@ test.each(['this end', 'the remote'])('overload of %s is not measured as a slow 
   pinSlowdown(1)
   meter.rate.onPong(0)
   transfer(3_000, 1)
-  expect(meter.link(4_000)).toEqual({ rttMs: 1, bytesPerSecond: 1e9 })
+  expect(meter.link(4_000)).toMatchObject({ rttMs: 1, bytesPerSecond: 1e9 })
 })
 
 test("a remote's report of overload is bounded, and expires", () => {

@@ -7,12 +7,12 @@ const PEERS = { a: 1, b: 1, c: 1, d: 1, e: 1 }
 const FAST = 2_500_000
 
 /** Each executor reports each of its pairs, which is as slow as its slower end. */
-function observe(scene: Scene, rates: Record<string, number>): void {
+function observe(scene: Scene, rates: Record<string, number>, timed: { sampledMs?: number } = {}): void {
   const names = Object.keys(PEERS)
   for (const self of names) {
     const seen = names
       .filter(peer => peer !== self)
-      .map(peer => ({ peer, bytesPerSecond: Math.min(rates[self] ?? FAST, rates[peer] ?? FAST) }))
+      .map(peer => ({ peer, bytesPerSecond: Math.min(rates[self] ?? FAST, rates[peer] ?? FAST), ...timed }))
     scene.step({ type: 'rates-observed', peer: self, rates: seen })
   }
 }
@@ -60,6 +60,19 @@ describe('a peer with a slow link', () => {
     expect(tasksAt('a', sceneWith({ c: FAST / 20, d: FAST / 20 }), jobOf(SHUFFLE))[0]).toBeGreaterThanOrEqual(
       11,
     )
+  })
+
+  test('is not confused with a peer that was busy during a few short transfers', () => {
+    const scene = new Scene(1, PEERS)
+    observe(scene, { c: FAST / 20 }, { sampledMs: SCHEDULER.slowLinkSampleMs - 1 })
+    expect(tasksAt('c', scene, jobOf(SHUFFLE))[0]).toBeGreaterThanOrEqual(7)
+  })
+
+  test('stays slow when the end that has only received reports the same rate', () => {
+    const scene = new Scene(1, PEERS)
+    observe(scene, { c: FAST / 20 }, { sampledMs: SCHEDULER.slowLinkSampleMs })
+    observe(scene, { c: FAST / 20 }, { sampledMs: 0 })
+    expect(tasksAt('c', scene, jobOf(SHUFFLE))).toEqual([0, 0])
   })
 
   test('gets a normal share of tasks that transfer little or no data', () => {
