@@ -17,7 +17,7 @@ import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { largest, partsOfTables } from '../../planner/planner-context.ts'
 import { ScanPlanner, sizeOf } from '../../planner/scan-planner.ts'
 import { isOrigin, type TableOccurrence } from '../../planner/scope.ts'
-import { VALUE_BYTES, weightOf, weightOfAll } from '../../planner/steps/relation.ts'
+import { bytesOf, VALUE_BYTES, weightOf, weightOfAll } from '../../planner/steps/relation.ts'
 import { SHUFFLE_COST } from '../../planner/steps/tuning.ts'
 import { joinsOf } from '../from-columns.ts'
 import { joinedFirst } from '../joins/join-order.ts'
@@ -29,6 +29,8 @@ import { rowsOf, selectivityOf, valuesOf } from './row-estimates.ts'
 
 /** The assumed weight of a reduced row without its texts: a key and a few numbers. */
 const NUMBERS_BYTES = 4 * VALUE_BYTES
+/** Texts that take at most this many stored bytes for a row have few values, and cost no more than numbers. */
+const CODED_TEXT_BYTES = 1
 /** The rows are only estimated, so the new plan must promise at most this fraction of the work. */
 const WORK_FRACTION_MAX = 1 / 2
 
@@ -66,7 +68,9 @@ export const wideTableLast: OptimizerRule = {
 /** Whether the query reads all rows of a stored table, with text or lists. */
 function isWide({ table, relation, columns, conditions }: TableOccurrence, query: Select): boolean {
   const isWhole = relation.kind === 'stored' && conditions.length === 0
-  return isWhole && columns.some(hasVariableSize) && leavesOf(query.from_table).includes(table)
+  const texts = columns.filter(hasVariableSize)
+  if (!isWhole || texts.length === 0 || !leavesOf(query.from_table).includes(table)) return false
+  return bytesOf(relation, texts) > CODED_TEXT_BYTES * (rowsOf(relation) ?? 0)
 }
 
 /** Without a sort or an aggregate, tasks stop at a LIMIT, which a step that runs first cannot. */

@@ -14,10 +14,11 @@ const FILES = 4
 /** Users 0 to 99 each have two rows. Events name the users 50 to 149, and only those above 99 have a bad `amount`. */
 const TABLES = {
   users: `select (range % 100)::integer as id, repeat(md5(range::varchar), 40) as address, range as n from range(200)`,
+  kinds: `select range::integer as id, range as n, repeat('x', 40) as kind from range(4000)`,
   events: `select (50 + range // 4 % 100)::integer as user_id, range as n, (range // 8)::integer as day,
     if(user_id > 99, 'bad', '1') as amount, 9223372036854775807 as big from range(8000)`,
 }
-const tables = { users: '/users', events: '/events' }
+const tables = { users: '/users', events: '/events', kinds: '/kinds' }
 const SHUFFLED = { wholeBytes: 0, broadcastBytes: 0, mergeRows: 0, parts: FILES, ranges: false, reuse: false }
 
 let judge: Judge
@@ -128,6 +129,10 @@ describe('wide-table-last', () => {
 
   test.for([
     ['few rows are dropped', `${SQL} where e.day > 3`],
+    [
+      'its texts have few values',
+      'select k.kind, e.n, e.big from events e join kinds k on k.id = e.user_id where e.day = 3',
+    ],
     ['the wide table is filtered', `${SQL} where e.day = 3 and u.n < 150`],
   ] as const)('declines if %s', async ([, sql]) => {
     expect(await planOf(sql, tuning)).not.toContain('wide-table-last')
