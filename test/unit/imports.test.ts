@@ -295,6 +295,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/parser': [{ faults: 'avoid-faults rewrite-faults' }],
   'src/sql/planner': [
+    { subqueries: 'branches inner-queries outer-query set-operation' },
     { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
     {
       aggregates: 'aggregation grouping merge-formulas moments sketches',

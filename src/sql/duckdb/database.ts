@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { setImmediate, setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import { isMainThread } from 'node:worker_threads'
 import type {
   DuckDBConnection,
@@ -14,6 +14,7 @@ import type {
 } from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { invariant } from '../../base/errors.ts'
+import { getOrInsert } from '../../base/maps.ts'
 import { forceExitIf } from '../../base/process/forced-exit.ts'
 import { guardCall, guardSyncCall } from '../../base/process/termination-guard.ts'
 import { decodeRows } from '../../rows/index.ts'
@@ -30,6 +31,8 @@ import { FAULTS, faultsWith, WHOLE_OPTIMIZER, type FaultName } from './version/f
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
 const IDLE_MAX = 2
+/** See `discardWhenIdle`. It is less than the time after which a peer restarts an idle worker that has grown. */
+const DISCARD_IDLE_MS = 10_000
 /** An interrupt is lost when it comes before the statement has begun, so it is repeated. */
 const INTERRUPT_EVERY_MS = 20
 /** The settings that Shoal changes per use. All others are locked. */
@@ -63,6 +66,8 @@ interface Instance {
   /** The names and result types of its functions. The instance is reused only for the same ones. */
   signatures: string
   slots?: FunctionSlots
+  isDiscardedWhenIdle?: true
+  idleTimer?: NodeJS.Timeout
 }
 
 /** Keyed by directory prefix. */
@@ -118,6 +123,7 @@ export class Database implements AsyncDisposable {
     const waiting = idle.get(prefix) ?? []
     const at = waiting.findLastIndex(instance => instance.signatures === signatures)
     const [pooled] = at < 0 ? [] : waiting.splice(at, 1)
+    clearTimeout(pooled?.idleTimer)
     return await guardCall(async () => {
       const instance = pooled ?? (await lockedInstance(library, resolve(prefix + randomUUID()), functions))
       return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
@@ -152,6 +158,11 @@ export class Database implements AsyncDisposable {
   /** Closes the instance on disposal instead of pooling it, which returns its memory to the system. */
   discard(): void {
     this.#isDiscarded = true
+  }
+
+  /** Lets the tasks that follow soon reuse the instance, and closes it afterwards. */
+  discardWhenIdle(): void {
+    this.#instance.isDiscardedWhenIdle = true
   }
 
   /** Sets the time zone, and binds the values of the parameters. */
@@ -296,7 +307,7 @@ export class Database implements AsyncDisposable {
     const { RESULT_READY, NO_TASKS_AVAILABLE } = this.library.DuckDBPendingResultState
     const step = (): DuckDBPendingResultState => guardSyncCall(() => pending.runTask())
     for (let state = step(); state !== RESULT_READY; state = step())
-      await (state === NO_TASKS_AVAILABLE ? setTimeout(1) : setImmediate())
+      await (state === NO_TASKS_AVAILABLE ? sleep(1) : setImmediate())
     return await pending.getResult()
   }
 
@@ -347,13 +358,23 @@ export class Database implements AsyncDisposable {
     // Otherwise DuckDB may run the pending work of an abandoned stream on this thread.
     if (slots) this.#connection.interrupt()
     this.#connection.closeSync()
-    const waiting = idle.get(this.#prefix) ?? []
-    idle.set(this.#prefix, waiting)
     // An instance that has spilled expects its directory to persist, so it cannot be reused.
     if (this.#isDiscarded || existsSync(join(directory, SPILL))) duckdb.closeSync()
-    else if (waiting.push(this.#instance) > IDLE_MAX) waiting.shift()!.duckdb.closeSync()
+    else addToPool(this.#prefix, this.#instance)
     if (this.#files > 0) rmSync(directory, { recursive: true, force: true })
   }
+}
+
+function addToPool(prefix: string, instance: Instance): void {
+  const waiting = getOrInsert(idle, prefix, () => [])
+  const close = (unwanted: Instance): void => {
+    clearTimeout(unwanted.idleTimer)
+    waiting.splice(waiting.indexOf(unwanted), 1)
+    unwanted.duckdb.closeSync()
+  }
+  if (waiting.push(instance) > IDLE_MAX) close(waiting[0]!)
+  if (instance.isDiscardedWhenIdle)
+    instance.idleTimer = setTimeout(() => guardSyncCall(() => close(instance)), DISCARD_IDLE_MS).unref()
 }
 
 function signaturesOf(functions: FunctionTypes): string {

@@ -62,7 +62,10 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
     const isSplit = isSliced(granted)
     const isTight = isSplit || fillsMemory(fragment, host)
     if (isSplit) database.discard()
-    if (isTight) host.economize(granted.bytes)
+    if (isTight) {
+      database.discardWhenIdle()
+      host.economize(granted.bytes)
+    }
     inputs = await task.stage(isSplit)
     const known = await emptyOutput(fragment, inputs)
     if (known !== undefined) {

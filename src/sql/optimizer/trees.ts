@@ -1,4 +1,4 @@
-import { fence } from '../planner/inner-queries.ts'
+import { fence } from '../planner/subqueries/inner-queries.ts'
 import type { Binder } from '../parser/binder.ts'
 import { argumentsOf, bareName, columnPath, derivedTable, operation } from '../parser/nodes.ts'
 import {

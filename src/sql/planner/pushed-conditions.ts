@@ -2,7 +2,7 @@ import { addCount, getOrInsert } from '../../base/maps.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { calledName, itemName, nameParts } from '../parser/nodes.ts'
 import { ownExpressions, subqueriesIn, type Expression, type From, type Query } from '../parser/tree.ts'
-import { fence } from './inner-queries.ts'
+import { fence } from './subqueries/inner-queries.ts'
 
 /**
  * DuckDB pushes a condition into a subquery by replacing each column with its expression. So subqueries that mention a

@@ -22,7 +22,8 @@ interface TimedChange {
 /**
  * Writes the starts and ends of attached jobs to the log for `JobLeader`, in order and in batches. They serve only the
  * list in `shoal jobs`, so no job waits for them, and a batch that fails is dropped. A short query that succeeds
- * causes no entry of its own, nor does a short inner step of a listed query: it waits for another job's, a full batch, `flush`, or `shortQueriesLingerMs`.
+ * causes no entry of its own, nor does a short inner step of a listed query: it waits for another job's, a full batch,
+ * `flush`, or `shortQueriesLingerMs`.
  */
 export class JobRecorder {
   readonly #ports: JobRecorderPorts

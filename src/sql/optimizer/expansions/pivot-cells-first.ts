@@ -1,7 +1,7 @@
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planner-context.ts'
 import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
 import { allOf, keyText, type Step } from '../../planner/steps/step.ts'

@@ -1,6 +1,6 @@
 import { renamed } from '../../duckdb/sql-text.ts'
 import { knowsDistinctCount } from '../../planner/aggregates/sketches.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { standInFor } from '../../planner/null-columns.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import { allOf } from '../../planner/steps/step.ts'

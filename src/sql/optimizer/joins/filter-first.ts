@@ -10,7 +10,7 @@
  *
  * A table whose keys filter the scan of another runs first too. Each task of that scan would otherwise filter it again.
  */
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { largest } from '../../planner/planner-context.ts'
 import { sizeOf } from '../../planner/scan-planner.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'

@@ -8,7 +8,7 @@
  * rank-selection.ts computes `quantiles`. With a few large groups, it has one row per group for the query to look up.
  */
 import { renamed } from '../../duckdb/sql-text.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { formulaOf } from '../../planner/aggregates/merge-formulas.ts'
 import { rescan } from '../../planner/planner-context.ts'
 import {

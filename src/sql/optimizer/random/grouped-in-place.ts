@@ -1,5 +1,5 @@
 import { hasBareNull } from '../../planner/null-columns.ts'
-import { outerQueryOf, planOuterQuery } from '../../planner/outer-query.ts'
+import { outerQueryOf, planOuterQuery } from '../../planner/subqueries/outer-query.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'

@@ -1,7 +1,7 @@
 import { DOUBLE, UUID } from '../../../rows/types/data-type.ts'
 import { renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { planModifiers, resultModifiersOf } from '../../planner/result-modifiers.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { rescan, type PlannerContext } from '../../planner/planner-context.ts'
 import { isMethodCall } from '../../planner/scope.ts'
 import type { Step } from '../../planner/steps/step.ts'

@@ -1,5 +1,5 @@
-import { inTurn } from '../../planner/branches.ts'
-import { InnerQueries, resultOf, unfenced } from '../../planner/inner-queries.ts'
+import { inTurn } from '../../planner/subqueries/branches.ts'
+import { InnerQueries, resultOf, unfenced } from '../../planner/subqueries/inner-queries.ts'
 import { standInFor } from '../../planner/null-columns.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall } from '../../parser/functions.ts'

@@ -21,7 +21,7 @@ import { argumentsOf, column, groupedBy, select, table, trueLiteral } from '../.
 import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import { copied, ownExpressions, type Expression, type FunctionCall, type Select } from '../../parser/tree.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { planSelect } from '../../planner/plan-select.ts'
 import { bucketsFor, hashCut } from '../../planner/planner-context.ts'

@@ -9,11 +9,11 @@
  *   merge:     SELECT sum(a0) FROM partial
  */
 import { formulaOf, picksRow } from '../../planner/aggregates/merge-formulas.ts'
-import { checkRunsFirst, unfenced } from '../../planner/inner-queries.ts'
+import { checkRunsFirst, unfenced } from '../../planner/subqueries/inner-queries.ts'
 import { hasBareNull } from '../../planner/null-columns.ts'
-import { outerQueryOf, planOuterQuery } from '../../planner/outer-query.ts'
+import { outerQueryOf, planOuterQuery } from '../../planner/subqueries/outer-query.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
-import { planSides } from '../../planner/set-operation.ts'
+import { planSides } from '../../planner/subqueries/set-operation.ts'
 import { resultsOf, windowsOf } from '../../parser/functions.ts'
 import { bareName, isPlainStar, positionOf, signature } from '../../parser/nodes.ts'
 import {

@@ -13,7 +13,7 @@ import { windowsOf } from '../../parser/functions.ts'
 import { bareName, nameParts, table } from '../../parser/nodes.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { copied, tablesIn, type Expression, type Select, type WindowCall } from '../../parser/tree.ts'
-import { unfenced } from '../../planner/inner-queries.ts'
+import { unfenced } from '../../planner/subqueries/inner-queries.ts'
 import { hasBareNull } from '../../planner/null-columns.ts'
 import {
   bucketsFor,

@@ -3,7 +3,7 @@ import { parseDeclaredType, type ColumnTypes } from '../../../rows/types/declare
 import type { TableFiles } from '../../delta/write/table-layout.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { savedAs } from './saved-formats.ts'
 import { fragmentOf } from '../../planner/steps/fragment-of.ts'
 import { reportOf } from '../../planner/steps/loads.ts'

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto'
-import { inParallel } from '../../../base/parallel.ts'
 import { containsType, isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { Database } from '../../duckdb/database.ts'
 import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -15,12 +14,12 @@ import { pruneFields } from '../../planner/fields/prune-fields.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
 import { withZones, zonedValue } from '../../duckdb/instants.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import type { TableColumn, TableSource } from '../../sources/table-source.ts'
 import { dateColumnsOf, warnOfUnconvertedDays } from '../../meanings/date-columns.ts'
 import { feedWithoutKeysIn, warnOfUpdateTypes, withFeedAsWritten } from '../../meanings/update-warning.ts'
 import { UdfCosts } from './udf-costs.ts'
-import { skippingFiltersOf } from './skipped-files.ts'
+import { lookUpFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf } from '../../planner/steps/locality.ts'
 import { emptyTable, withFooters, type Exchange, type Relation } from '../../planner/steps/relation.ts'
@@ -52,9 +51,6 @@ import { AFTER_BINDING, BEFORE_BINDING, type DeclaredQuery } from './binding-pas
 import type { QuerySpec } from './query-spec.ts'
 import { lineageOf } from '../../meanings/typed-lineage.ts'
 import { warnOfLoss } from '../../meanings/loss-warnings.ts'
-
-/** The tables whose files are looked up at once. */
-const TABLES_AT_ONCE = 8
 
 /** A query that serves another one, with its tables if they are resolved already. */
 type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
@@ -250,7 +246,7 @@ class QueryRun {
     if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
       tree.modifiers.push(limit(rowsMax))
     const needed = new NeededColumns(tree)
-    const skipped = await this.#lookUpFiles(query)
+    const skipped = await lookUpFiles(query, this.#action, source => this.#relationOf(source))
     for (const [name, source] of sources)
       catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
     for (const table of tablesIn(tree))
@@ -285,26 +281,6 @@ class QueryRun {
       store,
       costs,
     })
-  }
-
-  /**
-   * Finds the files and footers of stored tables concurrently, because each takes several round trips.
-   * @returns the references to which data skipping applies
-   */
-  async #lookUpFiles({ tree, binder, sources }: TreeWithTables): Promise<Map<string, Relation>> {
-    const filters = await skippingFiltersOf(tree, sources, binder, this.#action)
-    const skipped = new Map<string, Relation>()
-    // Later references to a table find its files in the caches.
-    const references = Map.groupBy(sources.keys(), name => sources.get(name)!)
-    await inParallel(references, TABLES_AT_ONCE, undefined, async ([source, names]) => {
-      if (source.skipping === undefined) return
-      for (const name of names) {
-        const filter = filters.get(name)
-        if (filter === undefined) await this.#relationOf(source)
-        else skipped.set(name, await source.skipping(filter, this.#action))
-      }
-    })
-    return skipped
   }
 
   async #store(step: Step): Promise<Exchange> {

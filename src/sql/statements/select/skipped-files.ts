@@ -1,22 +1,53 @@
+import { inParallel } from '../../../base/parallel.ts'
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { ZoneFilter } from '../../planner/skipping/zone-filter.ts'
-import { emptyTable } from '../../planner/steps/relation.ts'
+import { emptyTable, type Relation } from '../../planner/steps/relation.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import { fromsIn, queriesIn, type Query } from '../../parser/tree.ts'
 import { mayLimitScan, scanLimitOf } from './scan-limits.ts'
 
+/** The tables whose files are looked up at once. */
+const TABLES_AT_ONCE = 8
+
+interface QueryTables {
+  tree: Query
+  binder: Binder
+  /** By their unique names in the tree. */
+  sources: ReadonlyMap<string, TableSource>
+}
+
 /**
- * The filters for data skipping, so that a query is planned from the row groups that it needs.
- * @param sources Keyed by their unique names in the tree. The result has only those to which skipping applies.
+ * Finds the files and footers of stored tables concurrently, because each takes several round trips.
+ * @param lookUpWhole Is called for the tables that are read without data skipping.
+ * @returns the references to which data skipping applies
  */
-export async function skippingFiltersOf(
-  tree: Query,
-  sources: ReadonlyMap<string, TableSource>,
-  binder: Binder,
+export async function lookUpFiles(
+  query: QueryTables,
+  action: ActionContext,
+  lookUpWhole: (source: TableSource) => Promise<unknown>,
+): Promise<Map<string, Relation>> {
+  const filters = await skippingFiltersOf(query, action)
+  const skipped = new Map<string, Relation>()
+  // Later references to a table find its files in the caches.
+  const references = Map.groupBy(query.sources.keys(), name => query.sources.get(name)!)
+  await inParallel(references, TABLES_AT_ONCE, undefined, async ([source, names]) => {
+    if (source.skipping === undefined) return
+    for (const name of names) {
+      const filter = filters.get(name)
+      if (filter === undefined) await lookUpWhole(source)
+      else skipped.set(name, await source.skipping(filter, action))
+    }
+  })
+  return skipped
+}
+
+/** The filters for data skipping, so that a query is planned from the row groups that it needs. */
+async function skippingFiltersOf(
+  { tree, binder, sources }: QueryTables,
   action: ActionContext,
 ): Promise<Map<string, ZoneFilter>> {
   const filters = new Map<string, ZoneFilter>()

@@ -21,7 +21,7 @@ import { NamedTables, type SharedLookup, type TableNames } from '../../sources/c
 import { withBound, type BoundQuery } from './query-run.ts'
 import type { QuerySpec } from './query-spec.ts'
 import { withNestedZones } from '../../duckdb/instants.ts'
-import { resultOf } from '../../planner/inner-queries.ts'
+import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saved-formats.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptions } from './sql-options.ts'

@@ -1,7 +1,9 @@
-import { expect, test, vi } from 'vitest'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { TaskRunner } from '../../../../src/rdd/index.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { measurements } from '../../../support/sql/measurements.ts'
+import { tempFolder } from '../../../support/temp-folder.ts'
 
 const { checked } = measurements()
 const MIB = 2 ** 20
@@ -29,3 +31,22 @@ test.for([
     expect(discard.mock.calls.length > 0).toBe(isClosed)
   },
 )
+
+test('an instance that is discarded when idle serves the uses that follow soon, and is closed ten seconds after the last', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  await using folder = await tempFolder('idle')
+  // Each instance has a directory of its own.
+  const use = async () => {
+    await using database = await Database.open({ prefix: join(folder.path, 'task') })
+    database.discardWhenIdle()
+    return database.directory()
+  }
+  const first = await use()
+  for (const idleMs of [9_000, 9_000]) {
+    vi.advanceTimersByTime(idleMs)
+    expect(await use()).toBe(first)
+  }
+  vi.advanceTimersByTime(10_000)
+  expect(await use()).not.toBe(first)
+})

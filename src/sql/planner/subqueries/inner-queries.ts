@@ -1,7 +1,7 @@
-import type { Exchange } from './steps/relation.ts'
-import { checkExchangeable } from './steps/step-runner.ts'
-import { reading, type Step } from './steps/step.ts'
-import { constant, derivedTable, limit, select, signature } from '../parser/nodes.ts'
+import type { Exchange } from '../steps/relation.ts'
+import { checkExchangeable } from '../steps/step-runner.ts'
+import { reading, type Step } from '../steps/step.ts'
+import { constant, derivedTable, limit, select, signature } from '../../parser/nodes.ts'
 import {
   replaceNode,
   copied,
@@ -15,15 +15,15 @@ import {
   type DerivedTable,
   type Modifier,
   type Query,
-} from '../parser/tree.ts'
-import { ifDistributable } from '../parser/not-distributable.ts'
+} from '../../parser/tree.ts'
+import { ifDistributable } from '../../parser/not-distributable.ts'
 import { inBranches, type PlanBranch } from './branches.ts'
-import { inBuckets } from './keys/bucket-results.ts'
+import { inBuckets } from '../keys/bucket-results.ts'
 import { narrowed, usesOf, type InnerResult, type ResultUse } from './narrow-results.ts'
-import { plainInputs } from './needed-columns.ts'
-import { hasBareNull, standInFor } from './null-columns.ts'
-import { bytesOfAll, type PlannerContext } from './planner-context.ts'
-import { pushRankBounds } from './rank-bounds.ts'
+import { plainInputs } from '../needed-columns.ts'
+import { hasBareNull, standInFor } from '../null-columns.ts'
+import { bytesOfAll, type PlannerContext } from '../planner-context.ts'
+import { pushRankBounds } from '../rank-bounds.ts'
 
 /** A small result with more buckets is coalesced, because every reader would fetch every bucket. */
 const SCATTERED_BUCKETS = 8

@@ -1,8 +1,8 @@
-import { inParallel } from '../../base/parallel.ts'
-import type { Query } from '../parser/tree.ts'
-import type { PlannerContext } from './planner-context.ts'
-import { countOf } from './steps/locality.ts'
-import type { Step } from './steps/step.ts'
+import { inParallel } from '../../../base/parallel.ts'
+import type { Query } from '../../parser/tree.ts'
+import type { PlannerContext } from '../planner-context.ts'
+import { countOf } from '../steps/locality.ts'
+import type { Step } from '../steps/step.ts'
 
 /** Runs all steps of a query but the last, in the context of its branch. */
 export type PlanBranch = (query: Query, branch: PlannerContext) => Promise<Step>

@@ -9,12 +9,12 @@
  *
  * The readers keep their conditions. A row for which one fails is written, and raises its error only if it gets that far.
  */
-import type { TypedColumn } from '../../rows/types/data-type.ts'
-import { ignoreDuckError } from '../duckdb/sql-errors.ts'
-import { nameList, noRows, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
-import type { Binder } from '../parser/binder.ts'
-import { table } from '../parser/nodes.ts'
-import { ifDistributable } from '../parser/not-distributable.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
+import { nameList, noRows, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { table } from '../../parser/nodes.ts'
+import { ifDistributable } from '../../parser/not-distributable.ts'
 import {
   copied,
   isFrom,
@@ -22,13 +22,13 @@ import {
   type DerivedTable,
   type Expression,
   type Query,
-} from '../parser/tree.ts'
-import { nextJoinOf, type NextJoin } from './keys/bucket-results.ts'
-import { hasBareNull } from './null-columns.ts'
-import { QueryCatalog, type PlannerContext } from './planner-context.ts'
-import { QueryAnalysis } from './query-analysis.ts'
-import { emptyTable } from './steps/relation.ts'
-import type { Step } from './steps/step.ts'
+} from '../../parser/tree.ts'
+import { nextJoinOf, type NextJoin } from '../keys/bucket-results.ts'
+import { hasBareNull } from '../null-columns.ts'
+import { QueryCatalog, type PlannerContext } from '../planner-context.ts'
+import { QueryAnalysis } from '../query-analysis.ts'
+import { emptyTable } from '../steps/relation.ts'
+import type { Step } from '../steps/step.ts'
 
 export interface InnerResult {
   query: Query
