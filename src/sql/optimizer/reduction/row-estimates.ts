@@ -2,7 +2,7 @@ import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { DAY_MS } from '../../duckdb/instants.ts'
 import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
+import { folded, identifier } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { nameParts, operationName } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../../parser/tree.ts'
@@ -11,7 +11,7 @@ import type { TableOccurrence } from '../../planner/scope.ts'
 import { bytesOf, type Relation } from '../../planner/steps/relation.ts'
 import { conjunction } from '../trees.ts'
 
-/** Estimates of rows and distinct values, from Parquet footers. They assume uniform, independent columns. */
+/** Estimates of rows and distinct values, from Parquet footers and Delta logs. They assume uniform, independent columns. */
 
 /** The fraction of the rows that a filter is assumed to keep if no statistics apply. */
 const DEFAULT_SELECTIVITY = 1 / 2
@@ -40,7 +40,12 @@ function rangeOf(relation: Relation, column: TypedColumn): { min: number; max: n
   let max = -Infinity
   for (const split of relation.splits) {
     const statistics = split.statistics?.of(column)
-    if (statistics?.hasOnlyNulls === true) continue
+    const bounds = split.bounds?.get(folded(column.name))
+    if (bounds !== undefined) {
+      min = Math.min(min, Number(bounds.min))
+      max = Math.max(max, Number(bounds.max))
+    }
+    if (bounds !== undefined || statistics?.hasOnlyNulls === true) continue
     if (typeof statistics?.min !== 'number' || typeof statistics.max !== 'number') return undefined
     min = Math.min(min, Math.round(statistics.min / unit))
     max = Math.max(max, Math.round(statistics.max / unit))

@@ -212,5 +212,5 @@ export function nullOnError(text: string, column: string): string {
 function mayBeNull({ relation }: TableOccurrence, { name }: TypedColumn): boolean {
   // A table without splits may stand for a result that has yet to be computed.
   if (relation.kind !== 'stored' || relation.splits.length === 0) return true
-  return !relation.splits.every(split => split.bounds?.has(folded(name)))
+  return !relation.splits.every(split => split.bounds?.get(folded(name)) !== undefined)
 }

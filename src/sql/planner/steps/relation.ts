@@ -33,7 +33,7 @@ export interface InputSplit extends FileRange {
   /** An SQL predicate that restricts the split's rows. */
   where?: string
   /** Min/max statistics by folded name, for integer and date columns without NULLs in this split. */
-  bounds?: ReadonlyMap<string, { min: bigint; max: bigint }>
+  bounds?: { get(name: string): { min: bigint; max: bigint } | undefined }
   /** For a row group: the statistics by which it is skipped. Unlike `bounds`, they may be rounded outwards. */
   statistics?: { of(column: TypedColumn): ColumnStatistics | undefined }
 }

@@ -24,7 +24,7 @@ import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { InputSplit, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
-import { fileZones } from './file-zones.ts'
+import { fileZones, loggedBounds } from './file-zones.ts'
 import { readerOptions } from '../files/reader-options.ts'
 import { DAY_MS } from '../../duckdb/instants.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
@@ -32,8 +32,11 @@ import { SKIPPING_BYTES_MIN, type TableSource } from '../table-source.ts'
 import { FRAME_ARGUMENTS } from '../../duckdb/reader-syntax.ts'
 import { staleReadCheck } from '../../delta/read/stale-reads.ts'
 
-/** Column sizes are estimated from the largest files. Others are opened only to split those that span blocks. */
-const OPENED_FILES = 64
+/**
+ * Column sizes are estimated from the largest files. More are opened if they are large, so that tasks can share their row
+ * groups, and all that span blocks.
+ */
+const OPENED = { files: 64, largeFiles: 256, largeBytes: 8 * 2 ** 20 } as const
 /** The last three are accepted but ignored, because the log determines schema and partitioning. */
 const OPTIONS = ['filename', FRAME_ARGUMENTS.isFrame, 'union_by_name', 'hive_partitioning', 'hive_types']
 
@@ -163,10 +166,13 @@ async function relationOf(
   })
   const groups = new RowGroups({ mapping })
   const columnsBySchema = new Map<string, TypedColumn[]>()
+  const boundsOf = loggedBounds(stored)
   const splits: InputSplit[] = []
   for (const [index, file] of found.entries()) {
     const footer = opened[index]
-    if (footer === undefined) splits.push(wholeSplit(file, index, rowCountOf(live[index]!.add)))
+    const { add } = live[index]!
+    if (footer === undefined)
+      splits.push({ ...wholeSplit(file, index, rowCountOf(add)), bounds: boundsOf(add) })
     else {
       const own = getOrInsert(columnsBySchema, footer.schema, () => columnsOf(file, footer))
       splits.push(...groups.add(file, index, footer, own, true))
@@ -219,7 +225,10 @@ async function footersOf(
   const chosen = all
     .map(file => ({ file, bytes: sizeOf(file.blocks) }))
     .sort((a, b) => b.bytes - a.bytes)
-    .filter(({ file, bytes }, rank) => rank < OPENED_FILES || file.blocks.length > 1 || bytes === 0)
+    .filter(({ file, bytes }, rank) => {
+      const filesMax = bytes >= OPENED.largeBytes ? OPENED.largeFiles : OPENED.files
+      return rank < filesMax || file.blocks.length > 1 || bytes === 0
+    })
   const opened = new Map<FoundFile, ParquetFooter>()
   const unknown: FoundFile[] = []
   for (const { file } of chosen) {
