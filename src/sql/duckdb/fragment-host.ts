@@ -31,8 +31,8 @@ export interface FragmentHost {
     maps: MapRange | undefined,
     take: (piece: Uint8Array) => void,
   ): Promise<void>
-  /** Whether each partition of this parent comes from one map output, and so from one peer. */
-  hasBucketPerMap?(parent: number): boolean
+  /** Whether this partition of a parent comes from one map output, and so from one peer. */
+  isOfOneMap?(parent: number, partition: number): boolean
   /**
    * Where the workers of this peer may share what `readParent` gives, until the job ends. The path changes with the
    * content. Undefined outside a peer, and for a parent that is not read from a shuffle.

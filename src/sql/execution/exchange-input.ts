@@ -38,17 +38,13 @@ export async function fetchExchange(
   }
   const shared = sharedBuckets(source, host.partitions)
   const buckets: BucketFile[][] = []
-  const concurrency = host.hasBucketPerMap?.(source.parent) === true ? BUCKETS_AT_ONCE : 1
-  await inParallel(
-    ofPart(source.buckets, host.partition).entries(),
-    concurrency,
-    signal,
-    async ([at, bucket]) => {
-      const fetch = (): Promise<BucketFile[]> => fetchBucket(bucket)
-      const path = shared.has(bucket) ? host.sharedPathOf?.(source.parent, bucket, maps) : undefined
-      buckets[at] = await (path === undefined ? fetch() : sharedBucket(path, { signal, newPath, fetch }))
-    },
-  )
+  const wanted = ofPart(source.buckets, host.partition)
+  const concurrency = wanted.every(bucket => host.isOfOneMap?.(source.parent, bucket)) ? BUCKETS_AT_ONCE : 1
+  await inParallel(wanted.entries(), concurrency, signal, async ([at, bucket]) => {
+    const fetch = (): Promise<BucketFile[]> => fetchBucket(bucket)
+    const path = shared.has(bucket) ? host.sharedPathOf?.(source.parent, bucket, maps) : undefined
+    buckets[at] = await (path === undefined ? fetch() : sharedBucket(path, { signal, newPath, fetch }))
+  })
   return await measured(buckets.flat())
 }
 

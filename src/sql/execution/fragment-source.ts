@@ -63,7 +63,7 @@ export function fragmentSource(
       const branch = { ...path, maps: maps ?? writerOf(path, plan) }
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
     },
-    hasBucketPerMap: parent => hasBucketPerMap(plan, branchOf(plan, node.parents[parent]!, 0).leaf),
+    isOfOneMap: (parent, bucket) => hasBucketPerMap(plan, branchOf(plan, node.parents[parent]!, bucket).leaf),
     sharedPathOf(parent, bucket, maps) {
       const id = node.parents[parent]!
       const { leaf, cached } = branchOf(plan, id, bucket)
