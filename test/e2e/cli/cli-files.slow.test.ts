@@ -304,7 +304,8 @@ describe('trash, quotas, snapshots and attributes', () => {
 })
 
 describe('an interrupted upload', () => {
-  const bytes = randomBytes(48 * 2 ** 20)
+  // Partitions are recorded in batches of up to 64. Half of the upload must be left by then, however fast the machine is.
+  const bytes = randomBytes(128 * 2 ** 20)
   const putTo = (path: string): string[] => [
     'put',
     'big.bin',

@@ -28,7 +28,8 @@ test('random joins with a wide table match single-node DuckDB', { timeout: 300_0
   await checkRule({
     rule: 'wide-table-last',
     select: joinWithWideTable,
-    copies: { t: 10, u: 40 },
+    // With more copies, the texts of u would compress too well for it to count as wide.
+    copies: { t: 10, u: 8 },
     seeds: runs(6, 40),
     tuning: { parts: 4 },
   })
