@@ -18,11 +18,12 @@ import {
   indexCallerScopes,
   valueOf,
 } from '../program/scope-index.ts'
-import { cellsSoFar, type OwnModule, type TopLevelVariable } from '../program/own-modules.ts'
+import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import { isObject, textOf } from '../value-shape.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { resultMemberName, resultName } from './everywhere-results.ts'
 import { Reachability } from './reachability.ts'
+import { advised } from './refusal-advice.ts'
 import { forbiddenIn, withImports } from './top-level.ts'
 
 export interface FunctionToCapture {
@@ -34,13 +35,6 @@ export interface FunctionToCapture {
 
 /** An unserializable object may exceed the size limits before it is recognized. A retry raises them by this factor. */
 const SEARCH_FACTOR = 16
-
-const ENTRY_ADVICE =
-  'Workers never run an entry file or a cell: make the value with everywhere(() => …), or export it from another module'
-
-const BUNDLE_ADVICE =
-  'A bundle is a single entry file: there, use everywhere() in the module that makes the value, and keep packages out of the ' +
-  'bundle (esbuild --packages=external)'
 
 /** The sources of functions known to run on workers. Module analysis treats the code inside them as job code. */
 export const jobSources = new Set<string>()
@@ -189,26 +183,4 @@ function importsUnloaded({ module, code, start, end }: TopLevelVariable): boolea
     ({ specifier, isStatic }) =>
       !isStatic && text.includes(specifier) && (module.target(specifier)?.kind ?? 'file') === 'file',
   )
-}
-
-function advised(
-  { error, chain, functions: [root] }: CaptureFailure,
-  copied: TopLevelVariable | undefined,
-): CaptureFailure['error'] {
-  if (copied !== undefined) {
-    const place = copied.module.placeOf(copied.start)
-    return withAdvice(
-      error,
-      `That is in ${copied.name} (${place}), which a value from its module reads and the program assigns`,
-    )
-  }
-  const entry = chain
-    .map(({ value }) => constantOf(value))
-    .find(each => each?.code === undefined && each?.module.isEntry)?.module
-  // Bundlers write JavaScript, and leave no reliable mark in it.
-  if (entry !== undefined && /\.[cm]?js$/.test(entry.file))
-    return withAdvice(error, `${ENTRY_ADVICE}. ${BUNDLE_ADVICE}`)
-  const url = root && inspector().locate(root)?.url
-  const isOfCell = chain.length > 1 && cellsSoFar().some(({ file }) => file === url)
-  return entry !== undefined || isOfCell ? withAdvice(error, ENTRY_ADVICE) : error
 }
