@@ -65,6 +65,8 @@ interface Instance {
   faults: readonly FaultName[]
   /** The names and result types of its functions. The instance is reused only for the same ones. */
   signatures: string
+  /** The resident set size of the process when the instance was opened. */
+  residentBytes: number
   slots?: FunctionSlots
   isDiscardedWhenIdle?: true
   idleTimer?: NodeJS.Timeout
@@ -158,6 +160,11 @@ export class Database implements AsyncDisposable {
   /** Closes the instance on disposal instead of pooling it, which returns its memory to the system. */
   discard(): void {
     this.#isDiscarded = true
+  }
+
+  /** How much the process has grown since the instance was opened, in this use and earlier ones. */
+  get grownBytes(): number {
+    return process.memoryUsage.rss() - this.#instance.residentBytes
   }
 
   /** Lets the tasks that follow soon reuse the instance, and closes it afterwards. */
@@ -408,5 +415,6 @@ async function lockedInstance(
   )
   connection.closeSync()
   const settings = new Map([['disabled_optimizers', optimizersOf(faults)]])
-  return { duckdb, directory, settings, faults, signatures: signaturesOf(functions) }
+  const residentBytes = process.memoryUsage.rss()
+  return { duckdb, directory, settings, faults, residentBytes, signatures: signaturesOf(functions) }
 }

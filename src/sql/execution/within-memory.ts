@@ -1,6 +1,6 @@
 import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
-import { isOvercommitted, batchingBytes, type FragmentHost } from '../duckdb/fragment-host.ts'
+import { isOvercommitted, batchingBytes, shareBytes, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { sliceBytesFor } from '../duckdb/long-rows.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { emptyOutput } from './empty-output.ts'
@@ -15,8 +15,10 @@ import type { TaskProfile } from './task-profile.ts'
 /** Runs a fragment's task, and retries with strategies that need less memory when it runs out. */
 
 const MIB = 2 ** 20
-/** An idle DuckDB retains its memory. Where memory is short, it is closed after a task that has retained more than this. */
+/** An idle DuckDB retains its memory. Where memory is short, it is closed once its tasks have retained more than this. */
 const IDLE_BYTES_MAX = 64 * MIB
+/** The same limit as a fraction of a worker's share, which is lower on a small peer. */
+const IDLE_FRACTION_MAX = 1 / 8
 /**
  * Thresholds for returning freed memory to the system. That is slow, so only tasks under memory pressure do it early.
  */
@@ -54,7 +56,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
   const isAtRisk =
     output.kind === 'rows' && splitBy.length > 0 && fillsMemory(fragment, host) && !isStreamed(fragment)
   const sliceBytes = sliceBytesFor(batchingBytes(host))
-  const residentBytes = process.memoryUsage.rss()
+  const idleBytesMax = Math.min(IDLE_BYTES_MAX, IDLE_FRACTION_MAX * shareBytes(host))
   let inputs: StagedInput[] = []
   let failed = { limitBytes: 0, isComputed: false }
   let hasEmitted = false
@@ -96,7 +98,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
     } finally {
       // A new instance costs a task about 25 ms.
       const isShort = isTight || isOvercommitted(host)
-      if (isShort && process.memoryUsage.rss() > residentBytes + IDLE_BYTES_MAX) database.discard()
+      if (isShort && database.grownBytes > idleBytesMax) database.discard()
     }
   }
   database.discard()

@@ -12,7 +12,7 @@ test.for([
   { grownBytes: MIB, isClosed: false },
   { grownBytes: 100 * MIB, isClosed: true },
 ])(
-  'after a task of a step larger than memory has retained $grownBytes bytes, closing its DuckDB is $isClosed',
+  'after tasks of a step larger than memory have retained $grownBytes bytes, closing their DuckDB is $isClosed',
   async ({ grownBytes, isClosed }) => {
     const runTask = Reflect.get(TaskRunner.prototype, 'runTask')
     using _asLarge = vi.spyOn(TaskRunner.prototype, 'runTask').mockImplementation(function (
@@ -22,10 +22,7 @@ test.for([
       for (const node of args[1].nodes) if (node.op === 'fragment') node.fragment.weightBytes = 2 ** 50
       return runTask.apply(this, args)
     })
-    let residentBytes = 0
-    using _growing = vi
-      .spyOn(process.memoryUsage, 'rss')
-      .mockImplementation(() => (residentBytes += grownBytes))
+    using _grown = vi.spyOn(Database.prototype, 'grownBytes', 'get').mockReturnValue(grownBytes)
     using discard = vi.spyOn(Database.prototype, 'discard')
     await checked('select sum(n) from m', { wholeBytes: 0, parts: 3, reuse: false })
     expect(discard.mock.calls.length > 0).toBe(isClosed)
@@ -49,4 +46,18 @@ test('an instance that is discarded when idle serves the uses that follow soon, 
   }
   vi.advanceTimersByTime(10_000)
   expect(await use()).not.toBe(first)
+})
+
+test('the memory that a reused DuckDB retains adds up over its uses', async () => {
+  await using folder = await tempFolder('retained')
+  let residentBytes = 500 * MIB
+  using _resident = vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => residentBytes)
+  const grown = []
+  for (let use = 0; use < 4; use++) {
+    await using database = await Database.open({ prefix: `${folder.path}/` })
+    residentBytes += 30 * MIB
+    grown.push(database.grownBytes / MIB)
+    if (use >= 2) database.discard()
+  }
+  expect(grown).toEqual([30, 60, 90, 30])
 })
