@@ -18,7 +18,7 @@ export const CONNECTOR = {
   pieceBytes: 32 * 2 ** 20,
   /** A worker needs several times the size of a row. */
   rowBytesMax: 128 * 2 ** 20,
-  /** Snapshots that a call takes if a table is rewritten just as each begins. */
+  /** Snapshots that a call takes if a table is rewritten just as each begins, or a type is altered during each. */
   snapshotAttempts: 3,
   /** How often a save asks for the outcome of a COMMIT whose answer was lost. */
   outcomeAttempts: 10,

@@ -60,8 +60,14 @@ export class Extract implements Disposable {
     return await sessionTable(this.files, this.#target, { resolver: this.#resolver, database, signal })
   }
 
+  /** Removes all rows. */
+  clear(): void {
+    for (const { path } of this.files.splice(0)) this.#resolver.discard(path)
+    this.rowCount = 0
+  }
+
   [Symbol.dispose](): void {
-    for (const { path } of this.files) this.#resolver.discard(path)
+    this.clear()
   }
 
   async #drain(connection: Connection, queue: Iterable<string>, copy: RunningCopy): Promise<void> {

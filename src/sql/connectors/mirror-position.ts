@@ -38,22 +38,6 @@ const SERVER = `
     CASE WHEN pg_is_in_recovery() THEN (pg_control_checkpoint()).timeline_id::text
       ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END AS timeline
   FROM txid_current_snapshot() s`
-/** The labels of enums and the attributes of composite types, among the types of the columns and all within them. */
-const TYPES = `
-  WITH RECURSIVE used(oid) AS (
-    SELECT unnest($1::oid[])
-    UNION
-    SELECT part FROM used JOIN pg_type t USING (oid), LATERAL (
-      SELECT typbasetype UNION ALL SELECT typelem
-      UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0
-      UNION ALL SELECT rngsubtype FROM pg_range r WHERE t.oid::text IN (rngtypid::text, to_json(r) ->> 'rngmultitypid')
-    ) parts(part)
-  )
-  SELECT concat(oid, ' ', enumlabel) AS part FROM pg_enum WHERE enumtypid IN (TABLE used)
-  UNION ALL
-  SELECT concat(attrelid, ' ', attnum, ' ', atttypid) FROM used JOIN pg_type USING (oid)
-    JOIN pg_attribute ON attrelid = typrelid AND attnum > 0
-  ORDER BY 1`
 
 /** @returns no keys if only a whole copy can follow the source */
 export async function sourceState(snapshot: SourceSnapshot): Promise<{ position: Position; keys: string[] }> {
@@ -61,11 +45,10 @@ export async function sourceState(snapshot: SourceSnapshot): Promise<{ position:
   const [server] = await connection.rows(z.looseObject({ oldest: z.int(), next: z.int() }), SERVER)
   const { oldest, next, ...identity } = server!
   const keys = await usableKeys(snapshot)
-  const types = await connection.rows(z.unknown(), TYPES, [columns.map(({ field }) => field.dataTypeID)])
   const shape = [
     identity,
     keys,
-    types,
+    await snapshot.typeDefinitions(),
     heaps.map(({ oid, file }) => [oid, file]),
     columns.map(({ name, type, field }) => [
       name,

@@ -26,7 +26,7 @@ import {
 import type { MirroredTable, PostgresMirrorOptions, PostgresSource } from './options.ts'
 import type { ReadColumn } from './read-columns.ts'
 import { RunningCopy } from './running-copy.ts'
-import { selectionOf } from './selection.ts'
+import { selectionOf, type Selection } from './selection.ts'
 import { SourceSnapshot } from './source-snapshot.ts'
 
 const METHOD = 'mirrorPostgres'
@@ -89,7 +89,7 @@ export async function mirrorPostgres(
       )
     using refresh = new Refresh(context, path, table, copy, { name: METHOD, ...action, signal })
     try {
-      return await refresh.run(() => SourceSnapshot.open(selection, signal))
+      return await refresh.run(selection)
     } catch (error) {
       if (!(error instanceof Overtaken)) throw error
     }
@@ -120,27 +120,37 @@ class Refresh implements Disposable {
     this.#action = action
   }
 
-  async run(open: () => Promise<SourceSnapshot>): Promise<MirroredTable> {
+  async run(selection: Selection): Promise<MirroredTable> {
     const { files } = this.#context.environment
     const last = this.#table && (await storedPosition(files, this.#table, this.#action))
-    await using source = new AsyncDisposableStack()
-    const snapshot = source.use(await open())
-    const { position, keys } = await sourceState(snapshot)
-    const condition = last && keys.length > 0 ? writtenBetween(last, position) : undefined
-    const { rows, rowCount, changes } =
-      (condition === undefined ? undefined : await this.#fetchChanges(snapshot, keys, condition)) ??
-      (await this.#fetch(snapshot, snapshot.columns))
-    await source.disposeAsync()
+    const { rows, rowCount, changes, columns, position } = await SourceSnapshot.consistently(
+      selection,
+      this.#copy.signal,
+      snapshot => this.#fetchSince(last, snapshot),
+    )
 
     const stamp = this.#stamp(position)
     const version = changes
-      ? await this.#merge({ rows, rowCount, changes }, snapshot.columns, stamp)
+      ? await this.#merge({ rows, rowCount, changes }, columns, stamp)
       : await this.#replace(rows, stamp)
     return { fetchedRows: rowCount, isIncremental: changes !== undefined, version }
   }
 
   [Symbol.dispose](): void {
     this.#extracts.dispose()
+  }
+
+  /** Fetches only the changes since the mirror's position, if that is possible. */
+  async #fetchSince(
+    last: Position | undefined,
+    snapshot: SourceSnapshot,
+  ): Promise<Fetched & { columns: readonly ReadColumn[]; position: Position }> {
+    const { position, keys } = await sourceState(snapshot)
+    const condition = last && keys.length > 0 ? writtenBetween(last, position) : undefined
+    const fetched =
+      (condition === undefined ? undefined : await this.#fetchChanges(snapshot, keys, condition)) ??
+      (await this.#fetch(snapshot, snapshot.columns))
+    return { ...fetched, columns: snapshot.columns, position }
   }
 
   async #fetch(

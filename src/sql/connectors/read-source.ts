@@ -58,8 +58,7 @@ export class ReadSource implements TableSource {
     const { signal } = copy
     using stack = new DisposableStack()
     const extract = stack.use(new Extract(files, target, columns))
-    if (copying !== undefined) {
-      await using snapshot = await SourceSnapshot.open(this.#selection, signal)
+    const read = async (snapshot: SourceSnapshot): Promise<void> => {
       // New columns do no harm, since only the known ones are selected.
       const now = new Map(snapshot.columns.map(column => [column.name, column.source]))
       const changed = columns.find(({ name, source }) => !isDeepStrictEqual(now.get(name), source))
@@ -68,8 +67,10 @@ export class ReadSource implements TableSource {
           target,
           `column ${JSON.stringify(changed.name)} has changed since the DataFrame looked it up: call read.postgres() again`,
         )
+      extract.clear()
       await extract.copy(snapshot, copy)
     }
+    if (copying !== undefined) await SourceSnapshot.consistently(this.#selection, signal, read)
     const table = await extract.table(signal)
     stack.move()
     for (const { blocks, path } of extract.files) this.#context.discardWith(blocks, path)

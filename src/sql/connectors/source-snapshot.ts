@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { hasCode } from '../../base/errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
@@ -35,6 +36,23 @@ const REWRITTEN = `
   SELECT FROM pg_locks LEFT JOIN pg_class ON oid = relation
   WHERE pid = pg_backend_pid() AND pg_relation_filenode(relation) <> coalesce(relfilenode, 0)
     AND (oid IS NULL OR relfilenode <> 0)`
+
+/** The labels of enums and the attributes of composite types, among the types of the columns and all within them. */
+const TYPES = `
+  WITH RECURSIVE used(oid) AS (
+    SELECT unnest($1::oid[])
+    UNION
+    SELECT part FROM used JOIN pg_type t USING (oid), LATERAL (
+      SELECT typbasetype UNION ALL SELECT typelem
+      UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0
+      UNION ALL SELECT rngsubtype FROM pg_range r WHERE t.oid::text IN (rngtypid::text, to_json(r) ->> 'rngmultitypid')
+    ) parts(part)
+  )
+  SELECT concat(oid, ' ', enumlabel) AS part FROM pg_enum WHERE enumtypid IN (TABLE used)
+  UNION ALL
+  SELECT concat(attrelid, ' ', attnum, ' ', atttypid) FROM used JOIN pg_type USING (oid)
+    JOIN pg_attribute ON attrelid = typrelid AND attnum > 0
+  ORDER BY 1`
 
 /** A transaction that sees one state of a source. */
 export class SourceSnapshot implements AsyncDisposable {
@@ -82,6 +100,32 @@ export class SourceSnapshot implements AsyncDisposable {
     throw postgresFailed(target, 'its tables were rewritten each time that the read began: try again', {
       transient: true,
     })
+  }
+
+  /**
+   * Opens a snapshot for `read`, and closes it. The server prints an enum or a composite value by the present
+   * definition of its type, whatever the snapshot is. So `read` starts again if such a type was altered meanwhile.
+   */
+  static async consistently<T>(
+    selection: Selection,
+    signal: AbortSignal,
+    read: (snapshot: SourceSnapshot) => Promise<T>,
+  ): Promise<T> {
+    for (let attempt = 0; attempt < CONNECTOR.snapshotAttempts; attempt++) {
+      await using snapshot = await SourceSnapshot.open(selection, signal)
+      const before = await snapshot.typeDefinitions()
+      const result = await read(snapshot)
+      if (before.length === 0) return result
+      await snapshot.connection.end('ROLLBACK')
+      if (isDeepStrictEqual(await snapshot.typeDefinitions(), before)) return result
+    }
+    const cause = 'an enum or a composite type of its columns was altered during each read: try again'
+    throw postgresFailed(selection.target, cause, { transient: true })
+  }
+
+  /** What the text of the rows depends on, besides the rows. */
+  async typeDefinitions(): Promise<unknown[]> {
+    return await this.connection.rows(z.unknown(), TYPES, [this.columns.map(({ field }) => field.dataTypeID)])
   }
 
   /** The source's rows, after FROM. The lock does not keep a partition from being attached meanwhile. */

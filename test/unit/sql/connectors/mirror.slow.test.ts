@@ -86,6 +86,23 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
     expect(await refresh(mesh)).toMatchObject({ isIncremental: false })
   })
 
+  test.each(['mirror', 'read'])('a %s starts again if an enum is renamed after its snapshot', async way => {
+    const mesh = localMesh()
+    const { url, client } = postgres()
+    await createOrders()
+    const holder = await session(url)
+    await holder.query('select pg_advisory_lock(1)')
+    const query = 'select id, status from orders where pg_advisory_xact_lock_shared(1) is not null'
+    const rows =
+      way === 'read'
+        ? mesh.read.postgres(url, { query }).collect()
+        : mesh.mirrorPostgres(url, { query }, { into: 'orders' }).then(() => mesh.table('orders').collect())
+    await untilConnections(client, 1, `wait_event = 'advisory'`)
+    await run(`delete from orders where id > 1; alter type status rename value 'new' to 'open'`)
+    await holder.query('select pg_advisory_unlock(1)')
+    expect(await rows).toEqual([{ id: 1, status: 'open' }])
+  })
+
   test('it copies everything after another writer, a RESTORE or the loss of its commit, but not after maintenance', async () => {
     const mesh = localMesh()
     await createOrders()
