@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { build, type OutputOptions, type PreRenderedChunk } from 'rolldown'
 import { licenceNotices } from './licences.ts'
 import { keepModuleUrls } from './module-urls.ts'
+import { msgpackrWithoutAddon } from './without-addon.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const SOURCES = join(ROOT, 'src')
@@ -29,7 +30,7 @@ const NODE_ENTRIES = [
 const PAGE_ENTRIES = ['web/page/main', 'web/page/sql/sql-view']
 
 /** These are optional, have native code, or read files beside their own. */
-const UNBUNDLED_PACKAGES = [/^@duckdb\//, /^@aws-sdk\//, '@electric-sql/pglite', 'msgpackr', 'open']
+const UNBUNDLED_PACKAGES = [/^@duckdb\//, /^@aws-sdk\//, '@electric-sql/pglite', 'open']
 
 /** Names appear in messages and profiles. Nothing is minified, so stack traces need no source map. */
 const READABLE: OutputOptions = { keepNames: true, minify: false, comments: false }
@@ -45,7 +46,7 @@ export async function bundle(dist: string, moreEntries: Record<string, string> =
     platform: 'node',
     external: UNBUNDLED_PACKAGES,
     transform: { target: 'esnext' },
-    plugins: [keepModuleUrls(SOURCES)],
+    plugins: [keepModuleUrls(SOURCES), msgpackrWithoutAddon()],
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
     output: { ...READABLE, dir: dist, chunkFileNames: chunkPath },
   })
