@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { globSync } from 'node:fs'
 import { cp, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -6,6 +7,7 @@ import { promisify } from 'node:util'
 import { parse } from 'acorn'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { KernelClient } from '../../../scripts/lecture/kernel-client.ts'
+import { importedPackages } from '../../../scripts/package/imports.ts'
 import { shoal } from '../../support/cli/cli-process.ts'
 import { kernelCommand, textOf } from '../../support/cli/notebook-cells.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
@@ -111,6 +113,18 @@ afterAll(async () => {
 describe('the installed package', () => {
   const inside = async (command: string, ...args: string[]): Promise<string> =>
     (await run(command, args, { cwd: folder.path, env: { ...process.env, PATH } })).stdout
+
+  test('depends on exactly what its code and its types import', async () => {
+    const root = join(folder.path, 'node_modules/shoal')
+    const { dependencies, optionalDependencies } = await readJson(root, 'package.json')
+    const files = globSync('{bin,dist}/**/*.{js,cjs,d.ts}', { cwd: root }).map(file => join(root, file))
+    expect(Object.keys({ ...dependencies, ...optionalDependencies }).sort()).toEqual(importedPackages(files))
+  })
+
+  test('brings no install script, which would make pnpm fail', async () => {
+    const { packages } = await readJson(folder.path, 'package-lock.json')
+    expect(Object.keys(packages).filter(path => packages[path].hasInstallScript)).toEqual([])
+  })
 
   test("has the tested versions of all direct dependencies, and of DuckDB's family", async () => {
     const { packages } = await readJson(folder.path, 'package-lock.json')
