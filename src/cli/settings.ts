@@ -3,7 +3,7 @@ import { invalidOption } from '../base/errors.ts'
 
 /** Options that every command takes, before or after its name. */
 export interface Settings {
-  /** Multiaddr, or the name of a local peer. */
+  /** Addresses, separated by commas, or the name of a local peer. */
   peer?: string
   /** A `mesh.key` file. */
   key?: string
@@ -20,7 +20,10 @@ export interface Settings {
 /** Adds the options that all commands share. */
 export function addSharedOptions(command: Command): Command {
   return command
-    .option('--peer <address>', 'peer to connect to: an address or a local peer name (env: SHOAL_PEER)')
+    .option(
+      '--peer <address>',
+      'peer to connect to: an address, several with commas, or a local peer name (env: SHOAL_PEER)',
+    )
     .option('--key <file>', 'mesh key file (env: SHOAL_KEY)')
     .option('--json', 'print the result as JSON, and errors as JSON on stderr')
     .option('--no-wait', 'do not wait for a leader; implies --stale, and makes up and down return at once')

@@ -1,12 +1,13 @@
 import { resolve } from 'node:path'
-import { ShoalError } from '../../base/index.ts'
+import { invalidOption, ShoalError } from '../../base/index.ts'
 import { MeshDirectory } from '../disk/mesh-directory.ts'
 import { isAddress, readMeshKeyFile } from '../../net/client.ts'
 
 /** Where a client finds the mesh and its key. */
 export interface MeshLocation {
   /**
-   * The peer to attach to: a multiaddr, `host:port`, or the name of a local peer.
+   * The peer to attach to: a multiaddr, `host:port`, or the name of a local peer. With several addresses, separated by
+   * commas, it is enough that one answers.
    * @default `SHOAL_PEER`, or else a peer of the nearest `.shoal` directory or of the mesh that this machine has joined
    */
   peer?: string
@@ -46,7 +47,12 @@ async function addressesOf(
   directory: MeshDirectory | undefined,
   peer: string | undefined,
 ): Promise<string[]> {
-  if (peer !== undefined && isAddress(peer)) return [peer]
+  const listed = peer?.split(',').map(each => each.trim()) ?? []
+  if (listed.some(isAddress)) {
+    const other = listed.find(each => !isAddress(each))
+    if (other === undefined) return listed
+    throw invalidOption('peer', `a list takes only addresses such as host:4001, not ${JSON.stringify(other)}`)
+  }
   const local = (await directory?.peers()) ?? []
   if (peer === undefined) {
     const remote = (await directory?.joined())?.addresses ?? []
