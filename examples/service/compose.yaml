@@ -1,4 +1,7 @@
 # Three peers that form one mesh. docs/guides/containers.md shows how to build the image and create the key.
+#
+# The announced names resolve only in the containers. A program on the host lists the published ports instead, and then survives
+# the loss of any one container: SHOAL_PEER=127.0.0.1:4001,127.0.0.1:4002,127.0.0.1:4003
 
 x-environment: &environment
   SHOAL_FOUNDERS: shoal-0:4001,shoal-1:4001,shoal-2:4001
@@ -34,11 +37,13 @@ services:
     hostname: shoal-1
     environment: { <<: *environment, SHOAL_NAME: shoal-1, SHOAL_ANNOUNCE: 'shoal-1:4001' }
     volumes: ['data-1:/data']
+    ports: ['127.0.0.1:4041:4040', '127.0.0.1:4002:4001']
   shoal-2:
     <<: *peer
     hostname: shoal-2
     environment: { <<: *environment, SHOAL_NAME: shoal-2, SHOAL_ANNOUNCE: 'shoal-2:4001' }
     volumes: ['data-2:/data']
+    ports: ['127.0.0.1:4042:4040', '127.0.0.1:4003:4001']
 
 volumes:
   data-0: {}

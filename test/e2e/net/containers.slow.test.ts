@@ -1,13 +1,37 @@
 import { randomBytes } from 'node:crypto'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { text as textOf } from 'node:stream/consumers'
 import { describe, expect, test } from 'vitest'
+import { PROGRAM } from '../../support/cli/cli-process.ts'
 import { composeServices, Containers, kubernetesPods } from '../../support/net/containers.ts'
 import { PrivateLan } from '../../support/net/private-lan.ts'
+import { CHECKOUT, PACKAGE } from '../../support/package/tested-package.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 
 const ALL = [0, 1, 2]
 const newKey = () => `${randomBytes(32).toString('hex')}\n`
 const KEY = newKey()
 const POLLING = { timeout: 120_000, interval: 1_000 }
+
+/** For each line of its input, it runs a job that lasts until a file has appeared. */
+const HOST_PROGRAM = `
+import { appendFileSync, existsSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { buffer } from 'node:stream/consumers'
+import { connect } from ${JSON.stringify(join(PACKAGE, 'bin/library.js'))}
+await using mesh = await connect()
+await mesh.fs.put('/stored', Buffer.alloc(3e6))
+for await (const gate of createInterface({ input: process.stdin })) {
+  const job = mesh.range(0, 6, 1, 6).map(x => {
+    appendFileSync(gate + '.started', '')
+    while (!existsSync(gate)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+    return x
+  })
+  console.log(await job.sum(), (await buffer(mesh.fs.get('/stored'))).length)
+}
+`
 
 async function expectLog(containers: Containers, index: number, text: string) {
   await expect.poll(() => containers.logs[index], POLLING).toContain(text)
@@ -44,6 +68,35 @@ describe.runIf(PrivateLan.isPossible())('the containers of examples/service', { 
     await containers.stop(1)
     containers.start(1, KEY)
     await formedMesh(containers)
+  })
+
+  test('Compose: a program on the host survives the loss of each container in turn', async () => {
+    using lan = await PrivateLan.create(4)
+    await using folder = await tempFolder('published')
+    await using containers = new Containers(lan, folder.path, composeServices())
+    for (const index of ALL) containers.start(index, KEY)
+    await containers.publishPorts()
+    await formedMesh(containers)
+    const guide = readFileSync(join(CHECKOUT, 'docs/guides/containers.md'), 'utf8')
+    const env = { SHOAL_PEER: /^export .*SHOAL_PEER=(\S+)/m.exec(guide)![1]!, SHOAL_KEY: 'mesh.key' }
+    writeFileSync(join(folder.path, 'mesh.key'), KEY)
+    writeFileSync(join(folder.path, 'program.mjs'), HOST_PROGRAM)
+    const program = containers.nodeOnHost(['program.mjs'], env)
+    const errors = textOf(program.stderr)
+    const lines = createInterface({ input: program.stdout })[Symbol.asyncIterator]()
+
+    for (const index of ALL) {
+      const gate = join(folder.path, `gate-${index}`)
+      program.stdin.write(`${gate}\n`)
+      await expect.poll(() => existsSync(`${gate}.started`), POLLING).toBe(true)
+      await containers.stop(index, 'SIGKILL')
+      writeFileSync(gate, '')
+      expect((await lines.next()).value ?? (await errors)).toBe('15 3000000')
+      const newcomer = containers.nodeOnHost([PROGRAM, 'fs', 'ls', '/'], env)
+      expect(await textOf(newcomer.stdout)).toContain('stored')
+      containers.start(index, KEY)
+      await formedMesh(containers)
+    }
   })
 
   test('Kubernetes: the first pod, with an empty disk, joins the others at their new addresses', async () => {

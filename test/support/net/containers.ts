@@ -1,4 +1,4 @@
-import { execFile, spawn, type ChildProcess } from 'node:child_process'
+import { execFile, spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -15,9 +15,13 @@ export interface ContainerSpec {
   env: Record<string, string>
   volume: string
   secret: string
+  /** Its published ports, as `address:port:container port`. */
+  ports?: string[]
   /** Where its readiness probe runs, and the probe's command. */
   probe(address: string): { isInside: boolean; command: string[] }
 }
+
+const FORWARDER = join(import.meta.dirname, 'port-forwarder-main.ts')
 
 const example = (name: string) =>
   readFileSync(new URL(`../../../examples/service/${name}`, import.meta.url), 'utf8')
@@ -33,12 +37,13 @@ const IMAGE_COMMAND = [...instructions('ENTRYPOINT'), ...instructions('CMD')].fl
 export function composeServices(): ContainerSpec[] {
   const { services } = parse(example('compose.yaml'), { merge: true })
   return Object.keys(services).map(dnsName => {
-    const { environment, volumes, secrets, healthcheck } = services[dnsName]
+    const { environment, volumes, secrets, ports, healthcheck } = services[dnsName]
     return {
       dnsName,
       env: environment,
       volume: volumes[0].split(':')[1],
       secret: `/run/secrets/${secrets[0]}`,
+      ports,
       probe: () => ({ isInside: true, command: healthcheck.test.slice(1) }),
     }
   })
@@ -85,6 +90,7 @@ export class Containers implements AsyncDisposable {
   readonly #folder: string
   readonly #specs: ContainerSpec[]
   readonly #running = new Map<number, { address: string; child: ChildProcess; ended: Promise<unknown[]> }>()
+  readonly #onHost: ChildProcess[] = []
   #starts = 0
 
   constructor(lan: PrivateLan, folder: string, specs: ContainerSpec[]) {
@@ -134,7 +140,23 @@ export class Containers implements AsyncDisposable {
     await this.exec(isInside ? index : (index + 1) % this.#specs.length, ...command)
   }
 
+  /** Makes the LAN's host after the containers their host: it forwards the published ports, and cannot resolve their names. */
+  async publishPorts(): Promise<void> {
+    this.#lan.setAddress(this.#specs.length + 1, '10.88.0.254')
+    const rules = this.#specs.flatMap(({ dnsName, ports = [] }) => ports.map(port => `${dnsName}:${port}`))
+    const forwarder = this.nodeOnHost([FORWARDER, join(this.#folder, 'hosts'), ...rules])
+    await once(forwarder.stdout, 'data', { signal: AbortSignal.timeout(60_000) })
+  }
+
+  nodeOnHost(args: string[], env: Record<string, string> = {}): ChildProcessWithoutNullStreams {
+    const [program, ...words] = [...this.#lan.on(this.#specs.length + 1), process.execPath, ...args]
+    const child = spawn(program!, words, { cwd: this.#folder, env: commandEnvironment(env) })
+    this.#onHost.push(child)
+    return child
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
+    for (const child of this.#onHost) child.kill('SIGKILL')
     for (const index of this.#running.keys()) await this.stop(index, 'SIGKILL')
   }
 
