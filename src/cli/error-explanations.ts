@@ -142,7 +142,10 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'Correct it. The message says what is allowed.',
   ),
   NODE_TOO_OLD: explain('This version of Node.js is too old for Shoal.', 'Install Node.js 24.12 or newer.'),
-  PLATFORM_UNSUPPORTED: explain('Peers run on Linux and macOS only.', 'On Windows, run Shoal in WSL.'),
+  PLATFORM_UNSUPPORTED: explain(
+    'Peers run on Linux and macOS only.',
+    'On Windows, run peers in WSL, or join a mesh with `shoal join CODE --client`.',
+  ),
   TOO_OLD: explain(
     'A peer is too old for its mesh, or some peers are too old for the request, as during a rolling upgrade.',
     'Upgrade those peers. `shoal report` shows their versions.',

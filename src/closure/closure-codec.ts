@@ -1,5 +1,5 @@
-import { isAbsolute } from 'node:path'
 import { ShoalError } from '../base/index.ts'
+import { portablePath } from '../base/machine-paths.ts'
 import { isForOlderReaders } from '../rows/index.ts'
 import { ClosureReader, ClosureWriter } from './byte-stream.ts'
 import type {
@@ -123,7 +123,7 @@ function readPlace(reader: ClosureReader, nodes: readonly Node[]): void {
 
 /** A worker joins both paths to the directory of the job's shipped packages, which they must not escape. */
 function checkPlace(root: string, file: string): void {
-  if (!isAbsolute(root) || `${root}/${file}`.split(/[\\/]/).includes('..'))
+  if (!portablePath(root).startsWith('/') || `${root}/${file}`.split(/[\\/]/).includes('..'))
     throw new RangeError(`a package in ${root}/${file}`)
 }
 

@@ -15,7 +15,9 @@ export interface Machine {
 export function checkPlatform(): void {
   const { platform } = process
   if (platform !== 'win32') return
-  const text = 'a peer cannot run on Windows itself: install WSL with `wsl --install`, and run Shoal there'
+  const text =
+    'a peer cannot run on Windows itself: install WSL with `wsl --install`, and run Shoal there. ' +
+    'To use a mesh on other machines from here, run `shoal join CODE --client`'
   throw new ShoalError('PLATFORM_UNSUPPORTED', { platform }, text)
 }
 

@@ -2,6 +2,7 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ShoalError } from '../errors.ts'
+import { isWindows } from '../machine-paths.ts'
 
 /** Creates a folder with a unique name in the system's temporary directory. @throws LOCAL_FILE */
 export function makeTemporaryFolder(prefix: string): string {
@@ -15,6 +16,6 @@ export function makeTemporaryFolder(prefix: string): string {
 /** Explains a failed write below the system's temporary directory, which may be read-only, full or missing. */
 export function temporaryFileError(cause: unknown): ShoalError<'LOCAL_FILE'> {
   const [path, reason] = [tmpdir(), cause instanceof Error ? cause.message : String(cause)]
-  const text = `cannot use temporary files in ${path} (set TMPDIR to a writable directory): ${reason}`
+  const text = `cannot use temporary files in ${path} (set ${isWindows() ? 'TEMP' : 'TMPDIR'} to a writable directory): ${reason}`
   return new ShoalError('LOCAL_FILE', { path, reason }, text, { cause })
 }

@@ -1,4 +1,4 @@
-import { posix } from 'node:path'
+import { join } from 'node:path'
 import { invalidPath, ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
@@ -9,7 +9,7 @@ import {
   type Downloaded,
   type DownloadItem,
 } from '../../node/files/download.ts'
-import { targetIn } from '../../node/files/local-file.ts'
+import { isFolderTarget, targetIn } from '../../node/files/local-file.ts'
 import { withoutCollisions } from '../../node/files/local-names.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
@@ -135,12 +135,11 @@ async function localTarget(
     const target = await targetIn(local, names[0]!)
     return () => target
   }
-  const first = await targetIn(local, names[0]!)
-  if (first === local && !isOne)
+  if (!(await isFolderTarget(local)) && !isOne)
     throw new ShoalError(
       'LOCAL_FILE',
       { path: local, reason: 'it is not a folder' },
       `${entries.length} files go into a folder, and ${local} is none: make it, or write it with a slash at its end`,
     )
-  return index => posix.join(local, names[index]!)
+  return index => join(local, names[index]!)
 }

@@ -46,11 +46,12 @@ export async function joinMesh(
   options: JoinOptions,
   settings: Settings,
 ): Promise<void> {
-  checkPlatform()
   // A code that was line-wrapped arrives as several words.
   const code = words.length === 0 ? undefined : words.join('')
   const directory =
     options.dir === undefined ? MeshDirectory.home() : new MeshDirectory(join(options.dir, MESH_DIRECTORY))
+  // Before the code is used up.
+  if (code !== undefined && options.client !== true) checkPlatform()
   await checkPeerOptions(directory, options)
   await interruptible(async signal => {
     using line = new StatusLine()
@@ -63,6 +64,7 @@ export async function joinMesh(
       before.client === true &&
       (await directory.names()).length === 0
     const client = options.client ?? staysClient
+    if (!client) checkPlatform()
     await directory.writeJoined({ ...before, client })
     const mayBeAlone = !client && (await isMember(directory))
     let status = await fetchStatus(directory, before, signal).catch((error: unknown) => {

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import { hasCode, ShoalError, toWire } from '../../base/errors.ts'
+import { slashed } from '../../base/machine-paths.ts'
 import { printable } from '../../base/printable.ts'
 import { EXIT_INTERRUPTED, Interrupted } from './interrupt.ts'
 import { errorColors, note } from './terminal.ts'
@@ -97,11 +98,11 @@ const OWN_SOURCES = ['../..', '../../../bin'].map(folder => fileURLToPath(new UR
 function ownFrames(error: unknown): string[] {
   if (!(error instanceof Error)) return []
   const isTheirs = (line: string): boolean =>
-    !OWN_SOURCES.some(own => line.includes(own)) &&
+    !OWN_SOURCES.some(own => line.includes(slashed(own))) &&
     !line.includes('node:') &&
     !line.includes('/node_modules/')
   const stack = (error.stack ?? '').split('\n')
-  return frames(stack.filter(isTheirs).join('\n'))
+  return frames(stack.filter(line => isTheirs(slashed(line))).join('\n'))
 }
 
 function fullStack(error: Error): string {

@@ -1,6 +1,7 @@
 import { join, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/index.ts'
+import { portableBelow, portablePath } from '../../base/machine-paths.ts'
 import { LIBRARY_ROOT } from '../own-library.ts'
 import { moduleExports, type PackageReference } from './package-exports.ts'
 import {
@@ -42,7 +43,7 @@ const namespaces = new Map<string, unknown>()
  */
 export class Packages {
   readonly directory: string
-  /** Shipped packages and files are stored under this root, at their absolute paths in the program. */
+  /** Shipped packages and files are stored under this root, at the portable form of their paths in the program. */
   readonly bundleRoot: string | undefined
   /** By the program's root. A thread loads a package once, so it reads the manifest once: some have 200 KB. */
   readonly #owned = new Map<string, Found>()
@@ -129,7 +130,7 @@ export class Packages {
     const own = this.#own(place?.root)
     // The bundle may hold the peer's own copy of an add-on, in another version.
     if (own?.manifest.version === version && place !== undefined)
-      return { ...own, file: join(own.root, place.file) }
+      return { ...own, file: join(own.root, portableBelow(place.root, place.file)) }
     const library = name === 'shoal' ? readManifest(LIBRARY_ROOT) : undefined
     const found = library
       ? { root: LIBRARY_ROOT, manifest: library }
@@ -143,7 +144,7 @@ export class Packages {
     if (programRoot === undefined) return undefined
     const known = this.#owned.get(programRoot)
     if (known !== undefined) return known
-    const bundled = this.bundleRoot === undefined ? [] : [join(this.bundleRoot, programRoot)]
+    const bundled = this.bundleRoot === undefined ? [] : [join(this.bundleRoot, portablePath(programRoot))]
     for (const root of capturedRoots.has(programRoot) ? [...bundled, programRoot] : bundled) {
       const manifest = readManifest(root)
       if (manifest === undefined) continue

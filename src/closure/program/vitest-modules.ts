@@ -1,7 +1,8 @@
 import { isBuiltin } from 'node:module'
-import { isAbsolute, join } from 'node:path'
+import { isAbsolute, join, normalize } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { existsSync } from 'node:fs'
+import { withoutSlashBeforeDrive } from '../../base/machine-paths.ts'
 import { realPath } from '../packages/package-files.ts'
 import { withSourceMap } from '../source-maps.ts'
 
@@ -34,7 +35,9 @@ function state(): WorkerState | undefined {
 }
 
 export function vitestFile(): string | undefined {
-  return state()?.filepath
+  const file = state()?.filepath
+  // Vitest writes slashes on Windows too.
+  return file && normalize(file)
 }
 
 /** File-backed modules in request order, without mocks and virtual modules. */
@@ -59,7 +62,10 @@ export function resolveInVite(specifier: string): string | undefined {
   const known = state()?.evaluatedModules?.urlToIdModuleMap?.get(specifier)
   const url = known && urlOf(known.id)
   if (url !== undefined || !specifier.startsWith('/')) return url
-  const paths = [join(state()?.config?.root ?? '.', specifier), specifier.replace(/^\/@fs\//, '/')]
+  const paths = [
+    join(state()?.config?.root ?? '.', specifier),
+    withoutSlashBeforeDrive(specifier.replace(/^\/@fs\//, '/')),
+  ]
   const path = paths.find(each => existsSync(each))
   return path && pathToFileURL(realPath(path)).href
 }

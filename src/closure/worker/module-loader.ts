@@ -1,6 +1,7 @@
 import { createRequire, registerHooks, type LoadHookSync, type ResolveHookSync } from 'node:module'
 import { basename, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathAtOrigin, portablePath } from '../../base/machine-paths.ts'
 import { MESH_OPENERS } from '../forbidden-effects.ts'
 import { topLevels } from '../imported-values.ts'
 import { libraryUrl } from '../own-library.ts'
@@ -67,11 +68,11 @@ export class ModuleLoader {
     const module = url.startsWith('file:')
       ? (this.#modules.get(url) ?? this.#modules.get(workerUrl(url)))
       : undefined
-    return module && placeIn(module.text, { ...at, file: fileURLToPath(module.url) })
+    return module && placeIn(module.text, { ...at, file: programPath(module.url) })
   }
 
   #followSourceMap(url: string, module: ShippedModule): void {
-    const map = sourceMapIn(fileURLToPath(module.url), module.text)
+    const map = sourceMapIn(programPath(module.url), module.text)
     if (map === undefined) return
     // The frames of CommonJS have a path.
     for (const name of [url, fileURLToPath(url)])
@@ -128,9 +129,14 @@ function urlOfTarget(target: ShippedTarget, importer: ShippedModule): string {
   return target.path === 'index' ? LIBRARY + encodeURIComponent(importer.url) : libraryUrl(target.path)
 }
 
+function programPath(url: string): string {
+  return portablePath(pathAtOrigin(url))
+}
+
 function workerUrl(url: string): string {
   const { bundleRoot } = threadPackages()
-  return bundleRoot === undefined
-    ? url
-    : pathToFileURL(join(bundleRoot, fileURLToPath(url))).href + new URL(url).search
+  const { host, search } = new URL(url)
+  // Only Windows has files with a host.
+  if (bundleRoot === undefined && host === '') return url
+  return pathToFileURL(join(bundleRoot ?? '/', programPath(url))).href + search
 }

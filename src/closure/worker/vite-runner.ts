@@ -2,6 +2,7 @@ import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import vm from 'node:vm'
+import { pathAtOrigin } from '../../base/machine-paths.ts'
 import { isObject } from '../value-shape.ts'
 import type { ShippedModule } from '../worker-modules.ts'
 
@@ -59,7 +60,7 @@ export class ViteRunner {
       require: createRequire(url),
     }
     const head = `'use strict';async (${Object.keys(parameters).join()})=>{{`
-    const options = { filename: fileURLToPath(shipped.url), columnOffset: -head.length }
+    const options = { filename: pathAtOrigin(shipped.url), columnOffset: -head.length }
     const run: Function = vm.runInThisContext(`${head}${shipped.text}\n}}`, options)
     await run(...Object.values(parameters))
   }

@@ -1,11 +1,21 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, constants, fstatSync, openSync, readSync, statSync, type Stats } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readSync,
+  realpathSync,
+  statSync,
+  type Stats,
+} from 'node:fs'
 import { open, rename, rm, stat } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, posix } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { markSingleWrite, ShoalError } from '../../base/index.ts'
+import { forbiddenCharacter, isWindows, slashed } from '../../base/machine-paths.ts'
 
 /** The size of one read. Each chunk costs every peer of a write pipeline the same overhead, so it fills the largest frame. */
 const CHUNK_BYTES = 2 ** 20
@@ -215,13 +225,36 @@ export async function commitDraft(
   await written(path, rename(draft, path))
 }
 
-/** The path for a downloaded file: in the folder `local` under its own name, else `local` itself. */
-export async function targetIn(local: string, name: string): Promise<string> {
-  const isFolder = await stat(local).then(
+/** Identifies a folder, whichever link leads to it. The file numbers of Windows are too large for a number. */
+export function folderId(path: string): string {
+  const found = statSync(path, { bigint: true, throwIfNoEntry: false })
+  // Some of its network drives give all files the number 0.
+  return isWindows() && found?.ino === 0n ? realpathSync(path) : `${found?.dev}.${found?.ino}`
+}
+
+/** The error for a name or relative path of the mesh that no local file can have. */
+export function unfitName(name: string): ShoalError | undefined {
+  const character = forbiddenCharacter(name)
+  if (character === undefined) return undefined
+  const reason = `Windows allows no ${JSON.stringify(character)} in a name; rename it with \`shoal fs mv\``
+  return localFailure(name, 'write', new Error(reason))
+}
+
+/** Whether a download goes into this path: it is a folder, or is missing and ends with a separator. */
+export async function isFolderTarget(local: string): Promise<boolean> {
+  return await stat(local).then(
     found => found.isDirectory(),
-    () => local.endsWith('/'),
+    () => slashed(local).endsWith('/'),
   )
-  return isFolder ? join(local, basename(name)) : local
+}
+
+/** The path for a downloaded file: in the folder `local` under its own name, else `local` itself. @throws LOCAL_FILE */
+export async function targetIn(local: string, name: string): Promise<string> {
+  if (!(await isFolderTarget(local))) return local
+  const own = posix.basename(name)
+  const unfit = unfitName(own)
+  if (unfit !== undefined) throw unfit
+  return join(local, own)
 }
 
 /** @throws LOCAL_FILE when the path exists and must not be replaced */
@@ -248,6 +281,7 @@ const REASONS: Record<string, string> = {
   ENAMETOOLONG: 'its name is too long for this disk',
   ENOTDIR: 'a part of the path is not a folder',
   ENOSPC: 'the disk is full',
+  EBUSY: 'another program is using it',
   ELOOP: 'its links lead in a circle',
   EMFILE: 'too many files are open',
 }

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
-import { localFailure } from './local-file.ts'
+import { localFailure, unfitName } from './local-file.ts'
 
 /** Gives two relative paths the same key if the disk treats them as the same file. */
 export type KeyOf = (path: string) => string
@@ -13,7 +13,8 @@ export type KeyOf = (path: string) => string
  * @throws LOCAL_FILE
  */
 export async function localKeys(folder: string, paths: Iterable<string>): Promise<KeyOf> {
-  const similar = [...Map.groupBy(new Set(paths), folded).values()].filter(group => group.length > 1)
+  const possible = [...new Set(paths)].filter(path => unfitName(path) === undefined)
+  const similar = [...Map.groupBy(possible, folded).values()].filter(group => group.length > 1)
   if (similar.length === 0) return path => path
   let existing = resolve(folder)
   while (!existsSync(existing)) existing = dirname(existing)
@@ -53,7 +54,7 @@ export function nameCollision(path: string, other: string): ShoalError {
   return new ShoalError('ALREADY_EXISTS', { path }, message)
 }
 
-/** Of the entries that would be one file in a local folder, keeps the first, and reports the others. */
+/** Of the entries that would be one file in a local folder, keeps the first. Reports the others, and impossible names. */
 export async function withoutCollisions<Entry extends { name: string; path: string }>(
   folder: string,
   entries: readonly Entry[],
@@ -66,7 +67,8 @@ export async function withoutCollisions<Entry extends { name: string; path: stri
   const groups = Map.groupBy(entries, ({ name }) => keyOf(name))
   return entries.filter(({ name, path }) => {
     const first = groups.get(keyOf(name))![0]!
-    if (first.name !== name) onFailed(path, nameCollision(path, first.path))
-    return first.name === name
+    const refusal = unfitName(name) ?? (first.name === name ? undefined : nameCollision(path, first.path))
+    if (refusal !== undefined) onFailed(path, refusal)
+    return refusal === undefined
   })
 }

@@ -1,11 +1,17 @@
 import { existsSync, type Stats } from 'node:fs'
 import { glob, readdir, stat } from 'node:fs/promises'
-import { isAbsolute, join, resolve, sep } from 'node:path'
+import { isAbsolute, join, posix, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
 import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
-import { localFailure } from './local-file.ts'
+import {
+  pathAfterSlashes,
+  slashed,
+  slashedPattern,
+  withoutSlashBeforeDrive,
+} from '../../base/machine-paths.ts'
+import { folderId, localFailure } from './local-file.ts'
 
 /** One version of a local file. */
 export interface LocalVersion {
@@ -36,7 +42,7 @@ export async function localFiles(
   { mayBeMissing = false, onSkipped }: ListingOptions = {},
 ): Promise<LocalVersion[]> {
   const options: ListingOptions = { mayBeMissing, onSkipped: each => onSkipped?.(pathToFileURL(each).href) }
-  const pattern = onThisMachine(path)
+  const pattern = slashedPattern(onThisMachine(path))
   const named = isPattern(pattern) ? await matching(pattern, options) : [resolve(unescapeGlob(pattern))]
   if (named.length === 0 && !mayBeMissing) throw refused(path, 'nothing here matches it')
   const files = await Promise.all(named.map(each => filesAt(each, options)))
@@ -58,8 +64,8 @@ export async function localNames(path: string, limit: number, startAfter = ''): 
 /** Adds advice to NOT_FOUND if the path exists on this machine, where Spark in local mode would have read it. */
 export async function withLocalAdvice<T>(path: string, search: Promise<T>): Promise<T> {
   return await search.catch((cause: unknown) => {
-    if (!hasCode(cause, 'NOT_FOUND') || !existsSync(unescapeGlob(path))) throw cause
-    const local = isAbsolute(path) ? `file://${path}` : `file:${path}`
+    if (!hasCode(cause, 'NOT_FOUND') || !existsSync(unescapeGlob(slashedPattern(path)))) throw cause
+    const local = path.startsWith('/') ? `file://${path}` : `file:${path}`
     const message = `there is no ${path} in the mesh; there is one on this machine: read it as '${local}', or put it into the mesh (shoal fs put)`
     throw new ShoalError('NOT_FOUND', { path }, message, { cause })
   })
@@ -80,9 +86,9 @@ export function versionOf({ dev, ino, size, mtimeMs }: Stats): string {
 /** Strips the `file:` scheme, and percent-decodes a `file://` URL. */
 export function onThisMachine(path: string): string {
   const rest = path.slice('file:'.length)
-  if (!rest.startsWith('//')) return rest
-  const local = rest.slice(2).replace(/^localhost(?=\/)/i, '')
-  if (!local.startsWith('/')) {
+  if (!rest.startsWith('//')) return withoutSlashBeforeDrive(rest)
+  const local = pathAfterSlashes(rest.slice(2))
+  if (local === undefined) {
     throw refused(
       path,
       'it names another machine; three slashes stand before a path of this one: file:///a.txt',
@@ -104,8 +110,8 @@ async function matching(pattern: string, options: SkipOptions): Promise<string[]
   // Node's patterns have no escapes, so the literal directory is passed apart.
   const { directory, rest } = splitPattern(isAbsolute(pattern) ? pattern : `./${pattern}`)
   for await (const path of glob(rest, { cwd: directory })) found.push(resolve(directory, path))
-  const namesOf = wildcardNames(resolve(pattern).replaceAll(sep, '/'))
-  return found.filter(path => !skips(path, namesOf(path.replaceAll(sep, '/')), options)).sort()
+  const namesOf = wildcardNames(posix.normalize(rest))
+  return found.filter(path => !skips(path, namesOf(slashed(relative(directory, path))), options)).sort()
 }
 
 /** @param above The ancestor directories, to detect symlink cycles. */
@@ -119,7 +125,7 @@ async function filesAt(
     if (found.isFile())
       return [{ path, sizeBytes: found.size, modifiedMs: found.mtimeMs, version: versionOf(found) }]
     if (!found.isDirectory()) throw new Error('it is neither a file nor a directory')
-    const directory = `${found.dev}.${found.ino}`
+    const directory = folderId(path)
     if (above.includes(directory)) return []
     const names = (await readdir(path)).filter(name => !skips(join(path, name), [name], options)).sort()
     const below = names.map(name => filesAt(join(path, name), options, [...above, directory]))

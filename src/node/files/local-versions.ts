@@ -6,13 +6,14 @@ import {
   renameSync,
   statSync,
   unlinkSync,
+  type BigIntStats,
   type Stats,
 } from 'node:fs'
 import { link, lstat, mkdir, open, realpath, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { invalidPath } from '../../base/errors.ts'
-import type { AbortOptions } from '../../base/index.ts'
+import { syncDirectory, type AbortOptions } from '../../base/index.ts'
 import type { FileVersion, FileVersions, MoveOutcome } from '../../rdd/client.ts'
 import { sha256Of } from './checksum.ts'
 import { localFailure } from './local-file.ts'
@@ -142,8 +143,7 @@ async function linkOrCopy(source: Identified, to: string, options: AbortOptions)
     if (!isPlaced && entryAt(to) !== undefined) return 'taken'
     if (!isPlaced) renameSync(temporary, to)
     // Two devices do not order their writes, so a power failure could otherwise keep only the removal.
-    await using directory = await open(dirname(to))
-    await directory.sync()
+    await syncDirectory(dirname(to))
     return 'done'
   } finally {
     await rm(temporary, { force: true })
@@ -184,8 +184,9 @@ function areLinked(from: string, to: string): boolean {
   return source !== undefined && source.nlink > 1 && source.dev === target?.dev && source.ino === target.ino
 }
 
-function entryAt(path: string): Stats | undefined {
-  return lstatSync(path, { throwIfNoEntry: false })
+/** The file numbers of Windows are too large for a number. */
+function entryAt(path: string): BigIntStats | undefined {
+  return lstatSync(path, { bigint: true, throwIfNoEntry: false })
 }
 
 function isMissing(error: unknown): boolean {

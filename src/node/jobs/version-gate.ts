@@ -1,4 +1,5 @@
 import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import { isWindowsPath } from '../../base/machine-paths.ts'
 import { omitsLineage, type Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
@@ -14,6 +15,8 @@ export const FEATURES_SINCE = {
   tunedWriter: 7,
   /** A plan may have the node `omitted`. */
   omittedLineage: 7,
+  /** Packages and files may be named by paths of Windows. */
+  windowsPaths: 7,
 } as const
 
 /**
@@ -21,6 +24,8 @@ export const FEATURES_SINCE = {
  * older clients must be able to decode a stored plan to resume its job.
  */
 export function meshVersionFor(plan: Plan): number {
+  const shipped = [...(plan.packages ?? []).flatMap(({ root }) => root ?? []), ...(plan.modules?.files ?? [])]
+  if (shipped.some(isWindowsPath)) return FEATURES_SINCE.windowsPaths
   return omitsLineage(plan) ? FEATURES_SINCE.omittedLineage : PLANS_SINCE[plan.version]
 }
 

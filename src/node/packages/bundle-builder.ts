@@ -1,5 +1,6 @@
 import { dirname, parse, resolve } from 'node:path'
 import { bodyOf, fallingBackTo, hasCode, ShoalError, inParallel } from '../../base/index.ts'
+import { portablePath } from '../../base/machine-paths.ts'
 import { humanBytes } from '../../base/units.ts'
 import type { Bundle } from '../../rdd/client.ts'
 import type { FileSystem } from '../files/file-system.ts'
@@ -192,21 +193,22 @@ export class BundleBuilder {
   }
 }
 
-/** One archive for each large file, and one for all small ones. Files of the bundle's packages are there already. */
+/** One archive for each large file, and one for the small ones of each drive. Files of the bundle's packages are there already. */
 function fileSources(
   found: readonly LocalFile[],
   { packages, links, shoal }: InstalledPackages,
 ): ArchiveSource[] {
-  const taken = new Set([...packages.map(({ root }) => root), ...links.map(([path]) => path), ...shoal])
-  const files = [...new Map(found.map(file => [file.path, file])).values()].filter(
-    ({ path }) => !isWithin(path, taken),
+  const folders = [...packages.map(({ root }) => root), ...links.map(([path]) => path), ...shoal]
+  const taken = new Set(folders.map(portablePath))
+  const files = [...new Map(found.map(file => [portablePath(file.path), file]))].flatMap(([path, file]) =>
+    isWithin(path, taken) ? [] : [file],
   )
   const { large = [], small = [] } = Object.groupBy(files, ({ sizeBytes }) =>
     sizeBytes >= BUNDLES.ownArchiveBytesMin ? 'large' : 'small',
   )
   return [
     ...large.sort((a, b) => (a.path < b.path ? -1 : 1)).map(file => fileSource(dirname(file.path), [file])),
-    ...(small[0] === undefined ? [] : [fileSource(parse(small[0].path).root, small)]),
+    ...[...Map.groupBy(small, ({ path }) => parse(path).root)].map(([root, own]) => fileSource(root, own)),
   ]
 }
 

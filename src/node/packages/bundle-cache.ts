@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { collect, raceAbort, ShoalError, sleep, withProgress, withStallTimeout } from '../../base/index.ts'
+import { portablePath } from '../../base/machine-paths.ts'
 import { humanBytes } from '../../base/units.ts'
 import { findPackage, type Bundle, type PackageDependency, type Packages } from '../../rdd/index.ts'
 import {
@@ -153,7 +154,7 @@ export class BundleCache {
     if (fitted.ownCopies.size + fitted.lacking.size === 0) this.#fitted.set(manifest, fitted)
     // The bundle has the packages of earlier jobs too, which this one can do without.
     for (const root of [...needs.flatMap(need => need.root ?? []), ...manifest.named]) {
-      const misfit = fitted.lacking.get(root)
+      const misfit = fitted.lacking.get(portablePath(root))
       if (misfit !== undefined) throw this.#refusal(misfit)
     }
     const archives = new Map(fitted.archives.map(({ hash, diskBytes }) => [hash, diskBytes]))

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { dirname, join, normalize, parse, sep } from 'node:path'
+import { dirname, join, normalize, posix, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { invalidOption, type ShoalError } from '../../base/index.ts'
+import { isWindows } from '../../base/machine-paths.ts'
 import { localFailure } from '../files/local-file.ts'
 import type { InstalledPackage, Manifest } from './manifest.ts'
 
@@ -11,6 +12,9 @@ export const SHOAL_ROOT = dirname(fileURLToPath(new URL('../../../package.json',
 
 const NODE_MODULES = `${sep}node_modules${sep}`
 const PLATFORM_NAME = /\b(linux|darwin|win32|windows)/
+
+/** The native one is faster. On Windows it also expands short names and mapped drives, which Node's loader does not. */
+const realPath = isWindows() ? realpathSync : realpathSync.native
 
 // Lenient, because published manifests contain all kinds of mistakes that Node tolerates.
 const dependencies = z.record(z.string(), z.unknown()).catch({})
@@ -76,7 +80,7 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
         `is your own folder ${found.real}: import it, or name its files in runtimeEnv.files`,
       )
     // A link at the root makes it resolvable from every directory of the bundle.
-    add({ path: join(parse(found.real).root, 'node_modules', name), real: found.real })
+    add({ path: posix.join('/node_modules', name), real: found.real })
     return add(found)
   })
   const packages: InstalledPackage[] = []
@@ -99,8 +103,7 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
 /** Reads no manifest, unlike `findPackage`: this runs for every dependency of every package. */
 function locate(name: string, from: string): { path: string; real: string } | undefined {
   const path = `${from === sep ? '' : from}${NODE_MODULES}${name}`
-  if (existsSync(`${path}${sep}package.json`))
-    return { path: normalize(path), real: realpathSync.native(path) }
+  if (existsSync(`${path}${sep}package.json`)) return { path: normalize(path), real: realPath(path) }
   return dirname(from) === from ? undefined : locate(name, dirname(from))
 }
 

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve, sep } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
 import { MESH_DIRECTORY } from '../disk/mesh-directory.ts'
-import { localFailure } from '../files/local-file.ts'
+import { folderId, localFailure } from '../files/local-file.ts'
 import { MESH_KEY_FILE } from '../../net/client.ts'
 import { BUNDLES } from './config.ts'
 
@@ -111,7 +111,7 @@ async function filesBelow(
     if (stats?.isFile() === true) files.push(fileOf(path, stats))
     if (files.length > BUNDLES.filesMax) throw tooMany(paths[0]!)
     if (stats?.isDirectory() !== true) continue
-    const inside = [...above, `${stats.dev} ${stats.ino}`]
+    const inside = [...above, folderId(path)]
     if (above.includes(inside.at(-1)!)) continue
     const prefix = path.endsWith(sep) ? path : path + sep
     for (const { name } of entriesOf(path))

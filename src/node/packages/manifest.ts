@@ -1,15 +1,20 @@
 import { createHash } from 'node:crypto'
-import { isAbsolute, normalize, sep } from 'node:path'
+import { posix } from 'node:path'
 import { z } from 'zod'
 import { ShoalError } from '../../base/index.ts'
+import { portablePath } from '../../base/machine-paths.ts'
 import type { Bundle } from '../../rdd/client.ts'
 
-/** A manifest lists a bundle (a program's packages and files) by absolute paths, which a peer mirrors in a folder. */
+/**
+ * A manifest lists a bundle (a program's packages and files) by absolute paths, which a peer mirrors in a folder. It is
+ * stored with the paths of the program's system, and parsed into portable ones.
+ */
 
 const path = z
   .string()
+  .transform(portablePath)
   .refine(
-    text => isAbsolute(text) && normalize(text) === text && !text.includes('\0'),
+    text => posix.isAbsolute(text) && posix.normalize(text) === text && !text.includes('\0'),
     'not an absolute path',
   )
 const names = z.array(z.string())
@@ -79,9 +84,20 @@ export function sha256(content: Uint8Array | string): string {
 export function parseManifest(bytes: Uint8Array, bundle: Bundle): Manifest {
   if (sha256(bytes) !== bundle.hash) throw damaged(bundle.path, 'its content does not match its hash')
   try {
-    return manifest.parse(JSON.parse(Buffer.from(bytes).toString()))
+    return withoutRepeats(manifest.parse(JSON.parse(Buffer.from(bytes).toString())))
   } catch (error) {
     throw damaged(bundle.path, error instanceof z.ZodError ? z.prettifyError(error) : 'it is not JSON')
+  }
+}
+
+/** A program on Windows may know one folder as `c:\a` and as `C:\a`, and a peer can lay it out only once. */
+function withoutRepeats(parsed: Manifest): Manifest {
+  return {
+    ...parsed,
+    packages: [...new Map(parsed.packages.map(each => [each.root, each])).values()],
+    archives: [...new Map(parsed.archives.map(each => [each.folder, each])).values()],
+    links: [...new Map(parsed.links.filter(([from, to]) => from !== to))],
+    shoal: [...new Set(parsed.shoal)],
   }
 }
 
@@ -90,9 +106,9 @@ export function damaged(path: string, reason: string): ShoalError {
   return new ShoalError('BAD_CONTENT', { path, reason }, `${path} cannot be unpacked: ${reason}; ${remedy}`)
 }
 
-/** Whether one of the folders is the path or an ancestor of it. */
+/** Whether one of the folders is the path or an ancestor of it. All are portable paths. */
 export function isWithin(path: string, folders: { has(folder: string): boolean }): boolean {
-  for (let end = path.length; end > 0; end = path.lastIndexOf(sep, end - 1))
+  for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1))
     if (folders.has(path.slice(0, end))) return true
   return false
 }

@@ -5,6 +5,7 @@ import { relative } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createZstdCompress } from 'node:zlib'
 import { createSync, WriteEntry } from 'tar'
+import { slashed } from '../../base/machine-paths.ts'
 import { localFailure } from '../files/local-file.ts'
 import { BUNDLE_CACHE } from './config.ts'
 import { existingFiles, type LocalFile } from './local-files.ts'
@@ -58,7 +59,7 @@ export async function writeArchive(
 function* tarChunks(folder: string, files: readonly LocalFile[]): Generator<Buffer> {
   const entries = files.map(file => {
     const header = {
-      path: relative(folder, file.path),
+      path: slashed(relative(folder, file.path)),
       mode: file.isExecutable ? 0o755 : 0o644,
       size: file.sizeBytes,
     }
@@ -107,7 +108,8 @@ async function neededAddons(folder: string, files: readonly LocalFile[]): Promis
     const addon = (libraries.length > 0 ? addonOf : binaryOf)(await readFile(path))
     if (addon === undefined) continue
     addons.set(platformText(addon), addon)
-    isNeeded ||= addonFits(addon, thisPlatform()) || relative(folder, path).startsWith('build/Release/')
+    isNeeded ||=
+      addonFits(addon, thisPlatform()) || slashed(relative(folder, path)).startsWith('build/Release/')
   }
   return isNeeded ? [...addons.values()] : []
 }

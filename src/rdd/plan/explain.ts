@@ -1,7 +1,7 @@
 import { counted } from '../../base/units.ts'
 import { resourcesText } from '../../base/resources.ts'
 import { relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { pathAtOrigin } from '../../base/machine-paths.ts'
 import { describePruning } from './inputs/describe-pruning.ts'
 import { decodeModules } from './modules-codec.ts'
 import { parentIds } from './plan-graph.ts'
@@ -52,7 +52,7 @@ function explainEnvironment({ packages = [], modules }: Plan): string[] {
     'shipped packages': labels(true),
     'packages that peers must have': labels(false),
     'modules that run on workers': [
-      ...own.map(({ url }) => relative('.', fileURLToPath(url))),
+      ...own.map(({ url }) => relative('.', pathAtOrigin(url))),
       ...steps.flatMap(step =>
         step.kind === 'package' ? [step.name.package + step.name.subpath.slice(1)] : [],
       ),

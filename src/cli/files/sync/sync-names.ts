@@ -58,7 +58,7 @@ export interface MatchedNames {
   targets: Listing
   /** Entries of the target that the source spells differently, parents first. */
   renames: { from: string; to: string }[]
-  /** Entries whose place in the target is taken. `sources` lacks them and their contents. */
+  /** Entries whose place in the target is taken, or whose name it cannot have. `sources` lacks them and their contents. */
   refused: { name: string; error: ShoalError }[]
 }
 
@@ -68,6 +68,7 @@ export function matchNames(
   target: Listing,
   isLeftOut: IsLeftOut,
   keyOf: KeyOf = name => name,
+  unfit?: (name: string) => ShoalError | undefined,
 ): MatchedNames {
   const matched: MatchedNames = { sources: new Map(), targets: new Map(), renames: [], refused: [] }
   const isSynced = ([name, size]: Entry): boolean => !isLeftOut(name, size === 'directory')
@@ -83,7 +84,9 @@ export function matchNames(
   for (const [name, size] of [...known, ...added]) {
     if (name.includes('/') && !matched.sources.has(posix.dirname(name))) continue
     const other = spellings.get(keyOf(name)) ?? name
-    if (other !== name) matched.refused.push({ name, error: nameCollision(name, other) })
+    const error = unfit?.(name)
+    if (error !== undefined) matched.refused.push({ name, error })
+    else if (other !== name) matched.refused.push({ name, error: nameCollision(name, other) })
     else if (size !== 'directory' && irreplaceable.has(keyOf(name)))
       matched.refused.push({ name, error: excludedInTheWay(name) })
     else {

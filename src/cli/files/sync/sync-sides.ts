@@ -2,9 +2,10 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { join, posix, relative } from 'node:path'
 import { hasCode, ignoring, ShoalError } from '../../../base/errors.ts'
+import { slashed } from '../../../base/machine-paths.ts'
 import type { FileClient, Located } from '../../../dht/client.ts'
 import { downloadFiles, hasContent, type DownloadItem } from '../../../node/files/download.ts'
-import { draftOf, localFailure, type LocalSource } from '../../../node/files/local-file.ts'
+import { draftOf, localFailure, unfitName, type LocalSource } from '../../../node/files/local-file.ts'
 import { localKeys, type KeyOf } from '../../../node/files/local-names.ts'
 import { scanLocal, type LocalEntry } from '../../../node/files/local-tree.ts'
 import { unlessMissing, walkTree } from '../../../node/files/tree.ts'
@@ -21,6 +22,8 @@ export interface Side {
   remove(name: string, isDirectory: boolean): Promise<unknown>
   /** For a side that may take different names for the same one. */
   spelling?: {
+    /** The error for a name that this side cannot have. */
+    unfit: (name: string) => ShoalError | undefined
     keysOf(names: string[]): Promise<KeyOf>
     rename(from: string, to: string): Promise<unknown>
   }
@@ -84,7 +87,7 @@ export async function localSide(
     if (isSource || !hasCode(error, 'LOCAL_FILE')) throw error
   })
   if (tree?.isFolder === false) throw notADirectory(root)
-  const unreadable = tree?.failed.find(({ local }) => !isLeftOut(relative(root, local), true))
+  const unreadable = tree?.failed.find(({ local }) => !isLeftOut(slashed(relative(root, local)), true))
   if (isSource && unreadable !== undefined) throw unreadable.error
   const listing: Listing = new Map()
   const nameOf = (entry: LocalEntry): string => entry.relative.slice(entry.relative.indexOf('/') + 1)
@@ -94,12 +97,13 @@ export async function localSide(
     work(pathOf(name)).catch((error: unknown) => Promise.reject(localFailure(pathOf(name), 'write', error)))
   return {
     listing: tree ? listing : undefined,
-    skipped: tree?.skipped.filter(({ local }) => !isLeftOut(relative(root, local), false)) ?? [],
+    skipped: tree?.skipped.filter(({ local }) => !isLeftOut(slashed(relative(root, local)), false)) ?? [],
     pathOf,
     mkdir: name => change(name, path => mkdir(path, { recursive: true })),
     remove: (name, isDirectory) =>
       change(name, path => (isDirectory ? removeIfEmpty(path) : rm(path, { force: true }))),
     spelling: {
+      unfit: unfitName,
       keysOf: names => localKeys(root, names),
       // In two steps, because some disks ignore a rename to what they take for the same name.
       rename: (from, to) =>

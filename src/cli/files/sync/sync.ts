@@ -79,7 +79,13 @@ export async function syncFiles(
     if (from.listing === undefined) throw new ShoalError('NOT_FOUND', { path: shownPath(source) })
     const present: Listing = to.listing ?? new Map()
     const keyOf = await to.spelling?.keysOf([...from.listing.keys(), ...present.keys()])
-    const { sources, targets, renames, refused } = matchNames(from.listing, present, isLeftOut, keyOf)
+    const { sources, targets, renames, refused } = matchNames(
+      from.listing,
+      present,
+      isLeftOut,
+      keyOf,
+      to.spelling?.unfit,
+    )
     const equal = await equalFiles(fs, mesh, outer, sameSized(sources, targets), signal)
     const summary = new TransferSummary(isUpload ? outer.skipped : [], { unchanged: equal.size, deleted: 0 })
     const streams = isUpload ? [] : await Array.fromAsync(separatedStreams(fs, root, isLeftOut, signal))

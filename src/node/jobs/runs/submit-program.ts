@@ -1,5 +1,6 @@
 import { basename, isAbsolute } from 'node:path'
 import { hasCode, withFailover, type AbortOptions } from '../../../base/index.ts'
+import { portablePath, slashed } from '../../../base/machine-paths.ts'
 import {
   checkedRuntimeEnv,
   checkProgram,
@@ -70,10 +71,13 @@ export async function submitProgram(
   const bundle = await builder.build({ ...submission, needsCwd: true }, signal)
   const packages = [...submission.imported].map(([root, name]) => ({ name, root }))
   const stored = {
-    file: entry,
+    file: portablePath(entry),
     args: [...submission.args],
     // On the peer, only relative patterns match.
-    named: { files: named.files.filter(pattern => !isAbsolute(pattern)), packages: [...named.packages] },
+    named: {
+      files: named.files.flatMap(pattern => (isAbsolute(pattern) ? [] : [slashed(pattern)])),
+      packages: [...named.packages],
+    },
     ...(submission.timeoutMs !== undefined && { timeoutMs: submission.timeoutMs }),
     packages,
   }

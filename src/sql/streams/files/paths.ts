@@ -1,13 +1,21 @@
 import { posix } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { escapeGlob, expandBraces, nameMatcher } from '../../../base/glob.ts'
+import {
+  portablePath,
+  rootedPath,
+  slashed,
+  slashedPattern,
+  withoutSlashBeforeDrive,
+} from '../../../base/machine-paths.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { pathList } from '../../../rdd/lineage/sources.ts'
 import { isS3Path, shownPath } from '../../../rdd/plan/remote-access.ts'
 
 /**
  * A local file has two spellings here. Patterns and directories use the plain one, `file:/a b`. Listings and
- * checkpoints use its URL, `file:///a%20b`. In the mesh and in S3, both are the same.
+ * checkpoints use its URL, `file:///a%20b`. On Windows, both begin with the drive: `file:/C:/a b`. In the mesh and in
+ * S3, both are the same.
  */
 
 const LOCAL = 'file:'
@@ -25,7 +33,7 @@ export function absolutePattern(pattern: string): string {
   if (/^[/{]/.test(pattern) || (isS3Path(pattern) && shownPath(pattern) === pattern)) return pattern
   if (storageOf(pattern) !== 'local')
     throw invalid(`newFiles() cannot list ${shownPath(pattern)}: it takes /PATH, s3:// or file:`)
-  const absolute = absoluteLocal(pattern, escapeGlob(process.cwd()))
+  const absolute = absoluteLocal(pattern, true)
   if (process.env['SHOAL_RUN_ID'] !== undefined)
     throw invalid(`a submitted program may move to a machine without ${pattern}: use the mesh or S3`)
   return absolute
@@ -33,26 +41,36 @@ export function absolutePattern(pattern: string): string {
 
 /** The plain, absolute spelling of a literal path that a user has given. @throws PLAN_INVALID */
 export function plainPath(path: string): string {
-  if (storageOf(path) === 'local') return absoluteLocal(path, process.cwd())
+  if (storageOf(path) === 'local') return absoluteLocal(path, false)
   if (path.startsWith('/')) return posix.normalize(path)
   if (isS3Path(path) && shownPath(path) === path) return path
   throw invalid(`${shownPath(path)} is not a path: write /PATH, s3:// or file:`)
 }
 
-function absoluteLocal(given: string, workingDirectory: string): string {
+function absoluteLocal(given: string, isPattern: boolean): string {
   if (/^file:\/\/(?!(localhost)?\/)/i.test(given))
     throw invalid(`${given} names another machine: write file:///ABSOLUTE or file:RELATIVE`)
   const url = given.replaceAll(/[?#\\]/g, encodeURIComponent)
-  const path = /^file:\/\//i.test(given) ? fileURLToPath(url) : given.slice(LOCAL.length)
-  return LOCAL + posix.join(path.startsWith('/') ? '/' : workingDirectory, path)
+  const written = /^file:\/\//i.test(given)
+    ? fileURLToPath(url, { windows: false })
+    : given.slice(LOCAL.length)
+  const cwd = slashed(process.cwd())
+  const path = isPattern
+    ? rootedPath(escapeGlob(cwd), slashedPattern(written))
+    : rootedPath(cwd, slashed(written))
+  if (path === undefined)
+    throw invalid(`${given} is on a network share: give the share a drive letter, and use that`)
+  return LOCAL + path
 }
 
 export function toListed(plain: string): string {
-  return plain.startsWith(LOCAL) ? pathToFileURL(plain.slice(LOCAL.length)).href : plain
+  return plain.startsWith(LOCAL)
+    ? pathToFileURL(withoutSlashBeforeDrive(plain.slice(LOCAL.length))).href
+    : plain
 }
 
 export function fromListed(listed: string): string {
-  return listed.startsWith(LOCAL) ? LOCAL + fileURLToPath(listed) : listed
+  return listed.startsWith(LOCAL) ? LOCAL + portablePath(fileURLToPath(listed)) : listed
 }
 
 /** The pattern that matches only this listed file, also where commas separate paths. */
