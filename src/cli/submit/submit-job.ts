@@ -1,4 +1,5 @@
 import { invalidOption } from '../../base/errors.ts'
+import { isPlugAndPlay, PLUG_AND_PLAY_ADVICE } from '../../base/process/plug-and-play.ts'
 import type { JobListing, Schedule } from '../../node/control.ts'
 import {
   checkTimetable,
@@ -53,6 +54,7 @@ export async function submitJob(
     timeoutMs: options.timeout,
     runtimeEnv,
   }
+  if (isPlugAndPlay() && submission.imported.size > 0) note(PLUG_AND_PLAY_ADVICE)
   await withConnection(connectToSubmit, 'shoal submit', settings, async (mesh, signal) => {
     const runId = await mesh.submit(submission, { signal })
     if (runId === undefined) return await showSchedule(mesh, name, settings, signal)

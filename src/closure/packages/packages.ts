@@ -2,6 +2,7 @@ import { join, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/index.ts'
 import { portableBelow, portablePath } from '../../base/machine-paths.ts'
+import { withPlugAndPlayAdvice } from '../../base/process/plug-and-play.ts'
 import { LIBRARY_ROOT } from '../own-library.ts'
 import { moduleExports, type PackageReference } from './package-exports.ts'
 import {
@@ -273,10 +274,12 @@ export function packageMissing(
       ...(wanted === undefined ? {} : { wanted }),
       ...(have === undefined ? {} : { have }),
     },
-    `${who} ${lack}: npm install ${exact} there, or start the peer with --packages DIR` +
-      (wanted === undefined
-        ? '; to send it from the program, install it there and add it to runtimeEnv.packages'
-        : ''),
+    withPlugAndPlayAdvice(
+      `${who} ${lack}: npm install ${exact} there, or start the peer with --packages DIR` +
+        (wanted === undefined
+          ? '; to send it from the program, install it there and add it to runtimeEnv.packages'
+          : ''),
+    ),
   )
 }
 

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { invalidOption, type ShoalError } from '../../base/index.ts'
 import { isWindows } from '../../base/machine-paths.ts'
+import { withPlugAndPlayAdvice } from '../../base/process/plug-and-play.ts'
 import { localFailure } from '../files/local-file.ts'
 import type { InstalledPackage, Manifest } from './manifest.ts'
 
@@ -73,7 +74,8 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
       .values()
       .map(from => locate(name, from))
       .find(each => each !== undefined)
-    if (found === undefined) throw notSent(name, `is not installed in ${folders[0]} or above`)
+    if (found === undefined)
+      throw notSent(name, withPlugAndPlayAdvice(`is not installed in ${folders[0]} or above`))
     if (isWorkspace(found.real))
       throw notSent(
         name,

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { BUNDLES } from '../../../src/node/packages/config.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
@@ -75,6 +75,28 @@ test('with pnpm symlinks, each package resolves its own version of a dependency'
   )
   await using mesh = await connect()
   expect(await mesh.range(1).map(f).collect()).toEqual(['v1v2'])
+})
+
+test("under Plug'n'Play, a job that fails for want of a package names the remedy, and the others run", async () => {
+  using folder = new PackageFolder()
+  // As under Yarn, no `node_modules` leads from the package to its dependency.
+  const files = { 'index.js': `exports.alone = n => n; exports.ask = () => require('back')` }
+  folder.install('zipped', { dependencies: { back: '*' } }, files)
+  const { alone, f } = await folder.program<Program & { alone: (n: number) => number }>(
+    'program.mjs',
+    `import * as zipped from 'zipped'\nexport const { alone, ask: f } = zipped`,
+  )
+  const REMEDY = /nodeLinker: node-modules/
+  await using mesh = await connect()
+  await expect(mesh.range(1).map(f).collect()).rejects.not.toThrow(REMEDY)
+  process.versions['pnp'] = '3'
+  onTestFinished(() => void delete process.versions['pnp'])
+  expect(await mesh.range(1).map(alone).collect()).toEqual([0])
+  await expect(mesh.range(1).map(f).collect()).rejects.toThrow(REMEDY)
+  const unrelated = mesh.range(1).map(() => JSON.parse(''))
+  await expect(unrelated.collect()).rejects.not.toThrow(REMEDY)
+  await using named = await connect({ runtimeEnv: { packages: ['back'] } })
+  await expect(named.range(1).map(alone).collect()).rejects.toThrow(REMEDY)
 })
 
 test('an undeclared package is named in the error, and runtimeEnv can send packages and files', async () => {

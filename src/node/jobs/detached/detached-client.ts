@@ -8,6 +8,7 @@ import {
   withFailover,
   type AbortOptions,
 } from '../../../base/index.ts'
+import { isPlugAndPlay, PLUG_AND_PLAY_ADVICE } from '../../../base/process/plug-and-play.ts'
 import { FileClient, writeRetries } from '../../../dht/client.ts'
 import {
   cancelJob,
@@ -87,6 +88,9 @@ export class DetachedClient implements Detacher {
     const session = newSessionId(this.#access.writer)
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))
+    // Whoever sees the job fail may not know how it was sent.
+    if (runtimeEnv.bundle !== undefined && isPlugAndPlay())
+      process.emitWarning(PLUG_AND_PLAY_ADVICE, 'ShoalWarning')
     if (runtimeEnv.bundle !== undefined)
       runtimeEnv.bundle = await pinBundle(this.#files, runtimeEnv.bundle, detachedDirectory(jobId), options)
     const nodes: PlanNode[] = []

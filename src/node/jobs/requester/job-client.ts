@@ -9,6 +9,7 @@ import {
   type AbortOptions,
   type Logger,
 } from '../../../base/index.ts'
+import { withPlugAndPlayAdvice } from '../../../base/process/plug-and-play.ts'
 import {
   asJobEvent,
   encodePlan,
@@ -216,6 +217,9 @@ export class JobClient implements JobRunner {
       yield* this.#fetcher.results(job)
       complete = true
     } catch (error) {
+      const mayLackFiles = hasCode(error, 'TASK_FAILED') || hasCode(error, 'PACKAGE_MISSING')
+      if (mayLackFiles && (plan.packages ?? []).length > 0)
+        error.message = withPlugAndPlayAdvice(error.message)
       failure = error instanceof Error ? error : new Error(String(error))
       throw error
     } finally {
