@@ -50,3 +50,52 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm test
+
+  package:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: npm ci && npm pack && mv shoal-*.tgz shoal.tgz
+      - uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: shoal.tgz
+
+  # The client runs on Windows itself, and its peer in WSL.
+  windows-client:
+    needs: package
+    runs-on: windows-2025
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - uses: actions/download-artifact@v5
+        with:
+          name: package
+      - name: Install the client
+        run: npm install --global --prefix client ./shoal.tgz
+      - uses: Vampire/setup-wsl@v6
+        with:
+          distribution: Ubuntu-24.04
+          additional-packages: npm
+      - name: Keep WSL running between steps
+        run: Start-Process wsl -ArgumentList 'sleep', 'infinity'
+      - name: Start a peer, and invite the client
+        shell: wsl-bash {0}
+        run: |
+          npm install --prefix /opt/peer node@24 ./shoal.tgz
+          export PATH="/opt/peer/node_modules/.bin:$PATH"
+          shoal up --dir /opt/peer --listen 0.0.0.0
+          (cd /opt/peer && shoal invite --address 127.0.0.1:4001 --json) > invitation.json
+      - name: Check the client
+        run: node scripts/test/check-client.ts (Get-Content -Raw invitation.json | ConvertFrom-Json).code client/node_modules/shoal

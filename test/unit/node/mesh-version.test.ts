@@ -1,9 +1,10 @@
 import { expect, test, vi } from 'vitest'
 import { ShoalError, silentLogger } from '../../../src/base/index.ts'
-import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
+import { meshVersionFor, VersionGate } from '../../../src/node/jobs/version-gate.ts'
 import { VersionMonitor, type KnownVersion } from '../../../src/node/leader/version-monitor.ts'
 import { MESH_VERSION, MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
 import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.ts'
+import { SMALLEST_PLAN } from './jobs/smallest-plan.ts'
 
 const context = { index: 1, term: 1, timeMs: 0 }
 
@@ -95,6 +96,12 @@ function gateTo(...rounds: (number | undefined)[][]): { gate: VersionGate; reque
   }
   return { gate: new VersionGate({ callLeader }), requests: () => requests }
 }
+
+test('only packages from Windows need peers that convert their paths', () => {
+  const versionFor = (root: string): number =>
+    meshVersionFor({ ...SMALLEST_PLAN, packages: [{ name: 'a', root }] })
+  expect(['/app/node_modules/a', 'C:\\app\\node_modules\\a'].map(versionFor)).toEqual([1, 7])
+})
 
 test('a client asks for the version once for all its jobs, and not at all for plans of version 1', async () => {
   const { gate, requests } = gateTo([3, 3])
