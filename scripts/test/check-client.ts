@@ -50,6 +50,7 @@ const PROJECT: Record<string, string> = {
     assert.equal(await run(0, () => texts.get(Object)), 'back label kg')
     assert.equal(await run('models/en/words.txt', async path => (await import('node:fs')).readFileSync(path, 'utf8')), 'words')
     await assert.rejects(run(0, () => assert.fail('on purpose')), ({ stack }) => /shipping\\.js:\\d+/.test(stack))`,
+  'saving.js': `export default mesh => mesh.sql('SELECT 1 AS n').saveAsTable(process.argv.at(-1))`,
   'reading.js': `
     import assert from 'node:assert/strict'
     import { join, resolve } from 'node:path'
@@ -65,6 +66,7 @@ const PROJECT: Record<string, string> = {
       assert.deepEqual(await lines('file:' + resolve('data')), ['n', '4', 'n', '1', '2'])
       assert.deepEqual(await lines('file:' + join('data', '*', 'b.csv')), ['n', '4'])
       assert.deepEqual(await mesh.sql("SELECT sum(n)::INT AS n FROM 'file:" + file + "'").collect(), [{ n: 3 }])
+      assert.deepEqual(await mesh.sql("FROM delta_scan('file:" + resolve('table') + "')").collect(), [{ n: 1 }])
       await mesh.range(1).map(n => ask(n)).saveAsTextFile(process.argv[2])
       assert.deepEqual(await lines(process.argv[2]), ['back 0'])
       const stream = mesh.newFiles('file:' + join('data', '*.csv'), { checkpoint: process.argv[2].split('/')[1] })
@@ -126,6 +128,8 @@ try {
 
   const models = join('models', '*', '*.txt')
   node('shipping.js', models)
+  shoal('run', 'saving.js', `${inMesh}/table`)
+  shoal('fs', 'get', `${inMesh}/table`, 'table')
   node('reading.js', `${inMesh}/saved`)
   shoal('submit', '--wait', '--files', models, 'submitted.js', `${inMesh}/submitted`)
   assert.equal(shoal('fs', 'cat', `${inMesh}/submitted/part-*`), 'back 1,back label kg,words\n')

@@ -83,6 +83,12 @@ export function slashedPattern(pattern: string, system: PlatformPath = path): st
   return pattern.replaceAll(SEPARATOR, '/').replaceAll(/(?<=[^/]\/|^\/\/)\/+/g, '')
 }
 
+/** As `slashedPattern`, for the path of a reader, which is local only if it begins with `file:`. */
+export function slashedSource(source: string, system: PlatformPath = path): string {
+  const scheme = /^file:\/*/i.exec(source)?.[0]
+  return scheme === undefined ? source : scheme + slashedPattern(source.slice(scheme.length), system)
+}
+
 /**
  * Makes a local path or pattern absolute, in the form `/C:/data` on Windows. Both arguments have slashes.
  * @returns undefined for a path on a network share

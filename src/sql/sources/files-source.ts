@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../base/content/bad-content.ts'
 import { unescapeGlob } from '../../base/glob.ts'
+import { slashedSource } from '../../base/machine-paths.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
@@ -205,7 +206,7 @@ async function storedTable(
       { path: shown.join(',') },
       `there is no file in ${shown.join(', ')}`,
     )
-    return await withoutColumns(unescapeGlob(paths[0] ?? ''), error)
+    return await withoutColumns(unescapeGlob(slashedSource(paths[0] ?? '')), error)
   }
   const { found, format, options } = await withoutWorkbooks(listed, named, {
     resolver,

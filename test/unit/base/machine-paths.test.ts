@@ -10,6 +10,7 @@ import {
   rootedPath,
   slashed,
   slashedPattern,
+  slashedSource,
 } from '../../../src/base/machine-paths.ts'
 
 const raw = String.raw
@@ -83,6 +84,11 @@ test.for([
   ['c:/app', '//server/share/in', undefined],
 ] as const)('on Windows in %s, %s is %s', ([cwd, path, rooted]) => {
   expect(rootedPath(cwd, path, win32)).toBe(rooted)
+})
+
+test('on Windows, only the backslashes of local sources become slashes', () => {
+  const sources = [raw`file:C:\t`, 'file:///t', raw`/in/mesh\*`].map(source => slashedSource(source, win32))
+  expect(sources).toEqual(['file:C:/t', 'file:///t', raw`/in/mesh\*`])
 })
 
 test('only Windows forbids characters in names', () => {

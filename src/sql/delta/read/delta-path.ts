@@ -1,6 +1,7 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { isPattern, unescapeGlob } from '../../../base/glob.ts'
+import { slashedSource } from '../../../base/machine-paths.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
@@ -43,7 +44,10 @@ export async function tableOrFiles(
   { version, atMs, mustBeTable = version !== undefined, invalid, signal }: TableChoice,
   resolve: () => Promise<FoundFile[]>,
 ): Promise<Snapshot | FoundFile[]> {
-  const literals = paths.filter(path => !isPattern(path)).map(unescapeGlob)
+  const literals = paths
+    .map(path => slashedSource(path))
+    .filter(path => !isPattern(path))
+    .map(unescapeGlob)
   const only = paths.length === 1 ? literals[0] : undefined
   const load = async (path: string): Promise<Snapshot> => {
     const table = path.replace(/\/+$/, '')
