@@ -66,6 +66,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       deserialize: 'captured-objects deserialize parsing-calls preload',
     },
     { program: '*' },
+    { environment: '*' },
     { syntax: '*' },
     { packages: '*' },
   ],

@@ -2,10 +2,11 @@ import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
 import { builtinReference, isStandardGlobal, isSerializedByName } from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
+import { holdsNearbyPath, pathWarnings } from './captured-paths.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
-import { inspector, type InspectedFunction } from '../function-inspector.ts'
+import { inspector, type InspectedFunction, type InspectedLocation } from '../function-inspector.ts'
 import { framePositions, locationOf } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
@@ -57,6 +58,7 @@ export class FunctionCapturer {
   readonly packages: PackageDependency[] = []
   readonly environment: EnvironmentRead[] = []
   readonly #viteFolders = new Map<string, string>()
+  readonly #warnedPaths = new Set<string>()
   readonly #graph: CaptureGraph
   readonly #cursor: CaptureCursor
   readonly #origins: CaptureOrigins
@@ -143,6 +145,8 @@ export class FunctionCapturer {
         }
         const value = this.#readVariable(variables, name)
         this.#recordEnvironment(source, name, value)
+        if (location !== undefined && this.#holdsPath(name, use, value, location.url))
+          this.#warnOfPaths(fn, location)
         const site = {
           ...user,
           capture: captures.length,
@@ -214,6 +218,21 @@ export class FunctionCapturer {
     const { place: at } = this.#cursor
     for (const name of variablesRead(source, variable, value))
       this.environment.push({ name, place: at === undefined ? '' : `${basename(at.file)}:${at.line}` })
+  }
+
+  #holdsPath(name: string, { paths }: VariableUse, value: unknown, url: string): boolean {
+    if (!isCopiedByMember(name, value)) return [[], ...paths].some(path => holdsNearbyPath(value, path, url))
+    return paths.some(
+      ([member = '', ...rest]) =>
+        member in value && holdsNearbyPath(this.#graph.read(value, member), rest, url),
+    )
+  }
+
+  #warnOfPaths(fn: Function, location: InspectedLocation): void {
+    for (const [path, warning] of pathWarnings(fn, location)) {
+      if (!this.#warnedPaths.has(path)) this.#cursor.warn(warning)
+      this.#warnedPaths.add(path)
+    }
   }
 
   #superclass(fn: Function, { superclass }: FunctionSource, captures: Capture[]): void {

@@ -25,6 +25,8 @@ export function variableAt(
   for (const member of members) {
     if (holder === process.env) return isChanged ? [] : [member]
     if (holder === globalThis && member === 'process') holder = process
+    // While a local task runs, this property is an accessor.
+    else if (holder === process && member === 'env') holder = process.env
     else if (member === 'env' || member === 'default') holder = ownMember(holder, member)
     else return []
   }
@@ -62,12 +64,25 @@ export function textsOf(nodes: readonly Node[]): string[] {
   })
 }
 
+/** The names that have had a warning, by the `envVars` of their context. */
+const warned = new WeakMap<object, Set<string>>()
+
 /** Warns about variables that are set in the program but not sent to tasks. TZ is always sent. */
 export function environmentWarnings(reads: readonly EnvironmentRead[], envVars: object = {}): string[] {
   return reads
     .filter(({ name }) => name !== 'TZ' && Object.hasOwn(process.env, name) && !Object.hasOwn(envVars, name))
-    .map(
-      ({ name, place }) =>
-        `${place === '' ? '' : `${place}: `}process.env.${name} is set in the program, but is not sent to tasks; name it in runtimeEnv.envVars`,
-    )
+    .map(({ name, place }) => {
+      getOrInsert(warned, envVars, () => new Set()).add(name)
+      return `${place === '' ? '' : `${place}: `}process.env.${name} is set in the program, but is not sent to tasks; name it in runtimeEnv.envVars`
+    })
+}
+
+/** The same for the unvalidated `VariableRead`s that tasks have reported, unless a name has had its warning. */
+export function taskReadWarnings(reads: unknown, envVars: object): string[] {
+  return (Array.isArray(reads) ? reads : []).flatMap((read: unknown) => {
+    const [name, reader]: unknown[] = Array.isArray(read) ? read : []
+    if (typeof name !== 'string' || warned.get(envVars)?.has(name) === true) return []
+    const place = typeof reader === 'string' && reader !== '' ? `package ${reader}` : 'in a task'
+    return environmentWarnings([{ name, place }], envVars)
+  })
 }

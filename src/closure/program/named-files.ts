@@ -7,14 +7,16 @@ import type { OwnModule } from './own-modules.ts'
 const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 /** Files of environment variables hold secrets. */
-const ENVIRONMENT_FILE = /(^|\.)env(\.|$)/
+export function isEnvironmentFile(file: string): boolean {
+  return /(^|\.)env(\.|$)/.test(basename(file))
+}
 
 /** The data files that a module names relative to its own folder, and warnings about those that are too large to send. */
 export function namedFiles(module: OwnModule): { files: string[]; warnings: string[] } {
   const files: string[] = []
   const warnings: string[] = []
   for (const file of module.syntax.files.map(path => resolve(dirname(module.file), path))) {
-    const bytes = ENVIRONMENT_FILE.test(basename(file)) ? undefined : sizeOf(file)
+    const bytes = isEnvironmentFile(file) ? undefined : sizeOf(file)
     if (bytes === undefined) continue
     if (bytes <= DATA_FILE_BYTES_MAX) files.push(file)
     else

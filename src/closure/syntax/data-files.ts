@@ -24,7 +24,23 @@ export function dataFileIn(node: AnyNode): string | undefined {
   return isFolder(node.expressions[0]!) ? `.${node.quasis[1]?.value.cooked ?? ''}` : undefined
 }
 
-function stringOf(node: AnyNode): string | undefined {
+/** The names through which a module learns its own location. */
+export const MODULE_PATH = /^(import\.meta|__vite_ssr_import_meta__|__dirname|__filename)$/
+
+/** Recognizes the module's own folder or file. @param members The properties that are read from the node's value. */
+export function ownPathIn(
+  node: AnyNode,
+  members: readonly string[],
+): { name: string; isFolder: boolean } | undefined {
+  const name = [
+    isImportMeta(node) ? 'import.meta' : node.type === 'Identifier' ? node.name : '',
+    ...members,
+  ].join('.')
+  if (!/^(__(dir|file)name|import\.meta\.(dirname|filename|url))$/.test(name)) return undefined
+  return { name, isFolder: name.endsWith('dirname') }
+}
+
+export function stringOf(node: AnyNode): string | undefined {
   return node.type === 'Literal' && typeof node.value === 'string' ? node.value : undefined
 }
 
@@ -33,10 +49,11 @@ function isFolder(node: AnyNode): boolean {
 }
 
 function isMeta(node: AnyNode, member: string): boolean {
-  if (node.type !== 'MemberExpression' || memberName(node) !== member) return false
-  const { object } = node
+  return node.type === 'MemberExpression' && memberName(node) === member && isImportMeta(node.object)
+}
+
+function isImportMeta(node: AnyNode): boolean {
   return (
-    object.type === 'MetaProperty' ||
-    (object.type === 'Identifier' && object.name === '__vite_ssr_import_meta__')
+    node.type === 'MetaProperty' || (node.type === 'Identifier' && node.name === '__vite_ssr_import_meta__')
   )
 }

@@ -127,7 +127,9 @@ export class DatasetContext {
     } = options
     this.#namedPartitions = options.defaultPartitions
     const onWarning = unlessMuted(options.onWarning ?? emitWarning)
+    const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
     this.#variables = new SharedVariables({
+      envVars: runtimeEnv.envVars,
       onWarning,
       globals,
       drop: (ref, generation, isDestroyed) => runner.dropBroadcast?.(ref, generation, isDestroyed),
@@ -146,7 +148,7 @@ export class DatasetContext {
       classes,
       capture: {
         classes: classes.ids,
-        runtimeEnv: checkedRuntimeEnv(options.runtimeEnv),
+        runtimeEnv,
         ...(maxClosureBytes !== undefined && { maxBytes: maxClosureBytes }),
         ...(globals !== undefined && { globals }),
       },

@@ -14,6 +14,7 @@ import { resultPartitions } from '../lineage/requester.ts'
 import { shuffleOwners } from '../lineage/shuffle-owners.ts'
 import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
+import { VARIABLES_READ_ID } from '../shared/task-warnings.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropTracker } from './drop-tracker.ts'
 import { explainLostPart } from './stored-parts.ts'
@@ -207,11 +208,16 @@ export class JobGroups implements JobRunner {
       }
       const partials = omitsLineage(plan) ? this.#runOmitting(plan, job) : this.#runGranted(plan, job)
       for await (const partial of partials) {
-        if (options.isHelper !== true) updates.take(partial.partition, partial.updates)
+        if (options.isHelper === true) this.#variables.helperUpdates(partial.updates)
+        else updates.take(partial.partition, partial.updates)
         yield partial
       }
     } catch (error) {
       if (write !== undefined) write.lastQuery = undefined
+      if (error instanceof ShoalError) {
+        this.#variables.noteVariablesRead(error.details[VARIABLES_READ_ID])
+        delete error.details[VARIABLES_READ_ID]
+      }
       throw this.#files.explainFailure(error)
     } finally {
       this.#running.delete(stop)

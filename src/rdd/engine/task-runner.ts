@@ -1,9 +1,11 @@
 import { crc32 } from 'node:zlib'
-import { deserializeClosure, type DeserializeContext } from '../../closure/index.ts'
+import { getOrInsert } from '../../base/maps.ts'
+import { deserializeClosure, JobReads, type DeserializeContext } from '../../closure/index.ts'
 import { declareClass, isDeclared, useClasses, writeForOlderReaders } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { sessionOf, type TaskInput, type TaskOutcome, type TaskPorts } from '../plan/task.ts'
 import type { CallTimes } from '../shared/call-times.ts'
+import { VARIABLES_READ_ID } from '../shared/task-warnings.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
 import { CallTracker } from '../task/call-tracker.ts'
 import { ENGINE } from '../task/config.ts'
@@ -22,6 +24,8 @@ export interface TaskRunnerOptions {
   deserialize?: (closure: Uint8Array, context: DeserializeContext) => Function
   /** Computes the SQL fragments of plans. @default none: their tasks fail */
   fragmentSource?: FragmentSource | undefined
+  /** The tasks run in the program's own thread. @default false */
+  isLocal?: boolean
 }
 
 type Job = Omit<JobCode, 'plan' | 'names' | 'uses'> & {
@@ -47,6 +51,8 @@ export class TaskRunner {
   readonly #names = new CodeNames()
   readonly #setups = new SetupCache()
   readonly #modules = new Map<string, Promise<LoadedModules | undefined>>()
+  readonly #reads = new Map<string, JobReads>()
+  readonly #isLocal: boolean
   /** The job for which the module variables were last set. */
   #refreshed: string | undefined
   readonly #number = runners++
@@ -54,10 +60,23 @@ export class TaskRunner {
   constructor(options: TaskRunnerOptions = {}) {
     this.#deserialize = options.deserialize ?? deserializeClosure
     this.#fragmentSource = options.fragmentSource
+    this.#isLocal = options.isLocal ?? false
   }
 
   /** Runs one attempt. Never rejects: failures are part of the outcome. */
   async runTask(jobKey: string, plan: Plan, input: TaskInput, ports: TaskPorts): Promise<TaskOutcome> {
+    // Capture has found the environment variables that the program's own functions read.
+    if ((plan.packages ?? plan.modules ?? plan.runtimeEnv?.bundle) === undefined)
+      return await this.#run(jobKey, plan, input, ports)
+    const reads = getOrInsert(this.#reads, jobKey, () => new JobReads(plan, this.#isLocal))
+    const outcome = await reads.watch(() => this.#run(jobKey, plan, input, ports))
+    // A missing variable may be why it failed.
+    if (outcome.type === 'failed' && plan.values === undefined && reads.all().length > 0)
+      outcome.error.details = { ...outcome.error.details, [VARIABLES_READ_ID]: reads.all() }
+    return outcome
+  }
+
+  async #run(jobKey: string, plan: Plan, input: TaskInput, ports: TaskPorts): Promise<TaskOutcome> {
     let job: Job
     let modules: LoadedModules | undefined
     try {
@@ -97,7 +116,7 @@ export class TaskRunner {
     })
     try {
       const outcome = await new TaskRun(context, functions, this.#fragmentSource).run()
-      return withUpdates(outcome, shared.updates(callTimesOf(context)))
+      return withUpdates(outcome, shared.updates(callTimesOf(context), this.#reads.get(jobKey)))
     } catch (error) {
       return { ...failedOutcome(error, input, plan, await context.failedLine()), ...context.callTotals }
     } finally {
@@ -116,6 +135,7 @@ export class TaskRunner {
     this.#jobs.get(jobKey)?.setups?.end()
     this.#jobs.delete(jobKey)
     this.#modules.delete(jobKey)
+    this.#reads.delete(jobKey)
   }
 
   /** Disposes of the cached setup results. */

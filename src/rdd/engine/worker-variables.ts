@@ -5,7 +5,7 @@ import {
   type AccumulatorKind,
   type AccumulatorUpdates,
 } from '../shared/accumulator.ts'
-import { recordCaptured, type SharedPort, type ShippedHandle } from '../../closure/index.ts'
+import { recordCaptured, type JobReads, type SharedPort, type ShippedHandle } from '../../closure/index.ts'
 import { takeUndeclared } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { CALL_TIMES_ID, type CallTimes } from '../shared/call-times.ts'
@@ -16,6 +16,7 @@ import {
   ENCODING_WARNINGS_ID,
   TaskWarnings,
   UNDECLARED_ID,
+  VARIABLES_READ_ID,
   WARNINGS_ID,
 } from '../shared/task-warnings.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
@@ -54,7 +55,7 @@ export class WorkerVariables implements SharedPort {
   }
 
   /** Encodes the attempt's updates, if any. @throws VALUE_REFUSED if they are too large */
-  updates(calls?: CallTimes): Uint8Array | undefined {
+  updates(calls?: CallTimes, reads?: JobReads): Uint8Array | undefined {
     const updates: AccumulatorUpdates = []
     for (const [id, share] of this.#shares) if (share.begun) updates.push([id, share.take()])
     if (!this.notices.isEmpty) {
@@ -70,6 +71,8 @@ export class WorkerVariables implements SharedPort {
     const undeclared = takeUndeclared()
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     if (calls !== undefined && this.#hasRequester) updates.push([CALL_TIMES_ID, calls])
+    const variables = reads?.takeNew() ?? []
+    if (variables.length > 0 && this.#hasRequester) updates.push([VARIABLES_READ_ID, variables])
     return updates.length === 0 ? undefined : encodeUpdates(updates)
   }
 

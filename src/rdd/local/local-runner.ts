@@ -69,7 +69,7 @@ export class LocalRunner implements JobRunner {
   }
 
   constructor(options: LocalRunnerOptions = {}, fragmentSource?: FragmentSource) {
-    this.#engine = new TaskRunner({ fragmentSource })
+    this.#engine = new TaskRunner({ fragmentSource, isLocal: true })
     this.#files = options.files ?? new LocalFiles()
     this.#envVars = checkedRuntimeEnv(options.runtimeEnv).envVars
     this.#memoryLimitBytes = options.memoryLimitBytes ?? MEMORY_LIMIT_BYTES

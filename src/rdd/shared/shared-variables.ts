@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
 import { setBounded } from '../../base/maps.ts'
-import { PLAIN_VALUE } from '../../closure/index.ts'
+import { PLAIN_VALUE, taskReadWarnings } from '../../closure/index.ts'
 import {
   Accumulator,
   decodeUpdates,
@@ -19,6 +19,7 @@ import {
   ENCODING_WARNINGS_ID,
   TaskWarnings,
   UNDECLARED_ID,
+  VARIABLES_READ_ID,
   WARNINGS_ID,
 } from './task-warnings.ts'
 import { decodeValue, encodeShared } from './shared-codec.ts'
@@ -59,18 +60,25 @@ export class SharedVariables implements SharedAtRequester {
   readonly #encodingWarnings = new EncodingWarnings()
   readonly #warnings = new TaskWarnings()
   readonly #undeclared = new Set<string>()
+  readonly #variableWarnings: string[] = []
+  readonly #envVars: object
   readonly #mapWatchers = new Set<(updates: Uint8Array) => void>()
   readonly #onWarning: (text: string) => void
   /** An error from a user's `merge`, which the next `settle` throws. */
   #failure: { error: unknown } | undefined
   #seq = 0
 
-  /** @param options.onWarning Receives the formatted warnings of a job's tasks when it ends. */
+  /**
+   * @param options.onWarning Receives the formatted warnings of a job's tasks when it ends.
+   * @param options.envVars The environment variables that the context sends.
+   */
   constructor(options: {
     globals?: object | undefined
     drop: DropBroadcast
     onWarning?: (text: string) => void
+    envVars?: object
   }) {
+    this.#envVars = options.envVars ?? {}
     this.#globals = options.globals
     this.#drop = options.drop
     this.#onWarning = options.onWarning ?? (() => {})
@@ -179,6 +187,7 @@ export class SharedVariables implements SharedAtRequester {
     for (const merge of this.#mapTotals.values()) merge.flush()
     if (!this.#encodingWarnings.isEmpty) this.#onWarning(describeUndecodable(this.#encodingWarnings.take()))
     for (const [, text] of this.#warnings.take()) this.#onWarning(text)
+    for (const text of this.#variableWarnings.splice(0)) this.#onWarning(text)
     const failure = this.#failure
     this.#failure = undefined
     if (failure !== undefined) throw failure.error
@@ -192,6 +201,17 @@ export class SharedVariables implements SharedAtRequester {
     }
   }
 
+  /** Takes note of the environment variables that a task has read. `settle` warns of those that were not sent. */
+  noteVariablesRead(reads: unknown): void {
+    this.#variableWarnings.push(...taskReadWarnings(reads, this.#envVars))
+  }
+
+  /** A helper job adds nothing to accumulators, but it may fill a cache, so that no later task repeats its reads. */
+  helperUpdates(updates: Uint8Array | undefined): void {
+    for (const [id, share] of updates === undefined ? [] : decodeUpdates(updates))
+      if (id === VARIABLES_READ_ID) this.noteVariablesRead(share)
+  }
+
   #mergeTotals(updates: AccumulatorUpdates): void {
     for (const [id, share] of updates) this.#accumulators.get(id)?.merge(share)
   }
@@ -200,6 +220,7 @@ export class SharedVariables implements SharedAtRequester {
     for (const [id, share] of updates) {
       if (id === ENCODING_WARNINGS_ID) this.#encodingWarnings.merge(share)
       else if (id === WARNINGS_ID) this.#warnings.merge(share)
+      else if (id === VARIABLES_READ_ID) this.noteVariablesRead(share)
       else if (id === UNDECLARED_ID && Array.isArray(share)) this.warnOfUndeclared(share.map(String))
     }
   }

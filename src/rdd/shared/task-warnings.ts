@@ -9,6 +9,9 @@ export const UNDECLARED_ID = 'undeclared'
 /** The id under which a task sends its warnings, as pairs [topic, text]. */
 export const WARNINGS_ID = 'warnings'
 
+/** The id under which a task names the environment variables that it has read. A failed task uses this key of its error's details. */
+export const VARIABLES_READ_ID = 'variablesRead'
+
 /** How many lines of each file were not in the encoding that they were read in. */
 export type UndecodableLines = Record<string, number>
 

@@ -6,6 +6,7 @@ import type * as CopyStreams from 'pg-copy-streams'
 import type { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import { raceAbort, untilAborted, withDeadline, withExactDeadline } from '../../base/time/deadline.ts'
+import { unwatched } from '../../closure/index.ts'
 import type { Address } from './address.ts'
 import { CONNECTOR } from './config.ts'
 import { driverFailure, postgresFailed } from './failures.ts'
@@ -27,7 +28,7 @@ const require = createRequire(import.meta.url)
 /** @throws PACKAGE_MISSING */
 function loadDriver(): { pg: typeof Pg; copy: typeof CopyStreams } {
   try {
-    return { pg: require('pg'), copy: require('pg-copy-streams') }
+    return unwatched(() => ({ pg: require('pg'), copy: require('pg-copy-streams') }))
   } catch (cause) {
     throw new ShoalError(
       'PACKAGE_MISSING',
@@ -72,15 +73,18 @@ export class Connection implements AsyncDisposable {
     this.target = target
     this.signal = signal
     this.#copy = copy
-    this.#client = new pg.Client({
-      ...address.login(),
-      port: address.port,
-      ssl,
-      keepAlive: true,
-      keepAliveInitialDelayMillis: CONNECTOR.keepAliveMs,
-      // The program may have changed the parsers of its own copy of pg.
-      types: { getTypeParser: () => String },
-    })
+    this.#client = unwatched(
+      () =>
+        new pg.Client({
+          ...address.login(),
+          port: address.port,
+          ssl,
+          keepAlive: true,
+          keepAliveInitialDelayMillis: CONNECTOR.keepAliveMs,
+          // The program may have changed the parsers of its own copy of pg.
+          types: { getTypeParser: () => String },
+        }),
+    )
     this.#client.on('error', error => (this.#lost ??= error))
     this.#client.connection.on('backendKeyData', key => (this.#cancelKey = key))
   }
@@ -91,7 +95,10 @@ export class Connection implements AsyncDisposable {
     const attempt = async (ssl: Pg.ClientConfig['ssl']): Promise<Connection> => {
       const connection = new Connection(address, target, signal, ssl)
       try {
-        await raceAbort(connection.#client.connect(), deadline)
+        await raceAbort(
+          unwatched(() => connection.#client.connect()),
+          deadline,
+        )
       } catch (error) {
         connection.#client.connection.stream.destroy()
         const lacksTls = error instanceof Error && error.message.includes('does not support SSL')

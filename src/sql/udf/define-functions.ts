@@ -1,5 +1,6 @@
 import type { DuckDBType } from '@duckdb/node-api'
 import { invariant } from '../../base/errors.ts'
+import { watchedCallback } from '../../closure/index.ts'
 import { jsonText } from '../../rdd/io/formats/json-text.ts'
 import { Mismatch, writerOf } from '../../rdd/io/formats/parquet/writer/column-writers.ts'
 import { abbreviate, failedWith } from '../../rdd/task/failed-element.ts'
@@ -156,7 +157,7 @@ function vectorFunction(
     fillVector({ api, strings, vector: output, picks: repeats?.picks }, returns, [...leaves])
     profile.ms += performance.now() - startMs
   }
-  return { type: duckType(duckdb, returns), call }
+  return { type: duckType(duckdb, returns), call: watchedCallback(call) }
 }
 
 /** Whether a function cannot get values of this type in the form that rows have. */

@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache'
 import { getOrInsert } from '../../../base/maps.ts'
 import { raceAbort, type AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { unwatched } from '../../../closure/index.ts'
 import type { S3Access } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
 import {
@@ -31,7 +32,7 @@ let located: { variables: string; place: Promise<S3Access> } | undefined
 /** @throws PACKAGE_MISSING */
 function loadSdk(): typeof Sdk {
   try {
-    return require('@aws-sdk/client-s3') as typeof Sdk
+    return unwatched(() => require('@aws-sdk/client-s3') as typeof Sdk)
   } catch (cause) {
     throw new ShoalError(
       'PACKAGE_MISSING',
@@ -88,7 +89,7 @@ export class S3Client {
   /** With the settings and credentials of this process. @throws PACKAGE_MISSING, CONFIG_INVALID */
   static async own(): Promise<S3Client> {
     const variables = awsVariables()
-    if (located?.variables !== variables) located = { variables, place: locate() }
+    if (located?.variables !== variables) located = { variables, place: unwatched(locate) }
     return S3Client.of(await located.place)
   }
 
@@ -110,7 +111,10 @@ export class S3Client {
     const credentials = await this.#credentials(path, abortSignal)
     const s3 = credentials === 'anonymous' ? (this.#anonymous ??= this.#connect(credentials)) : this.#signer()
     try {
-      return await raceAbort(send(s3, { abortSignal }), abortSignal)
+      return await raceAbort(
+        unwatched(() => send(s3, { abortSignal })),
+        abortSignal,
+      )
     } catch (error) {
       throw this.#failure(path, error, credentials)
     }
@@ -125,7 +129,10 @@ export class S3Client {
     if (performance.now() < this.#anonymousUntilMs) return 'anonymous'
     const { config } = this.#signer()
     try {
-      const { accessKeyId, secretAccessKey, sessionToken } = await raceAbort(config.credentials(), signal)
+      const { accessKeyId, secretAccessKey, sessionToken } = await raceAbort(
+        unwatched(() => config.credentials()),
+        signal,
+      )
       return { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
@@ -138,7 +145,7 @@ export class S3Client {
 
   #connect(credentials: S3Access['credentials']): Sdk.S3 {
     const { endpoint, region } = this.place
-    return new (loadSdk().S3)({
+    const config: Sdk.S3ClientConfig = {
       region,
       // Other servers rarely have a host name for each bucket.
       ...(endpoint !== undefined && { endpoint, forcePathStyle: !/\.amazonaws\.com\b/.test(endpoint) }),
@@ -155,7 +162,8 @@ export class S3Client {
             signer: { sign: async request => request },
           }
         : credentials !== undefined && { credentials: { ...credentials } }),
-    })
+    }
+    return unwatched(() => new (loadSdk().S3)(config))
   }
 
   #failure(path: string, error: unknown, credentials: NonNullable<S3Access['credentials']>): Error {

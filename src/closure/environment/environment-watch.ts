@@ -1,0 +1,131 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { inspect } from 'node:util'
+import { getOrInsert } from '../../base/maps.ts'
+
+/**
+ * Observes how a task uses `process.env`. In the task's asynchronous context, `process.env` is a proxy that forwards
+ * everything to the real object. All other code of the process, such as the program around a local task, gets the
+ * real one.
+ */
+
+export interface EnvironmentObserver {
+  onRead(name: string): void
+  /** The code has asked only whether the variable exists. */
+  onTest(name: string): void
+  onAssigned(name: string): void
+  onListed(names: readonly string[]): void
+}
+
+const scope = new AsyncLocalStorage<{ observer: EnvironmentObserver | undefined } | undefined>()
+const views = new WeakMap<object, object>()
+const originals = new WeakMap<object, object>()
+let watches = 0
+let restores: (() => void)[] = []
+
+/** Runs a task, and reports its uses of `process.env` until it settles. */
+export async function watchEnvironment<T>(observer: EnvironmentObserver, task: () => Promise<T>): Promise<T> {
+  const watch: { observer: EnvironmentObserver | undefined } = { observer }
+  if (watches++ === 0)
+    restores = [intercept(process, 'env', viewOf), intercept(globalThis, 'structuredClone', cloneOfViews)]
+  try {
+    return await scope.run(watch, task)
+  } finally {
+    // Timers and sockets that the task has created keep its context.
+    watch.observer = undefined
+    if (--watches === 0) for (const restore of restores) restore()
+  }
+}
+
+/** Runs code that Shoal calls for itself within a task, such as a client whose settings come with the plan. */
+export function unwatched<T>(act: () => T): T {
+  return scope.run(undefined, act)
+}
+
+/** Binds a callback to the running task, for native code that calls it without the asynchronous context. */
+export function watchedCallback<Args extends unknown[]>(
+  callback: (...args: Args) => void,
+): (...args: Args) => void {
+  const watch = scope.getStore()
+  return watch === undefined ? callback : (...args) => scope.run(watch, callback, ...args)
+}
+
+function observer(): EnvironmentObserver | undefined {
+  return scope.getStore()?.observer
+}
+
+/** Gives tasks a substitute for the value of a property. @returns A function that undoes this. */
+function intercept(holder: object, key: string, substitute: (original: object) => object): () => void {
+  const attributes = {
+    configurable: true,
+    enumerable: Object.prototype.propertyIsEnumerable.call(holder, key),
+  }
+  let value: object = Reflect.get(holder, key)
+  const get = (): object =>
+    observer() === undefined || Object(value) !== value ? value : getOrInsert(views, value, makeView)
+  const makeView = (): object => {
+    const view = substitute(value)
+    originals.set(view, value)
+    return view
+  }
+  const set = (given: object): void => {
+    value = originals.get(given) ?? given
+  }
+  Reflect.defineProperty(holder, key, { ...attributes, get, set })
+  return () => {
+    if (Object.getOwnPropertyDescriptor(holder, key)?.get === get)
+      Reflect.defineProperty(holder, key, { ...attributes, writable: true, value })
+  }
+}
+
+/** A proxy cannot be cloned, but `process.env` can. */
+function cloneOfViews(clone: object): object {
+  return new Proxy(clone, {
+    apply: (target, self, args) =>
+      Reflect.apply(
+        Object(target),
+        self,
+        args.map(each => originals.get(each) ?? each),
+      ),
+  })
+}
+
+function viewOf(env: object): object {
+  const report = (use: 'onRead' | 'onTest' | 'onAssigned', key: string | symbol): void => {
+    if (typeof key === 'string') observer()?.[use](key)
+  }
+  // V8 checks each result of a trap against the target. With `env` as the target, that would search the environment twice.
+  const target = { [inspect.custom]: () => env }
+  return new Proxy(target, {
+    get(_, key) {
+      report('onRead', key)
+      return Reflect.get(env, key)
+    },
+    has(_, key) {
+      report('onTest', key)
+      return Reflect.has(env, key)
+    },
+    getOwnPropertyDescriptor(_, key) {
+      report('onTest', key)
+      return Reflect.getOwnPropertyDescriptor(env, key)
+    },
+    set(view, key, value, receiver) {
+      // An object that inherits from `process.env` gets a property of its own.
+      if (originals.get(receiver) !== env) return Reflect.set(view, key, value, receiver)
+      report('onAssigned', key)
+      return Reflect.set(env, key, value)
+    },
+    defineProperty(_, key, descriptor) {
+      report('onAssigned', key)
+      return Reflect.defineProperty(env, key, descriptor)
+    },
+    deleteProperty: (_, key) => Reflect.deleteProperty(env, key),
+    getPrototypeOf: () => Reflect.getPrototypeOf(env),
+    // As the real object does.
+    preventExtensions: () => false,
+    ownKeys() {
+      const keys = Reflect.ownKeys(env)
+      observer()?.onListed(keys.filter(key => typeof key === 'string'))
+      return keys
+    },
+  })
+}

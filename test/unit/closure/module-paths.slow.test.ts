@@ -1,0 +1,63 @@
+import { afterAll, expect, test } from 'vitest'
+import { createLocal, type LocalOptions } from '../../../src/index.ts'
+import { PackageFolder } from '../../support/closure/package-folder.ts'
+
+/** Warnings about files that a function names by its module's location. */
+
+const project = new PackageFolder()
+afterAll(() => project[Symbol.dispose]())
+project.write('stop.txt', 'the')
+project.write('paths.mjs', `export const DIR = import.meta.dirname`)
+
+const HEADS = {
+  cjs: `const { existsSync } = require('node:fs'), path = require('node:path')\n`,
+  mjs: `import { existsSync } from 'node:fs'\nimport path from 'node:path'\n`,
+}
+let programs = 0
+
+async function warningsOf(
+  format: keyof typeof HEADS,
+  text: string,
+  options: LocalOptions = {},
+): Promise<string[]> {
+  const exported = format === 'cjs' ? 'exports.f = f' : 'export { f }'
+  const file = `program${programs++}.${format}`
+  const { f } = await project.program<{ f: () => unknown }>(file, `${HEADS[format]}${text}\n${exported}`)
+  const warnings: string[] = []
+  await using mesh = createLocal({ ...options, onWarning: warning => warnings.push(warning) })
+  await mesh.range(1).map(f).collect()
+  return warnings
+}
+
+test.each<[keyof typeof HEADS, string]>([
+  ['cjs', `const f = () => { const file = path.join(__dirname, 'stop.txt'); return existsSync(file) }`],
+  ['cjs', 'const f = () => existsSync(`${path.dirname(__filename)}/stop.txt`)'],
+  ['cjs', `const FILE = __dirname + '/stop.txt', f = () => existsSync(FILE)`],
+  ['cjs', `const files = { stop: path.resolve(__dirname, 'stop.txt') }, f = () => existsSync(files.stop)`],
+  [
+    'cjs',
+    `function make() { const file = path.join(__dirname, 'stop.txt'); return () => existsSync(file) }\nconst f = make()`,
+  ],
+  ['mjs', `const FILE = new URL('./stop.txt', import.meta.url), f = () => existsSync(FILE)`],
+  ['mjs', `const { dirname } = import.meta, f = () => existsSync(path.join(dirname, 'stop.txt'))`],
+  ['mjs', `import { DIR } from './paths.mjs'\nconst f = () => existsSync(path.join(DIR, 'stop.txt'))`],
+  [
+    'mjs',
+    `import * as paths from './paths.mjs'\nconst f = () => existsSync(path.join(paths.DIR, 'stop.txt'))`,
+  ],
+])('a copied function warns of a path beside its module: %s %s', async (format, text) => {
+  expect(await warningsOf(format, text)).toEqual([
+    expect.stringMatching(
+      /^map\(\): .*stop\.txt, built from \S+, is on the program's machine.*runtimeEnv\.files/,
+    ),
+  ])
+})
+
+test.each([
+  `const f = () => [path.basename(__filename), { source: __filename }, __dirname.length]`,
+  `const text = require('node:fs').readFileSync(path.join(__dirname, 'stop.txt'), 'utf8'), f = () => text`,
+  `const SHARED = ${JSON.stringify(project.directory)}, f = () => existsSync(SHARED)`,
+  `const DATA = '/mnt/data' || __dirname, f = () => existsSync(DATA)`,
+])('no file beside the module is used: %s', async text => {
+  expect(await warningsOf('cjs', text)).toEqual([])
+})
