@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { getOrInsert } from '../../base/maps.ts'
+import { RecentValues } from './recent-values.ts'
 
 /**
  * Observes how a task uses `process.env`. In the task's asynchronous context, `process.env` is a proxy that forwards
@@ -8,6 +9,7 @@ import { getOrInsert } from '../../base/maps.ts'
  * real one.
  */
 
+/** The proxy's traps call `onRead` and `onTest` directly, so that the reader is at a fixed depth of the stack. */
 export interface EnvironmentObserver {
   onRead(name: string): void
   /** The code has asked only whether the variable exists. */
@@ -19,12 +21,14 @@ export interface EnvironmentObserver {
 const scope = new AsyncLocalStorage<{ observer: EnvironmentObserver | undefined } | undefined>()
 const views = new WeakMap<object, object>()
 const originals = new WeakMap<object, object>()
+const recent = new RecentValues()
 let watches = 0
 let restores: (() => void)[] = []
 
 /** Runs a task, and reports its uses of `process.env` until it settles. */
 export async function watchEnvironment<T>(observer: EnvironmentObserver, task: () => Promise<T>): Promise<T> {
   const watch: { observer: EnvironmentObserver | undefined } = { observer }
+  recent.forget()
   if (watches++ === 0)
     restores = [intercept(process, 'env', viewOf), intercept(globalThis, 'structuredClone', cloneOfViews)]
   try {
@@ -89,36 +93,43 @@ function cloneOfViews(clone: object): object {
   })
 }
 
+function onAssigned(key: string | symbol): void {
+  recent.forget()
+  if (typeof key === 'string') observer()?.onAssigned(key)
+}
+
 function viewOf(env: object): object {
-  const report = (use: 'onRead' | 'onTest' | 'onAssigned', key: string | symbol): void => {
-    if (typeof key === 'string') observer()?.[use](key)
-  }
   // V8 checks each result of a trap against the target. With `env` as the target, that would search the environment twice.
   const target = { [inspect.custom]: () => env }
   return new Proxy(target, {
     get(_, key) {
-      report('onRead', key)
-      return Reflect.get(env, key)
+      const watcher = observer()
+      if (watcher === undefined || typeof key !== 'string') return Reflect.get(env, key)
+      watcher.onRead(key)
+      return recent.get(env, key)
     },
     has(_, key) {
-      report('onTest', key)
+      if (typeof key === 'string') observer()?.onTest(key)
       return Reflect.has(env, key)
     },
     getOwnPropertyDescriptor(_, key) {
-      report('onTest', key)
+      if (typeof key === 'string') observer()?.onTest(key)
       return Reflect.getOwnPropertyDescriptor(env, key)
     },
     set(view, key, value, receiver) {
       // An object that inherits from `process.env` gets a property of its own.
       if (originals.get(receiver) !== env) return Reflect.set(view, key, value, receiver)
-      report('onAssigned', key)
+      onAssigned(key)
       return Reflect.set(env, key, value)
     },
     defineProperty(_, key, descriptor) {
-      report('onAssigned', key)
+      onAssigned(key)
       return Reflect.defineProperty(env, key, descriptor)
     },
-    deleteProperty: (_, key) => Reflect.deleteProperty(env, key),
+    deleteProperty(_, key) {
+      recent.forget()
+      return Reflect.deleteProperty(env, key)
+    },
     getPrototypeOf: () => Reflect.getPrototypeOf(env),
     // As the real object does.
     preventExtensions: () => false,

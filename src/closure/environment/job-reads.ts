@@ -22,8 +22,8 @@ interface JobCode {
 const NAMES_MAX = 500
 const NAME_CHARS_MAX = 200
 const FRAMES_MAX = 30
-/** `readerOnStack`, `#record`, its caller, and two in the proxy of `process.env`. */
-const OWN_FRAMES = 5
+/** `readerOnStack`, `#record`, its caller, and the trap of the proxy of `process.env`. */
+const OWN_FRAMES = 4
 const JOBS_REMEMBERED_MAX = 200
 
 /** What packages read while they loaded. That happens once in a thread, but affects all of its later jobs. */

@@ -22,8 +22,8 @@ interface PackageFile {
 
 /** By the folder of a package: its loaded files and those of its dependencies, and the answers so far. */
 const packages = new Map<string, { files: PackageFile[]; isRead: Map<string, boolean> }>()
-/** Undefined for a file that does not mention the environment. */
-const files = new Map<string, PackageFile | undefined>()
+/** Empty for a file that does not mention the environment. */
+const files = new Map<string, PackageFile[]>()
 const require = createRequire(import.meta.url)
 
 /** The variables of this process that a package or one of its dependencies has read while loading. */
@@ -32,8 +32,7 @@ export function readWhileLoading(root: string): string[] {
   if (known.files.length === 0) return []
   const isRead = (name: string): boolean =>
     !isExemptVariable(name) &&
-    // Only a file that contains the name is worth parsing.
-    known.files.some(file => file.text.includes(name) && (file.names ??= namesIn(file.text)).has(name))
+    known.files.some(file => hasWord(file.text, name) && (file.names ??= namesIn(file.text)).has(name))
   return Object.keys(process.env).filter(name => getOrInsert(known.isRead, name, () => isRead(name)))
 }
 
@@ -53,7 +52,7 @@ function filesOf(root: string): PackageFile[] {
   })
   return [...loaded]
     .filter(file => /\.[cm]?js$/.test(file) && roots.has(packagesOf(file).at(-1)?.root ?? ''))
-    .flatMap(file => getOrInsert(files, file, () => fileAt(file)) ?? [])
+    .flatMap(file => getOrInsert(files, file, () => fileAt(file)))
 }
 
 function dependencyNames(root: string): string[] {
@@ -62,9 +61,14 @@ function dependencyNames(root: string): string[] {
   return orUndefined(read) ?? []
 }
 
-function fileAt(file: string): PackageFile | undefined {
-  const bytes = orUndefined(() => readFileSync(file))
-  return bytes?.includes('process') === true && bytes.includes('env') ? { text: bytes.toString() } : undefined
+function fileAt(file: string): PackageFile[] {
+  const text = orUndefined(() => readFileSync(file, 'utf8')) ?? ''
+  return text.includes('process') && /\benv\b/.test(text) ? [{ text }] : []
+}
+
+/** Only a file that contains the name is worth parsing. */
+function hasWord(text: string, name: string): boolean {
+  return text.includes(name) && new RegExp(`\\b${name.replaceAll(/\W/g, '.')}\\b`).test(text)
 }
 
 function namesIn(text: string): Set<string> {

@@ -9,6 +9,7 @@ export function installReadingPackages(project: PackageFolder): void {
       'index.js': `const { lookup } = require('lookup')
         let cached
         exports.get = name => lookup(process.env, name) ?? 'default'
+        exports.direct = name => process.env[name]
         exports.has = name => name in process.env
         exports.once = () => (cached ??= process.env.LAZY ?? 'default')
         exports.need = name => { if (!process.env[name]) throw new Error('no key'); return 1 }

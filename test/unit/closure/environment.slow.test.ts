@@ -21,7 +21,7 @@ let programs = 0
 async function run(body: string, options: LocalOptions = {}) {
   const { f } = await project.program<{ f: () => unknown }>(
     `program${programs++}.mjs`,
-    `import { get, has } from 'settings'\nimport { rates } from 'eager'\nexport const f = async () => ${body}`,
+    `import { direct, get, has } from 'settings'\nimport { rates } from 'eager'\nexport const f = async () => ${body}`,
   )
   const warnings: string[] = []
   await using mesh = createLocal({ ...options, onWarning: text => warnings.push(text) })
@@ -33,7 +33,7 @@ async function run(body: string, options: LocalOptions = {}) {
 const unsent = (place: string, name: string): string =>
   `${place}: process.env.${name} is set in the program, but is not sent to tasks; name it in runtimeEnv.envVars`
 
-test.each([`get('VAT')`, `has('VAT')`, `[{ ...process.env }, get('V' + 'AT')].length`])(
+test.each([`get('VAT')`, `direct('VAT')`, `has('VAT')`, `[{ ...process.env }, get('V' + 'AT')].length`])(
   '%s warns once, and names the package that the task has called',
   async body => {
     expect((await run(body)).warnings).toEqual([unsent('package settings', 'VAT')])
@@ -83,6 +83,15 @@ test('a task can copy, change and replace process.env, and copying reads no vari
   }`)
   expect(result).toEqual([['5', '5', '5', '5'], 'replaced', true, false])
   expect(warnings.filter(text => text.includes('is set in the program'))).toEqual([])
+})
+
+test('a variable that is read for every row follows the changes of the task', async () => {
+  const { result } = await run(`['a', 'b', undefined].map(value => {
+    if (value) process.env.CHANGING = value
+    else delete process.env.CHANGING
+    return [...new Set(Array.from({ length: 2_500 }, () => get('CHANGING')))]
+  })`)
+  expect(result).toEqual([['a'], ['b'], ['default']])
 })
 
 test('malformed reports of tasks are ignored', () => {
