@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import { getOrInsert } from '../../base/maps.ts'
 import { RecentValues } from './recent-values.ts'
 
@@ -30,7 +30,12 @@ export async function watchEnvironment<T>(observer: EnvironmentObserver, task: (
   const watch: { observer: EnvironmentObserver | undefined } = { observer }
   recent.forget()
   if (watches++ === 0)
-    restores = [intercept(process, 'env', viewOf), intercept(globalThis, 'structuredClone', cloneOfViews)]
+    restores = [
+      intercept(process, 'env', viewOf),
+      intercept(globalThis, 'structuredClone', cloningViews),
+      // A new `Worker` sends its `workerData` through this too.
+      intercept(MessagePort.prototype, 'postMessage', cloningViews),
+    ]
   try {
     return await scope.run(watch, task)
   } finally {
@@ -81,16 +86,31 @@ function intercept(holder: object, key: string, substitute: (original: object) =
   }
 }
 
-/** A proxy cannot be cloned, but `process.env` can. */
-function cloneOfViews(clone: object): object {
+/** `process.env` can be cloned, but a proxy cannot. So a call that fails for this reason is repeated with the real object. */
+function cloningViews(clone: object): object {
   return new Proxy(clone, {
-    apply: (target, self, args) =>
-      Reflect.apply(
-        Object(target),
-        self,
-        args.map(each => originals.get(each) ?? each),
-      ),
+    apply(target, self, [value, ...rest]: unknown[]) {
+      try {
+        return Reflect.apply(Object(target), self, [value, ...rest])
+      } catch (error) {
+        if (!(error instanceof DOMException) || error.name !== 'DataCloneError') throw error
+        return Reflect.apply(Object(target), self, [withoutViews(value, new Map()), ...rest])
+      }
+    },
   })
+}
+
+/** Copies the arrays and ordinary objects within a value, and puts the real object in place of each proxy of it. */
+function withoutViews(value: unknown, copies: Map<object, object>): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  const known = originals.get(value) ?? copies.get(value)
+  if (known !== undefined) return known
+  const isOrdinary = !types.isProxy(value) && [Object.prototype, null].includes(Object.getPrototypeOf(value))
+  if (!isOrdinary && !Array.isArray(value)) return value
+  const copy = isOrdinary ? {} : []
+  copies.set(value, copy)
+  for (const [key, each] of Object.entries(value)) Reflect.set(copy, key, withoutViews(each, copies))
+  return copy
 }
 
 function onAssigned(key: string | symbol): void {

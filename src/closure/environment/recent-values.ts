@@ -1,4 +1,4 @@
-/** Up to this many reads after a change are exact. Later ones may be this many reads behind a change that was not announced. */
+/** Caching begins after this many reads, and lasts for as many, or until other code can run and change a variable. */
 const READS_PER_PERIOD = 1_000
 
 /**
@@ -14,6 +14,7 @@ export class RecentValues {
     if (env !== this.#env) this.forget()
     this.#env = env
     if (++this.#reads < READS_PER_PERIOD) return Reflect.get(env, name)
+    if (this.#reads === READS_PER_PERIOD) queueMicrotask(() => this.forget())
     if (this.#reads % READS_PER_PERIOD === 0) this.#values.clear()
     if (!this.#values.has(name)) this.#values.set(name, Reflect.get(env, name))
     return this.#values.get(name)

@@ -85,6 +85,23 @@ test('a task can copy, change and replace process.env, and copying reads no vari
   expect(warnings.filter(text => text.includes('is set in the program'))).toEqual([])
 })
 
+test('a task can send process.env to a thread, and clone it within another value', async () => {
+  const { result } = await run(`{
+    const env = process[get('NOT_SET') && 'env']
+    const { Worker, receiveMessageOnPort } = process.getBuiltinModule('worker_threads')
+    env.MADE = 'made'
+    const { port1, port2 } = new MessageChannel()
+    port1.postMessage({ all: [env] })
+    const posted = receiveMessageOnPort(port2).message.all[0].MADE
+    port1.close()
+    void new Worker('', { eval: true, workerData: { env } }).terminate()
+    const cloned = structuredClone({ env }).env.MADE
+    delete env.MADE
+    return [posted, cloned]
+  }`)
+  expect(result).toEqual(['made', 'made'])
+})
+
 test('a variable that is read for every row follows the changes of the task', async () => {
   const { result } = await run(`['a', 'b', undefined].map(value => {
     if (value) process.env.CHANGING = value
