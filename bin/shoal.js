@@ -2,11 +2,11 @@
 // Plain JavaScript on purpose: an older Node must be able to read this file and say what it needs.
 import { availableParallelism } from 'node:os'
 import { compileCacheDirectory } from './compile-cache.js'
-import { nodeTooOld } from './node-version.cjs'
+import { nodeTooOld, otherRuntime } from './node-version.cjs'
 
-const tooOld = nodeTooOld()
-if (tooOld !== undefined) {
-  console.error(`error ${tooOld.code}: ${tooOld.message}`)
+const unfit = otherRuntime('Bun', 'Deno') ?? nodeTooOld()
+if (unfit !== undefined) {
+  console.error(`error ${unfit.code}: ${unfit.message}`)
   process.exit(1)
 }
 // Where workers are threads, each query that calls a udf occupies a thread of the pool that also does the peer's disk I/O.

@@ -1,3 +1,4 @@
+import { requireNode } from '../../base/process/runtime.ts'
 import { invalidOption } from '../../base/index.ts'
 import {
   checkedRuntimeEnv,
@@ -48,6 +49,7 @@ const CONNECT_OPTIONS = {
  * await client.close()
  */
 export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
+  requireNode('connect to a mesh')
   const given = { ...options }
   checkOptions('connect', directCaller(connect), options, CONNECT_OPTIONS, given.onWarning)
   return await attach({

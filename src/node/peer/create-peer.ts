@@ -1,3 +1,4 @@
+import { requireNode } from '../../base/process/runtime.ts'
 import { checkOptions, checkOptionsOf, directCaller, emitWarning } from '../../rdd/client.ts'
 import { checkPlatform } from '../machine.ts'
 import type { PeerOptions } from '../peer-options.ts'
@@ -14,6 +15,7 @@ import type { Peer } from './peer.ts'
  * await peer.stop()
  */
 export async function createPeer(options: PeerOptions): Promise<Peer> {
+  requireNode('start a peer')
   checkPlatform()
   const at = directCaller(createPeer)
   const startPeer = await loadPeer()

@@ -1,3 +1,4 @@
+import { DENO_ADVICE } from '../../base/process/runtime.ts'
 import { undeclaredAdvice, undeclaredPackage } from '../../closure/index.ts'
 
 /** Deep enough for the nested pairs of joins. */
@@ -7,6 +8,8 @@ const PARTS_MAX = 10
 
 /** Advice to append to the message of a user's error, or ''. @param element The failing element, if known. */
 export function errorHint(thrown: unknown, element: unknown): string {
+  // No function of the user runs there.
+  if (DENO_ADVICE !== undefined) return ` (${DENO_ADVICE})`
   const undeclared = undeclaredPackage(thrown)
   if (undeclared !== undefined) return ` (${undeclaredAdvice(undeclared)})`
   return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element)
