@@ -5,6 +5,10 @@
  * @packageDocumentation
  */
 
+import { acceptMainRealm } from './base/process/realm.ts'
+
+acceptMainRealm()
+
 export { ShoalError, type ErrorCode, type ErrorDetails } from './base/index.ts'
 export { connect, createPeer, currentRun, Mesh, viewJob } from './node/index.ts'
 export type {

@@ -1,9 +1,10 @@
 import { builtinModules } from 'node:module'
 import vm from 'node:vm'
 import { hasCode } from '../base/index.ts'
+import { mainGlobal } from '../base/process/realm.ts'
 import type { Value } from './closure-graph.ts'
 import { isReplacement } from './replaced-globals.ts'
-import { isObject } from './value-shape.ts'
+import { isMock, isObject } from './value-shape.ts'
 
 /** A value that every peer has under the same name. */
 export type Reference = Extract<Value, { kind: 'global' | 'builtin' }>
@@ -30,7 +31,7 @@ const originals = new Map<string, object>()
 
 /** Returns the portable reference to a built-in object of Node or JavaScript; undefined for any other object. */
 export function builtinReference(value: object, globals: Iterable<object>): Reference | undefined {
-  for (const global of [globalThis, ...globals]) {
+  for (const global of new Set([globalThis, mainGlobal, ...globals])) {
     const { values, index } = indexOfGlobal(global)
     const found = index.get(value)
     if (found === undefined) continue
@@ -86,6 +87,7 @@ export function isSerializedByName(
 ): boolean {
   if (!isStandardGlobal(name)) return false
   const value: unknown = Reflect.get(globals, name)
+  if (isMock(value)) cursor.warn(mockWarning(name))
   if (!isReplacement(name, value)) return true
   // A replacement may mention its own name.
   if (probing.has(name)) return false
@@ -102,6 +104,11 @@ export function isSerializedByName(
   } finally {
     probing.delete(name)
   }
+}
+
+/** For a mock in place of what tasks get by name: a global, or a member of a built-in module or a package. */
+export function mockWarning(name: string): string {
+  return `the test has mocked ${name}, but tasks on peers use the original; capture a plain function instead`
 }
 
 let standardNames: Set<string> | undefined
@@ -132,7 +139,11 @@ function indexOfGlobal(global: object): GlobalIndex {
   for (const name of Object.getOwnPropertyNames(global)) {
     // Only what the language or Node defines: a user's own globals are captured by value.
     if (!isStandardGlobal(name)) continue
-    const value = ownValue(global, name, global === globalThis && READ_ACCESSORS.has(name))
+    const value = ownValue(
+      global,
+      name,
+      (global === globalThis || global === mainGlobal) && READ_ACCESSORS.has(name),
+    )
     if (!isObject(value)) continue
     // After `globalThis.escape = btoa`, that function must keep its own name.
     if (typeof value === 'function' && value.name !== name && isReplacement(name, value)) continue

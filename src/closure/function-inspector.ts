@@ -1,6 +1,8 @@
 import { Session, type Debugger, type InspectorNotification, type Runtime } from 'node:inspector'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { invariant } from '../base/index.ts'
+import { mainGlobal } from '../base/process/realm.ts'
+import { requireNode } from '../base/process/runtime.ts'
 
 /**
  * Reads what JavaScript hides, through V8's inspector: a function's scopes and location, and the source of loaded
@@ -79,20 +81,24 @@ class FunctionInspector {
   /** The loaded scripts as of the last refresh, by id. */
   readonly #scripts = new Map<
     string,
-    Omit<InspectedScript, 'source'> & { loaded: LoadedScript; sourceMapUrl: string }
+    Omit<InspectedScript, 'source'> & { loaded: LoadedScript; sourceMapUrl: string; contextId: number }
   >()
   /** Inspections since the debugger was enabled; undefined while it is disabled. */
   #inspections: number | undefined
   #isCapturing = false
+  /** The realm into which Shoal was loaded, unless that is the main one. */
+  #contextId: number | undefined
 
   constructor() {
+    requireNode('send a function to tasks')
     this.#session.connect()
     const key = Symbol.for('shoal.closure.exchange')
-    Reflect.defineProperty(globalThis, key, { value: this.#exchange, configurable: true })
+    // The inspector evaluates in the main realm.
+    Reflect.defineProperty(mainGlobal, key, { value: this.#exchange, configurable: true })
     const found = this.#post<Runtime.EvaluateReturnType>('Runtime.evaluate', {
       expression: `globalThis[Symbol.for('shoal.closure.exchange')]`,
     })
-    Reflect.deleteProperty(globalThis, key)
+    Reflect.deleteProperty(mainGlobal, key)
     this.#exchangeId = objectId(found.result)
     this.#session.on(
       'Debugger.scriptParsed',
@@ -105,7 +111,8 @@ class FunctionInspector {
           url: name.startsWith('file:') ? name : url,
           isModule: params.isModule === true,
         }
-        this.#scripts.set(scriptId, { url, startLine, startColumn, loaded, sourceMapUrl })
+        const contextId = params.executionContextId
+        this.#scripts.set(scriptId, { url, startLine, startColumn, loaded, sourceMapUrl, contextId })
       },
     )
   }
@@ -173,13 +180,15 @@ class FunctionInspector {
 
   /** The sources of loaded scripts as V8 sees them, after type stripping and loader transforms. */
   sources(isWanted: (script: LoadedScript) => boolean): (LoadedScript & { source: string })[] {
+    // A process of Jest also holds Jest's own scripts, and those of earlier test files.
+    if (mainGlobal !== globalThis)
+      this.#contextId ??= this.#scripts.get(this.locate(objectId)?.scriptId ?? '')?.contextId
     return this.#withDebugger(() =>
-      Array.from(this.#scripts.values(), ({ loaded }) => loaded)
-        .filter(isWanted)
-        .flatMap(script => {
-          const source = this.#sourceOf(script.scriptId)
-          return source === undefined ? [] : { ...script, source }
-        }),
+      [...this.#scripts.values()].flatMap(({ loaded, contextId }) => {
+        if (contextId !== (this.#contextId ?? contextId) || !isWanted(loaded)) return []
+        const source = this.#sourceOf(loaded.scriptId)
+        return source === undefined ? [] : { ...loaded, source }
+      }),
     )
   }
 
@@ -231,15 +240,33 @@ class FunctionInspector {
     }
   }
 
+  /** The live instances of a class. It searches the whole heap, which takes a tenth of a second or more. */
+  instancesOf<T>(type: { prototype: T }): T[] {
+    try {
+      const { objects } = this.#post<Runtime.QueryObjectsReturnType>('Runtime.queryObjects', {
+        prototypeObjectId: this.#give(type.prototype),
+        objectGroup: GROUP,
+      })
+      return this.#take(objects) as T[]
+    } finally {
+      this.#release()
+    }
+  }
+
   #internalProperties(fn: Function): Runtime.InternalPropertyDescriptor[] {
     if (this.#inspections !== undefined && ++this.#inspections > ENABLED_INSPECTIONS_MAX) this.#disable()
-    this.#exchange.given = fn
+    return this.#properties(this.#give(fn)).internalProperties ?? []
+  }
+
+  /** @returns the inspector's id of the object */
+  #give(value: unknown): string {
+    this.#exchange.given = value
     const remote = this.#post<Runtime.CallFunctionOnReturnType>('Runtime.callFunctionOn', {
       objectId: this.#exchangeId,
       functionDeclaration: 'function () { return this.given }',
       objectGroup: GROUP,
     })
-    return this.#properties(objectId(remote.result)).internalProperties ?? []
+    return objectId(remote.result)
   }
 
   #properties(id: string): Runtime.GetPropertiesReturnType {

@@ -1,4 +1,5 @@
 import { setBounded } from '../base/maps.ts'
+import { mainGlobal } from '../base/process/realm.ts'
 import type { SourceLocation } from './closure-graph.ts'
 
 /**
@@ -39,7 +40,9 @@ export function frameLocation(frame: string): SourceLocation | undefined {
 }
 
 function correctStacks(): void {
-  const format: unknown = Reflect.get(Error, 'prepareStackTrace')
+  // A realm without a formatter of its own uses that of the main realm.
+  const format: unknown =
+    Reflect.get(Error, 'prepareStackTrace') ?? Reflect.get(mainGlobal.Error, 'prepareStackTrace')
   if (typeof format !== 'function') return
   Error.prepareStackTrace = (error, sites): unknown => {
     const stack: unknown = format(error, sites)

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util'
+import { withoutCounters } from './coverage-counters.ts'
 
 /** Inspects values without running user code, through descriptors and brand checks instead of property reads. */
 
@@ -6,12 +7,18 @@ export function isObject(value: unknown): value is object {
   return (typeof value === 'object' && value !== null) || typeof value === 'function'
 }
 
+/** A function's source, as tasks run it. */
 export function textOf(fn: Function): string {
-  return Function.prototype.toString.call(fn)
+  return withoutCounters(Function.prototype.toString.call(fn))
 }
 
 export function isNativeText(text: string): boolean {
   return /\{\s*\[native code\]\s*\}\s*$/.test(text)
+}
+
+/** Whether this is a mock or a spy of Jest or Vitest. */
+export function isMock(value: unknown): boolean {
+  return typeof value === 'function' && !types.isProxy(value) && Object.hasOwn(value, '_isMockFunction')
 }
 
 /** Returns the function whose `prototype` this is; undefined for any other object. */
@@ -41,14 +48,25 @@ export function isRow(value: object): boolean {
   return !Object.values(Object.getOwnPropertyDescriptors(value)).some(({ value }) => isObject(value))
 }
 
-/** Whether a value is a module namespace, or what Vite, tsx or tsc puts in its place. */
+/** Whether a value is a module namespace, or what a compiler or bundler puts in its place. */
 export function isNamespace(variable: string, value: unknown): value is object {
   if (!isObject(value)) return false
   if (types.isModuleNamespaceObject(value) || /^__vi(te_ssr)?_import_/.test(variable)) return true
   // In CommonJS, compilers mark exports with one of these. A frozen object only looks like that.
   const isFixed = (key: string): boolean => Object.getOwnPropertyDescriptor(value, key)?.writable === false
-  if (types.isProxy(value) || !['__esModule', 'default'].some(isFixed)) return false
+  if (types.isProxy(value)) return false
+  if (!['__esModule', 'default'].some(isFixed)) return isBabelNamespace(value)
+  // Turbopack seals its namespaces.
+  if (Object.getOwnPropertyDescriptor(value, Symbol.toStringTag)?.value === 'Module') return true
   return variable.startsWith('import_') || (typeof value === 'object' && Object.isExtensible(value))
+}
+
+/** For `import * as` of CommonJS, Babel and SWC copy the exports to an object without a prototype, and add `default`. */
+function isBabelNamespace(value: object): boolean {
+  const exports: unknown = Object.getOwnPropertyDescriptor(value, 'default')?.value
+  if (Object.getPrototypeOf(value) !== null || !isObject(exports) || types.isProxy(exports)) return false
+  const names = Object.keys(value).filter(name => name !== 'default')
+  return names.length > 0 && names.every(name => Object.hasOwn(exports, name))
 }
 
 /** Returns a view's built-in type name, such as "Float64Array", even for a subclass. */

@@ -39,7 +39,8 @@ export class CaptureOrigins {
 
   /** Returns the portable reference to a built-in value. */
   reference(value: object): Reference | undefined {
-    return types.isProxy(value) ? undefined : builtinReference(value, this.#realms)
+    // Jest's `process.env` is a Proxy.
+    return types.isProxy(value) && value !== process.env ? undefined : builtinReference(value, this.#realms)
   }
 
   /** Names a built-in prototype of any realm: "Map" for Map.prototype. Undefined for user-defined prototypes. */
@@ -112,6 +113,10 @@ export class CaptureOrigins {
    * @throws CLOSURE_REFUSED for a function of a package or of Node that has no public name
    */
   packaged(fn: Function, url: string): PackageReference | undefined {
+    if (isRequire(fn))
+      this.#cursor.refuse(
+        'a task cannot require() a module; import it at the top of the file, and use that variable in the function',
+      )
     if (isNodeScript(url)) {
       this.#cursor.refuse(
         'it is a function inside Node that other peers cannot find by name; wrap it in one of your own',
@@ -162,6 +167,11 @@ export class CaptureOrigins {
       )
     }
   }
+}
+
+/** Each module has a `require` of its own, from Node or from a test runner. */
+function isRequire(fn: Function): boolean {
+  return ['resolve', 'cache', 'extensions'].every(key => Object.hasOwn(fn, key))
 }
 
 /**

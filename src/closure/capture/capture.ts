@@ -423,10 +423,10 @@ class Capturer {
       this.#within(`.${key}`, () => {
         const member = this.#read(namespace, key)
         const rest = ofKey.map(path => path.slice(1))
-        // In CommonJS, an imported namespace is itself a member: `z.string()` becomes `zod_1.z.string()`.
+        // In CommonJS and in bundles, an imported namespace is itself a member: `z.string()` becomes `zod_1.z.string()`.
         const isNested =
           isCopiedByMember('', member) &&
-          Object.hasOwn(member, '__esModule') &&
+          (types.isModuleNamespaceObject(member) || Object.hasOwn(member, '__esModule')) &&
           rest.every(path => path.length > 0)
         properties.push({ key, value: isNested ? this.#exports(member, rest) : this.#value(member) })
       })

@@ -1,4 +1,5 @@
 import vm from 'node:vm'
+import { ownContext } from '../../base/process/realm.ts'
 import { factories } from '../../rows/codec/factory-cache.ts'
 import type { Capture, FunctionNode } from '../closure-graph.ts'
 import { functionSource } from '../syntax/function-source.ts'
@@ -79,7 +80,10 @@ export function buildFunction(
     lineOffset: node.location.line - 1,
     columnOffset: node.location.column - 1 - prefix.length - before.length,
   }
-  const compile = (): unknown => new vm.Script(text, place ?? { filename: 'closure' }).runInThisContext()
+  const compile = (): unknown => {
+    const script = new vm.Script(text, place ?? { filename: 'closure' })
+    return ownContext === undefined ? script.runInThisContext() : script.runInContext(ownContext)
+  }
   const factory = step === undefined ? compile() : factories.get(JSON.stringify([step, place, text]), compile)
   if (typeof factory !== 'function') throw new TypeError('text that ends its own wrapping')
   const [first, ...assigns] = factory(held) as [unknown, ...Assign[]]

@@ -1,6 +1,8 @@
+import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { invariant } from '../../base/index.ts'
 import { dependenciesOf } from '../packages/packages.ts'
+import { isMockedInJest } from '../program/jest-modules.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { withInlineMap } from '../source-maps.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
@@ -38,8 +40,19 @@ export function shipmentOf(module: OwnModule): Shipment {
     module: { url, format, text: withInlineMap(module.file, withAccessors(module)), targets: [...targets] },
     packages,
     files: [...files, ...named.files],
-    warnings: named.warnings,
+    warnings: [...named.warnings, ...mockWarnings(module)],
   }
+}
+
+function mockWarnings({ url, file, syntax }: OwnModule): string[] {
+  const imported = new Set(syntax.imports.values().map(({ specifier }) => specifier))
+  return syntax.dependencies
+    .filter(dependency => imported.delete(dependency.specifier) && isMockedInJest(url, dependency))
+    .map(
+      ({ specifier }) =>
+        `workers run ${basename(file)} without the test's mock of '${specifier}', which cannot be sent; ` +
+        'pass what the mock returns to the function as a value',
+    )
 }
 
 /** Lets a worker read and assign all top-level variables, exported or not. Everything keeps its line and column. */

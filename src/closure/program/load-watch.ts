@@ -1,6 +1,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { scriptFile } from '../function-inspector.ts'
 import { libraryModule } from '../own-library.ts'
+import { jestModuleCount } from './jest-modules.ts'
 
 /** Imports that began before the watch emit no end event. They are assumed to finish within this time. */
 const UNWATCHED_MS = 1_000
@@ -14,6 +15,8 @@ export class LoadWatch {
   readonly #importing = new Set<unknown>()
   #hasLoaded = true
   #isSettled = false
+  /** Jest's loader emits no events. */
+  #jestModules = 0
 
   constructor() {
     subscribe('tracing:module.require:end', event => {
@@ -30,7 +33,10 @@ export class LoadWatch {
   /** Whether modules may have been loaded since the last call. */
   take(): boolean {
     const settles = !this.#isSettled && performance.now() - this.#sinceMs > UNWATCHED_MS
-    const hasLoaded = this.#hasLoaded || this.#importing.size > 0 || settles
+    const jestModules = jestModuleCount()
+    const hasLoaded =
+      this.#hasLoaded || this.#importing.size > 0 || settles || jestModules !== this.#jestModules
+    this.#jestModules = jestModules
     this.#isSettled ||= settles
     this.#hasLoaded = false
     return hasLoaded

@@ -9,8 +9,10 @@ import { libraryModule } from '../own-library.ts'
 import { packageModule, requiredModule, type PackageReference } from '../packages/package-exports.ts'
 import { realPath } from '../packages/package-files.ts'
 import { placeIn } from '../source-maps.ts'
+import { withoutCounters } from '../coverage-counters.ts'
 import { ModuleSyntax, type VariableSyntax } from '../syntax/module-syntax.ts'
 import type { ModuleFormat } from '../worker-modules.ts'
+import { isJest, jestFile, jestSource } from './jest-modules.ts'
 import { LoadWatch } from './load-watch.ts'
 import { resolveInVite, viteModules, vitestFile } from './vitest-modules.ts'
 
@@ -61,7 +63,7 @@ export class OwnModule {
   }
 
   get text(): string {
-    return (this.#text ??= this.#read())
+    return (this.#text ??= withoutCounters(this.#read()))
   }
 
   get syntax(): ModuleSyntax {
@@ -70,7 +72,8 @@ export class OwnModule {
 
   /** An entry file, a test file or a cell. Workers never run one. */
   get isEntry(): boolean {
-    if (this.format === 'cell' || entries.has(this.file) || this.file === vitestFile()) return true
+    if (this.format === 'cell' || entries.has(this.file)) return true
+    if (this.file === vitestFile() || this.file === jestFile()) return true
     return this.syntax.dependencies.some(({ specifier }) => TEST_RUNNERS.test(specifier))
   }
 
@@ -121,6 +124,7 @@ export class OwnModule {
 
 /** Resolves a specifier relative to another module, through this process's loader hooks, including tsx's. */
 function resolveFrom(specifier: string, parentURL: string): string {
+  if (isJest) return import.meta.resolve(specifier, parentURL)
   let isAsked = false
   const hooks = registerHooks({
     resolve(given, context, next) {
@@ -185,9 +189,9 @@ function readScripts(): void {
     )
   // V8 collects the script of a CommonJS module once none of its functions is alive.
   for (const file of Object.keys(require.cache)) {
-    if (!/\.c?js$/.test(file) || file.includes('node_modules')) continue
+    if (!(isJest ? /\.c?[jt]sx?$/ : /\.c?js$/).test(file) || file.includes('node_modules')) continue
     const { href } = pathToFileURL(file)
-    if (isOwn(href)) add(href, 'commonjs', () => textOfFile(file))
+    if (isOwn(href)) add(href, 'commonjs', () => (isJest ? jestSource(file) : undefined) ?? textOfFile(file))
   }
 }
 

@@ -1,4 +1,5 @@
 import { compileFunction } from 'node:vm'
+import { ownContext } from '../../base/process/realm.ts'
 import { factories } from './factory-cache.ts'
 
 /** The file names of generated code begin with this in stack frames. Error reports leave such frames out. */
@@ -15,6 +16,7 @@ export function generateFunction(
   name: string,
 ): (...values: never[]) => unknown {
   const text = `${body}\n//${name.replaceAll(/[\r\n\u2028\u2029]/g, ' ')}`
-  const compile = (): Function => compileFunction(text, parameters, { filename: `${GENERATED_FILE}${name}` })
+  const compile = (): Function =>
+    compileFunction(text, parameters, { filename: `${GENERATED_FILE}${name}`, parsingContext: ownContext })
   return factories.get(`(${parameters.join()})${text}`, compile) as (...values: never[]) => unknown
 }
