@@ -24,3 +24,14 @@ export function forbiddenEffectMessage(place: string, effect: ForbiddenEffect): 
 export function settingsMissing(reason: string): string {
   return `settings of packages may be missing on workers: ${reason}; put them into everywhere(() => …)`
 }
+
+export const CLASS_REMEDY =
+  'define and register it at the top level of a module that does nothing else, and import it'
+
+export function registrationsMissing(
+  classes: readonly string[],
+  reason: string,
+  remedy = CLASS_REMEDY,
+): string {
+  return `tasks get a copy of ${classes.join(', ')} without what decorators or calls have registered for it: ${reason}; ${remedy}`
+}

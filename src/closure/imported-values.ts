@@ -5,6 +5,9 @@ import type { ImportedName } from './worker-modules.ts'
 /** In a worker: the variables of each module that has run, and the results of each `everywhere`. */
 export const topLevels = new Map<string, object>()
 
+/** In a worker: the copies that replace the values of a module that has failed to load. */
+export const standIns = new Map<string, object>()
+
 /**
  * In the program: the CommonJS `exports` objects that a captured function assigns to, which is how tsc compiles `export
  * let`. Each is copied whole, so that the functions of a stage share it.
@@ -26,7 +29,9 @@ export function recordImportedValue({ from, path }: ImportedName, value: unknown
 /** @throws TypeError when this thread has no such value */
 export function importedValue({ from, path }: ImportedName): unknown {
   const key = JSON.stringify([from, path])
-  const found = named.has(key) ? { value: named.get(key) } : memberAt(topLevels.get(from), path)
+  const found = named.has(key)
+    ? { value: named.get(key) }
+    : memberAt(topLevels.get(from) ?? standIns.get(from), path)
   if (found === undefined) throw new TypeError(`this worker has no ${path.join('.')} of ${from}`)
   return found.value
 }

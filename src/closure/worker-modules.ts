@@ -26,10 +26,17 @@ export interface ShippedModule {
 /** The program's value of a top-level variable, which replaces the worker's. */
 export interface VariableCopy {
   url: string
+  /** Also the path of a static field, or a name that begins with `STAND_INS`. */
   name: string
   isConstant: boolean
   closure: Uint8Array
 }
+
+/** Joins the path of a static field. tsc's exports have a dot in their names already, and are resolved first. */
+export const FIELD_SEPARATOR = '.'
+
+/** Marks copies of a module's classes and other values, by name. They apply only on a worker that cannot load it. */
+export const STAND_INS = 'copies of '
 
 export interface EverywhereStep {
   kind: 'everywhere'
@@ -45,8 +52,11 @@ export interface EverywhereStep {
 
 /** If a step without `isNeeded` fails, the job continues with a warning. */
 export type ModuleStep =
-  /** `isWarned`: the program has already warned about the module's forbidden side effect. */
-  | { kind: 'module'; url: string; isNeeded: boolean; isWarned: boolean }
+  /**
+   * `isWarned`: the program has already warned about the module's forbidden side effect. `classes`: the names of those
+   * that it runs for.
+   */
+  | { kind: 'module'; url: string; isNeeded: boolean; isWarned: boolean; classes?: string[] }
   /** A bare import. */
   | { kind: 'package'; name: PackageReference }
   | EverywhereStep
@@ -60,6 +70,8 @@ export interface WorkerModules {
   copies: VariableCopy[]
   /** Registered classes that are top-level variables of these modules. */
   classes: { id: string; url: string; name: string }[]
+  /** The program has defined `Symbol.metadata`. */
+  hasMetadataSymbol?: boolean
 }
 
 /** A top-level variable of a module, or what an `everywhere` has made. */

@@ -1,16 +1,19 @@
 import { basename } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
+import { getOrInsert } from '../../base/maps.ts'
 import {
   tryCapture,
   type CaptureOptions,
   type CaptureFailure,
   type TracedClosure,
 } from '../capture/capture.ts'
+import { isPlainData } from '../capture/plain-data.ts'
 import { withAdvice } from '../capture/refusal.ts'
+import { staticFieldsOf, type StaticField } from '../classes/static-fields.ts'
 import { closureLimits } from '../config.ts'
 import { inspector } from '../function-inspector.ts'
 import { assignedExports, recordImportedValue } from '../imported-values.ts'
-import type { PackageReference } from '../packages/package-exports.ts'
+import { memberIndex, type PackageReference } from '../packages/package-exports.ts'
 import {
   constantOf,
   importedName,
@@ -48,28 +51,88 @@ export class CaptureGroup {
   readonly reach = new Reachability()
   /** The modules that workers must run, each with all that it imports. */
   readonly modules = new Set<OwnModule>()
-  /** Snapshots of the variables that imported values read. */
+  /** The modules that run for the sake of these classes. A worker that cannot load one uses copies instead. */
+  readonly classModules = new Map<OwnModule, Set<string>>()
+  /** Snapshots of the variables that imported values read, and of static fields. Workers assign the last first. */
   readonly copies = new Map<TopLevelVariable, TracedClosure>()
   /** The values that packages and `everywhere` provide, because they cannot be copied. */
   readonly #names = new Map<unknown, ImportedName | PackageReference>()
+  /** The objects inside `copies`, so that `order.status === Status.OPEN` holds between a closure and a module. */
+  readonly #parts = new Map<unknown, ImportedName>()
 
   /** @throws CLOSURE_REFUSED */
   captureAll(functions: readonly FunctionToCapture[]): TracedClosure[] {
     for (;;) {
       const [before, assignedBefore] = [this.reach.version, assignedExports.size]
+      this.#captureCopies(functions[0]!.options)
       const closures = functions.map(({ fn, options, captured }) => {
         const isValid = before === 0 && captured?.nodes.every(({ kind }) => kind !== 'imported') === true
         return isValid ? captured : this.#capture(fn, options)
       })
-      this.copies.clear()
-      for (const variable of this.reach.copied) {
-        const closure = this.#capture(valueOf(variable)?.is, functions[0]!.options, variable)
-        if (this.reach.copied.has(variable)) this.copies.set(variable, closure)
-      }
       if (this.reach.version !== before || assignedExports.size !== assignedBefore) continue
       if (before > 0) recordJobSources([...closures, ...this.copies.values()])
       return closures
     }
+  }
+
+  /** Makes workers run a module, as far as they can. */
+  runForClass(module: OwnModule, name: string): void {
+    getOrInsert(this.classModules, module, () => new Set()).add(name)
+    this.reach.version++
+  }
+
+  /** Captures a value if it can be copied. @param isCopied Selects values that are copied although they have a name. */
+  tryCopy(
+    value: unknown,
+    options: CaptureOptions,
+    isCopied: (name: ImportedName) => boolean = () => false,
+  ): TracedClosure | undefined {
+    const result = inspector().during(() =>
+      tryCapture(value, options, each => {
+        const name = this.#nameOf(each)
+        return name !== undefined && 'from' in name && isCopied(name) ? undefined : name
+      }),
+    )
+    return 'error' in result ? undefined : result
+  }
+
+  #captureCopies(options: CaptureOptions): void {
+    const { classes, copied } = this.reach
+    this.copies.clear()
+    this.#parts.clear()
+    const fields = [...classes].flatMap(([variable, type]) => this.#captureFields(variable, type, options))
+    const variables = [...copied].filter(variable => !classes.has(variable))
+    for (const variable of variables) {
+      const closure = this.#capture(valueOf(variable)?.is, options, variable)
+      if (copied.has(variable)) this.copies.set(variable, closure)
+    }
+    // Only now, because variables cannot rely on the order in which they are assigned.
+    for (const [variable, closure] of this.copies)
+      this.#addParts({ variable, path: [variable.name], value: valueOf(variable)?.is }, closure)
+    for (const [variable, closure] of fields.reverse()) this.copies.set(variable, closure)
+  }
+
+  #captureFields(
+    type: TopLevelVariable,
+    value: Function,
+    options: CaptureOptions,
+  ): [TopLevelVariable, TracedClosure][] {
+    const fields = staticFieldsOf(type, value)
+    // Next to state that cannot be copied, other objects may belong to a package, such as an ORM.
+    const isWhole = fields.every(field => this.tryCopy(field.value, options) !== undefined)
+    if (isWhole) this.reach.copied.add(type)
+    return fields.flatMap(field => {
+      const closure = isWhole || isPlainData(field.value) ? this.tryCopy(field.value, options) : undefined
+      if (closure === undefined) return []
+      this.#addParts(field, closure)
+      return [[field.variable, closure]]
+    })
+  }
+
+  #addParts({ variable, path, value }: StaticField, { trace }: TracedClosure): void {
+    for (const [part, members] of memberIndex(value))
+      if (typeof part !== 'function' && trace.stateful.has(part) && !this.#parts.has(part))
+        this.#parts.set(part, { from: variable.module.url, path: [...path, ...members] })
   }
 
   /** @param copied The top-level variable that this value will overwrite on the worker. */
@@ -105,7 +168,8 @@ export class CaptureGroup {
     const variable = this.reach.byValue.get(value)
     const name = resultName(value) ?? this.#names.get(value)
     if (name === undefined && variable !== undefined) this.reach.use(variable)
-    const found = name ?? (variable && { from: variable.module.url, path: [variable.name] })
+    const found =
+      name ?? (variable && { from: variable.module.url, path: [variable.name] }) ?? this.#parts.get(value)
     if (found !== undefined && 'from' in found) recordImportedValue(found, value)
     return found
   }
@@ -157,9 +221,12 @@ export class CaptureGroup {
           `${lead} ${forbidden}; move the value to a module of its own, or make it with everywhere(() => …)`,
         )
     }
-    this.modules.add(variable.module)
+    // Classes are taken last, so the job can do without whatever only they need.
+    const [names] = this.classModules.values()
+    if (names === undefined) this.modules.add(variable.module)
+    else if (!this.classModules.has(variable.module)) this.classModules.set(variable.module, new Set(names))
     this.reach.markImported(variable)
-    this.reach.runStatementsOf(withImports(...this.modules))
+    this.reach.runStatementsOf(withImports(...this.modules, ...this.classModules.keys()))
   }
 }
 

@@ -5,11 +5,12 @@ import type { TracedClosure } from '../capture/capture.ts'
 import { functionLocation } from '../capture/function-location.ts'
 import { isPlainData } from '../capture/plain-data.ts'
 import { refusal } from '../capture/refusal.ts'
+import { captureWithClasses } from '../classes/capture-with-classes.ts'
 import { inspector } from '../function-inspector.ts'
 import { moduleOfScript } from '../program/own-modules.ts'
 import { isObject, textOf } from '../value-shape.ts'
 import { everywhereKey } from '../worker-modules.ts'
-import { CaptureGroup, recordJobSources } from './capture-group.ts'
+import { recordJobSources, type CaptureGroup } from './capture-group.ts'
 import { recordResult } from './everywhere-results.ts'
 
 /** One call of `everywhere`. */
@@ -21,6 +22,8 @@ export interface EverywhereCall {
   /** The function, captured before it ran. */
   closure: TracedClosure
   group: CaptureGroup
+  /** About classes. Each job reports them, because a call has no listener. */
+  warnings: string[]
 }
 
 /** The calls made in this thread, in order. */
@@ -42,8 +45,9 @@ export function everywhere<T>(make: () => T): T {
     const reason = 'takes a function, as in everywhere(() => dayjs.extend(utc))'
     throw new ShoalError('CONFIG_INVALID', { option: 'everywhere', reason }, `everywhere() ${reason}`)
   }
-  const group = new CaptureGroup()
-  const closure = group.captureAll([{ fn: make, options: { operator: 'everywhere' } }])[0]!
+  const options = { operator: 'everywhere' }
+  const { group, closures, warnings } = captureWithClasses([{ fn: make, options }], options, true)
+  const closure = closures[0]!
   if ([closure, ...group.copies.values()].some(({ shared }) => shared.length > 0)) {
     const site = { operator: 'everywhere', location: functionLocation(make) }
     throw refusal(
@@ -53,7 +57,7 @@ export function everywhere<T>(make: () => T): T {
     )
   }
   recordJobSources([closure])
-  const call = { ...originOfCall(make), id: `everywhere ${++lastCallId}`, closure, group }
+  const call = { ...originOfCall(make), id: `everywhere ${++lastCallId}`, closure, group, warnings }
   const result = make()
   everywhereCalls.push(call)
   const note = (value: unknown, part: 'result' | 'value'): void => {

@@ -1,5 +1,7 @@
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
+import { captureWithClasses } from '../classes/capture-with-classes.ts'
+import { hasMetadataSymbol, polyfillModules, usesMetadataSymbol, usesPolyfill } from '../classes/polyfills.ts'
 import { encodeClosure } from '../closure-codec.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
@@ -8,6 +10,7 @@ import { indexScopesOf } from '../program/scope-index.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
 import type { SharedHandle } from '../shared-handle.ts'
 import {
+  STAND_INS,
   stepKey,
   THIS_THREAD,
   type EverywhereStep,
@@ -67,16 +70,21 @@ export function captureJob(
   options: CaptureOptions,
   declared: readonly PackageDependency[],
 ): CapturedJob {
-  const group = new CaptureGroup()
-  const closures = group.captureAll(functions)
-  const usesPackages = declared.length > 0 || closures.some(({ packages }) => packages.length > 0)
-  if (!usesPackages && group.modules.size === 0 && everywhereCalls.length === 0)
-    return { closures, modules: undefined, warnings: [] }
+  const hasSetup = declared.length > 0 || everywhereCalls.length > 0
+  const { group, closures, warnings } = captureWithClasses(functions, options, hasSetup)
+  const isPlain =
+    !hasSetup &&
+    group.modules.size + group.classModules.size === 0 &&
+    closures.every(({ packages }) => packages.length === 0) &&
+    !usesPolyfill(closures) &&
+    !usesMetadataSymbol(closures)
+  if (isPlain) return { closures, modules: undefined, warnings }
   recordJobSources(closures)
-  return {
-    closures,
-    ...new ModulePlanner(group, closures, options, declared).plan(new Set(functions.map(({ fn }) => fn))),
-  }
+  const planned = new ModulePlanner(group, closures, options, declared).plan(
+    new Set(functions.map(({ fn }) => fn)),
+  )
+  const ofCalls = everywhereCalls.flatMap(call => call.warnings)
+  return { closures, modules: planned.modules, warnings: [...warnings, ...ofCalls, ...planned.warnings] }
 }
 
 class ModulePlanner {
@@ -90,8 +98,8 @@ class ModulePlanner {
   readonly #others: TracedClosure[]
   /** Modules from which values are taken, with their imports. */
   readonly #needed: Set<OwnModule>
-  /** Modules that run because they configure packages. */
-  readonly #configuring = new Set<OwnModule>()
+  /** Modules that run because they configure packages or register classes. */
+  readonly #configuring: Set<OwnModule>
   readonly #settings = new Reachability()
   /** The folders of the packages that tasks use. */
   readonly #used: Set<string | undefined>
@@ -113,8 +121,11 @@ class ModulePlanner {
       ...this.#groups.flatMap(({ copies }) => [...copies.values()]),
     ]
     this.#needed = withImports(...this.#groups.flatMap(({ modules }) => [...modules]))
+    this.#configuring = new Set(this.#groups.flatMap(({ classModules }) => [...classModules.keys()]))
     const named = [...closures, ...this.#others].flatMap(({ packages }) => packages)
-    const imported = [...this.#needed].flatMap(packagesOf).flatMap(dependenciesOf)
+    const imported = [...withImports(...this.#needed, ...this.#configuring)]
+      .flatMap(packagesOf)
+      .flatMap(dependenciesOf)
     this.#used = new Set([...named, ...declared, ...imported].map(({ root }) => root))
   }
 
@@ -122,7 +133,8 @@ class ModulePlanner {
     for (const module of this.#all) this.#findSettings(module)
     this.#addConflictingModules()
     const steps = [...this.#moduleSteps(), ...everywhereCalls.map(call => this.#everywhereStep(call))]
-    if (steps.length === 0) return { modules: undefined, warnings: this.#warnings }
+    if (steps.length === 0 && !usesMetadataSymbol(this.#closures))
+      return { modules: undefined, warnings: this.#warnings }
     this.#indexScopes()
     const running = withImports(...this.#needed, ...this.#configuring)
     const shipped = new Set(running)
@@ -147,6 +159,7 @@ class ModulePlanner {
       steps,
       copies,
       classes,
+      ...(hasMetadataSymbol() && { hasMetadataSymbol: true }),
     }
     const handles = [...this.#group.copies.values()].flatMap(({ shared }) => shared)
     return {
@@ -199,9 +212,9 @@ class ModulePlanner {
     }
   }
 
-  /** In the program's evaluation order. Includes side-effect imports of used packages, from any module. */
+  /** In the program's evaluation order. Polyfills come first, and side-effect imports of used packages count in any module. */
   #moduleSteps(): ModuleStep[] {
-    const steps: ModuleStep[] = []
+    const steps: ModuleStep[] = polyfillModules(this.#all).map(name => ({ kind: 'package', name }))
     const visited = new Set<OwnModule>()
     const visit = (module: OwnModule): void => {
       if (visited.has(module)) return
@@ -221,11 +234,18 @@ class ModulePlanner {
 
   #moduleStep(module: OwnModule): ModuleStep {
     const isNeeded = this.#needed.has(module)
+    const classes = [...new Set(this.#groups.flatMap(group => [...(group.classModules.get(module) ?? [])]))]
     const [forbidden] = [...withImports(module)].flatMap(each =>
       this.#needed.has(each) ? [] : (forbiddenIn(each, { mayConnect: false }) ?? []),
     )
     if (forbidden !== undefined) this.#warnings.push(settingsMissing(forbidden))
-    return { kind: 'module', url: module.url, isNeeded, isWarned: forbidden !== undefined }
+    return {
+      kind: 'module',
+      url: module.url,
+      isNeeded,
+      isWarned: forbidden !== undefined,
+      ...(classes.length > 0 && { classes }),
+    }
   }
 
   #everywhereStep({ id, key, place, isOfCell, closure, group }: EverywhereCall): EverywhereStep {
@@ -256,7 +276,8 @@ class ModulePlanner {
     this.#warnings.push(
       ...environmentWarnings(reads, runtimeEnv?.envVars),
       ...[...this.#group.copies.values()].flatMap(({ warnings }) => warnings),
-      ...copyWarnings(this.#group.reach),
+      // A class was copied at its operator, which has reported such changes. Decorators make many while modules load.
+      ...(this.#group.classModules.size === 0 ? copyWarnings(this.#group.reach) : []),
       ...[...reaches, this.#settings].flatMap(nondeterminismWarnings),
     )
     if (runtimeEnv?.modules === 'import') return
@@ -307,8 +328,10 @@ export function mergeModules(all: readonly JobModules[]): {
   )
   const copies = merged(each => each.copies, copyKey)
   const older = all.slice(0, -1).flatMap(({ workers }) => workers.copies)
-  const changed = copies.filter(copy =>
-    older.some(each => copyKey(each) === copyKey(copy) && Buffer.compare(each.closure, copy.closure) !== 0),
+  const changed = copies.filter(
+    copy =>
+      !copy.name.startsWith(STAND_INS) &&
+      older.some(each => copyKey(each) === copyKey(copy) && Buffer.compare(each.closure, copy.closure) !== 0),
   )
   const modules = merged(
     each => each.modules,
@@ -318,7 +341,10 @@ export function mergeModules(all: readonly JobModules[]): {
     each => each.classes,
     ({ id }) => id,
   )
-  return { workers: { thread: THIS_THREAD, modules, steps, copies, classes }, changed }
+  return {
+    workers: { ...all.at(-1)?.workers, thread: THIS_THREAD, modules, steps, copies, classes },
+    changed,
+  }
 }
 
 function copyKey({ url, name }: VariableCopy): string {

@@ -1,3 +1,4 @@
+import { isClass } from '../classes/own-class.ts'
 import { valueOf } from '../program/scope-index.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
@@ -19,7 +20,10 @@ export interface ModuleMention {
 export class Reachability {
   /** Constants that cannot be copied. */
   readonly imported = new Set<TopLevelVariable>()
+  /** The variables that get the program's values. For a class, its static fields do. */
   readonly copied = new Set<TopLevelVariable>()
+  /** The classes that job code uses. */
+  readonly classes = new Map<TopLevelVariable, Function>()
   readonly variables = new Set<TopLevelVariable>()
   /** The reachable constants by value. Closures refer to these by name, so that each exists once on a worker. */
   readonly byValue = new Map<unknown, TopLevelVariable>()
@@ -44,7 +48,11 @@ export class Reachability {
     if (this.#late.has(variable)) return
     this.#late.add(variable)
     this.#add(variable)
+    const value = variable.isConstant ? valueOf(variable)?.is : undefined
+    const isOfClass = variable.code !== 'function' && isClass(value)
+    if (isOfClass && this.byValue.get(value) === variable) this.classes.set(variable, value)
     if (variable.code !== undefined) this.#follow(variable.module, variable, -1)
+    else if (isOfClass) this.#reachEarly(variable)
     else if (this.imported.has(variable) || valueOf(variable) === undefined || isModulePath(variable))
       this.#reachEarly(variable)
     else this.copied.add(variable)

@@ -14,6 +14,9 @@ export interface Setting {
   effect: ModuleMention
 }
 
+/** They only apply decorators and link modules. */
+const COMPILER_HELPERS = /^(tslib|@swc\/helpers|@babel\/runtime|@oxc-project\/runtime)$/
+
 const known = new WeakMap<OwnModule, Setting[]>()
 
 export function settingsOf(module: OwnModule): Setting[] {
@@ -32,7 +35,9 @@ function findSettings(module: OwnModule): Setting[] {
     .filter(runs)
     .flatMap(mention =>
       effectsOf(module, mention).flatMap(effect =>
-        effect.on.kind === 'package' ? [{ package: effect.on.name, mention, effect }] : [],
+        effect.on.kind === 'package' && !COMPILER_HELPERS.test(effect.on.name.package)
+          ? [{ package: effect.on.name, mention, effect }]
+          : [],
       ),
     )
 }

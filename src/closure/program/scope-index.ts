@@ -116,7 +116,7 @@ function record(origin: Origin, read: () => unknown): void {
   else if (origin.kind === 'variable' && origin.members.length === 0) recordVariable(origin.variable, read)
 }
 
-function recordVariable(variable: TopLevelVariable, read: () => unknown): void {
+export function recordVariable(variable: TopLevelVariable, read: () => unknown): void {
   if (readers.has(variable)) return
   const value = variable.isConstant ? read() : undefined
   // Its module may still be running.

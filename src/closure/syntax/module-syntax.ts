@@ -1,5 +1,6 @@
 import type { AnyNode, Program, VariableDeclaration } from 'acorn'
 import { dataFileIn } from './data-files.ts'
+import { decoratorHelperOf } from './decorator-helpers.ts'
 import { keyOf, mentionsIn, type Mention, type Range } from './mentions.ts'
 import { childrenOf, memberName, parseProgram } from './simple-syntax.ts'
 import { declareExports, EXPORT_PREFIX, isTscOutput } from './tsc-exports.ts'
@@ -24,7 +25,7 @@ export interface Local {
 
 export interface VariableSyntax extends Range {
   name: string
-  /** It is never assigned after its declaration. */
+  /** It is never assigned after its declaration, except by compiled decorators while the module loads. */
   isConstant: boolean
   /** Its value is written out as a function or a class. */
   code: 'function' | 'class' | undefined
@@ -47,7 +48,8 @@ type Statement = Program['body'][number]
 
 const LOADERS = /^(require|__vite_ssr_import__|__vite_ssr_dynamic_import__)$/
 /** Compiler helpers that wrap their first argument. */
-const WRAPPERS = /^(__name|__toESM|__importDefault|__importStar)$/
+const WRAPPERS =
+  /^(__name|__toESM|__importDefault|__importStar|_interop_require_default|_interop_require_wildcard)$/
 
 export class ModuleSyntax {
   readonly imports = new Map<string, Imported>()
@@ -71,6 +73,7 @@ export class ModuleSyntax {
   readonly #exportRanges: Range[] = []
   /** How many `try` statements and `.catch` calls surround the node that `#loads` visits. */
   #guards = 0
+  #hasDecorators = false
 
   /** A text that cannot be parsed counts as empty. */
   constructor(text: string) {
@@ -88,10 +91,16 @@ export class ModuleSyntax {
     const isExport = ({ start }: Mention): boolean =>
       this.#exportRanges.some(range => range.start <= start && start < range.end)
     this.mentions = mentions.filter(mention => !isExport(mention)).sort((a, b) => a.start - b.start)
-    for (const { name, isAssigned } of mentions) {
+    for (const { name, isAssigned, depth } of mentions) {
       const variable = this.variables.get(name)
-      if (variable !== undefined && isAssigned)
-        Object.assign(variable, { isConstant: false, code: undefined })
+      // Compilers write `Foo = __decorate([…], Foo)`, and keep the class and its decorators in temporary variables.
+      if (
+        variable === undefined ||
+        !isAssigned ||
+        (this.#hasDecorators && depth === 0 && isCompiled(variable))
+      )
+        continue
+      Object.assign(variable, { isConstant: false, code: undefined })
     }
   }
 
@@ -138,7 +147,7 @@ export class ModuleSyntax {
     else this.#declare(node)
   }
 
-  /** Exports as CommonJS, tsc, esbuild and Vite write them. */
+  /** Exports as CommonJS, tsc, esbuild, SWC and Vite write them. */
   #compiledExports(node: AnyNode): void {
     if (node.type === 'AssignmentExpression') {
       const target = localOf(node.left)
@@ -161,10 +170,11 @@ export class ModuleSyntax {
       const getter = childrenOf(third).find(each => each.type === 'Property' && nameOf(each.key) === 'get')
       if (getter) this.#export(nameOf(second), resultIn(getter))
     }
-    if (node.callee.type !== 'Identifier') return
-    const required = node.callee.name === '__exportStar' && first && specifierOf(first)
+    const isStar = namesOfCallee(node.callee).some(name => /^(__exportStar|_export_star)$/.test(name))
+    const required = isStar && first && specifierOf(first)
     if (required) this.stars.push(required)
-    if (node.callee.name === '__export' && second) this.#exportAll(second)
+    if (node.callee.type !== 'Identifier') return
+    if (/^__?export$/.test(node.callee.name) && second) this.#exportAll(second)
     if (node.callee.name === '__vite_ssr_exportName__' && first && second)
       this.#export(nameOf(first), resultIn(second))
     const star = node.callee.name === '__vite_ssr_exportAll__' && first && this.imports.get(nameOf(first))
@@ -175,7 +185,9 @@ export class ModuleSyntax {
   #exportAll(object: AnyNode): void {
     for (const each of object.type === 'ObjectExpression' ? object.properties : []) {
       if (each.type !== 'Property' || each.computed) continue
-      const isGetter = each.value.type === 'ArrowFunctionExpression' && each.value.params.length === 0
+      const isGetter =
+        each.kind === 'get' ||
+        (each.value.type === 'ArrowFunctionExpression' && each.value.params.length === 0)
       this.#export(nameOf(each.key), isGetter ? resultIn(each.value) : each.value)
     }
   }
@@ -239,6 +251,7 @@ export class ModuleSyntax {
   #loads(node: AnyNode, parent: AnyNode | undefined, isStatic: boolean, used: ReadonlySet<string>): void {
     const file = dataFileIn(node)
     if (file !== undefined) this.files.push(file)
+    this.#hasDecorators ||= decoratorHelperOf(node, name => this.imports.get(name)?.specifier) !== undefined
     const source = node.type.endsWith('Declaration') && 'source' in node ? node.source : undefined
     const specifier = source ? nameOf(source) : specifierOf(node)
     if (specifier !== undefined) {
@@ -262,6 +275,11 @@ export class ModuleSyntax {
   }
 }
 
+/** Whether a variable is a class, an export of one, or a compiler's temporary such as `_dec` or `Foo_1`. */
+function isCompiled({ name, code, alias }: VariableSyntax): boolean {
+  return code === 'class' || (alias !== undefined && name.startsWith(EXPORT_PREFIX)) || /^_|_\d+$/.test(name)
+}
+
 function topLevelOf(text: string): Program {
   const program = parseProgram(text)
   if (program === undefined)
@@ -280,8 +298,14 @@ function nameOf(node: AnyNode): string {
 
 function unwrapped(node: AnyNode): AnyNode {
   if (node.type === 'AwaitExpression') return unwrapped(node.argument)
-  const isWrapper = node.type === 'CallExpression' && WRAPPERS.test(nameOf(node.callee))
+  const isWrapper =
+    node.type === 'CallExpression' && namesOfCallee(node.callee).some(name => WRAPPERS.test(name))
   return isWrapper && node.arguments[0] ? unwrapped(node.arguments[0]) : node
+}
+
+/** Helpers may be imported: `tslib_1.__importStar` or `_interop_require_default._`. */
+function namesOfCallee(callee: AnyNode): string[] {
+  return callee.type === 'MemberExpression' ? [nameOf(callee.object), memberName(callee)] : [nameOf(callee)]
 }
 
 /** What a getter of an export returns. Vite has it in a `try`. */

@@ -2,14 +2,15 @@ import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { declareClass } from '../../rows/index.ts'
-import { settingsMissing } from '../forbidden-effects.ts'
-import { importedValue, topLevels } from '../imported-values.ts'
+import { registrationsMissing, settingsMissing } from '../forbidden-effects.ts'
+import { importedValue, standIns, topLevels } from '../imported-values.ts'
 import { threadPackages } from '../packages/packages.ts'
 import { preloadPackages } from '../deserialize/preload.ts'
 import { deserializeClosure, deserializeValue, type DeserializeContext } from '../deserialize/deserialize.ts'
 import { textOf } from '../value-shape.ts'
 import {
   everywhereKey,
+  STAND_INS,
   stepKey,
   type EverywhereStep,
   type ModuleStep,
@@ -27,8 +28,8 @@ import { refreshVariable } from './refresh-variable.ts'
  */
 
 const done = new Set<string>()
-/** Optional steps that have failed, with their warnings. */
-const failed = new Map<string, string | undefined>()
+/** Optional steps that have failed, with their errors. */
+const failed = new Map<string, unknown>()
 /** The results of `everywhere` by key, whether a step or a module has called it. */
 const results = new Map<string, unknown>()
 const calls = new Map<string, number>()
@@ -42,7 +43,15 @@ function once(key: string, make: Function): unknown {
 }
 
 /** @returns Warnings about steps that have failed and were not needed. @throws what a needed step throws */
-export async function runModules({ modules, steps, copies, classes }: WorkerModules): Promise<string[]> {
+export async function runModules({
+  modules,
+  steps,
+  copies,
+  classes,
+  hasMetadataSymbol,
+}: WorkerModules): Promise<string[]> {
+  if (hasMetadataSymbol === true && !('metadata' in Symbol))
+    Reflect.set(Symbol, 'metadata', Symbol.for('Symbol.metadata'))
   loader.add(modules)
   const warnings: string[] = []
   for (const step of steps) {
@@ -55,14 +64,14 @@ export async function runModules({ modules, steps, copies, classes }: WorkerModu
         failed.delete(key)
       } catch (error) {
         if (isNeeded) throw failure(step, error)
-        failed.set(key, warningOf(step, error))
+        failed.set(key, error)
       }
     }
-    const warning = failed.get(key)
+    const warning = failed.has(key) ? warningOf(step, failed.get(key)) : undefined
     if (warning !== undefined) warnings.push(warning)
   }
   for (const { id, url, name } of classes) {
-    const type = importedValue({ from: url, path: [name] })
+    const type = topLevels.has(url) ? importedValue({ from: url, path: [name] }) : undefined
     if (typeof type === 'function') declareClass(id, type)
   }
   await preloadPackages(copies.map(({ closure }) => closure))
@@ -71,9 +80,15 @@ export async function runModules({ modules, steps, copies, classes }: WorkerModu
 
 /** @returns The copies that changed a variable. */
 export function refreshCopies(copies: readonly VariableCopy[], context: DeserializeContext): VariableCopy[] {
-  return copies.filter(({ url, name, isConstant, closure }) =>
-    refreshVariable(topLevels.get(url) ?? {}, name, isConstant, deserializeValue(closure, context)),
-  )
+  return copies.filter(({ url, name, isConstant, closure }) => {
+    const variables = topLevels.get(url)
+    const isStandIn = name.startsWith(STAND_INS)
+    if (variables !== undefined && !isStandIn)
+      return refreshVariable(variables, name, isConstant, deserializeValue(closure, context))
+    if (variables === undefined && isStandIn)
+      standIns.set(url, { ...standIns.get(url), ...Object(deserializeValue(closure, context)) })
+    return false
+  })
 }
 
 async function run(step: ModuleStep): Promise<void> {
@@ -123,6 +138,11 @@ function failure(step: ModuleStep, error: unknown): unknown {
 
 function warningOf(step: ModuleStep, error: unknown): string | undefined {
   if (step.kind === 'everywhere') return failedOnWorker(step, error)
+  if (step.kind === 'module' && step.classes !== undefined)
+    return registrationsMissing(
+      step.classes,
+      hasCode(error, 'CLOSURE_REFUSED') ? error.message : failedOnWorker(step, error),
+    )
   if (!hasCode(error, 'CLOSURE_REFUSED')) return settingsMissing(failedOnWorker(step, error))
   return step.kind === 'module' && step.isWarned ? undefined : settingsMissing(error.message)
 }

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual, types } from 'node:util'
 import { isObject } from '../value-shape.ts'
+import { FIELD_SEPARATOR } from '../worker-modules.ts'
 
 /**
- * Gives a top-level variable the program's value. The object of a constant is changed in place, because values that the
+ * Gives a top-level variable or a static field the program's value. The object of a constant is changed in place, because values that the
  * module has made may hold on to it.
  * @returns Whether it had another value.
  */
@@ -12,6 +13,7 @@ export function refreshVariable(
   isConstant: boolean,
   copy: unknown,
 ): boolean {
+  if (!Object.hasOwn(variables, name)) return refreshField(variables, name, copy)
   const own: unknown = Reflect.get(variables, name)
   if (isDeepStrictEqual(own, copy)) return false
   if (!isConstant || !isObject(own) || !isObject(copy) || !isRefillable(own, copy)) {
@@ -31,6 +33,22 @@ export function refreshVariable(
     if (!isDeepStrictEqual(old, wanted)) Reflect.defineProperty(own, key, wanted!)
   }
   return true
+}
+
+function refreshField(variables: object, name: string, copy: unknown): boolean {
+  const type = Object.keys(variables).find(each => name.startsWith(each + FIELD_SEPARATOR))
+  if (type === undefined) return false
+  const members = name.slice(type.length + 1).split(FIELD_SEPARATOR)
+  const key = members.pop()!
+  const holder: object = [type, ...members].reduce(
+    (outer, member) => Object(Reflect.get(outer, member)),
+    variables,
+  )
+  const own = Object.getOwnPropertyDescriptor(holder, key)
+  if (own !== undefined && isDeepStrictEqual(own.value, copy)) return false
+  // An assignment would call an inherited setter.
+  const enumerable = own?.enumerable ?? true
+  return Reflect.defineProperty(holder, key, { value: copy, enumerable, writable: true, configurable: true })
 }
 
 function isRefillable(own: object, copy: object): boolean {

@@ -29,7 +29,13 @@ const target = z.discriminatedUnion('kind', [
 ])
 
 const step = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('module'), url, isNeeded: z.boolean(), isWarned: z.boolean() }),
+  z.object({
+    kind: z.literal('module'),
+    url,
+    isNeeded: z.boolean(),
+    isWarned: z.boolean(),
+    classes: z.array(text).exactOptional(),
+  }),
   z.object({
     kind: z.literal('everywhere'),
     id: text,
@@ -55,6 +61,7 @@ const workerModules: z.ZodType<WorkerModules> = z.object({
   steps: z.array(step),
   copies,
   classes: z.array(z.object({ id: text, url, name: text })),
+  hasMetadataSymbol: z.boolean().exactOptional(),
 })
 
 export function encodeModules(modules: WorkerModules): Uint8Array {

@@ -1,0 +1,57 @@
+import { inspector } from '../function-inspector.ts'
+import type { ModuleMention } from '../modules/reachability.ts'
+import { moduleOfScript, type OwnModule, type TopLevelVariable } from '../program/own-modules.ts'
+import { constantOf, indexScopesOf } from '../program/scope-index.ts'
+import { isNativeText, textOf } from '../value-shape.ts'
+import { ClassFlow, type Registration } from './class-flow.ts'
+import { treeOf } from './module-tree.ts'
+
+/** What the source says about a class of the program. */
+export interface OwnClass {
+  type: Function
+  module: OwnModule
+  /** Where its definition begins. */
+  start: number
+  /** Undefined if no top-level constant holds it, so that workers have no name for it. */
+  variable: TopLevelVariable | undefined
+  registrations: Registration[]
+  decorations: ModuleMention[]
+}
+
+const known = new WeakMap<Function, { searched: number; found: OwnClass | undefined }>()
+
+/** Compilers that target ES5 write a class as a function. */
+export function isClass(value: unknown): value is Function {
+  if (typeof value !== 'function') return false
+  const text = textOf(value)
+  return /^class\b/.test(text) || (/^function \p{Lu}/u.test(text) && !isNativeText(text))
+}
+
+/** @param modules Where to look for calls that register it, besides its own module. */
+export function ownClass(type: Function, modules: readonly OwnModule[]): OwnClass | undefined {
+  // Modules are only ever added.
+  if ((known.get(type)?.searched ?? -1) < modules.length)
+    known.set(type, { searched: modules.length, found: analyze(type, modules) })
+  return known.get(type)?.found
+}
+
+function analyze(type: Function, modules: readonly OwnModule[]): OwnClass | undefined {
+  const location = inspector().locate(type)
+  const module = location && moduleOfScript(location)
+  if (location === undefined || module === undefined) return undefined
+  // Exactly as in the module, with any coverage counters.
+  const text = Function.prototype.toString.call(type)
+  const offset = module.text.split('\n', location.line).join('\n').length + location.column
+  const alike = treeOf(module).classes.filter(({ start, end }) => module.text.slice(start, end) === text)
+  const node = alike.find(({ end }) => end > offset) ?? alike.at(-1)
+  const flow = new ClassFlow(module, [...new Set([module, ...modules])])
+  if (node !== undefined) flow.fromDefinition(node)
+  if (flow.variables.size === 0) indexScopesOf([type])
+  // A function may have made it.
+  const constant = constantOf(type)
+  if (constant !== undefined) flow.fromVariable(constant)
+  const variable =
+    constant?.module.isEntry === false ? constant : flow.variables.values().find(each => each.isConstant)
+  const { registrations, decorations } = flow
+  return { type, module, start: node?.start ?? variable?.start ?? 0, variable, registrations, decorations }
+}
