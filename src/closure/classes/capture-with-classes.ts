@@ -2,15 +2,16 @@ import { basename } from 'node:path'
 import { hasCode } from '../../base/index.ts'
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { registrationsMissing } from '../forbidden-effects.ts'
-import { CaptureGroup, type FunctionToCapture } from '../modules/capture-group.ts'
+import { CaptureGroup, recordJobSources, type FunctionToCapture } from '../modules/capture-group.ts'
+import { isInJob } from '../modules/settings.ts'
 import { forbiddenIn, startsProgram, withImports } from '../modules/top-level.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
-import { indexScopesOf, recordVariable } from '../program/scope-index.ts'
+import { indexScopesOf, recordVariable, valueOf } from '../program/scope-index.ts'
 import { textOf } from '../value-shape.ts'
 import type { Registration } from './class-flow.ts'
 import { isClass, ownClass, type OwnClass } from './own-class.ts'
 import { usesPolyfill } from './polyfills.ts'
-import { splitState, takeSharers } from './split-state.ts'
+import { splitState, takeSharers, type Obstacle } from './split-state.ts'
 import { addStandIns } from './stand-ins.ts'
 
 /**
@@ -83,21 +84,37 @@ export function captureWithClasses(
       obstacle !== undefined &&
       (each.registrations.length === 0 || each.registrations.filter(matters).some(isLost))
     )
-      warnings.push(warningOf([each], ...obstacle))
+      warnings.push(warningOf([each], obstacle))
     return obstacle === undefined
   })
   if (!mayAsk || taken.length === 0) return { group, closures, warnings }
-  const second = captureTaking(taken, functions, modules)
-  if (typeof second !== 'string') {
-    addStandIns(second.group, second.closures, all, options)
-    return { ...second, warnings }
+  // V8 keeps no variable that only the top level uses, such as that of a base class.
+  for (const { type, variable } of [...types, ...declared].flatMap(each => ownClass(each, modules) ?? []))
+    if (variable !== undefined) recordVariable(variable, () => type)
+  let second = captureTaking(taken, functions, modules)
+  if (!('group' in second)) {
+    // One class must not cost the others their registrations.
+    const possible = taken.filter(each => {
+      const alone = captureTaking([each], functions, modules)
+      if (!('group' in alone) && !imported.has(each.type)) warnings.push(warningOf([each], alone))
+      return 'group' in alone
+    })
+    if (possible.length === 0) return { group, closures, warnings }
+    second = captureTaking(possible, functions, modules)
+    if (!('group' in second)) return { group, closures, warnings: [...warnings, warningOf(possible, second)] }
   }
-  const lost = taken.filter(({ type }) => !imported.has(type))
-  if (lost.length > 0)
-    warnings.push(
-      warningOf(lost, second, 'keep that in a top-level constant, as a property of a plain object'),
-    )
-  return { group, closures, warnings }
+  addStandIns(second.group, second.closures, all, options)
+  recordJobSources(second.closures)
+  return { ...second, warnings: [...warnings, ...taken.flatMap(unrunMetadata)] }
+}
+
+/** Other calls that workers do not run get the warnings about settings and unsent changes. */
+function unrunMetadata({ registrations }: OwnClass): string[] {
+  return registrations.flatMap(({ module, mention }) =>
+    mention.name === 'Reflect' && module.isEntry && !isInJob({ module, mention })
+      ? `${module.placeOf(mention.start)}: workers do not run this line, which defines metadata; put it into everywhere(() => …)`
+      : [],
+  )
 }
 
 function classesIn(closures: readonly TracedClosure[]): Function[] {
@@ -121,12 +138,12 @@ function readsMetadataIn({ reach }: CaptureGroup): boolean {
 }
 
 /** Why workers cannot take a class from its module. */
-function obstacleOf({ module, variable }: OwnClass): [reason: string, remedy?: string] | undefined {
+function obstacleOf({ module, variable }: OwnClass): Obstacle | undefined {
   if ((variable?.module ?? module).isEntry)
-    return ['workers never run an entry file, a test file or a cell', ENTRY_REMEDY]
-  if (variable === undefined) return ['no top-level constant holds it']
+    return { reason: 'workers never run an entry file, a test file or a cell', remedy: ENTRY_REMEDY }
+  if (variable === undefined) return { reason: 'no top-level constant holds it' }
   const reason = whyNotRunnable(variable.module)
-  return reason === undefined ? undefined : [reason]
+  return reason === undefined ? undefined : { reason }
 }
 
 function whyNotRunnable(module: OwnModule): string | undefined {
@@ -140,22 +157,22 @@ function whyNotRunnable(module: OwnModule): string | undefined {
   return undefined
 }
 
-function warningOf(classes: readonly OwnClass[], reason: string, remedy?: string): string {
+function warningOf(classes: readonly OwnClass[], { reason, remedy }: Obstacle): string {
   return registrationsMissing(classes.map(nameOf), reason, remedy)
 }
 
-function nameOf({ type, module, start, variable }: OwnClass): string {
+function nameOf({ type, module, start }: OwnClass): string {
   // esbuild renames a class that refers to itself.
-  const name = variable?.code === 'class' && variable.name !== 'default' ? variable.name : type.name
+  const name = type.name.replace(/^_/, '')
   return `${name || 'a class'} (${module.placeOf(start)})`
 }
 
-/** @returns The reason, if the classes must be copied after all. */
+/** @returns The obstacle, if the classes must be copied after all. */
 function captureTaking(
   classes: readonly OwnClass[],
   functions: readonly FunctionToCapture[],
   modules: readonly OwnModule[],
-): Omit<CapturedGroup, 'warnings'> | string {
+): Omit<CapturedGroup, 'warnings'> | Obstacle {
   const group = new CaptureGroup()
   let closures = group.captureAll(functions)
   indexScopesOf([...closures.flatMap(({ trace }) => trace.functions), ...classes.map(({ type }) => type)])
@@ -173,7 +190,7 @@ function captureTaking(
     }
   } catch (error) {
     if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
-    return `with its module, the closure is refused (${error.message})`
+    return { reason: 'what its module reads cannot be sent', remedy: error.message }
   }
   return splitState(group, closures, modules) ?? { group, closures }
 }
@@ -182,12 +199,12 @@ function take(group: CaptureGroup, own: OwnClass, taken: Set<OwnClass>): void {
   const { type, variable, registrations, decorations } = own
   if (variable === undefined || taken.has(own)) return
   taken.add(own)
-  // V8 keeps no variable that only the top level uses.
   recordVariable(variable, () => type)
   group.runForClass(variable.module, nameOf(own))
   group.reach.use(variable)
+  for (const alias of own.variables)
+    if (alias.module === variable.module && valueOf(alias)?.is === type) group.reach.use(alias)
   for (const { module, mention } of [...decorations, ...registrations]) {
-    // Calls that workers do not run get the warnings about settings and unsent changes.
     if (whyNotRunnable(module) !== undefined || (mention.depth > 0 && module !== variable.module)) continue
     group.runForClass(module, nameOf(own))
     if (mention.depth === 0) group.reach.run(module, mention.statement)

@@ -14,6 +14,8 @@ export interface OwnClass {
   start: number
   /** Undefined if no top-level constant holds it, so that workers have no name for it. */
   variable: TopLevelVariable | undefined
+  /** Includes the other names that compilers give it, such as `Foo_1`. */
+  variables: ReadonlySet<TopLevelVariable>
   registrations: Registration[]
   decorations: ModuleMention[]
 }
@@ -52,6 +54,14 @@ function analyze(type: Function, modules: readonly OwnModule[]): OwnClass | unde
   if (constant !== undefined) flow.fromVariable(constant)
   const variable =
     constant?.module.isEntry === false ? constant : flow.variables.values().find(each => each.isConstant)
-  const { registrations, decorations } = flow
-  return { type, module, start: node?.start ?? variable?.start ?? 0, variable, registrations, decorations }
+  const { variables, registrations, decorations } = flow
+  return {
+    type,
+    module,
+    start: node?.start ?? variable?.start ?? 0,
+    variable,
+    variables,
+    registrations,
+    decorations,
+  }
 }

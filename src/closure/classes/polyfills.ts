@@ -1,49 +1,75 @@
+import { types } from 'node:util'
 import vm from 'node:vm'
 import type { AnyNode } from 'acorn'
-import type { TracedClosure } from '../capture/capture.ts'
+import { isStandardGlobal } from '../builtin-references.ts'
+import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { inspector, scriptFile } from '../function-inspector.ts'
 import { packageModule, type PackageReference } from '../packages/package-exports.ts'
-import type { OwnModule } from '../program/own-modules.ts'
+import { moduleOfScript, type OwnModule } from '../program/own-modules.ts'
 import { functionProgram, functionSource } from '../syntax/function-source.ts'
 import { childrenOf, memberName } from '../syntax/simple-syntax.ts'
+import { isObject } from '../value-shape.ts'
 
-/** A function that a package has added to a built-in, as `reflect-metadata` adds `Reflect.getMetadata`. */
-interface Polyfill {
-  key: string
-  /** The module that defines it. */
-  name: PackageReference
-}
+/**
+ * Finds polyfills by their effect, which is a function that a built-in does not normally have, such as
+ * `Reflect.getMetadata`. So it does not matter who has imported them, and other bare imports are not repeated.
+ */
 
 const BUILT_INS = 'Reflect Object Math JSON Array String Number Promise Map Set WeakMap RegExp Date Iterator'
 
-let holders: { holder: object; standard: ReadonlySet<string> }[] | undefined
-const located = new WeakMap<Function, PackageReference | undefined>()
+const TEST_GLOBALS = /^(__.*|expect|test|it|describe|suite|assert|vi|vitest|jest|(before|after)(All|Each))$/
 
-/** Found by their effect, so it does not matter which module or package has imported them. */
-function polyfills(): Polyfill[] {
+let holders: { holder: object; standard: ReadonlySet<string> }[] | undefined
+const makers = new WeakMap<Function, PackageReference | undefined>()
+
+function addedFunctions(): { holder: object; key: string; fn: Function }[] {
   holders ??= pairWithStandard()
   return holders.flatMap(({ holder, standard }) =>
     Object.getOwnPropertyNames(holder).flatMap(key => {
-      const value: unknown = standard.has(key)
-        ? undefined
-        : Object.getOwnPropertyDescriptor(holder, key)?.value
-      const name = typeof value === 'function' ? makerOf(value) : undefined
-      return name === undefined ? [] : { key, name }
+      const fn: unknown = standard.has(key) ? undefined : Object.getOwnPropertyDescriptor(holder, key)?.value
+      return typeof fn === 'function' ? { holder, key, fn } : []
     }),
   )
 }
 
-/** The modules that workers import to get the same polyfills: the program's own bare imports, if it has any. */
-export function polyfillModules(modules: readonly OwnModule[]): PackageReference[] {
-  const makers = new Map(polyfills().map(({ name }) => [name.place?.root, name]))
-  const bare = (makers.size === 0 ? [] : modules).flatMap(module =>
+/**
+ * The modules of packages that workers import to get the same polyfills: the program's own bare imports, if it has any.
+ * @param running The modules that workers run. The globals that they use count too.
+ */
+export function polyfillPackages(
+  modules: readonly OwnModule[],
+  running: Iterable<OwnModule>,
+): PackageReference[] {
+  const globals = new Set([...running].flatMap(({ syntax }) => syntax.mentions.map(({ name }) => name)))
+  const found = [...addedFunctions().map(({ fn }) => makerOf(fn)), ...globals.values().map(makerOfGlobal)]
+  const byRoot = new Map(found.flatMap(name => (name === undefined ? [] : [[name.place?.root, name]])))
+  const bare = (byRoot.size === 0 ? [] : modules).flatMap(module =>
     module.syntax.dependencies.flatMap(({ specifier, isBare }) => {
       const target = isBare ? module.target(specifier) : undefined
-      return target?.kind === 'package' && makers.has(target.name.place?.root) ? target.name : []
+      return target?.kind === 'package' && byRoot.has(target.name.place?.root) ? target.name : []
     }),
   )
-  for (const { place } of bare) makers.delete(place?.root)
-  return [...new Set([...bare, ...makers.values()])]
+  for (const { place } of bare) byRoot.delete(place?.root)
+  return [...new Set([...bare, ...byRoot.values()])]
+}
+
+/** The program's own modules that extend `Reflect`, as a workspace package may. Its other patches do not travel. */
+export function polyfillModules(): OwnModule[] {
+  return addedFunctions().flatMap(({ holder, fn }) => {
+    const location = holder === Reflect && makerOf(fn) === undefined ? inspector().locate(fn) : undefined
+    return (location && moduleOfScript(location)) ?? []
+  })
+}
+
+/** The package that has defined a global, such as `Temporal`. */
+export function makerOfGlobal(name: string): PackageReference | undefined {
+  // Test runners define theirs, and cannot load on a worker.
+  if (isStandardGlobal(name) || TEST_GLOBALS.test(name)) return undefined
+  const value: unknown = Object.getOwnPropertyDescriptor(globalThis, name)?.value
+  if (!isObject(value) || types.isProxy(value)) return undefined
+  const members = Object.values(Object.getOwnPropertyDescriptors(value)).map(each => each.value)
+  const fn: unknown = [value, ...members].find(each => typeof each === 'function')
+  return typeof fn === 'function' ? makerOf(fn) : undefined
 }
 
 function pairWithStandard(): NonNullable<typeof holders> {
@@ -61,19 +87,22 @@ function pairWithStandard(): NonNullable<typeof holders> {
 
 /** Whether a copied function reads a property with the name of a polyfill. */
 export function usesPolyfill(closures: readonly TracedClosure[]): boolean {
-  const keys = new Set(polyfills().map(({ key }) => key))
-  const reads = (node: AnyNode): boolean => keys.has(memberName(node)) || childrenOf(node).some(reads)
+  const keys = addedFunctions().flatMap(({ holder, key, fn }) =>
+    holder === Reflect || makerOf(fn) !== undefined ? key : [],
+  )
+  const reads = (node: AnyNode): boolean => keys.includes(memberName(node)) || childrenOf(node).some(reads)
+  // Parsing every function of every job would be slow.
+  const uses = (source: string): boolean =>
+    keys.some(key => source.includes(key)) && reads(functionProgram(functionSource(source)))
   return (
-    keys.size > 0 &&
-    closures.some(({ nodes }) =>
-      nodes.some(node => node.kind === 'function' && reads(functionProgram(functionSource(node.source)))),
-    )
+    keys.length > 0 &&
+    closures.some(({ nodes }) => nodes.some(node => node.kind === 'function' && uses(node.source)))
   )
 }
 
 function makerOf(fn: Function): PackageReference | undefined {
-  if (!located.has(fn)) located.set(fn, packageModule(scriptFile(inspector().locate(fn)?.url ?? '')))
-  return located.get(fn)
+  if (!makers.has(fn)) makers.set(fn, packageModule(scriptFile(inspector().locate(fn)?.url ?? '')))
+  return makers.get(fn)
 }
 
 /** Whether the program has defined `Symbol.metadata`, without which standard decorators record no metadata. */
@@ -81,8 +110,11 @@ export function hasMetadataSymbol(): boolean {
   return 'metadata' in Symbol
 }
 
-/** Whether a copied class has metadata under that symbol. */
-export function usesMetadataSymbol(closures: readonly TracedClosure[]): boolean {
+/** Whether a copied or registered class has metadata under that symbol. */
+export function usesMetadataSymbol(closures: readonly TracedClosure[], { classes }: CaptureOptions): boolean {
   const symbol: unknown = Reflect.get(Symbol, 'metadata')
-  return typeof symbol === 'symbol' && closures.some(({ trace }) => trace.functions.some(fn => symbol in fn))
+  if (typeof symbol !== 'symbol') return false
+  return [...closures.flatMap(({ trace }) => trace.functions), ...(classes?.keys() ?? [])].some(
+    fn => symbol in fn,
+  )
 }

@@ -17,13 +17,21 @@ export interface StaticField {
 /** The state of a class that may differ from what its module makes of it on a worker. */
 export function staticFieldsOf(variable: TopLevelVariable, type: Function): StaticField[] {
   const source = orUndefined(() => functionSource(textOf(type)))
-  const isPatched = (): boolean => mentionsOf(variable, ownModules()).some(({ mention }) => mention.isChanged)
+  const isPatched = (key: string): boolean =>
+    mentionsOf(variable, ownModules()).some(({ module, mention, members }) => {
+      const changed = members.find(member => member !== 'prototype') ?? key
+      return mention.isChanged && changed === key && (mention.depth > 0 || module !== variable.module)
+    })
   const fieldsOf = (holder: unknown, ...members: string[]): StaticField[] =>
     (isObject(holder) ? addedKeys(holder, source) : []).flatMap(key => {
       const descriptor = Object.getOwnPropertyDescriptor(holder, key)
       if (typeof key !== 'string' || key.includes(FIELD_SEPARATOR) || descriptor?.writable !== true) return []
-      // Otherwise a decorator has wrapped the method, and does so on workers too.
-      if (source?.members.some(member => member.key === key) === true && !isPatched()) return []
+      const isMethod =
+        source?.type === 'class'
+          ? source.members.some(member => member.key === key)
+          : typeof descriptor.value === 'function'
+      // Otherwise a decorator or the top level has put it there, and does so on workers too.
+      if (isMethod && !isPatched(key)) return []
       const path = [variable.name, ...members, key]
       const field = { ...variable, name: path.join(FIELD_SEPARATOR), isConstant: false }
       return { variable: field, path, value: descriptor.value }

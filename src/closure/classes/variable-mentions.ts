@@ -1,10 +1,15 @@
 import { getOrInsert } from '../../base/maps.ts'
-import type { ModuleMention } from '../modules/reachability.ts'
+
 import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
+import type { Mention } from '../syntax/mentions.ts'
 
 /** `members`: the properties that it reads of the variable's value. */
-export type VariableMention = ModuleMention & { members: string[] }
+interface VariableMention {
+  module: OwnModule
+  mention: Mention
+  members: string[]
+}
 
 const known = new WeakMap<OwnModule, Map<TopLevelVariable, VariableMention[]>>()
 

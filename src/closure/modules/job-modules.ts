@@ -1,7 +1,13 @@
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
 import { captureWithClasses } from '../classes/capture-with-classes.ts'
-import { hasMetadataSymbol, polyfillModules, usesMetadataSymbol, usesPolyfill } from '../classes/polyfills.ts'
+import {
+  hasMetadataSymbol,
+  polyfillModules,
+  polyfillPackages,
+  usesMetadataSymbol,
+  usesPolyfill,
+} from '../classes/polyfills.ts'
 import { encodeClosure } from '../closure-codec.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
@@ -77,7 +83,7 @@ export function captureJob(
     group.modules.size + group.classModules.size === 0 &&
     closures.every(({ packages }) => packages.length === 0) &&
     !usesPolyfill(closures) &&
-    !usesMetadataSymbol(closures)
+    !usesMetadataSymbol(closures, options)
   if (isPlain) return { closures, modules: undefined, warnings }
   recordJobSources(closures)
   const planned = new ModulePlanner(group, closures, options, declared).plan(
@@ -131,12 +137,21 @@ class ModulePlanner {
 
   plan(roots: ReadonlySet<unknown>): Omit<CapturedJob, 'closures'> {
     for (const module of this.#all) this.#findSettings(module)
+    for (const module of polyfillModules()) if (isRunnable(module)) this.#configuring.add(module)
     this.#addConflictingModules()
-    const steps = [...this.#moduleSteps(), ...everywhereCalls.map(call => this.#everywhereStep(call))]
-    if (steps.length === 0 && !usesMetadataSymbol(this.#closures))
+    const running = withImports(...this.#needed, ...this.#configuring)
+    const polyfills = polyfillPackages(this.#all, running).map((name): ModuleStep => ({
+      kind: 'package',
+      name,
+    }))
+    const steps = [
+      ...polyfills,
+      ...this.#moduleSteps(),
+      ...everywhereCalls.map(call => this.#everywhereStep(call)),
+    ]
+    if (steps.length === 0 && !usesMetadataSymbol(this.#closures, this.#options))
       return { modules: undefined, warnings: this.#warnings }
     this.#indexScopes()
-    const running = withImports(...this.#needed, ...this.#configuring)
     const shipped = new Set(running)
     for (const module of shipped)
       for (const lazy of module.imported(true)) if (!lazy.isEntry) shipped.add(lazy)
@@ -212,9 +227,9 @@ class ModulePlanner {
     }
   }
 
-  /** In the program's evaluation order. Polyfills come first, and side-effect imports of used packages count in any module. */
+  /** In the program's evaluation order. Includes side-effect imports of used packages, from any module. */
   #moduleSteps(): ModuleStep[] {
-    const steps: ModuleStep[] = polyfillModules(this.#all).map(name => ({ kind: 'package', name }))
+    const steps: ModuleStep[] = []
     const visited = new Set<OwnModule>()
     const visit = (module: OwnModule): void => {
       if (visited.has(module)) return

@@ -1,4 +1,5 @@
 import { isClass } from '../classes/own-class.ts'
+import { mentionsOf } from '../classes/variable-mentions.ts'
 import { valueOf } from '../program/scope-index.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
@@ -22,7 +23,7 @@ export class Reachability {
   readonly imported = new Set<TopLevelVariable>()
   /** The variables that get the program's values. For a class, its static fields do. */
   readonly copied = new Set<TopLevelVariable>()
-  /** The classes that job code uses. */
+  /** The classes that job code uses, and its functions that have properties. */
   readonly classes = new Map<TopLevelVariable, Function>()
   readonly variables = new Set<TopLevelVariable>()
   /** The reachable constants by value. Closures refer to these by name, so that each exists once on a worker. */
@@ -50,7 +51,10 @@ export class Reachability {
     this.#add(variable)
     const value = variable.isConstant ? valueOf(variable)?.is : undefined
     const isOfClass = variable.code !== 'function' && isClass(value)
-    if (isOfClass && this.byValue.get(value) === variable) this.classes.set(variable, value)
+    const hasFields =
+      typeof value === 'function' &&
+      (isOfClass || (variable.code === 'function' && Object.keys(value).length > 0))
+    if (hasFields) this.classes.set(variable, value)
     if (variable.code !== undefined) this.#follow(variable.module, variable, -1)
     else if (isOfClass) this.#reachEarly(variable)
     else if (this.imported.has(variable) || valueOf(variable) === undefined || isModulePath(variable))
@@ -86,6 +90,9 @@ export class Reachability {
     this.#early.add(variable)
     this.#add(variable)
     this.#follow(variable.module, variable, variable.code === undefined ? 0 : 1)
+    // Compilers declare the temporaries for decorators first, and assign them later.
+    for (const { mention } of variable.isConstant ? mentionsOf(variable, [variable.module]) : [])
+      if (mention.isAssigned) this.run(variable.module, mention.statement)
   }
 
   #add(variable: TopLevelVariable): void {

@@ -28,9 +28,10 @@ export function settingsOf(module: OwnModule): Setting[] {
 
 function findSettings(module: OwnModule): Setting[] {
   const { isEntry } = module
-  // Entry files often do their work in a callback or a default export.
+  // Entry files often do their work in a callback or a default export. A chain of methods is rarely a setting,
+  // but `IsInt()(Foo.prototype, 'x')` is one.
   const runs = ({ depth, effect, calls }: Mention): boolean =>
-    depth === 0 || (isEntry && effect === 'statement' && calls.length <= 1)
+    depth === 0 || (isEntry && effect === 'statement' && calls.slice(1).every(call => call === ''))
   return module.syntax.mentions
     .filter(runs)
     .flatMap(mention =>

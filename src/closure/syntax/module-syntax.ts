@@ -91,17 +91,20 @@ export class ModuleSyntax {
     const isExport = ({ start }: Mention): boolean =>
       this.#exportRanges.some(range => range.start <= start && start < range.end)
     this.mentions = mentions.filter(mention => !isExport(mention)).sort((a, b) => a.start - b.start)
-    for (const { name, isAssigned, depth } of mentions) {
-      const variable = this.variables.get(name)
-      // Compilers write `Foo = __decorate([…], Foo)`, and keep the class and its decorators in temporary variables.
-      if (
-        variable === undefined ||
-        !isAssigned ||
-        (this.#hasDecorators && depth === 0 && isCompiled(variable))
-      )
-        continue
-      Object.assign(variable, { isConstant: false, code: undefined })
+    for (const mention of mentions) {
+      const variable = this.variables.get(mention.name)
+      if (variable !== undefined && mention.isAssigned && !this.#isDecorating(variable, mention))
+        Object.assign(variable, { isConstant: false, code: undefined })
     }
+  }
+
+  /** Whether an assignment is like `Foo = decorate(Foo)`, or sets one of the temporaries that compilers use for that. */
+  #isDecorating({ name, code, alias }: VariableSyntax, { depth, statement }: Mention): boolean {
+    if (depth > 0) return false
+    if (code === 'class' && this.mentionsIn(statement).some(each => each.name === name && each.isArgument))
+      return true
+    const isExported = alias !== undefined && name.startsWith(EXPORT_PREFIX)
+    return this.#hasDecorators && (isExported || /^_|_\d+$/.test(name))
   }
 
   mentionsIn({ start, end }: Range): Mention[] {
@@ -273,11 +276,6 @@ export class ModuleSyntax {
       this.#loads(child, holder, isStatic && !node.type.includes('Function'), used)
     this.#guards -= guards
   }
-}
-
-/** Whether a variable is a class, an export of one, or a compiler's temporary such as `_dec` or `Foo_1`. */
-function isCompiled({ name, code, alias }: VariableSyntax): boolean {
-  return code === 'class' || (alias !== undefined && name.startsWith(EXPORT_PREFIX)) || /^_|_\d+$/.test(name)
 }
 
 function topLevelOf(text: string): Program {

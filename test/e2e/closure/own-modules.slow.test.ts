@@ -286,7 +286,6 @@ describe('user modules', () => {
       'cache-filled-in-callback',
       'entry-setting',
       'entry-calls-setup',
-      'static-changed-later',
     ])
     expect(verdicts['logger-with-file']).toEqual({
       outcome: 'refused',

@@ -1,0 +1,189 @@
+import { execFileSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { expect, test } from 'vitest'
+import { OwnProject } from '../../support/closure/own-project.ts'
+import { installRegistryPackages } from '../../support/closure/registry-packages.ts'
+import { useCluster } from '../../support/cluster/use-cluster.ts'
+
+const cluster = useCluster(1)
+
+/** Runs each function in a task and in the program, and reports the results that differ, and all warnings. */
+const COMPARE = `import { connect, createLocal } from 'shoal'
+  export async function compare(cases, prepare = mesh => {}) {
+    for (const open of [connect, createLocal]) {
+      const report = { wrong: {}, warnings: {} }
+      let current
+      const mesh = await open({ onWarning: text => (report.warnings[current] ??= []).push(text) })
+      prepare(mesh)
+      for (const [name, fn] of Object.entries(cases)) {
+        current = name
+        const [got] = await mesh.range(1).map(fn).collect()
+        if (JSON.stringify(got) !== JSON.stringify(fn())) report.wrong[name] = got
+      }
+      await mesh.close()
+      console.log('REPORT', JSON.stringify(report))
+    }
+  }`
+
+const DECORATED = {
+  'compare.ts': COMPARE,
+  'polyfill.ts': `Symbol.metadata ??= Symbol.for('Symbol.metadata')`,
+  'order.ts': `import { Min, Nested, Service } from 'rules'
+    const tables = new WeakMap()
+    const Table = name => type => void tables.set(type, name)
+    export const tableOf = type => tables.get(type)
+    export const twice = (target, key, descriptor) => {
+      const method = descriptor?.value ?? target
+      const value = function () { return 2 * method.call(this) }
+      return descriptor ? { value } : value
+    }
+    let vat = 0
+    export const setVat = value => { vat = value }
+    export class Address { @Min(1) zip: number = 0 }
+    class Base { @Min(1) id: number = 0 }
+    @Service('orders') export class Order extends Base {
+      static rate = 1
+      @Nested(() => Address) address: Address = new Address()
+      @twice gross() { return Order.rate + vat }
+      label() { return 'old' }
+    }
+    @Table('users') export class User {}`,
+  'main.ts': `import './polyfill.js'
+    import 'framework'
+    import { broken, double, Min, nameOf } from 'rules'
+    import { compare } from './compare.js'
+    import { Address, Order, setVat, tableOf, twice, User } from './order.js'
+    class Here { @Min(1) n: number = 1 }
+    class Wrapped { @twice n() { return 1 } }
+    class Flat extends Address {}
+    setVat(10)
+    Order.rate = 2
+    Order.prototype.label = () => 'new'
+    const order = new Order()
+    compare({
+      rules: () => [broken(new Order()), broken(new Order().address), nameOf(Order)],
+      instance: () => [broken(order), order.address instanceof Address],
+      state: () => [nameOf(Order), order.gross(), order.label()],
+      subclass: () => broken(new Flat()),
+      ownRegistry: () => tableOf(User),
+      metadata: () => Reflect.getMetadata('design:type', Address.prototype, 'zip')?.name ?? 'none',
+      wrapped: () => double(new Wrapped().n()),
+      entry: () => broken(new Here()),
+    })`,
+}
+
+function projectOf(files: Record<string, string>): OwnProject {
+  const project = new OwnProject()
+  installRegistryPackages(project)
+  for (const [file, text] of Object.entries(files)) project.write(file, text)
+  return project
+}
+
+test.each([
+  ['legacy', 'commonjs'],
+  ['legacy', 'esnext'],
+  ['legacy', 'tsx'],
+  ['standard', 'commonjs'],
+  ['standard', 'tsx'],
+])('classes keep what %s decorators have registered, compiled with %s', async (kind, module) => {
+  using project = projectOf(DECORATED)
+  const isLegacy = kind === 'legacy'
+  const compilerOptions = {
+    target: 'es2022',
+    module: module === 'tsx' ? 'esnext' : module,
+    experimentalDecorators: isLegacy,
+    emitDecoratorMetadata: isLegacy,
+    noCheck: true,
+    outDir: 'out',
+    rootDir: '.',
+  }
+  project.write('tsconfig.json', JSON.stringify({ compilerOptions, include: ['*.ts'] }))
+  project.write('out/package.json', JSON.stringify({ type: module === 'esnext' ? 'module' : 'commonjs' }))
+  const tsc = fileURLToPath(new URL('../../../node_modules/.bin/tsc', import.meta.url))
+  if (module !== 'tsx') execFileSync(tsc, { cwd: project.directory })
+  const reports = await (module === 'tsx'
+    ? project.run('tsx', ['main.ts'], cluster())
+    : project.run('node', ['out/main.js'], cluster()))
+  const entry = [expect.stringMatching(/copy of Here .*never run an entry file.*move it to a module/)]
+  expect(reports).toEqual(Array.from({ length: 2 }, () => ({ wrong: {}, warnings: { entry } })))
+})
+
+test('classes that plain calls register come from their modules, or else are copied with a warning', async () => {
+  using project = projectOf({
+    'compare.js': COMPARE,
+    'types.js': `import { Min, register } from 'rules'
+      export const Status = { OPEN: {} }
+      export const fee = () => fee.amount
+      class Root { static level = 0; static raise() { Root.level++ } }
+      export class Money extends Root {
+        static ZERO = { cents: 0 }
+        cents = 0
+        status = Status.OPEN
+        total() { return [this.status === Status.OPEN, fee(), Money.level] }
+      }
+      export const rule = Min(1)(Money.prototype, 'cents')
+      export class Far {}
+      export class Late {}
+      export class Unregistered {}
+      export class Row { n = 0 }
+      Min(1)(Row.prototype, 'n')`,
+    'wiring.js': `import { register } from 'rules'
+      import { Far } from './types.js'
+      for (const type of [Far]) register('far', type)`,
+    'fails.js': `import { register } from 'rules'
+      import { Money } from './types.js'
+      if (!process.argv[1].endsWith('main.js')) throw new Error('no configuration')
+      export class Fails { static n = 1; static has(value) { return value instanceof Money } }
+      export const registration = register('fails', Fails)`,
+    'writes.js': `import { writeFileSync } from 'node:fs'
+      import { register } from 'rules'
+      writeFileSync('started', '')
+      export class Writes { n = 1 }
+      export const registration = register('writes', Writes)`,
+    'global.js': `import { register } from 'rules'
+      export class Reads { n = LIMIT }
+      export const registration = register('reads', Reads)`,
+    'main.js': `import 'mirror'
+      import { broken, double, nameOf, register } from 'rules'
+      import { everywhere } from 'shoal'
+      import { compare } from './compare.js'
+      import { Fails } from './fails.js'
+      import { Reads } from './global.js'
+      import { Far, fee, Late, Money, Row, Unregistered } from './types.js'
+      import './wiring.js'
+      import { Writes } from './writes.js'
+      globalThis.LIMIT = 5
+      Fails.n = 2
+      fee.amount = 3
+      Money.raise()
+      const money = new Money(), zero = Money.ZERO
+      everywhere(() => register('late', Late))
+      const Made = everywhere(() => {
+        class Made {}
+        register('made', Made)
+        return Made
+      })
+      class Builtin {}
+      Object.freeze(Builtin)
+      await compare({
+        state: () => [broken(money), money.total(), zero === Money.ZERO],
+        elsewhere: () => [nameOf(Far), nameOf(Late), nameOf(Made), nameOf(Unregistered), nameOf(Builtin)],
+        declared: () => broken(new Row()),
+        polyfill: () => typeof Reflect.getMetadata,
+        fails: () => [Fails.n, Fails.has(money), broken(money)],
+        writes: () => double(new Writes().n),
+        global: () => [double(new Reads().n), broken(money)],
+      }, mesh => mesh.registerClass(Row, Builtin))`,
+  })
+  const copied = (pattern: string): unknown => expect.stringMatching(new RegExp(`copy of ${pattern}`))
+  const [mesh, local] = await project.run('node', ['main.js'], cluster())
+  const warnings = {
+    writes: [copied('Writes .*writes.js:3 changes a file')],
+    global: [copied('Reads \\S+ without.*changes LIMIT')],
+  }
+  expect(local).toEqual({ wrong: {}, warnings })
+  expect(mesh).toEqual({
+    wrong: {},
+    warnings: { ...warnings, fails: [copied('Fails .*failed on a worker.*no configuration')] },
+  })
+})
