@@ -106,8 +106,8 @@ export class CaptureGroup {
       const closure = this.#capture(valueOf(variable)?.is, options, variable)
       if (copied.has(variable)) this.copies.set(variable, closure)
     }
-    // Only now, because variables cannot rely on the order in which they are assigned.
-    for (const [variable, closure] of this.copies)
+    // A copied class shared these with the closure. They are named last, since variables are assigned in no fixed order.
+    for (const [variable, closure] of this.classModules.size > 0 ? this.copies : [])
       this.#addParts({ variable, path: [variable.name], value: valueOf(variable)?.is }, closure)
     for (const [variable, closure] of fields.reverse()) this.copies.set(variable, closure)
   }
