@@ -1,10 +1,9 @@
 import type { AnyNode, CallExpression, Function as FunctionNode, NewExpression } from 'acorn'
 import { getOrInsert } from '../../base/maps.ts'
-import type { ModuleMention } from '../modules/reachability.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import { childrenOf, memberName } from '../syntax/simple-syntax.ts'
 import { treeOf, type ModuleTree } from './module-tree.ts'
-import { mentionsOf } from './variable-mentions.ts'
+import { mentionsOf, type ModuleMention } from './variable-mentions.ts'
 
 /** What may keep a class, and know it by its identity: a package, the store of `Reflect.metadata`, or a registry of the program. */
 export type Registry = 'package' | 'metadata' | TopLevelVariable

@@ -1,10 +1,10 @@
 import { inspector } from '../function-inspector.ts'
-import type { ModuleMention } from '../modules/reachability.ts'
 import { moduleOfScript, type OwnModule, type TopLevelVariable } from '../program/own-modules.ts'
 import { constantOf, indexScopesOf } from '../program/scope-index.ts'
 import { isNativeText, textOf } from '../value-shape.ts'
 import { ClassFlow, type Registration } from './class-flow.ts'
 import { treeOf } from './module-tree.ts'
+import type { ModuleMention } from './variable-mentions.ts'
 
 /** What the source says about a class of the program. */
 export interface OwnClass {

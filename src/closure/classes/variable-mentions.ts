@@ -4,10 +4,13 @@ import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
 
-/** `members`: the properties that it reads of the variable's value. */
-interface VariableMention {
+export interface ModuleMention {
   module: OwnModule
   mention: Mention
+}
+
+interface VariableMention extends ModuleMention {
+  /** The properties that it reads of the variable's value. */
   members: string[]
 }
 

@@ -1,6 +1,6 @@
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
-import { captureWithClasses } from '../classes/capture-with-classes.ts'
+import { captureWithClasses } from './capture-with-classes.ts'
 import {
   hasMetadataSymbol,
   polyfillModules,

@@ -1,5 +1,5 @@
 import { isClass } from '../classes/own-class.ts'
-import { mentionsOf } from '../classes/variable-mentions.ts'
+import { mentionsOf, type ModuleMention } from '../classes/variable-mentions.ts'
 import { valueOf } from '../program/scope-index.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
@@ -8,10 +8,7 @@ import { isObject } from '../value-shape.ts'
 
 const MODULE_PATH = /^(import\.meta|__vite_ssr_import_meta__|__dirname|__filename)$/
 
-export interface ModuleMention {
-  module: OwnModule
-  mention: Mention
-}
+export type { ModuleMention }
 
 /**
  * Finds the top-level variables that are reachable from the values that workers import, so that `CaptureGroup` knows

@@ -1,14 +1,14 @@
 import { isStandardGlobal } from '../builtin-references.ts'
 import type { TracedClosure } from '../capture/capture.ts'
-import type { CaptureGroup } from '../modules/capture-group.ts'
-import { propertyChanges } from '../modules/property-changes.ts'
-import { withImports } from '../modules/top-level.ts'
+import type { CaptureGroup } from './capture-group.ts'
+import { propertyChanges } from './property-changes.ts'
+import { withImports } from './top-level.ts'
 import { inspector } from '../function-inspector.ts'
 import { originOf } from '../program/origins.ts'
 import { moduleOfScript, type OwnModule, type TopLevelVariable } from '../program/own-modules.ts'
 import { constantOf } from '../program/scope-index.ts'
-import { isClass } from './own-class.ts'
-import { makerOfGlobal } from './polyfills.ts'
+import { isClass } from '../classes/own-class.ts'
+import { makerOfGlobal } from '../classes/polyfills.ts'
 
 /**
  * A copied class shares its variables with the other functions of a stage, but one from its module uses the module's.

@@ -1,6 +1,6 @@
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
-import type { CaptureGroup } from '../modules/capture-group.ts'
-import { withImports } from '../modules/top-level.ts'
+import type { CaptureGroup } from './capture-group.ts'
+import { withImports } from './top-level.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { valueOf } from '../program/scope-index.ts'
 import { isObject } from '../value-shape.ts'
