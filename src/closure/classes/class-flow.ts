@@ -40,6 +40,9 @@ export class ClassFlow {
   /** The nodes that have been visited for each site, each with what was asked of it. */
   readonly #seen = new Map<unknown, Map<AnyNode, Set<string>>>()
 
+  /** How often the class was passed to a function that is itself a parameter. */
+  #unknownCalls = 0
+
   /** @param modules Those in which to look for calls. */
   constructor(home: OwnModule, modules: readonly OwnModule[]) {
     this.#home = home
@@ -211,9 +214,10 @@ export class ClassFlow {
       else if (callee.callee.type === 'Identifier' && callee.callee.name === '__name')
         next(callee.arguments[0]!)
       else {
+        const before = this.#unknownCalls
         next(callee.callee, 1)
-        // A factory may combine other decorators.
-        for (const each of callee.arguments) if (each.type === 'CallExpression') next(each)
+        // The factory combines the decorators that it is given.
+        if (this.#unknownCalls > before) for (const each of callee.arguments) next(each)
       }
     } else this.#calledByName(tree, callee, position, results)
   }
@@ -223,7 +227,9 @@ export class ClassFlow {
     if (origin === undefined) {
       // The variable is local, as in `const app = await create()` before `app.register(Foo)`.
       const isMethod = callee.type === 'MemberExpression'
-      for (const value of tree.valuesOf(rootOf(callee))) {
+      const values = tree.valuesOf(rootOf(callee))
+      if (!isMethod && values.length === 0) this.#unknownCalls++
+      for (const value of values) {
         if (!isMethod) this.#called(tree, value, position, results)
         else if (this.#isNew(value, 'holder')) this.#holder(tree, value)
       }

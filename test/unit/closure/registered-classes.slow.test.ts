@@ -14,7 +14,7 @@ let programs = 0
 /** Runs the `task` of a module, which may use the exports of `rules`. */
 async function run(text: string) {
   const file = `program-${++programs}.mjs`
-  const head = `import { broken, double, Min, nameOf, register } from 'rules'\n`
+  const head = `import { broken, double, Min, nameOf, register, Service } from 'rules'\n`
   const { task } = await folder.program<{ task: () => unknown }>(file, head + text)
   const warnings: string[] = []
   await using mesh = createLocal({ onWarning: warning => warnings.push(warning) })
@@ -46,6 +46,10 @@ test.each([
     'the function that makes it',
     `function make() { class Made {}; register('foo', Made); return Made }\nconst Foo = make()`,
   ],
+  [
+    'a combination of decorators',
+    `class Foo {}\nconst all = (...parts) => type => parts.forEach(part => part(type))\nall(Service('foo'))(Foo)`,
+  ],
   ['a call with a constructor function', `function Foo() {}\nregister('foo', Foo)`],
 ])('a class that is registered by %s keeps its identity', async (_, text) => {
   expect(await run(`${text}\n${NAME}`)).toMatchObject({ result: 'foo', warnings: [], runsModule: true })
@@ -56,6 +60,10 @@ test.each([
   [
     'passed to a function that only reads it',
     `const show = type => type.name\nshow(Foo)\nexport const task = () => double(new Foo().n)`,
+  ],
+  [
+    'given to a decorator whose option comes from a package',
+    `const limit = n => type => void n\nlimit(double(1))(Foo)\nexport const task = () => double(new Foo().n)`,
   ],
   [
     'a key of a Map',
