@@ -19,6 +19,8 @@ export function treeOf(module: OwnModule): ModuleTree {
 export class ModuleTree {
   readonly module: OwnModule
   readonly classes: (AnyNode & Class)[] = []
+  /** The strings in calls of compilers' helpers. They include the names of all decorated members. */
+  readonly decoratedKeys = new Set<unknown>()
   readonly #parents = new Map<AnyNode, AnyNode>()
   /** By offset. */
   readonly #identifiers = new Map<number, AnyNode>()
@@ -38,12 +40,14 @@ export class ModuleTree {
     }
   }
 
-  #index(node: AnyNode): void {
+  #index(node: AnyNode, isInHelper = false): void {
+    if (isInHelper && node.type === 'Literal') this.decoratedKeys.add(node.value)
+    const isHelper = isInHelper || this.helperOf(node) !== undefined
     if (node.type === 'Identifier') this.#identifiers.set(node.start, node)
     if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') this.classes.push(node)
     for (const child of childrenOf(node)) {
       this.#parents.set(child, node)
-      this.#index(child)
+      this.#index(child, isHelper)
     }
   }
 

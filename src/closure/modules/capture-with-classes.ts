@@ -111,7 +111,10 @@ export function captureWithClasses(
 /** Other calls that workers do not run get the warnings about settings and unsent changes. */
 function unrunMetadata({ registrations }: OwnClass): string[] {
   return registrations.flatMap(({ module, mention }) =>
-    mention.name === 'Reflect' && module.isEntry && !isInJob({ module, mention })
+    mention.name === 'Reflect' &&
+    mention.effect === 'statement' &&
+    module.isEntry &&
+    !isInJob({ module, mention })
       ? `${module.placeOf(mention.start)}: workers do not run this line, which defines metadata; put it into everywhere(() => …)`
       : [],
   )

@@ -117,9 +117,11 @@ test('classes that plain calls register come from their modules, or else are cop
       class Root { static level = 0; static raise() { Root.level++ } }
       export class Money extends Root {
         static ZERO = { cents: 0 }
+        static round = n => n
+        static roundWith(round) { this.round = round }
         cents = 0
         status = Status.OPEN
-        total() { return [this.status === Status.OPEN, fee(), Money.level] }
+        total() { return [this.status === Status.OPEN, fee(), Money.level, Money.round(1.5)] }
       }
       export const rule = Min(1)(Money.prototype, 'cents')
       export class Far {}
@@ -156,6 +158,7 @@ test('classes that plain calls register come from their modules, or else are cop
       Fails.n = 2
       fee.amount = 3
       Money.raise()
+      Money.roundWith(n => Math.floor(n))
       const money = new Money(), zero = Money.ZERO
       everywhere(() => register('late', Late))
       const Made = everywhere(() => {
