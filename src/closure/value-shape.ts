@@ -91,13 +91,16 @@ export interface SymbolValue {
 export function symbolValue(symbol: symbol): SymbolValue | undefined {
   const key = Symbol.keyFor(symbol)
   if (key !== undefined) return { kind: 'symbol', key, wellKnown: false }
-  const name = wellKnownSymbols.get(symbol)
+  const name = symbol === Reflect.get(Symbol, 'metadata') ? 'metadata' : wellKnownSymbols.get(symbol)
   return name === undefined ? undefined : { kind: 'symbol', key: name, wellKnown: true }
 }
 
 /** Finds the symbol of a name. @throws RangeError for a well-known name that this engine does not have */
 export function symbolOf({ key, wellKnown }: SymbolValue): symbol {
   if (!wellKnown) return Symbol.for(key)
+  // A polyfill may define it after this file has loaded.
+  const late: unknown = key === 'metadata' && Reflect.get(Symbol, key)
+  if (typeof late === 'symbol') return late
   for (const [symbol, name] of wellKnownSymbols) if (name === key) return symbol
   throw new RangeError(`no symbol Symbol.${key}`)
 }

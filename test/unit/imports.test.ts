@@ -61,8 +61,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/closure': [
     { analysis: '*' },
     { modules: 'everywhere job-modules', worker: 'module-runner' },
+    { classes: '*' },
     {
-      capture: 'capture capture-origins environment-reads function-location link-closures plain-data refusal',
+      capture:
+        'capture capture-origins environment-reads function-location link-closures own-properties plain-data refusal',
       deserialize: 'captured-objects deserialize parsing-calls preload',
     },
     { program: '*' },

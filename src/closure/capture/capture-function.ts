@@ -1,6 +1,6 @@
 import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
-import { builtinReference, isStandardGlobal, isSerializedByName } from '../builtin-references.ts'
+import { builtinReference, isStandardGlobal, isSerializedByName, mockWarning } from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
 import { holdsNearbyPath, pathWarnings } from './captured-paths.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
@@ -21,7 +21,7 @@ import { importDependency } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
-import { isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
+import { isMock, isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
 import type { PackageDependency } from '../package-dependency.ts'
 
 /**
@@ -44,9 +44,10 @@ export interface CaptureGraph {
 
 const MOCK_ADVICE =
   'it is a mock, and tasks run on copies, whose calls it could not record; use a plain function such as `() => 2`, ' +
-  'also in the factory of vi.mock(), and count calls with an accumulator'
+  'also in the factory of jest.mock() or vi.mock(), and count calls with an accumulator'
 const COMPILED_IMPORT_ADVICE =
   'tsc has compiled its import() to require(); import at the top of the file, or set "module": "nodenext" in tsconfig.json'
+const BABEL_IMPORT_ADVICE = 'Babel has compiled its import() to require(); import at the top of the file'
 
 /** The order in which functions were first captured, which is the order of the operator calls. */
 const orders = new WeakMap<Function, number>()
@@ -93,7 +94,7 @@ export class FunctionCapturer {
     }
     if (types.isProxy(fn)) this.#refuse('it is a Proxy; capture the function behind it')
     if (REFUSAL in fn) this.#refuse(String(fn[REFUSAL]))
-    if (Object.hasOwn(fn, '_isMockFunction')) this.#refuse(MOCK_ADVICE)
+    if (isMock(fn)) this.#refuse(MOCK_ADVICE)
     if (isNativeText(text)) {
       this.#refuse(
         `it is the native function ${fn.name || '(anonymous)'}, which has no name that other peers know`,
@@ -113,6 +114,7 @@ export class FunctionCapturer {
     const obstacle = uses.has('__vite_ssr_import_meta__') ? 'import.meta' : source.free.obstacle
     if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
     if (uses.has('require') && uses.has('__importStar')) this.#refuse(COMPILED_IMPORT_ADVICE)
+    if (uses.has('require') && uses.has('_interopRequireWildcard')) this.#refuse(BABEL_IMPORT_ADVICE)
     this.#cursor.charge(source.text.length + (this.#cursor.place?.file.length ?? 0))
     const roots = new Map<string, string>()
     for (const { specifier } of source.free.dynamicImports) this.#import(specifier, roots)
@@ -281,6 +283,10 @@ export class FunctionCapturer {
         `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
       )
     }
+    for (const path of [[], ...use.paths]) {
+      const mocked = mockOn(value, path)
+      if (mocked !== undefined) this.#cursor.warn(mockWarning([name, ...mocked].join('.')))
+    }
     const shipped = isCopiedByMember(name, value)
       ? this.#module(value, use)
       : this.#graph.value(value, use.onlyCalled)
@@ -289,7 +295,9 @@ export class FunctionCapturer {
 
   /** Captures only the exports that the function uses, because the others may not be serializable. */
   #module(namespace: object, use: VariableUse): Value {
-    const module = types.isProxy(namespace) ? undefined : this.#builtinModule(namespace)
+    // A built-in module has no `default`.
+    const module =
+      types.isProxy(namespace) || use.members.has('default') ? undefined : this.#builtinModule(namespace)
     if (module !== undefined || use.whole) return module ?? this.#graph.value(namespace)
     // Each function gets its own object, because another may use other members.
     return this.#graph.exports(namespace, use.paths)
@@ -329,4 +337,14 @@ export class FunctionCapturer {
   #refuse(reason: string, cause?: unknown): never {
     return this.#cursor.refuse(reason, cause)
   }
+}
+
+/** The part of a property path that leads to a mock. A mock that would be copied is refused later. */
+function mockOn(value: unknown, path: readonly string[]): string[] | undefined {
+  if (isMock(value)) return []
+  const [key, ...rest] = path
+  if (key === undefined || !isObject(value) || types.isProxy(value) || types.isModuleNamespaceObject(value))
+    return undefined
+  const below = mockOn(Object.getOwnPropertyDescriptor(value, key)?.value, rest)
+  return below && [key, ...below]
 }

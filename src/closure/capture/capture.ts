@@ -52,7 +52,11 @@ export interface CaptureOptions {
   /** The global object that has the free names, when the function's own global cannot be found (a REPL's context). */
   globals?: object
   /** The program's runtime environment options. */
-  runtimeEnv?: { envVars: Readonly<Record<string, string>>; modules: 'auto' | 'import' }
+  runtimeEnv?: {
+    envVars: Readonly<Record<string, string>>
+    modules: 'auto' | 'import'
+    files?: readonly string[]
+  }
 }
 
 /**

@@ -26,6 +26,7 @@ import {
 } from '../worker-modules.ts'
 import { CaptureGroup, recordJobSources, type FunctionToCapture } from './capture-group.ts'
 import { everywhereCalls, type EverywhereCall } from './everywhere.ts'
+import { missingFileWarnings } from './missing-files.ts'
 import { copyWarnings, environmentReadsOf, nondeterminismWarnings, unsentChanges } from './module-warnings.ts'
 import { Reachability } from './reachability.ts'
 import { isOrdinaryCall, settingsOf } from './settings.ts'
@@ -155,7 +156,13 @@ class ModulePlanner {
     const shipped = new Set(running)
     for (const module of shipped)
       for (const lazy of module.imported(true)) if (!lazy.isEntry) shipped.add(lazy)
-    const shipments = [...shipped].map(shipmentOf)
+    const copied = Map.groupBy(
+      this.#groups.flatMap(({ copies }) => [...copies.keys()]),
+      ({ module }) => module,
+    )
+    const shipments = [...shipped].map(module =>
+      shipmentOf(module, copied.get(module)?.map(({ name }) => name) ?? []),
+    )
     this.#warnings.push(...shipments.flatMap(({ warnings }) => warnings))
     this.#warn(running, roots)
     const packages = distinctDependencies([
@@ -259,6 +266,7 @@ class ModulePlanner {
       url: module.url,
       isNeeded,
       isWarned: forbidden !== undefined,
+      ...missingFileWarnings([...reaches, this.#settings], running, runtimeEnv?.files),
       ...(classes.length > 0 && { classes }),
     }
   }

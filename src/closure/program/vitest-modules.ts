@@ -30,6 +30,10 @@ export interface ViteModule {
   exports: unknown
 }
 
+/** The id or the specifier of a helper that compiled decorators import. It has no file, so `urlOf` makes up a name. */
+// oxlint-disable-next-line no-control-regex -- Vite marks virtual modules with this character
+const HELPER = /^(?:\0|\/@id\/__x00__)(@oxc-project\+runtime@.*)/
+
 function state(): WorkerState | undefined {
   return Reflect.get(globalThis, '__vitest_worker__')
 }
@@ -40,7 +44,7 @@ export function vitestFile(): string | undefined {
   return file && normalize(file)
 }
 
-/** File-backed modules in request order, without mocks and virtual modules. */
+/** File-backed modules in request order, without mocks. Of virtual modules, only the compiler's helpers are listed. */
 export function viteModules(): ViteModule[] {
   return [...(state()?.evaluatedModules?.idToModuleMap?.values() ?? [])].flatMap<ViteModule>(
     ({ id, meta, exports }) => {
@@ -59,6 +63,7 @@ export function viteModules(): ViteModule[] {
 /** The URL for a specifier in a module that Vite has rewritten; undefined for one that Vite has left as it was. */
 export function resolveInVite(specifier: string): string | undefined {
   if (isBuiltin(specifier)) return undefined
+  if (HELPER.test(specifier)) return urlOf(specifier)
   const known = state()?.evaluatedModules?.urlToIdModuleMap?.get(specifier)
   const url = known && urlOf(known.id)
   if (url !== undefined || !specifier.startsWith('/')) return url
@@ -72,6 +77,8 @@ export function resolveInVite(specifier: string): string | undefined {
 
 function urlOf(id: string): string | undefined {
   if (id.startsWith('file:')) return id
+  const helper = HELPER.exec(id)?.[1]
+  if (helper !== undefined) return pathToFileURL(join(state()?.config?.root ?? '.', '.vite', helper)).href
   const [path = '', query] = id.split('?')
   return isAbsolute(path) ? pathToFileURL(path).href + (query === undefined ? '' : `?${query}`) : undefined
 }

@@ -49,7 +49,7 @@ type Statement = Program['body'][number]
 const LOADERS = /^(require|__vite_ssr_import__|__vite_ssr_dynamic_import__)$/
 /** Compiler helpers that wrap their first argument. */
 const WRAPPERS =
-  /^(__name|__toESM|__importDefault|__importStar|_interop_require_default|_interop_require_wildcard)$/
+  /^(__name|__toESM|__importDefault|__importStar|_interop_require_default|_interop_require_wildcard|_interopRequire(Default|Wildcard))$/
 
 export class ModuleSyntax {
   readonly imports = new Map<string, Imported>()

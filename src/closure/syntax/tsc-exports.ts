@@ -8,14 +8,15 @@ import { childrenOf, memberName } from './simple-syntax.ts'
 
 export const EXPORT_PREFIX = 'exports.'
 
+/** Babel writes the same mark on three lines, also when it adds coverage counters to the output of tsc. */
 export function isTscOutput(text: string): boolean {
-  return /^Object\.defineProperty\(exports, "__esModule", \{ value: true \}\);/m.test(text)
+  return /^Object\.defineProperty\(exports, "__esModule", \{\s+value: true\s+\}\);/m.test(text)
 }
 
 /** Rewrites the tree in place. The first top-level assignment of an export becomes its declaration. */
 export function declareExports(program: Program): void {
   const undeclared = new Set(renameExports(program))
-  program.body = program.body.flatMap((statement): Program['body'] => {
+  program.body = program.body.flatMap(withSeparateExports).flatMap((statement): Program['body'] => {
     if (statement.type !== 'ExpressionStatement') return [statement]
     const { expression } = statement
     const parts = expression.type === 'SequenceExpression' ? expression.expressions : [expression]
@@ -36,6 +37,23 @@ export function declareExports(program: Program): void {
     return { type: 'VariableDeclarator', ...nowhere, id: { type: 'Identifier', ...nowhere, name } }
   })
   program.body.unshift({ type: 'VariableDeclaration', kind: 'var', ...nowhere, declarations })
+}
+
+/** Babel exports a variable as `const a = exports.a = value`. That becomes `const a = value; exports.a = a`. */
+function withSeparateExports(statement: Program['body'][number]): Program['body'] {
+  const exported: Program['body'] = []
+  for (const declarator of statement.type === 'VariableDeclaration' ? statement.declarations : []) {
+    const { id } = declarator
+    while (id.type === 'Identifier' && declarator.init && isBinding(declarator.init)) {
+      const { left, right } = declarator.init
+      if (left.type !== 'Identifier' || !left.name.startsWith(EXPORT_PREFIX)) break
+      const place = { start: left.start, end: left.end }
+      const expression = { ...declarator.init, ...place, right: { ...id, ...place } }
+      exported.push({ type: 'ExpressionStatement', ...place, expression })
+      declarator.init = right
+    }
+  }
+  return [statement, ...exported]
 }
 
 /** @returns the new names */

@@ -27,7 +27,7 @@ const COMPARE = `import { connect, createLocal } from 'shoal'
 
 const DECORATED = {
   'compare.ts': COMPARE,
-  'polyfill.ts': `Symbol.metadata ??= Symbol.for('Symbol.metadata')`,
+  'polyfill.ts': `Symbol.metadata ??= Symbol('Symbol.metadata')`,
   'order.ts': `import { Min, Nested, Service } from 'rules'
     const tables = new WeakMap()
     const Table = name => type => void tables.set(type, name)
@@ -106,6 +106,19 @@ test.each([
     : project.run('node', ['out/main.js'], cluster()))
   const entry = [expect.stringMatching(/copy of Here .*never run an entry file.*move it to a module/)]
   expect(reports).toEqual(Array.from({ length: 2 }, () => ({ wrong: {}, warnings: { entry } })))
+})
+
+test('classes keep what decorators have registered under vitest, whose compiler imports its helpers', async () => {
+  const main = `import { test } from 'vitest'\n${DECORATED['main.ts'].replace('compare({', 'await compare({')}\ntest('ran', () => {})`
+  using project = projectOf({ ...DECORATED, 'main.test.ts': main })
+  project.write(
+    'tsconfig.json',
+    JSON.stringify({ compilerOptions: { target: 'es2022', experimentalDecorators: true } }),
+  )
+  const entry = [expect.stringMatching(/copy of Here .*a test file/)]
+  expect(await project.run('vitest', ['main.test.ts'], cluster())).toEqual(
+    Array.from({ length: 2 }, () => ({ wrong: {}, warnings: { entry } })),
+  )
 })
 
 test('classes that plain calls register come from their modules, or else are copied with a warning', async () => {
