@@ -1,3 +1,4 @@
+import { isBuiltin } from 'node:module'
 import type { AnyNode, Program, VariableDeclaration } from 'acorn'
 import { dataFileIn } from './data-files.ts'
 import { decoratorHelperOf } from './decorator-helpers.ts'
@@ -71,6 +72,8 @@ export class ModuleSyntax {
   /** It is an ES module that tsc has compiled to CommonJS. */
   readonly isTscOutput: boolean
   readonly #exportRanges: Range[] = []
+  /** The members of packages that are used without a variable, as in `require('dayjs').extend(utc)`, by offset. */
+  readonly #inlineImports = new Map<number, Imported>()
   /** How many `try` statements and `.catch` calls surround the node that `#loads` visits. */
   #guards = 0
   #hasDecorators = false
@@ -90,12 +93,25 @@ export class ModuleSyntax {
     }
     const isExport = ({ start }: Mention): boolean =>
       this.#exportRanges.some(range => range.start <= start && start < range.end)
-    this.mentions = mentions.filter(mention => !isExport(mention)).sort((a, b) => a.start - b.start)
+    this.mentions = mentions
+      .filter(mention => !isExport(mention))
+      .map(mention => this.#withInlineImport(mention))
+      .sort((a, b) => a.start - b.start)
     for (const mention of mentions) {
       const variable = this.variables.get(mention.name)
       if (variable !== undefined && mention.isAssigned && !this.#isDecorating(variable, mention))
         Object.assign(variable, { isConstant: false, code: undefined })
     }
+  }
+
+  /** Names the package in such a statement as if it had been imported, so that it counts as a setting. */
+  #withInlineImport(mention: Mention): Mention {
+    const imported = mention.effect === 'statement' ? this.#inlineImports.get(mention.start) : undefined
+    if (imported === undefined) return mention
+    const name = `require('${imported.specifier}')`
+    this.imports.set(name, { ...imported, path: [] })
+    const calls = mention.calls.slice(1)
+    return { ...mention, name, members: imported.path, calls, isCalled: calls.length > 0 }
   }
 
   /** Whether an assignment is like `Foo = decorate(Foo)`, or sets one of the temporaries that compilers use for that. */
@@ -259,6 +275,13 @@ export class ModuleSyntax {
     const specifier = source ? nameOf(source) : specifierOf(node)
     if (specifier !== undefined) {
       const isRequired = node.type === 'CallExpression' && nameOf(node.callee) === 'require'
+      if (
+        isRequired &&
+        parent?.type === 'MemberExpression' &&
+        !specifier.startsWith('.') &&
+        !isBuiltin(specifier)
+      )
+        this.#inlineImports.set(node.start, { specifier, path: [memberName(parent)] })
       // Vite gives a bare import a variable, too.
       const variable = parent?.type === 'VariableDeclarator' ? nameOf(parent.id) : ''
       const isBare =
