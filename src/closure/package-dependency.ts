@@ -6,6 +6,8 @@ export interface PackageDependency {
   version?: string
   /** The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it. */
   root?: string
+  /** Only the module of a registered class imports it. On a peer that it does not fit, tasks use a copy of the class. */
+  isOptional?: true
 }
 
 /** The packages that a shared variable's encoded value depends on. A closure that holds these bytes needs them too. */

@@ -41,8 +41,7 @@ function analyze(type: Function, modules: readonly OwnModule[]): OwnClass | unde
   const location = inspector().locate(type)
   const module = location && moduleOfScript(location)
   if (location === undefined || module === undefined) return undefined
-  // Exactly as in the module, with any coverage counters.
-  const text = Function.prototype.toString.call(type)
+  const text = textOf(type)
   const offset = module.text.split('\n', location.line).join('\n').length + location.column
   const alike = treeOf(module).classes.filter(({ start, end }) => module.text.slice(start, end) === text)
   const node = alike.find(({ end }) => end > offset) ?? alike.at(-1)

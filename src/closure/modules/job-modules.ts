@@ -30,7 +30,7 @@ import { missingFileWarnings } from './missing-files.ts'
 import { copyWarnings, environmentReadsOf, nondeterminismWarnings, unsentChanges } from './module-warnings.ts'
 import { Reachability } from './reachability.ts'
 import { isOrdinaryCall, settingsOf } from './settings.ts'
-import { shipmentOf } from './shipping.ts'
+import { shipmentOf, type Shipment } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
 import type { PackageDependency } from '../package-dependency.ts'
 
@@ -107,6 +107,8 @@ class ModulePlanner {
   readonly #needed: Set<OwnModule>
   /** Modules that run because they configure packages or register classes. */
   readonly #configuring: Set<OwnModule>
+  /** The URLs of the modules that a worker can do without, by using copies of their classes. */
+  readonly #onlyForClasses: Set<string>
   readonly #settings = new Reachability()
   /** The folders of the packages that tasks use. */
   readonly #used: Set<string | undefined>
@@ -129,6 +131,8 @@ class ModulePlanner {
     ]
     this.#needed = withImports(...this.#groups.flatMap(({ modules }) => [...modules]))
     this.#configuring = new Set(this.#groups.flatMap(({ classModules }) => [...classModules.keys()]))
+    const optional = [...withImports(...this.#configuring)].filter(module => !this.#needed.has(module))
+    this.#onlyForClasses = new Set(optional.map(({ url }) => url))
     const named = [...closures, ...this.#others].flatMap(({ packages }) => packages)
     const imported = [...withImports(...this.#needed, ...this.#configuring)]
       .flatMap(packagesOf)
@@ -166,7 +170,7 @@ class ModulePlanner {
     this.#warnings.push(...shipments.flatMap(({ warnings }) => warnings))
     this.#warn(running, roots)
     const packages = distinctDependencies([
-      ...shipments.flatMap(each => each.packages),
+      ...shipments.flatMap(each => this.#packagesOf(each)),
       ...this.#others.flatMap(each => each.packages),
       ...steps.flatMap(step => (step.kind === 'package' ? dependenciesOf(step.name) : [])),
     ])
@@ -188,6 +192,11 @@ class ModulePlanner {
       modules: { workers, packages, files: shipments.flatMap(({ files }) => files), handles },
       warnings: this.#warnings,
     }
+  }
+
+  #packagesOf({ module, packages }: Shipment): PackageDependency[] {
+    const isOptional = this.#onlyForClasses.has(module.url)
+    return packages.map(need => (isOptional && need.root !== undefined ? { ...need, isOptional } : need))
   }
 
   /** Lazy, so that a job without module steps does not pay for the inspector. */
@@ -266,7 +275,6 @@ class ModulePlanner {
       url: module.url,
       isNeeded,
       isWarned: forbidden !== undefined,
-      ...missingFileWarnings([...reaches, this.#settings], running, runtimeEnv?.files),
       ...(classes.length > 0 && { classes }),
     }
   }
@@ -299,6 +307,7 @@ class ModulePlanner {
     this.#warnings.push(
       ...environmentWarnings(reads, runtimeEnv?.envVars),
       ...[...this.#group.copies.values()].flatMap(({ warnings }) => warnings),
+      ...missingFileWarnings([...reaches, this.#settings], running, runtimeEnv?.files),
       // A class was copied at its operator, which has reported such changes. Decorators make many while modules load.
       ...(this.#group.classModules.size === 0 ? copyWarnings(this.#group.reach) : []),
       ...[...reaches, this.#settings].flatMap(nondeterminismWarnings),

@@ -236,7 +236,9 @@ export function distinctDependencies(needs: Iterable<PackageDependency>): Packag
   const distinct = new Map<string, PackageDependency>()
   for (const need of needs) {
     const key = need.root ?? need.name
-    if (!distinct.has(key) || (need.version !== undefined && need.root === undefined)) distinct.set(key, need)
+    const known = distinct.get(key)
+    const isExact = need.version !== undefined && need.root === undefined
+    if (known === undefined || known.isOptional || (isExact && !need.isOptional)) distinct.set(key, need)
   }
   const order = ({ name, root = '' }: PackageDependency): string => `${name} ${root}`
   return [...distinct.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1))

@@ -153,7 +153,8 @@ export class BundleCache {
       })
     if (fitted.ownCopies.size + fitted.lacking.size === 0) this.#fitted.set(manifest, fitted)
     // The bundle has the packages of earlier jobs too, which this one can do without.
-    for (const root of [...needs.flatMap(need => need.root ?? []), ...manifest.named]) {
+    const required = needs.flatMap(({ root, isOptional }) => (isOptional ? [] : (root ?? [])))
+    for (const root of [...required, ...manifest.named]) {
       const misfit = fitted.lacking.get(portablePath(root))
       if (misfit !== undefined) throw this.#refusal(misfit)
     }

@@ -203,3 +203,21 @@ test('classes that plain calls register come from their modules, or else are cop
     warnings: { ...warnings, fails: [copied('Fails .*failed on a worker.*no configuration')] },
   })
 })
+
+test("a class is copied if its module imports a package that does not fit the peer's platform", async () => {
+  using project = projectOf({
+    'compare.js': COMPARE,
+    'user.js': `import { hash } from 'native'
+      import { register } from 'rules'
+      export const passwordOf = text => hash(text)
+      export class User { n = 1 }
+      export const registration = register('user', User)`,
+    'main.js': `import { double } from 'rules'
+      import { compare } from './compare.js'
+      import { User } from './user.js'
+      await compare({ user: () => double(new User().n) })`,
+  })
+  project.install('native', { os: ['aix'] }, { 'index.js': `exports.hash = text => text` })
+  const [mesh] = await project.run('node', ['main.js'], cluster())
+  expect(mesh).toEqual({ wrong: {}, warnings: { user: [expect.stringMatching(/copy of User .*native/)] } })
+})

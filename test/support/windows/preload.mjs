@@ -75,7 +75,7 @@ const LIBRARIES = {
   'node:fs': files,
   'node:fs/promises': promises,
   'node:child_process': translated(childProcess),
-  'node:module': { ...module, createRequire },
+  'node:module': Object.assign({}, module, { createRequire }),
   'node:url': {
     ...url,
     pathToFileURL: path =>
@@ -112,7 +112,8 @@ module.registerHooks({
     }
     const loaded = next(realUrl(href), context)
     if (!isSimulated(href)) return loaded
-    const source = String(loaded.source)
+    const source = Buffer.from(loaded.source)
+      .toString()
       .replaceAll('process.platform', "String('win32')")
       .replaceAll('process.cwd()', `globalThis['${SCHEME}'].cwd()`)
     return { format: loaded.format, source }

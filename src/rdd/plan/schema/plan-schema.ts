@@ -303,7 +303,14 @@ export const action = z.discriminatedUnion('kind', [
 
 /** The packages that a job's executors must have. */
 export const packageNeeds = z
-  .array(z.object({ name: text, version: text.exactOptional(), root: text.exactOptional() }))
+  .array(
+    z.object({
+      name: text,
+      version: text.exactOptional(),
+      root: text.exactOptional(),
+      isOptional: z.literal(true).exactOptional(),
+    }),
+  )
   .max(JOBS.packagesMax)
 
 /** The manifest of a program's packages and files: its SHA-256, and its path in the mesh. */
