@@ -83,6 +83,7 @@ const presentTree = workingTree(COST_TABLE)
 const begun = beginOrResume(presentTree)
 process.env['SHOAL_ROTATION'] = begun.rotation
 process.env['SHOAL_SEEDS'] = release ? 'many' : 'few'
+if (release) process.env['SHOAL_TEST_NEXT'] = '1'
 console.log(`variants: SHOAL_ROTATION=${begun.rotation}`)
 
 const tests = [...objectIds(presentTree).keys()].filter(path => path.startsWith('test/'))

@@ -1,12 +1,16 @@
-/** A CommonJS project whose Jest tests run jobs, locally and on a mesh, and expect no warning. */
+/** A CommonJS project whose Jest tests run jobs, locally and on a mesh, and check their warnings. */
 export const JEST_PROJECT = {
   'package.json': JSON.stringify({ dependencies: { dayjs: '1.11.23', jest: '30.5.2', zod: '4.6.7' } }),
+  // V8 collects the scripts of these two, which have no functions.
+  'settings.js': `require('dayjs').extend(require('dayjs/plugin/utc'))`,
+  'row.js': `
+    const { z } = require('zod')
+    const Row = z.object({ at: z.string() })
+    module.exports = { Row }`,
   'jobs.js': `
     const dayjs = require('dayjs')
-    const { z } = require('zod')
-
-    dayjs.extend(require('dayjs/plugin/utc'))
-    const Row = z.object({ at: z.string() })
+    const { Row } = require('./row')
+    require('./settings')
 
     exports.total = (mesh, rate) => mesh.parallelize([1, 2, 3]).map(n => n * rate).sum()
     exports.days = (mesh, rows) => mesh.parallelize(rows).map(row => dayjs.utc(Row.parse(row).at).date()).collect()`,
@@ -20,6 +24,7 @@ export const JEST_PROJECT = {
       const warnings = []
       let mesh
       beforeAll(async () => {
+        gc()
         mesh = await open({ onWarning: text => warnings.push(text) })
       })
       afterEach(() => expect(warnings).toEqual([]))
@@ -40,4 +45,23 @@ export const JEST_PROJECT = {
         expect(await mesh.sql('select 40 + 2 as n').collect()).toEqual([{ n: 42 }])
       })
     })`,
+  'rate.js': `exports.rate = () => 1`,
+  'price.js': `
+    const { z } = require('zod')
+    const { rate } = require('./rate')
+    const Price = z.number().transform(n => n * rate())
+    module.exports = { Price }`,
+  'mock.test.js': `
+    const { createLocal } = require('shoal')
+    const { Price } = require('./price')
+
+    jest.mock('./rate', () => ({ rate: () => 10 }))
+
+    test('a mock that workers would lack causes a warning', async () => {
+      const warnings = []
+      const mesh = createLocal({ onWarning: text => warnings.push(text) })
+      await mesh.range(1).map(n => Price.parse(n)).collect()
+      await mesh.close()
+      expect(warnings).toContainEqual(expect.stringContaining("without the test's mock of './rate'"))
+    }, 120_000)`,
 }

@@ -6,9 +6,12 @@ export const NEXT_PROJECT = {
   'next.config.mjs': `export default { serverExternalPackages: process.env.EXTERNAL?.split(',') ?? [] }`,
   'app/api/job/route.js': `
     import { createHash } from 'node:crypto'
-    import { connect } from 'shoal'
+    import { connect, everywhere } from 'shoal'
+    import { z } from 'zod'
 
     export const dynamic = 'force-dynamic'
+    const Refused = z.coerce.number()
+    const Count = everywhere(() => z.coerce.number())
 
     export async function GET() {
       const mesh = await connect()
@@ -17,6 +20,8 @@ export const NEXT_PROJECT = {
       const results = {
         closure: await run(text => text + suffix),
         crypto: await run(text => createHash('md5').update(text).digest('hex')),
+        schema: await run(text => Refused.parse(text)),
+        everywhere: await run(text => Count.parse(text)),
       }
       await mesh.close()
       return Response.json(results)

@@ -70,8 +70,8 @@ describe('Jest', () => {
     project.run(`jest --cacheDirectory=.cache ${args}`, { ...meshVariables(), ...env })
 
   test.each(['--no-coverage', '--coverage'])('runs jobs with %s', async option => {
-    const { code, stderr } = await jest(option, { NODE_OPTIONS: '--experimental-vm-modules' })
-    expect(stderr).toContain('8 passed, 8 total')
+    const { code, stderr } = await jest(option, { NODE_OPTIONS: '--experimental-vm-modules --expose-gc' })
+    expect(stderr).toContain('9 passed, 9 total')
     expect(code).toBe(0)
   })
 
@@ -94,7 +94,7 @@ describe.runIf(testsNext)('Next.js', { timeout: INSTALL_TIMEOUT_MS }, () => {
   })
 
   test('a production build runs jobs', async () => {
-    const external = { ...env, EXTERNAL: 'shoal' }
+    const external = { ...env, EXTERNAL: 'shoal,zod' }
     expect(await project.run('next build', external)).toMatchObject({ code: 0 })
     const server = project.start('next start -H 127.0.0.1 -p 0', { ...external, ...meshVariables() })
     const closed = once(server, 'close')
@@ -106,6 +106,11 @@ describe.runIf(testsNext)('Next.js', { timeout: INSTALL_TIMEOUT_MS }, () => {
     server.stdout!.on('data', chunk => (output += chunk))
     await expect.poll(() => output).toContain('Ready')
     const response = await fetch(`${/http:\/\/127\.0\.0\.1:\d+/.exec(output)![0]}/api/job`)
-    expect(await response.json()).toEqual({ closure: '4!', crypto: hash('md5', '4') })
+    expect(await response.json()).toEqual({
+      closure: '4!',
+      crypto: hash('md5', '4'),
+      schema: expect.stringContaining('everywhere('),
+      everywhere: 4,
+    })
   })
 })
