@@ -143,8 +143,8 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
   ),
   NODE_TOO_OLD: explain('This version of Node.js is too old for Shoal.', 'Install Node.js 24.12 or newer.'),
   PLATFORM_UNSUPPORTED: explain(
-    'Peers run on Linux and macOS only.',
-    'On Windows, run peers in WSL, or join a mesh with `shoal join CODE --client`.',
+    'Shoal needs Node as its runtime, cannot be bundled, and needs a flag under Jest. Peers run on Linux and macOS only.',
+    'Follow the message. On Windows, run peers in WSL, or join a mesh with `shoal join CODE --client`.',
   ),
   TOO_OLD: explain(
     'A peer is too old for its mesh, or some peers are too old for the request, as during a rolling upgrade.',
