@@ -169,6 +169,11 @@ class FunctionInspector {
     return false
   }
 
+  /** The files that were loaded at the last refresh. Capturing a function of a new script causes one. */
+  loadedFiles(): string[] {
+    return Array.from(this.#scripts.values(), ({ url }) => scriptFile(url))
+  }
+
   /** Reads a script that a location names. That takes some milliseconds. */
   script(scriptId: string): InspectedScript | undefined {
     return this.#withDebugger(() => {

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { getOrInsert } from '../../base/maps.ts'
-import { inspector, scriptFile } from '../function-inspector.ts'
+import { inspector } from '../function-inspector.ts'
 import { findPackage, packagesOf, realPath } from '../packages/package-files.ts'
 import { ModuleSyntax } from '../syntax/module-syntax.ts'
 import { isExemptVariable } from './exempt-variables.ts'
@@ -45,11 +45,7 @@ function filesOf(root: string): PackageFile[] {
     }
   }
   // V8 forgets a CommonJS module that has no live functions.
-  const loaded = new Set(Object.keys(require.cache))
-  inspector().sources(({ url }) => {
-    loaded.add(scriptFile(url))
-    return false
-  })
+  const loaded = new Set([...Object.keys(require.cache), ...inspector().loadedFiles()])
   return [...loaded]
     .filter(file => /\.[cm]?js$/.test(file) && roots.has(packagesOf(file).at(-1)?.root ?? ''))
     .flatMap(file => getOrInsert(files, file, () => fileAt(file)))

@@ -52,7 +52,9 @@ export function captureWithClasses(
   // Otherwise tasks have no way to ask a registry, and a module such as that of a service need not run.
   const mayAsk =
     hasSetup || readsMetadata || group.modules.size > 0 || all.some(({ packages }) => packages.length > 0)
-  const modules = mayAsk ? ownModules() : []
+  if (!mayAsk) return { group, closures, warnings: [] }
+
+  const modules = ownModules()
   const sources = new Set(closures.flatMap(({ trace }) => trace.functions.map(textOf)))
   const matters = ({ registry, module, mention }: Registration): boolean => {
     // A task that registers a class does so with its copy.
@@ -87,7 +89,7 @@ export function captureWithClasses(
       warnings.push(warningOf([each], obstacle))
     return obstacle === undefined
   })
-  if (!mayAsk || taken.length === 0) return { group, closures, warnings }
+  if (taken.length === 0) return { group, closures, warnings }
   // V8 keeps no variable that only the top level uses, such as that of a base class.
   for (const { type, variable } of [...types, ...declared].flatMap(each => ownClass(each, modules) ?? []))
     if (variable !== undefined) recordVariable(variable, () => type)
