@@ -1,8 +1,9 @@
+import { invalidOption } from '../base/errors.ts'
 import { nameDistance } from '../base/name-distance.ts'
 import { getOrInsert } from '../base/maps.ts'
 import { directCaller } from './call-site.ts'
 
-/** Warns of options that a public function does not have. It never throws: released programs may pass such options. */
+/** Warns of options that a public function does not have. They are no error: released programs may pass them. */
 
 export type Warn = (text: string) => void
 
@@ -82,7 +83,9 @@ export function checkOptions(
   names: object,
   warn: Warn = emitWarning,
 ): void {
-  if (at !== undefined) warnOnce(name, at, mistakesIn(options, [0, names]), warn)
+  if (at === undefined) return
+  if (typeof warn !== 'function') throw invalidOption('onWarning', 'it must be a function')
+  warnOnce(name, at, mistakesIn(options, [0, names]), warn)
 }
 
 /** Whether a value has nothing but valid options, like `batch.txn` without its spread. */
@@ -126,12 +129,18 @@ function unknownIn(options: object, names: object, prefix: string): string[] {
     if (!Object.hasOwn(names, name)) {
       const advice = holdsOptions(value, names)
         ? `Spread its fields into the options, as in { ...${name} }.`
-        : suggestion(name, Object.keys(names), prefix)
+        : (placeOf(name, names, prefix) ?? suggestion(name, Object.keys(names), prefix))
       return [`the unknown option "${prefix}${name}" is ignored. ${advice}`]
     }
     const inner: unknown = Reflect.get(names, name)
     return isOptions(inner) && isOptions(value) ? unknownIn(value, inner, `${prefix}${name}.`) : []
   })
+}
+
+/** Advice for an option that belongs inside another. */
+function placeOf(name: string, names: object, prefix: string): string | undefined {
+  const outer = Object.entries(names).find(([, inner]) => isOptions(inner) && Object.hasOwn(inner, name))
+  return outer && `It belongs in "${prefix}${outer[0]}".`
 }
 
 function isOptions(value: unknown): value is object {

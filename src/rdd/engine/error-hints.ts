@@ -1,3 +1,4 @@
+import { isAbsolute } from 'node:path'
 import { DENO_ADVICE } from '../../base/process/runtime.ts'
 import { undeclaredAdvice, undeclaredPackage } from '../../closure/index.ts'
 
@@ -12,7 +13,16 @@ export function errorHint(thrown: unknown, element: unknown): string {
   if (DENO_ADVICE !== undefined) return ` (${DENO_ADVICE})`
   const undeclared = undeclaredPackage(thrown)
   if (undeclared !== undefined) return ` (${undeclaredAdvice(undeclared)})`
-  return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element)
+  return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element) + missingFileAdvice(thrown)
+}
+
+/** A relative path leads to the files that were sent, not to the program's folder. */
+function missingFileAdvice(thrown: unknown): string {
+  const { code, path, syscall }: NodeJS.ErrnoException = thrown instanceof Error ? thrown : new Error()
+  const isRelative = typeof path === 'string' && !isAbsolute(path)
+  return code === 'ENOENT' && isRelative && /^(open|l?stat|scandir|access)$/.test(String(syscall))
+    ? ' (to send a file of the program to tasks, name it in runtimeEnv.files)'
+    : ''
 }
 
 /** Advice for a missing method: the object may have lost its class in serialization. */

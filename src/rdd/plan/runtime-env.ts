@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../base/errors.ts'
 import type { OptionNames } from '../known-options.ts'
 import type * as schema from './schema/plan-schema.ts'
 
@@ -47,6 +47,7 @@ const VARIABLES_BYTES_MAX = 128 * 1024
 
 /** Checks the option, and copies it so that later changes have no effect. @throws CONFIG_INVALID, which quotes no value */
 export function checkedRuntimeEnv(given: RuntimeEnvOptions = {}): Required<RuntimeEnvOptions> {
+  if (given === null) throw invalidOption('runtimeEnv', 'it must be an object, or be left out')
   const { envVars = {}, packages = [], files = [], modules = 'auto' } = given
   if (typeof envVars !== 'object' || envVars === null || Array.isArray(envVars))
     throw refused('envVars', 'must be an object of names and values, such as { TOKEN: process.env.TOKEN }')

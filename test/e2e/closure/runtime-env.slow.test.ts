@@ -1,4 +1,4 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
@@ -83,4 +83,10 @@ test('a detached job keeps its variables across a restart, and its plan, events 
     JSON.stringify([await later.jobs(), await later.jobHistory(job.jobId)]) + cluster().logs(10_000)
   expect(shown).toContain(job.jobId)
   expect(shown).not.toMatch(/sesame|variablesKey/)
+})
+
+test('a task that misses a file at a relative path names the option that sends files', async () => {
+  await using mesh = await cluster().connectWith({ onWarning() {} })
+  const read = mesh.parallelize(['words.txt']).map(path => readFileSync(path, 'utf8'))
+  await expect(read.collect()).rejects.toThrow(/ENOENT.*runtimeEnv\.files/)
 })

@@ -144,3 +144,11 @@ test('an unknown option that holds valid options causes a warning that suggests 
   await call(mesh.range(3), 'count', { labels: { name: 'three', speculation: false } })
   expect(warnings).toEqual([expect.stringContaining('as in { ...labels }')])
 })
+
+test('a misplaced option of runtimeEnv gets its place, and wrong kinds of values get their names', async () => {
+  const warnings: string[] = []
+  await createLocal({ envVars: { A: '1' }, onWarning: text => warnings.push(text) }).close()
+  expect(warnings).toEqual([expect.stringContaining('It belongs in "runtimeEnv"')])
+  expect(() => createLocal({ onWarning: 'throw' })).toThrow(/onWarning.*must be a function/)
+  expect(() => createLocal({ runtimeEnv: null })).toThrow(/runtimeEnv.*must be an object/)
+})
