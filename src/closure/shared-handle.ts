@@ -24,6 +24,11 @@ export abstract class SharedHandle {
   get packages(): readonly PackageDependency[] {
     return []
   }
+
+  /** The program's functions and classes of which the value has its own copies. @internal */
+  get functions(): readonly Function[] {
+    return []
+  }
 }
 
 /** Resolves shared variables for the running task. */

@@ -60,7 +60,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/closure': [
     { analysis: '*' },
-    { modules: 'everywhere job-modules', worker: 'module-runner' },
+    { modules: 'broadcast-classes everywhere job-modules', worker: 'module-runner' },
     { classes: '*' },
     {
       capture:

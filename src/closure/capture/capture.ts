@@ -67,7 +67,7 @@ export interface CaptureOptions {
 export function capture(value: unknown, options: CaptureOptions = {}): CapturedClosure {
   const { trace, ...closure } = new Capturer(options).capture(value)
   const [links] = linkClosures([trace])
-  return { ...closure, links }
+  return { ...closure, links, functions: trace.functions }
 }
 
 /** Returns a reference to a value that workers create themselves, so that it is not copied. */

@@ -1,5 +1,6 @@
 import { getOrInsert } from '../../base/maps.ts'
 import {
+  broadcastClassWarnings,
   captureJob,
   capturesObjects,
   encodeClosure,
@@ -50,7 +51,7 @@ export class PlanFunctions {
     if (fresh.size === 0) return
     const job = captureJob([...fresh.values()], capture, classes.packages)
     const warn = warnOnce(this.#environment)
-    for (const warning of job.warnings) warn(warning)
+    for (const warning of [...job.warnings, ...broadcastClassWarnings(job, capture)]) warn(warning)
     const modules = job.modules && { ...job.modules, serial: ++serials, warn }
     for (const [i, fn] of [...fresh.keys()].entries()) {
       const captured = job.closures[i]!

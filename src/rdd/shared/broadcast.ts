@@ -46,6 +46,7 @@ export class Broadcast<T> extends SharedHandle {
   readonly #owner: BroadcastOwner
   readonly #ref: BroadcastRef
   readonly #isPlain: boolean
+  #functions: readonly Function[]
   #value: T | undefined
   #bytes: Uint8Array | undefined
   #generation = 0
@@ -56,6 +57,7 @@ export class Broadcast<T> extends SharedHandle {
     value: T
     bytes: Uint8Array
     isPlain?: boolean
+    functions?: readonly Function[]
     owner: BroadcastOwner
   }) {
     super()
@@ -64,6 +66,7 @@ export class Broadcast<T> extends SharedHandle {
     this.sizeBytes = bytes.byteLength
     this.#owner = owner
     this.#isPlain = options.isPlain ?? false
+    this.#functions = options.functions ?? []
     this.#value = value
     this.#bytes = bytes
     this.#ref = refOf(id, bytes)
@@ -94,6 +97,7 @@ export class Broadcast<T> extends SharedHandle {
     if (this.#bytes === undefined) return
     this.#bytes = undefined
     this.#value = undefined
+    this.#functions = []
     this.#owner.drop(this.#ref, this.#generation, true)
   }
 
@@ -116,6 +120,11 @@ export class Broadcast<T> extends SharedHandle {
   /** The packages that the value depends on, which Shoal sends along with it. */
   override get packages(): readonly PackageDependency[] {
     return packagesInBytes.get(this.#source().bytes) ?? []
+  }
+
+  /** @internal */
+  override get functions(): readonly Function[] {
+    return this.#functions
   }
 
   /** @internal */

@@ -35,7 +35,10 @@ export function encodeValue(value: unknown, options: ValueOptions): Uint8Array {
 }
 
 /** Like `encodeValue`. `isPlain` says that the value has no code, and that reading it never changes it. */
-export function encodeShared(value: unknown, options: ValueOptions): { bytes: Uint8Array; isPlain: boolean } {
+export function encodeShared(
+  value: unknown,
+  options: ValueOptions,
+): { bytes: Uint8Array; isPlain: boolean; functions: readonly Function[] } {
   let hasState = false
   // A global or sticky pattern remembers where it has matched.
   const isData = isPlainData(value, pattern => (hasState ||= pattern.global || pattern.sticky))
@@ -50,7 +53,7 @@ export function encodeShared(value: unknown, options: ValueOptions): { bytes: Ui
   whole[0] = plain === undefined ? GRAPH : PLAIN
   whole.set(bytes, 1)
   if (graph !== undefined) packagesInBytes.set(whole, graph.packages)
-  return { bytes: whole, isPlain: isData && !hasState }
+  return { bytes: whole, isPlain: isData && !hasState, functions: graph?.functions ?? [] }
 }
 
 /** Returns a deep copy that shares no memory with `bytes`. @throws BAD_MESSAGE unless `encodeValue` wrote them */

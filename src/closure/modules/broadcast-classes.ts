@@ -1,0 +1,59 @@
+import type { AnyNode } from 'acorn'
+import { getOrInsert } from '../../base/maps.ts'
+import { isStandardGlobal } from '../builtin-references.ts'
+import { isClass, ownClass } from '../classes/own-class.ts'
+import { usesPolyfill } from '../classes/polyfills.ts'
+import { registrationsMissing } from '../forbidden-effects.ts'
+import type { CapturedJob } from './job-modules.ts'
+import { ownModules } from '../program/own-modules.ts'
+import { functionProgram, functionSource, type FunctionSource } from '../syntax/function-source.ts'
+import { childrenOf, memberName } from '../syntax/simple-syntax.ts'
+import { textOf } from '../value-shape.ts'
+import type { CaptureOptions } from '../capture/capture.ts'
+
+/**
+ * A broadcast is serialized before any job, so it has its own copy of each class that `registerClass()` had not declared
+ * by then. This warns of those copies that a job could tell from the class.
+ */
+export function broadcastClassWarnings(
+  { closures, modules }: CapturedJob,
+  options: CaptureOptions,
+): string[] {
+  const handles = [...new Set([...closures.flatMap(({ shared }) => shared), ...(modules?.handles ?? [])])]
+  const inBroadcasts = handles.flatMap(({ functions }) => functions)
+  const copies = Map.groupBy(inBroadcasts.filter(isClass), type => type)
+  if (copies.size === 0) return []
+  // The code of packages and modules is not examined.
+  const runsOtherCode = modules !== undefined || closures.some(({ packages }) => packages.length > 0)
+  const functions = [...closures.flatMap(({ trace }) => trace.functions), ...inBroadcasts]
+  if (!runsOtherCode && !functions.some(testsClass)) return []
+  const all = runsOtherCode ? ownModules() : []
+  return [...copies].flatMap(([type, { length }]) => {
+    const own = runsOtherCode ? ownClass(type, all) : undefined
+    const remedy = `call mesh.registerClass(${type.name}) before broadcast(), or broadcast plain data`
+    if (own?.registrations.some(({ registry }) => registry !== 'metadata' || usesPolyfill(closures)) === true)
+      return registrationsMissing([type.name], 'a broadcast value has its own copy of the class', remedy)
+    const hasOther =
+      length > 1 ||
+      options.classes?.has(type) === true ||
+      closures.some(({ trace }) => trace.ids.has(type)) ||
+      modules?.workers.modules.some(({ url }) => url === own?.module.url) === true
+    return hasOther
+      ? `a broadcast value has its own copy of the class ${type.name}, so instanceof fails for its instances in tasks; ${remedy}`
+      : []
+  })
+}
+
+const classTests = new WeakMap<FunctionSource, boolean>()
+
+/** Whether a function reads `.constructor`, or uses `instanceof` with anything but a built-in. */
+function testsClass(fn: Function): boolean {
+  const tests = (node: AnyNode): boolean =>
+    memberName(node) === 'constructor' ||
+    (node.type === 'BinaryExpression' &&
+      node.operator === 'instanceof' &&
+      !(node.right.type === 'Identifier' && isStandardGlobal(node.right.name))) ||
+    childrenOf(node).some(tests)
+  const source = functionSource(textOf(fn))
+  return getOrInsert(classTests, source, () => tests(functionProgram(source)))
+}
