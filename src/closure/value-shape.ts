@@ -55,7 +55,8 @@ export function isNamespace(variable: string, value: unknown): value is object {
   // In CommonJS, compilers mark exports with one of these. A frozen object only looks like that.
   const isFixed = (key: string): boolean => Object.getOwnPropertyDescriptor(value, key)?.writable === false
   if (types.isProxy(value)) return false
-  if (!['__esModule', 'default'].some(isFixed)) return isBabelNamespace(value)
+  if (!['__esModule', 'default'].some(isFixed))
+    return isBabelNamespace(value) || isMockedModule(variable, value)
   // Turbopack seals its namespaces.
   if (Object.getOwnPropertyDescriptor(value, Symbol.toStringTag)?.value === 'Module') return true
   return variable.startsWith('import_') || (typeof value === 'object' && Object.isExtensible(value))
@@ -67,6 +68,28 @@ function isBabelNamespace(value: object): boolean {
   if (Object.getPrototypeOf(value) !== null || !isObject(exports) || types.isProxy(exports)) return false
   const names = Object.keys(value).filter(name => name !== 'default')
   return names.length > 0 && names.every(name => Object.hasOwn(exports, name))
+}
+
+/** What the factory of `jest.mock()` returns has no mark, so only the names that tsc and Babel give an import show it. */
+function isMockedModule(variable: string, value: object): boolean {
+  if (!('jest' in import.meta) || !/^_|_\d+$/.test(variable) || !holdsMock(value, MOCK_DEPTH_MAX))
+    return false
+  // A method may need the other members.
+  return !plainValuesOf(value).some(
+    each => typeof each === 'function' && !isMock(each) && /^(?!class\b).*\bthis\b/s.test(textOf(each)),
+  )
+}
+
+const MOCK_DEPTH_MAX = 3
+
+function holdsMock(value: unknown, depth: number): boolean {
+  return isMock(value) || (depth > 0 && plainValuesOf(value).some(each => holdsMock(each, depth - 1)))
+}
+
+/** Empty for anything but a plain object. */
+function plainValuesOf(value: unknown): unknown[] {
+  if (!isObject(value) || types.isProxy(value) || Object.getPrototypeOf(value) !== Object.prototype) return []
+  return Object.values(Object.getOwnPropertyDescriptors(value)).map(each => each.value)
 }
 
 /** Returns a view's built-in type name, such as "Float64Array", even for a subclass. */

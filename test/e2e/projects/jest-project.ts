@@ -51,6 +51,19 @@ export const JEST_PROJECT = {
     const { rate } = require('./rate')
     const Price = z.number().transform(n => n * rate())
     module.exports = { Price }`,
+  'factory.test.js': `
+    const { createLocal } = require('shoal')
+    // As ts-jest compiles an import.
+    const rate_1 = require('./rate')
+
+    jest.mock('./rate', () => ({ rate: () => 10, unused: jest.fn(), log: { info: jest.fn() } }))
+
+    test('only the mocks that a function uses are refused', async () => {
+      const mesh = createLocal()
+      expect(await mesh.range(1).map(() => (0, rate_1.rate)()).collect()).toEqual([10])
+      expect(() => mesh.range(1).map(() => (0, rate_1.unused)())).toThrow('it is a mock')
+      await mesh.close()
+    }, 120_000)`,
   'mock.test.js': `
     const { createLocal } = require('shoal')
     const { Price } = require('./price')
