@@ -107,8 +107,8 @@ export function isSerializedByName(
 }
 
 /** For a mock in place of what tasks get by name: a global, or a member of a built-in module or a package. */
-export function mockWarning(name: string): string {
-  return `the test has mocked ${name}, but tasks on peers use the original; capture a plain function instead`
+export function mockWarning(name: string, substitute = 'a plain function'): string {
+  return `the test has mocked ${name}, but tasks on peers use the original; capture ${substitute} instead`
 }
 
 let standardNames: Set<string> | undefined

@@ -6,7 +6,8 @@ import { holdsNearbyPath, pathWarnings } from './captured-paths.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
-import { inspector, type InspectedFunction, type InspectedLocation } from '../function-inspector.ts'
+import { inspector, type InspectedFunction } from '../function-inspector.ts'
+import { isFakeClock, readsClock } from './fake-clock.ts'
 import { framePositions, locationOf } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
@@ -19,6 +20,7 @@ import type { PackageReference } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
 import { importDependency } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
+import { mayReadFiles, relativePathWarnings } from './relative-paths.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
 import { isMock, isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
@@ -32,6 +34,8 @@ import type { PackageDependency } from '../package-dependency.ts'
 export interface CaptureGraph {
   /** The fallback for functions whose global object cannot be found. */
   globals: object | undefined
+  /** `runtimeEnv.files`; undefined outside a context. */
+  files: readonly string[] | undefined
   value(value: unknown, isOnlyCalled?: boolean): Value
   properties(holder: object, keys: readonly (string | symbol)[], isPrototype?: boolean): Property[]
   /** Captures the exports at these paths as a plain object. */
@@ -136,10 +140,12 @@ export class FunctionCapturer {
       holder: typeof holder === 'function' ? undefined : holder,
     }
     const captures: Capture[] = []
+    const values = new Map<string, unknown>()
+    let readsFiles = false
     for (const [name, use] of uses) {
       this.#cursor.within(name, () => {
         const at = scopes.findIndex(({ type, variables }) => type !== 'Global' && name in variables)
-        const variables = scopes[at]?.variables ?? this.#globalsWith(name, use, realm)
+        const variables = scopes[at]?.variables ?? this.#globalsWith(name, use, source, realm)
         if (variables === undefined) {
           if (/^(process|global|globalThis)$/.test(name))
             this.#recordEnvironment(source, name, Reflect.get(globalThis, name))
@@ -147,8 +153,10 @@ export class FunctionCapturer {
         }
         const value = this.#readVariable(variables, name)
         this.#recordEnvironment(source, name, value)
+        values.set(name, value)
+        readsFiles ||= mayReadFiles(value, use)
         if (location !== undefined && this.#holdsPath(name, use, value, location.url))
-          this.#warnOfPaths(fn, location)
+          this.#warnOfPaths(pathWarnings(fn, location))
         const site = {
           ...user,
           capture: captures.length,
@@ -175,6 +183,8 @@ export class FunctionCapturer {
         captures.push(this.#captured(name, use, value))
       })
     }
+    const { files } = this.#graph
+    if (readsFiles && files !== undefined) this.#warnOfPaths(relativePathWarnings(source, values, files))
     this.#superclass(fn, source, captures)
     const properties = this.#graph.properties(fn, addedKeys(fn, source))
     const prototype = this.#prototypeOf(fn, source)
@@ -230,8 +240,8 @@ export class FunctionCapturer {
     )
   }
 
-  #warnOfPaths(fn: Function, location: InspectedLocation): void {
-    for (const [path, warning] of pathWarnings(fn, location)) {
+  #warnOfPaths(warnings: readonly [path: string, warning: string][]): void {
+    for (const [path, warning] of warnings) {
       if (!this.#warnedPaths.has(path)) this.#cursor.warn(warning)
       this.#warnedPaths.add(path)
     }
@@ -249,9 +259,18 @@ export class FunctionCapturer {
   }
 
   /** Finds the global object that holds a user-defined global; undefined if the executor provides the variable. */
-  #globalsWith(name: string, use: VariableUse, realm: object | undefined): object | undefined {
+  #globalsWith(
+    name: string,
+    use: VariableUse,
+    source: FunctionSource,
+    realm: object | undefined,
+  ): object | undefined {
     for (const globals of [realm, this.#graph.globals, globalThis]) {
       if (globals === undefined || !(name in globals)) continue
+      if (isFakeClock(globals, name)) {
+        if (readsClock(use, source)) this.#cursor.warn(mockWarning(`the clock of ${name}`, 'the time'))
+        return undefined
+      }
       if (!isSerializedByName(name, globals, this.#graph.probe, this.#cursor)) return globals
       for (const member of replacedMembers(globals, name, use.members))
         this.#cursor.warn(

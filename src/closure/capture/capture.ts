@@ -144,6 +144,7 @@ class Capturer {
     this.#origins = new CaptureOrigins(this.#cursor, this.#trace.functions)
     const graph: CaptureGraph = {
       globals: options.globals,
+      files: options.runtimeEnv?.files,
       value: this.#value.bind(this),
       properties: this.#properties.bind(this),
       exports: this.#exports.bind(this),

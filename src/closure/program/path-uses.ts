@@ -1,4 +1,4 @@
-import { dirname, normalize, sep } from 'node:path'
+import { dirname, matchesGlob, normalize, resolve, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { AnyNode, CallExpression, Identifier, NewExpression } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
@@ -8,6 +8,7 @@ import { keyOf, type Range } from '../syntax/mentions.ts'
 import { scopesOf, type Variable } from '../syntax/scopes.ts'
 import { childrenOf, memberName, parseProgram, resultOf } from '../syntax/simple-syntax.ts'
 import { declareExports } from '../syntax/tsc-exports.ts'
+import { sizeOf } from './named-files.ts'
 import { originOf } from './origins.ts'
 import type { OwnModule } from './own-modules.ts'
 
@@ -239,4 +240,15 @@ function mayReachFile([parent, ...outer]: readonly AnyNode[]): boolean {
 /** The path for a message. */
 export function describePath({ path, isComputed, base }: ModulePath): string {
   return `${isComputed ? `${path}…` : path}, built from ${base},`
+}
+
+/** Whether a pattern of `runtimeEnv.files` sends a path. For a folder or a computed name, something from there is enough. */
+export function covers(
+  pattern: string,
+  { path, isComputed }: Pick<ModulePath, 'path' | 'isComputed'>,
+): boolean {
+  const sent = resolve(pattern)
+  if (path === sent || path.startsWith(sent + sep) || matchesGlob(path, sent)) return true
+  if (!isComputed && sizeOf(path) !== undefined) return false
+  return sent.startsWith(path) || matchesGlob(resolve(path, 'any'), sent)
 }

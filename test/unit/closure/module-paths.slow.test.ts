@@ -61,3 +61,29 @@ test.each([
 ])('no file beside the module is used: %s', async text => {
   expect(await warningsOf('cjs', text)).toEqual([])
 })
+
+test.each<[keyof typeof HEADS, string]>([
+  ['cjs', `const f = () => existsSync('docs/limits.md')`],
+  ['cjs', `const fs = require('fs'), files = { a: 'docs/limits.md' }, f = () => fs.statSync(files.a).size`],
+  ['cjs', `const fs = require('fs'), f = () => { void fs.promises.readFile('docs' + '/limits.md') }`],
+  [
+    'mjs',
+    `const DIR = 'docs', f = () => { const file = path.join(DIR, 'limits.md'); return existsSync(file) }`,
+  ],
+  ['mjs', "import * as fs from 'node:fs'\nconst DIR = 'docs', f = () => fs.existsSync(`${DIR}/limits.md`)"],
+])('a relative path causes a warning, until runtimeEnv.files sends it: %s %s', async (format, text) => {
+  expect(await warningsOf(format, text)).toEqual([
+    expect.stringMatching(/docs.limits\.md is in the program's folder.*runtimeEnv\.files/),
+  ])
+  expect(await warningsOf(format, text, { runtimeEnv: { files: ['docs/*.md'] } })).toEqual([])
+})
+
+test.each([
+  `const f = () => existsSync('no-such-file')`,
+  `const f = () => existsSync('.')`,
+  `const FILE = path.resolve('package.json'), f = () => existsSync(FILE)`,
+  `const file = 'package.json', f = () => ['none'].map(file => existsSync(file)).concat(file)`,
+  `const store = { open: name => name }, f = () => store.open('package.json')`,
+])("no file of the program's folder is read by a relative path: %s", async text => {
+  expect(await warningsOf('cjs', text)).toEqual([])
+})

@@ -45,3 +45,24 @@ test('a mocked global causes a warning', () => {
   onTestFinished(() => spy.mockRestore())
   expect(capture(() => fetch).warnings).toEqual([expect.stringContaining('the test has mocked fetch')])
 })
+
+test.each([
+  ['fake timers', () => vi.useFakeTimers()],
+  ['a fake date', () => vi.setSystemTime(0)],
+])('with %s, only a function that reads the clock causes a warning', (_, fake) => {
+  const readers = [() => new Date().getFullYear(), () => Date.now(), () => Date()]
+  expect(readers.flatMap(fn => capture(fn).warnings)).toEqual([])
+  fake()
+  onTestFinished(() => void vi.useRealTimers())
+  for (const fn of readers)
+    expect(capture(fn).warnings).toEqual([expect.stringContaining('the test has mocked the clock of Date')])
+  expect(capture((text: string) => [new Date(text), Date.parse(text)]).warnings).toEqual([])
+})
+
+test('performance.now() under fake timers causes a warning', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  expect(capture(() => performance.now()).warnings).toEqual([
+    expect.stringContaining('the test has mocked the clock of performance'),
+  ])
+})
