@@ -24,8 +24,6 @@ export interface CapturedClosure {
   shared: readonly SharedHandle[]
   /** The objects and variables whose identity must be preserved when it is deserialized. */
   links?: ClosureLinks | undefined
-  /** The program's functions and classes that were copied. */
-  functions?: readonly Function[]
 }
 
 /**

@@ -7,7 +7,7 @@
 
 import type * as ModuleRunner from './worker/module-runner.ts'
 
-export { capture, type CaptureOptions, type TracedClosure } from './capture/capture.ts'
+export { capture, captureWithFunctions, type CaptureOptions, type TracedClosure } from './capture/capture.ts'
 export { broadcastClassWarnings } from './modules/broadcast-classes.ts'
 export { checkSerializableClass } from './capture/capture-origins.ts'
 export { freeVariables, type VariableUse } from './syntax/free-variables.ts'

@@ -65,9 +65,17 @@ export interface CaptureOptions {
  * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
  */
 export function capture(value: unknown, options: CaptureOptions = {}): CapturedClosure {
+  return captureWithFunctions(value, options).closure
+}
+
+/** Like `capture`. `functions` are the program's functions and classes that were copied. */
+export function captureWithFunctions(
+  value: unknown,
+  options: CaptureOptions,
+): { closure: CapturedClosure; functions: readonly Function[] } {
   const { trace, ...closure } = new Capturer(options).capture(value)
   const [links] = linkClosures([trace])
-  return { ...closure, links, functions: trace.functions }
+  return { closure: { ...closure, links }, functions: trace.functions }
 }
 
 /** Returns a reference to a value that workers create themselves, so that it is not copied. */

@@ -2,12 +2,11 @@ import v8 from 'node:v8'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
-  capture,
+  captureWithFunctions,
   encodeClosure,
   isPlainData,
   packagesInBytes,
   deserializeValue,
-  type CapturedClosure,
   type CaptureOptions,
 } from '../../closure/index.ts'
 
@@ -45,14 +44,14 @@ export function encodeShared(
   // The value may be too deep for V8's recursive serializer. The closure serializer is iterative.
   const plain = isData ? orUndefined(() => v8.serialize(value)) : undefined
   const graph = plain === undefined ? graphOf(value, options) : undefined
-  const bytes = plain ?? encodeClosure(graph!)
+  const bytes = plain ?? encodeClosure(graph!.closure)
   if (bytes.byteLength > options.maxBytes) {
     throw refused(options, `it takes ${bytes.byteLength} bytes, and ${options.maxBytes} are the most`)
   }
   const whole = new Uint8Array(bytes.byteLength + 1)
   whole[0] = plain === undefined ? GRAPH : PLAIN
   whole.set(bytes, 1)
-  if (graph !== undefined) packagesInBytes.set(whole, graph.packages)
+  if (graph !== undefined) packagesInBytes.set(whole, graph.closure.packages)
   return { bytes: whole, isPlain: isData && !hasState, functions: graph?.functions ?? [] }
 }
 
@@ -65,9 +64,11 @@ export function decodeValue(bytes: Uint8Array): unknown {
   throw new ShoalError('BAD_MESSAGE', { type: 'shared value', reason: `a value of kind ${bytes[0]}` })
 }
 
-function graphOf(value: unknown, options: ValueOptions): CapturedClosure {
-  const captured = capture(value, { ...options, maxNodes: Infinity })
-  if (captured.shared.length > 0) {
+function graphOf(value: unknown, options: ValueOptions): ReturnType<typeof captureWithFunctions> {
+  // A refusal adds the parentheses itself.
+  const operator = options.operator.replace(/\(\)$/, '')
+  const captured = captureWithFunctions(value, { ...options, operator, maxNodes: Infinity })
+  if (captured.closure.shared.length > 0) {
     throw refused(options, 'it refers to another broadcast or accumulator; capture both in the function')
   }
   return captured

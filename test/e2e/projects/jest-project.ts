@@ -53,10 +53,10 @@ export const JEST_PROJECT = {
     module.exports = { Price }`,
   'factory.test.js': `
     const { createLocal } = require('shoal')
-    // As ts-jest compiles an import.
-    const rate_1 = require('./rate')
 
     jest.mock('./rate', () => ({ rate: () => 10, unused: jest.fn(), log: { info: jest.fn() } }))
+    // As ts-jest compiles an import.
+    const rate_1 = require('./rate')
 
     test('only the mocks that a function uses are refused', async () => {
       const mesh = createLocal()

@@ -55,3 +55,8 @@ test.each([
 ])('a copy that cannot show causes none: %s', async text => {
   expect(await run(text)).toEqual({ result: 5, warnings: [] })
 })
+
+test('a refusal names the operator', async () => {
+  await using mesh = createLocal()
+  expect(() => mesh.broadcast(new WeakMap())).toThrow(/^broadcast\(\): /)
+})
