@@ -184,15 +184,17 @@ export class CaptureGroup {
 
   /** Replaces the innermost importable value on the path to the error with a reference. */
   #nameCause(refused: CaptureFailure): boolean {
-    for (const { value, byVariable } of refused.chain) {
+    for (const [at, { value, byVariable }] of refused.chain.entries()) {
       const variable = constantOf(value)
       if (isObject(value) && this.#name(value, resultMemberName(value))) return true
       // A package may merely hold on to a value of the program.
       const isOwn = variable !== undefined && (variable.code !== undefined || !variable.module.isEntry)
       if (isObject(value) && !isOwn && this.#name(value, importedName(value))) return true
       if (variable === undefined || this.reach.imported.has(variable)) continue
+      const isSubclass =
+        typeof value === 'function' && Object.getPrototypeOf(value) === refused.chain[at - 1]?.value
       // Importing the function would bring the same variable, without the program's assignments.
-      if (variable.code !== undefined && byVariable) return false
+      if (variable.code !== undefined && byVariable && !isSubclass) return false
       if (variable.module.isEntry || importsUnloaded(variable)) continue
       this.#take(variable, refused)
       return true

@@ -20,6 +20,8 @@ export function installRegistryPackages(folder: PackageFolder): void {
       exports.Service = name => type => void services.set(type, name)
       exports.register = (name, type) => void services.set(type, name)
       exports.nameOf = type => services.get(type) ?? 'unknown'
+      exports.names = () => [...services.values()]
+      exports.Partial = type => { class Part {}; rules.set(Part, rules.get(type).slice(1)); return Part }
       exports.double = n => 2 * n`,
     },
   )

@@ -99,3 +99,12 @@ test('a class that shares a variable with the task is copied, until that is a pr
   expect(shared.warnings).toContainEqual(expect.stringMatching(/copy of Foo .*variable count.*as a property/))
   expect((await run(program('const state = { count: 0 }', 'state.count'))).result).toEqual([1, 'foo'])
 })
+
+test('a class whose base class a package has made comes from its module', async () => {
+  const text = `import { Partial } from 'rules'
+    class Create {}
+    for (const key of ['a', 'b']) Min(1)(Create.prototype, key)
+    class Update extends Partial(Create) {}
+    export const task = () => broken(new Update())`
+  expect(await run(text)).toEqual({ result: ['b'], warnings: [], runsModule: true })
+})
