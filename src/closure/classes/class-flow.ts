@@ -157,6 +157,7 @@ export class ClassFlow {
       const isChained = isCall(outer)
         ? outer.callee === whole
         : /^(Member|Await|Chain|Sequence)Exp/.test(outer.type)
+      if (outer.type === 'SequenceExpression' && outer.expressions.at(-1) !== whole) return true
       if (!isChained) break
       whole = outer
     }

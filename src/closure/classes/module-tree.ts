@@ -4,6 +4,7 @@ import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import { decoratorHelperOf, type DecoratorHelper } from '../syntax/decorator-helpers.ts'
 import type { Mention } from '../syntax/mentions.ts'
+import { restoreHelperNames } from '../syntax/minified-helpers.ts'
 import { scopesOf, type Variable } from '../syntax/scopes.ts'
 import { childrenOf, parseProgram } from '../syntax/simple-syntax.ts'
 import { EXPORT_PREFIX } from '../syntax/tsc-exports.ts'
@@ -30,6 +31,7 @@ export class ModuleTree {
     this.module = module
     const program = parseProgram(module.text)
     if (program === undefined) return
+    restoreHelperNames(program)
     this.#index(program)
     for (const { references, set } of scopesOf({ ...program, sourceType: 'module' }).scopes) {
       for (const { identifier, resolved } of references)

@@ -155,7 +155,9 @@ function effectOf(
   }
   const end = parents[at]
   if (!acts || end === undefined) return { calls, effect: undefined }
-  if (end.type === 'ExpressionStatement') return { calls, effect: 'statement' }
+  // Minifiers join statements with commas, also to the value of a `return` and into the head of a loop.
+  const isJoined = end.type === 'SequenceExpression' || (end.type === 'ForStatement' && end.init === node)
+  if (end.type === 'ExpressionStatement' || isJoined) return { calls, effect: 'statement' }
   if (end.type === 'ReturnStatement') return { calls, effect: 'result' }
   if (end.type !== 'ArrowFunctionExpression') return { calls, effect: undefined }
   const outer = parents[at - 1]
@@ -183,9 +185,10 @@ function stepOf(node: AnyNode, parent: AnyNode): 'through' | 'call' | 'assignmen
       return parent.right === node ? 'through' : undefined
     case 'ConditionalExpression':
       return parent.test === node ? undefined : 'through'
+    case 'SequenceExpression':
+      return parent.expressions.at(-1) === node ? 'through' : undefined
     case 'ChainExpression':
     case 'AwaitExpression':
-    case 'SequenceExpression':
       return 'through'
     default:
       return undefined

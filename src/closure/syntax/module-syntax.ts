@@ -3,6 +3,7 @@ import type { AnyNode, Program, VariableDeclaration } from 'acorn'
 import { dataFileIn } from './data-files.ts'
 import { decoratorHelperOf } from './decorator-helpers.ts'
 import { keyOf, mentionsIn, type Mention, type Range } from './mentions.ts'
+import { inlinedImportIn, restoreHelperNames } from './minified-helpers.ts'
 import { childrenOf, memberName, parseProgram } from './simple-syntax.ts'
 import { declareExports, EXPORT_PREFIX, isTscOutput } from './tsc-exports.ts'
 
@@ -43,6 +44,8 @@ export interface Dependency {
   isBare: boolean
   /** It is loaded inside a `try`, or its promise is caught, so the module may do without it. */
   isOptional: boolean
+  /** Its exports are used in a way that `mentions` does not show, as in `import('./a').then(a => a.run())`. */
+  isUntraced: boolean
 }
 
 type Statement = Program['body'][number]
@@ -71,12 +74,17 @@ export class ModuleSyntax {
   readonly end: number
   /** It is an ES module that tsc has compiled to CommonJS. */
   readonly isTscOutput: boolean
+  /** It calls a compiler's helper that applies decorators. */
+  hasDecorators = false
+  /** It loads a module whose name it computes. */
+  hasComputedImport = false
   readonly #exportRanges: Range[] = []
+  /** The code that declares `imports` and `stars`. */
+  readonly #importRanges: Range[] = []
   /** The members of packages that are used without a variable, as in `require('dayjs').extend(utc)`, by offset. */
   readonly #inlineImports = new Map<number, Imported>()
   /** How many `try` statements and `.catch` calls surround the node that `#loads` visits. */
   #guards = 0
-  #hasDecorators = false
 
   /** A text that cannot be parsed counts as empty. */
   constructor(text: string) {
@@ -84,6 +92,7 @@ export class ModuleSyntax {
     this.isTscOutput = isTscOutput(text)
     if (this.isTscOutput) declareExports(program)
     const mentions = mentionsIn(program)
+    restoreHelperNames(program)
     const used = new Set(mentions.map(({ name }) => name))
     this.end = program.end
     this.captured = new Set(mentions.filter(({ functions }) => functions.length > 0).map(({ name }) => name))
@@ -120,7 +129,7 @@ export class ModuleSyntax {
     if (code === 'class' && this.mentionsIn(statement).some(each => each.name === name && each.isArgument))
       return true
     const isExported = alias !== undefined && name.startsWith(EXPORT_PREFIX)
-    return this.#hasDecorators && (isExported || /^_|_\d+$/.test(name))
+    return this.hasDecorators && (isExported || /^_|_\d+$/.test(name))
   }
 
   mentionsIn({ start, end }: Range): Mention[] {
@@ -168,6 +177,7 @@ export class ModuleSyntax {
 
   /** Exports as CommonJS, tsc, esbuild, SWC and Vite write them. */
   #compiledExports(node: AnyNode): void {
+    if (node.type === 'SequenceExpression') for (const each of node.expressions) this.#compiledExports(each)
     if (node.type === 'AssignmentExpression') {
       const target = localOf(node.left)
       const [module, exports, name] =
@@ -192,6 +202,7 @@ export class ModuleSyntax {
     const isStar = namesOfCallee(node.callee).some(name => /^(__exportStar|_export_star)$/.test(name))
     const required = isStar && first && specifierOf(first)
     if (required) this.stars.push(required)
+    if (required) this.#importRanges.push({ start: node.start, end: node.end })
     if (node.callee.type !== 'Identifier') return
     if (/^__?export$/.test(node.callee.name) && second) this.#exportAll(second)
     if (node.callee.name === '__vite_ssr_exportName__' && first && second)
@@ -236,7 +247,10 @@ export class ModuleSyntax {
     return declarations.flatMap(declarator => {
       const { id, init } = declarator
       const [imported, alias] = init ? [importedBy(init), localOf(init)] : []
-      return bindingsOf(id, []).map(([name, path]) => {
+      const bindings = bindingsOf(id, [])
+      if (imported && bindings.every(([, path]) => path))
+        this.#importRanges.push({ start: declarator.start, end: declarator.end })
+      return bindings.map(([name, path]) => {
         if (name.startsWith(EXPORT_PREFIX)) {
           this.exports.set(name.slice(EXPORT_PREFIX.length), { name, members: [] })
           if (init?.type === 'Identifier') this.#exportRanges.push({ start: init.start, end: init.end })
@@ -270,7 +284,7 @@ export class ModuleSyntax {
   #loads(node: AnyNode, parent: AnyNode | undefined, isStatic: boolean, used: ReadonlySet<string>): void {
     const file = dataFileIn(node)
     if (file !== undefined) this.files.push(file)
-    this.#hasDecorators ||= decoratorHelperOf(node, name => this.imports.get(name)?.specifier) !== undefined
+    this.hasDecorators ||= decoratorHelperOf(node, name => this.imports.get(name)?.specifier) !== undefined
     const source = node.type.endsWith('Declaration') && 'source' in node ? node.source : undefined
     const specifier = source ? nameOf(source) : specifierOf(node)
     if (specifier !== undefined) {
@@ -288,9 +302,20 @@ export class ModuleSyntax {
         (node.type === 'ImportDeclaration' && node.specifiers.length === 0) ||
         parent?.type === 'ExpressionStatement' ||
         (variable.startsWith('__vi') && !used.has(variable))
-      this.dependencies.push({ specifier, isRequired, isStatic, isBare, isOptional: this.#guards > 0 })
-    }
-    const holder = node.type === 'AwaitExpression' ? parent : node
+      const isUntraced =
+        !source &&
+        !isBare &&
+        !this.#importRanges.some(({ start, end }) => start <= node.start && node.end <= end)
+      this.dependencies.push({
+        specifier,
+        isRequired,
+        isStatic,
+        isBare,
+        isOptional: this.#guards > 0,
+        isUntraced,
+      })
+    } else this.hasComputedImport ||= sourceOf(node) !== undefined
+    const holder = node.type === 'AwaitExpression' || node.type === 'SequenceExpression' ? parent : node
     const guards = Number(
       node.type === 'TryStatement' || (node.type === 'MemberExpression' && memberName(node) === 'catch'),
     )
@@ -321,7 +346,7 @@ function unwrapped(node: AnyNode): AnyNode {
   if (node.type === 'AwaitExpression') return unwrapped(node.argument)
   const isWrapper =
     node.type === 'CallExpression' && namesOfCallee(node.callee).some(name => WRAPPERS.test(name))
-  return isWrapper && node.arguments[0] ? unwrapped(node.arguments[0]) : node
+  return isWrapper && node.arguments[0] ? unwrapped(node.arguments[0]) : (inlinedImportIn(node) ?? node)
 }
 
 /** Helpers may be imported: `tslib_1.__importStar` or `_interop_require_default._`. */
@@ -349,9 +374,14 @@ function localOf(node: AnyNode): Local | undefined {
   return object && key !== undefined ? { name: object.name, members: [...object.members, key] } : undefined
 }
 
-function specifierOf(node: AnyNode): string | undefined {
+/** The argument of `import()` or `require()`. */
+function sourceOf(node: AnyNode): AnyNode | undefined {
   const isLoader = node.type === 'CallExpression' && LOADERS.test(nameOf(node.callee))
-  const source = node.type === 'ImportExpression' ? node.source : isLoader ? node.arguments[0] : undefined
+  return node.type === 'ImportExpression' ? node.source : isLoader ? node.arguments[0] : undefined
+}
+
+function specifierOf(node: AnyNode): string | undefined {
+  const source = sourceOf(node)
   return source?.type === 'Literal' && typeof source.value === 'string' ? source.value : undefined
 }
 
