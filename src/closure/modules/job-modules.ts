@@ -27,9 +27,15 @@ import {
 import { CaptureGroup, recordJobSources, type FunctionToCapture } from './capture-group.ts'
 import { everywhereCalls, type EverywhereCall } from './everywhere.ts'
 import { missingFileWarnings } from './missing-files.ts'
-import { copyWarnings, environmentReadsOf, nondeterminismWarnings, unsentChanges } from './module-warnings.ts'
+import {
+  changesWhileLoading,
+  copyWarnings,
+  environmentReadsOf,
+  nondeterminismWarnings,
+  unsentChanges,
+} from './module-warnings.ts'
 import { Reachability } from './reachability.ts'
-import { isOrdinaryCall, settingsOf } from './settings.ts'
+import { bareRegistrations, isOrdinaryCall, settingsOf } from './settings.ts'
 import { shipmentOf, type Shipment } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
 import type { PackageDependency } from '../package-dependency.ts'
@@ -142,6 +148,8 @@ class ModulePlanner {
 
   plan(roots: ReadonlySet<unknown>): Omit<CapturedJob, 'closures'> {
     for (const module of this.#all) this.#findSettings(module)
+    for (const [module, packages] of bareRegistrations(this.#all))
+      if (packages.some(this.#isUsed) && isRunnable(module)) this.#configuring.add(module)
     for (const module of polyfillModules()) if (isRunnable(module)) this.#configuring.add(module)
     this.#addConflictingModules()
     const running = withImports(...this.#needed, ...this.#configuring)
@@ -210,15 +218,21 @@ class ModulePlanner {
 
   #findSettings(module: OwnModule): void {
     const settings = settingsOf(module).filter(setting => this.#isUsed(setting.package))
-    const isImporter = this.#options.runtimeEnv?.modules === 'import' && packagesOf(module).some(this.#isUsed)
+    // This option turns off the warnings about changes to imported constants, so it runs the modules that make them.
+    const isImporter =
+      this.#options.runtimeEnv?.modules === 'import' &&
+      (packagesOf(module).some(this.#isUsed) ||
+        this.#groups.some(({ reach }) => changesWhileLoading(module, reach)))
     if (settings.length === 0 && !isImporter) return
     this.#indexScopes()
     const canRun = isRunnable(module)
     if (canRun) this.#configuring.add(module)
     for (const setting of settings) {
       const { mention, package: name } = setting
+      // The call of `main()` need not repeat what is said of a line inside it.
+      const isRepeated = settings.some(each => each !== setting && each.mention === setting.effect.mention)
       if (canRun) this.#settings.run(module, mention.statement)
-      else if (!isOrdinaryCall(setting))
+      else if (!isOrdinaryCall(setting) && !isRepeated)
         this.#warnings.push(
           `${module.placeOf(mention.start)}: workers do not run this line, which may configure ${name.package}; ` +
             'if it does, put it into everywhere(() => …)',

@@ -9,6 +9,7 @@ import { propertyChanges } from './property-changes.ts'
 import type { ModuleMention, Reachability } from './reachability.ts'
 import { isInJob } from './settings.ts'
 import { effectsOf } from './top-level.ts'
+import { isInUnusedFunction } from './unused-functions.ts'
 
 /** Warns where a value that workers import may differ from the program's. */
 
@@ -66,7 +67,7 @@ export function unsentChanges(
           !mayChange(variable, use.on.members, use.mention)
         )
           continue
-        if (runsOnWorkers({ module, mention })) continue
+        if (runsOnWorkers({ module, mention }) || isInUnusedFunction({ module, mention }, modules)) continue
         warnings.set(
           variable,
           `${module.placeOf(mention.start)}: workers make their own ${variable.name} (${variable.module.placeOf(variable.start)}) ` +
@@ -76,6 +77,28 @@ export function unsentChanges(
     }
   }
   return [...warnings.values(), ...ofProperties]
+}
+
+/** Whether a module's top level may change a constant that workers make themselves, as `container.bind(…)` does. */
+export function changesWhileLoading(module: OwnModule, { imported }: Reachability): boolean {
+  const { syntax } = module
+  const isInStatement = ({ statement }: Mention): boolean =>
+    syntax.mentionsIn(statement)[0]?.effect === 'statement'
+  return syntax.mentions
+    .filter(
+      each =>
+        each.depth === 0 &&
+        (each.effect === 'statement' || each.isCalled || (each.isArgument && isInStatement(each))),
+    )
+    .flatMap(mention => [{ on: originOf(module, mention), mention }, ...effectsOf(module, mention)])
+    .some(
+      ({ on, mention }) =>
+        on?.kind === 'variable' &&
+        on.variable.code === undefined &&
+        imported.has(on.variable) &&
+        (mention.effect !== undefined || mention.isArgument) &&
+        !isHarmless(valueOf(on.variable)?.is, on.members, mention),
+    )
 }
 
 /** Warns about reachable top-level code whose result differs between processes. */

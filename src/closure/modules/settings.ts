@@ -1,9 +1,10 @@
+import { originOf } from '../program/origins.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import type { Mention } from '../syntax/mentions.ts'
 import { jobSources } from './capture-group.ts'
 import type { ModuleMention } from './reachability.ts'
-import { effectsOf } from './top-level.ts'
+import { effectsOf, type Effect } from './top-level.ts'
 
 /** A statement that may configure a package: `dayjs.extend(utc)`, or a call of a user function that contains one. */
 export interface Setting {
@@ -11,7 +12,7 @@ export interface Setting {
   /** In the module that has the setting. */
   mention: Mention
   /** Where the package is mentioned. */
-  effect: ModuleMention
+  effect: Effect
 }
 
 /** They only apply decorators and link modules. */
@@ -43,9 +44,33 @@ function findSettings(module: OwnModule): Setting[] {
     )
 }
 
-/** Whether the statement validates or iterates, as `z.string().parse(name)` and `_.forEach(rows, print)` do. */
-export function isOrdinaryCall({ effect }: Setting): boolean {
-  return /^(parse|parseAsync|assert|forEach|each|forOwn|times)$/.test(effect.mention.calls.at(-1) ?? '')
+/**
+ * The modules with decorators that have a bare import, each with the packages that its top level uses. The only purpose
+ * of such an import is to register the classes, so it counts as a setting.
+ */
+export function bareRegistrations(modules: readonly OwnModule[]): Map<OwnModule, PackageReference[]> {
+  const imported = modules.flatMap(module =>
+    module.syntax.dependencies.flatMap(({ specifier, isBare }) => {
+      const target = isBare ? module.target(specifier) : undefined
+      return target?.kind === 'own' && target.module.syntax.hasDecorators ? target.module : []
+    }),
+  )
+  const packagesIn = (module: OwnModule): PackageReference[] =>
+    module.syntax.mentions.flatMap(mention => {
+      const origin = mention.depth === 0 ? originOf(module, mention) : undefined
+      return origin?.kind === 'package' && !COMPILER_HELPERS.test(origin.name.package) ? origin.name : []
+    })
+  return new Map(imported.map(module => [module, packagesIn(module)]))
+}
+
+/** Whether the statement validates, iterates or logs, as `z.string().parse(name)` and `_.forEach(rows, print)` do. */
+export function isOrdinaryCall({ effect: { mention, on } }: Setting): boolean {
+  if (/^(parse|parseAsync|assert|forEach|each|forOwn|times)$/.test(mention.calls.at(-1) ?? '')) return true
+  if (!mention.isCalled || mention.calls.length > 1) return false
+  const [name = '', holder = ''] = on.members.toReversed()
+  // Elsewhere, as in `sqlite3.verbose()`, these switch a mode on.
+  if (/^(debug|verbose|trace)$/.test(name)) return /^logger$/i.test(holder)
+  return /^(validate(Sync|OrReject)?|log|info|warn|error|fatal)$/.test(name)
 }
 
 /** Whether the reference is inside a function that is sent to workers. */

@@ -221,3 +221,96 @@ test("a class is copied if its module imports a package that does not fit the pe
   const [mesh] = await project.run('node', ['main.js'], cluster())
   expect(mesh).toEqual({ wrong: {}, warnings: { user: [expect.stringMatching(/copy of User .*native/)] } })
 })
+
+const ESBUILD = fileURLToPath(new URL('../../../node_modules/.bin/esbuild', import.meta.url))
+
+function compile(project: OwnProject, options: string, experimentalDecorators = true): void {
+  project.write('tsconfig.json', JSON.stringify({ compilerOptions: { experimentalDecorators } }))
+  const common = '--platform=node --target=es2022 --log-level=error'
+  execFileSync(ESBUILD, `${options} ${common}`.split(' '), { cwd: project.directory })
+}
+
+test.each([
+  ['legacy', '--format=esm --outfile=out.mjs'],
+  ['legacy', '--keep-names --format=cjs --outfile=out.cjs'],
+  ['standard', '--format=cjs --outfile=out.cjs'],
+])('a minified bundle warns of %s decorators and of settings with %s', async (kind, options) => {
+  using project = projectOf({
+    'compare.ts': COMPARE,
+    'main.ts': `import Decimal from 'decimal.js'
+      import { broken, Min } from 'rules'
+      import { compare } from './compare.ts'
+      class Here { @Min(1) n: number = 1 }
+      Decimal.set({ precision: 3 })
+      compare({ decorated: () => broken(new Here()), setting: () => new Decimal(1).toString() })`,
+  })
+  compile(project, `main.ts --bundle --minify --packages=external ${options}`, kind === 'legacy')
+  const [report] = await project.run('node', [options.slice(-'out.cjs'.length)], cluster())
+  expect(report).toEqual({
+    wrong: {},
+    warnings: {
+      decorated: [expect.stringMatching(/copy of .*never run an entry file/)],
+      setting: [expect.stringContaining('may configure decimal.js')],
+    },
+  })
+})
+
+test('a bare import of a module of decorated classes is a setting, and a named one is not', async () => {
+  const service = (name: string): string =>
+    `import { Service } from 'rules'\n@Service('${name}') export class ${name} {}`
+  using project = projectOf({
+    'compare.ts': COMPARE,
+    'bare.ts': service('Bare'),
+    'named.ts': `${service('Named')}\nif (!process.argv[1].endsWith('main.js')) throw new Error('ran')`,
+    'main.ts': `import { names } from 'rules'
+      import { compare } from './compare.js'
+      import './bare.js'
+      import { Named } from './named.js'
+      new Named()
+      compare({ names: () => names().includes('Bare') })`,
+  })
+  compile(project, 'main.ts compare.ts bare.ts named.ts --outdir=out')
+  const [report] = await project.run('node', ['out/main.js'], cluster())
+  expect(report).toEqual({ wrong: {}, warnings: {} })
+})
+
+test("modules: 'import' runs the modules that change a constant which workers make", async () => {
+  using project = projectOf({
+    'compare.js': COMPARE.replace('open({', `open({ runtimeEnv: { modules: 'import' },`),
+    'box.js': `export const box = new (class { #all = []; bind(x) { this.#all.push(x) } get() { return this.#all } })()`,
+    'method.js': `import { box } from './box.js'\nbox.bind('method')`,
+    'argument.js': `import { box } from './box.js'\nconst fill = it => it.bind('argument')\nfill(box)`,
+    'reader.js': `import { box } from './box.js'\nbox.get()\nif (!process.argv[1].endsWith('main.js')) throw new Error('ran')`,
+    'main.js': `import { compare } from './compare.js'
+      import { box } from './box.js'
+      import './method.js'
+      import './argument.js'
+      import './reader.js'
+      compare({ bound: () => box.get() })`,
+  })
+  expect(await project.run('node', ['main.js'], cluster())).toEqual(
+    Array.from({ length: 2 }, () => ({ wrong: {}, warnings: {} })),
+  )
+})
+
+test.each([
+  ['nothing', '', false],
+  ['a call', 'configure()', true],
+  ['a namespace', `Object.values(all).at(0)()`, true],
+  ['a promise', `await import('./index.js').then(each => each.configure())`, true],
+  ['a computed import', `(await import('./index' + '.js')).configure()`, true],
+])('a function that changes a constant warns only if it is reached: by %s', async (_, use, isWarned) => {
+  using project = projectOf({
+    'compare.js': COMPARE,
+    'marks.js': `export const marks = new WeakSet()\nexport function configure() { marks.add(Math) }`,
+    'index.js': `export * from './marks.js'`,
+    'main.js': `import { compare } from './compare.js'
+      import * as all from './index.js'
+      import { configure, marks } from './index.js';
+      ${use}
+      compare({ marked: () => marks.has(JSON) })`,
+  })
+  const [report] = await project.run('node', ['main.js'], cluster())
+  const marked = [expect.stringContaining('workers make their own marks')]
+  expect(report).toEqual({ wrong: {}, warnings: isWarned ? { marked } : {} })
+})

@@ -153,6 +153,27 @@ test('an entry file that validates with a package does not count as configuring 
   ])
 })
 
+test.each([
+  ['Logger.log(1); Logger.debug(1); validateOrReject(1)', 0],
+  ['verbose()', 1],
+  ['Logger.overrideLogger(1)', 1],
+])('%s in the main function of an entry file gives %i warnings', async (body, count) => {
+  const index = `const f = () => {}
+    exports.Logger = { log: f, debug: f, overrideLogger: f }; exports.validateOrReject = f; exports.verbose = f`
+  project.install('logs', {}, { 'index.js': index })
+  const { f } = await project.program<Exports>(
+    `logs-${body.length}.mjs`,
+    `import 'vitest'\nimport { Logger, validateOrReject, verbose } from 'logs'
+    function main() { ${body} }
+    main()
+    export const f = n => validateOrReject(n)`,
+  )
+  const { warnings } = await run(f)
+  expect(warnings.filter(text => text.startsWith(`logs-${body.length}.`))).toEqual(
+    Array.from({ length: count }, () => expect.stringContaining('may configure logs')),
+  )
+})
+
 test('a persisted RDD warns when a variable of its module has changed', async () => {
   const { f, set } = await project.program<Exports>(
     'persisted.mjs',
