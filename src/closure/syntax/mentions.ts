@@ -156,6 +156,12 @@ function effectOf(
   const end = parents[at]
   if (!acts || end === undefined) return { calls, effect: undefined }
   // Minifiers join statements with commas, also to the value of a `return` and into the head of a loop.
+  // People write them in callbacks, which may be the functions of later jobs.
+  const isCallback =
+    parents[at - 1]?.type === 'ArrowFunctionExpression' &&
+    parents[at - 2]?.type === 'CallExpression' &&
+    !runsInPlace(parents[at - 1]!, parents[at - 2])
+  if (end.type === 'SequenceExpression' && isCallback) return { calls, effect: 'result' }
   const isJoined = end.type === 'SequenceExpression' || (end.type === 'ForStatement' && end.init === node)
   if (end.type === 'ExpressionStatement' || isJoined) return { calls, effect: 'statement' }
   if (end.type === 'ReturnStatement') return { calls, effect: 'result' }

@@ -148,9 +148,10 @@ describe('user modules', () => {
       )
       const main = `async function main() {
       await using mesh = await open()
+      Array.of({ n: 1 }).forEach(mark)
       report([await mesh.range(1).map(f).count().catch(error => error.message), ...warnings])
     }`
-      expect(await run(project, runner, `${OPEN}import { f } from './lines.ts'\n${main}`)).toEqual([
+      expect(await run(project, runner, `${OPEN}import { f, mark } from './lines.ts'\n${main}`)).toEqual([
         [
           expect.stringContaining('lines.ts:5 changes a file'),
           expect.stringMatching(/^lines\.ts:9: .* seen \(lines\.ts:7\)/),

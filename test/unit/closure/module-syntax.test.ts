@@ -29,6 +29,7 @@ test.each([
   ['function f() { return pkg.set(1), 2 }', 'statement'],
   ['if (pkg.set(1), 2) {}', 'statement'],
   ['for (pkg.set(1); ; ) {}', 'statement'],
+  ['[].map(n => (pkg.check(n), n))', 'result'],
   ['const a = (1, pkg.set(1))', undefined],
 ])('the effect of the call in %s is %s', (text, effect) => {
   expect(new ModuleSyntax(text).mentions).toMatchObject([{ name: 'pkg', effect }])
