@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { OwnProject } from '../../support/closure/own-project.ts'
@@ -222,12 +223,14 @@ test("a class is copied if its module imports a package that does not fit the pe
   expect(mesh).toEqual({ wrong: {}, warnings: { user: [expect.stringMatching(/copy of User .*native/)] } })
 })
 
-const ESBUILD = fileURLToPath(new URL('../../../node_modules/.bin/esbuild', import.meta.url))
-
 function compile(project: OwnProject, options: string, experimentalDecorators = true): void {
   project.write('tsconfig.json', JSON.stringify({ compilerOptions: { experimentalDecorators } }))
   const common = '--platform=node --target=es2022 --log-level=error'
-  execFileSync(ESBUILD, `${options} ${common}`.split(' '), { cwd: project.directory })
+  execFileSync(
+    join(import.meta.dirname, '../../../node_modules/.bin', 'esbuild'),
+    `${options} ${common}`.split(' '),
+    { cwd: project.directory },
+  )
 }
 
 test.each([
