@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
-import { matchesGlob, resolve, sep } from 'node:path'
+import { resolve } from 'node:path'
 import { isEnvironmentFile, sizeOf } from '../program/named-files.ts'
 import type { OwnModule } from '../program/own-modules.ts'
-import { describePath, pathUsesIn, type PathUse } from '../program/path-uses.ts'
+import { covers, describePath, pathUsesIn } from '../program/path-uses.ts'
 import { MODULE_PATH } from '../syntax/data-files.ts'
 import type { Reachability } from './reachability.ts'
 
@@ -41,14 +41,6 @@ export function missingFileWarnings(
     }
   }
   return [...warnings.values()]
-}
-
-/** For a folder or a computed name, it is enough that the pattern sends something from there. */
-function covers(pattern: string, { path, isComputed }: PathUse): boolean {
-  const sent = resolve(pattern)
-  if (path === sent || path.startsWith(sent + sep) || matchesGlob(path, sent)) return true
-  if (!isComputed && isFile(path)) return false
-  return sent.startsWith(path) || matchesGlob(resolve(path, 'any'), sent)
 }
 
 function isFile(path: string): boolean {

@@ -26,7 +26,8 @@ export interface RuntimeEnvOptions {
   files?: readonly string[]
   /**
    * Which of the program's own modules also run on workers. `'auto'` runs those that the job appears to need, such as
-   * one that configures a package. `'import'` runs every module that imports a package which the job uses.
+   * one that configures a package. `'import'` runs every module that imports a package which the job uses, or whose top
+   * level changes a constant that workers make.
    * @default 'auto'
    */
   modules?: 'auto' | 'import'
