@@ -50,6 +50,10 @@ async function pair(isThreaded: boolean, accept = listen) {
 }
 
 async function deliversAndCloses(from: SecureSocket, to: SecureSocket): Promise<void> {
+  // A socket that closes with unread bytes resets the connection. So the dialler must have read the listener's
+  // session tickets, as it has in a mesh after the admission.
+  to.write(Buffer.of(1))
+  await once(from, 'data')
   const pieces: Uint8Array[] = []
   readRecords(to, piece => pieces.push(piece))
   for (let at = 0; at < DATA.length; at += 300_000) from.write(DATA.subarray(at, at + 300_000))
