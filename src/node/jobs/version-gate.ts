@@ -1,6 +1,6 @@
 import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import { isWindowsPath } from '../../base/machine-paths.ts'
-import { omitsLineage, type Plan } from '../../rdd/client.ts'
+import { omitsLineage, stopsAfterFailures, type Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
@@ -17,6 +17,8 @@ export const FEATURES_SINCE = {
   omittedLineage: 7,
   /** Packages and files may be named by paths of Windows. */
   windowsPaths: 7,
+  /** They honour this option of calls. */
+  stopAfterFailures: 7,
 } as const
 
 /**
@@ -26,6 +28,7 @@ export const FEATURES_SINCE = {
 export function meshVersionFor(plan: Plan): number {
   const shipped = [...(plan.packages ?? []).flatMap(({ root }) => root ?? []), ...(plan.modules?.files ?? [])]
   if (shipped.some(isWindowsPath)) return FEATURES_SINCE.windowsPaths
+  if (stopsAfterFailures(plan)) return FEATURES_SINCE.stopAfterFailures
   return omitsLineage(plan) ? FEATURES_SINCE.omittedLineage : PLANS_SINCE[plan.version]
 }
 

@@ -23,6 +23,7 @@ const ASYNC = {
   retries: true,
   timeoutMs: true,
   ratePerSecond: true,
+  stopAfterFailures: true,
   onError: true,
 } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>

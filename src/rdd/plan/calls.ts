@@ -1,4 +1,4 @@
-import type { FunctionRef, PlanNode, Step } from './plan.ts'
+import type { FunctionRef, Plan, PlanNode, Step } from './plan.ts'
 
 /** The builtins of the operators whose calls may cost money or minutes, so that Shoal avoids repeating them. */
 const CALLING: ReadonlySet<string> = new Set(['mapAsync', 'flatMapAsync', 'mapBatches'])
@@ -9,6 +9,17 @@ export function isCalling(node: {
   steps?: readonly Step<{ kind: string; name?: string }>[]
 }): boolean {
   return node.steps?.some(step => step.op === 'stream' && CALLING.has(step.fn.name ?? '')) === true
+}
+
+/** Whether an operator of the plan has the option `stopAfterFailures`, which peers of 0.7.0 would ignore. */
+export function stopsAfterFailures({ nodes }: Pick<Plan, 'nodes'>): boolean {
+  const hasOption = (fn: FunctionRef): boolean =>
+    fn.kind === 'builtin' &&
+    ((fn.name === 'withPolicy' && 'stopAfterFailures' in Object(fn.args?.[0])) ||
+      (fn.fns ?? []).some(hasOption))
+  return nodes.some(
+    node => node.op === 'steps' && node.steps.some(step => step.op === 'stream' && hasOption(step.fn)),
+  )
 }
 
 /**

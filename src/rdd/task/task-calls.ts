@@ -13,6 +13,8 @@ export class TaskCalls {
   readonly tasksAtOnce: number
   /** This task's number among them. */
   readonly slot: number
+  /** The error that has ended an operator's calls early. */
+  stop: { error: unknown } | undefined
   readonly #ports: Pick<TaskPorts, 'reportCalls'>
   readonly #timer: NodeJS.Timeout | undefined
   #reportedMs = performance.now()

@@ -1,5 +1,5 @@
 import { isAsyncIterable, isIterable } from '../../task/blocks/iterables.ts'
-import type { BuiltinFactory, Chunks, StreamContext, StreamFunction } from '../../task/stream-step.ts'
+import type { BuiltinFactory, Chunks, StreamFunction } from '../../task/stream-step.ts'
 import {
   firstResults,
   isLazy,
@@ -11,55 +11,46 @@ import {
   wholeResults,
   type CallResults,
 } from '../calls/call-results.ts'
-import { Caller, type CallPolicy, type Invoke } from '../calls/caller.ts'
-import { inOrder } from '../calls/in-order.ts'
+import { Caller, type Invoke } from '../calls/caller.ts'
+import { callEach, POLICY, policyOf, type Called, type Calling, type NewerOptions } from '../calls/calling.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
 import { resultOfSetup } from './setup-cache.ts'
 
 /** Builtins of `stream` steps, which process a whole partition asynchronously. */
-
-/** A user's function. `withPolicy` attaches the options that are not among the settings of its step. */
-type Called = ((...args: unknown[]) => unknown) & { [POLICY]?: NewerOptions }
-type NewerOptions = Omit<CallPolicy, 'retries'> & { concurrency?: number }
-const POLICY = Symbol('policy')
 
 interface BatchSettings {
   batchSize: number
   retries: number
 }
 
-/** What an operator needs to call its function in one task. */
-interface Calling {
-  fn: Called
-  caller: Caller
-  signal: AbortSignal
-  task: StreamContext
-}
-
 export const STREAM_BUILTINS: Record<string, BuiltinFactory> = {
-  mapAsync: forEachElement(async (element, { fn, caller }) => ({
-    ready: [await caller.call(element, (...further) => fn(element, ...further))],
-  })),
-  flatMapAsync: forEachElement(async (element, calling) => {
+  mapAsync: forEachElement('mapAsync', async (element, { fn, caller }) => {
+    const { result, failure } = await caller.call(element, (...further) => fn(element, ...further))
+    return { ready: [result], failure }
+  }),
+  flatMapAsync: forEachElement('flatMapAsync', async (element, calling) => {
     const { fn, caller } = calling
     const invoke: Invoke = (...further) => fn(element, ...further)
-    const results = await caller.call(element, caller.needsWholeResults ? toEnd(invoke, calling) : invoke)
-    if (!isIterable(results) && !isAsyncIterable(results))
-      throw notIterable('the function of flatMapAsync', results)
-    return await firstResults(results, element)
-  }, 'flatMapAsync'),
+    const { result, failure } = await caller.call(
+      element,
+      caller.needsWholeResults ? toEnd(invoke, calling) : invoke,
+    )
+    if (!isIterable(result) && !isAsyncIterable(result))
+      throw notIterable('the function of flatMapAsync', result)
+    return { ...(await firstResults(result, element)), failure }
+  }),
   /** Calls the function with each element, and yields no rows. */
-  forEachAsync: forEachElement(async (element, { fn, caller }) => {
-    await caller.call(element, (...further) => fn(element, ...further))
-    return { ready: [] }
+  forEachAsync: forEachElement('forEachAsync', async (element, { fn, caller }) => {
+    const { failure } = await caller.call(element, (...further) => fn(element, ...further))
+    return { ready: [], failure }
   }),
   /** The settings follow the functions, of which the setup may be absent. */
   mapBatches: (fn: Called, second: BatchSettings | (() => unknown), third: BatchSettings): StreamFunction =>
     typeof second === 'function' ? mapBatches(fn, second, third) : mapBatches(fn, undefined, second),
-  /** The options follow the functions, of which `onError` may be absent. */
+  /** The options follow the functions, of which `onError` may be absent. They add to those that `fn` has. */
   withPolicy: (fn: Called, second: NewerOptions | Called, third: NewerOptions): Called =>
     Object.assign((...args: unknown[]) => fn(...args), {
-      [POLICY]: typeof second === 'function' ? { ...third, onError: second } : second,
+      [POLICY]: { ...fn[POLICY], ...(typeof second === 'function' ? { ...third, onError: second } : second) },
     }),
   pipe:
     (options: PipeOptions): StreamFunction =>
@@ -85,21 +76,16 @@ export const STREAM_MODELS: Record<string, BuiltinFactory> = {
     fn([...elements], Reflect.get(globalThis, String(setup))),
 }
 
-/** The builtin of an operator that makes one call for each element. @param ofRows Its name, if a call gives any number of rows. */
+/** The builtin of an operator that makes one call for each element. */
 function forEachElement(
+  operator: string,
   call: (element: unknown, calling: Calling) => Promise<CallResults>,
-  ofRows?: string,
 ): BuiltinFactory {
   return (fn: Called, concurrency: number, retries = 0): StreamFunction =>
     (chunks, _partition, signal, task) => {
-      const calling = {
-        fn,
-        caller: new Caller(policyOf(fn, retries, ofRows), task.calls, signal),
-        signal,
-        task,
-      }
-      const options = { concurrency, readsAhead: !task.calls.mayStopEarly, signal }
-      return joinedChunks(inOrder(chunks, element => call(element, calling), options))
+      const calling = { fn, caller: new Caller(policyOf(operator, fn, retries), task, signal), signal, task }
+      const each = (element: unknown): Promise<CallResults> => call(element, calling)
+      return joinedChunks(callEach(chunks, each, concurrency, calling))
     }
 }
 
@@ -110,7 +96,7 @@ function mapBatches(
 ): StreamFunction {
   const { concurrency = 1 } = fn[POLICY] ?? {}
   return (chunks, _partition, signal, task) => {
-    const caller = new Caller(policyOf(fn, retries, 'mapBatches'), task.calls, signal)
+    const caller = new Caller(policyOf('mapBatches', fn, retries), task, signal)
     let resource: Promise<unknown> | undefined
     const call = async (rows: unknown[]): Promise<CallResults> => {
       const loaded = setup && (await (resource ??= caller.setUp(() => resultOfSetup(setup, signal))))
@@ -119,28 +105,17 @@ function mapBatches(
       // Each try gets an array of its own, which it may empty or sort.
       const invoke: Invoke = (...further) => fn(rows.slice(), loaded, ...further)
       const isWhole = caller.needsWholeResults || concurrency > 1
-      const results = await caller.call(rows, isWhole ? toEnd(invoke, { signal, task }) : toArrayEnd(invoke))
+      const { result: results, failure } = await caller.call(
+        rows,
+        isWhole ? toEnd(invoke, { signal, task }) : toArrayEnd(invoke),
+      )
       // The array of `onError` may hold promises too.
-      if (Array.isArray(results)) return { ready: await settled(results) }
+      if (Array.isArray(results)) return { ready: await settled(results), failure }
       if (!isLazy(results)) throw notIterable('the function of mapBatches', results)
-      return unreadResults(results, rows)
+      return { ...unreadResults(results, rows), failure }
     }
-    const options = { concurrency, readsAhead: !task.calls.mayStopEarly, signal }
-    return separateChunks(inOrder(batchesOf(chunks, batchSize), call, options))
+    return separateChunks(callEach(batchesOf(chunks, batchSize), call, concurrency, { caller, signal, task }))
   }
-}
-
-/** @param ofRows The operator, if `onError` must give rows. A message would otherwise become a row for each character. */
-function policyOf(fn: Called, retries: number, ofRows: string | undefined): CallPolicy {
-  const policy = { ...fn[POLICY], retries }
-  const { onError } = policy
-  if (onError === undefined || ofRows === undefined) return policy
-  const checked = async (error: unknown, input: unknown): Promise<unknown> => {
-    const rows = await onError(error, input)
-    if (!isLazy(rows)) throw Object.assign(notIterable(`onError of ${ofRows}`, rows), { cause: error })
-    return rows
-  }
-  return { ...policy, onError: checked }
 }
 
 /** Makes reading the results part of the call. */

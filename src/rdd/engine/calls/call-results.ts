@@ -15,6 +15,13 @@ export interface CallResults {
   ready: readonly unknown[]
   /** `input` is what the function was called with, for errors. */
   rest?: { iterator: Iterator<unknown> | AsyncIterator<unknown>; input: unknown }
+  /** Set if the call has failed. Its rows are then those of `onError`, if any. */
+  failure?: CallFailure | undefined
+}
+
+export interface CallFailure {
+  error: unknown
+  input: unknown
 }
 
 type Lazy = Iterable<unknown> | AsyncIterable<unknown>

@@ -1,62 +1,135 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { sleep, timerMs } from '../../../base/time/deadline.ts'
 import { ASYNC_CALLS } from '../../config.ts'
+import { failedWith } from '../../task/failed-element.ts'
+import type { StreamContext } from '../../task/stream-step.ts'
 import type { TaskCalls } from '../../task/task-calls.ts'
 import { CallPacer } from './call-pacer.ts'
-import { afterTries, backoffMs, markExhausted, retryAfterMs } from './retries.ts'
+import type { CallFailure } from './call-results.ts'
+import { afterTries, backoffMs, excessiveWait, isExhausted, markExhausted, stopError } from './retries.ts'
+import { retryAfterMs } from './retry-after.ts'
 
 const TIMEOUT_STEPS = 10
 
 export interface CallPolicy {
+  /** For messages. */
+  operator: string
   retries: number
   timeoutMs?: number | undefined
   ratePerSecond?: number | undefined
+  stopAfterFailures?: number | undefined
   onError?: ((error: unknown, input: unknown) => unknown) | undefined
+  /** An error that would end the job only ends the calls. A later step of the task reports it, with the results so far. */
+  keepsResults?: boolean | undefined
 }
 
 /** Calls the user's function. With a timeout it gets one further argument, and otherwise none. */
 export type Invoke = (...further: [] | [{ signal: AbortSignal }]) => unknown
+
+/** The failure of a call whose result its table would refuse. */
+export class OddResult extends Error {
+  override readonly name = 'OddResultError'
+}
+
+/** For calls whose results are checked. */
+export interface Review {
+  /** Runs after each try, outside its timeout. @throws OddResult */
+  check(result: unknown): Promise<void>
+  /** The call has been made by an earlier job, and its result has turned out to be odd since. */
+  earlier?: { tries: number; error: OddResult } | undefined
+}
+
+export interface EndedCall {
+  result: unknown
+  tries: number
+  /** Set if the result is that of `onError`. */
+  failure?: CallFailure
+}
 
 /**
  * Makes the calls of one operator in one task, and counts them. It applies the policy that `mapAsync`, `flatMapAsync`,
  * `forEachAsync` and `mapBatches` share: the rate, the timeout, retries, Retry-After and `onError`.
  */
 export class Caller {
-  readonly #policy: CallPolicy
+  readonly policy: CallPolicy
+  readonly #task: Pick<StreamContext, 'warn'>
   readonly #calls: TaskCalls
   readonly #signal: AbortSignal
+  readonly #stop = new AbortController()
+  /** A stop ends the waits, but not the calls that are running, which are paid for. */
+  readonly #waitSignal: AbortSignal
   readonly #pacer: CallPacer
   #hasSucceeded = false
 
   /** @param signal Aborts when the task needs no more results. */
-  constructor(policy: CallPolicy, calls: TaskCalls, signal: AbortSignal) {
-    this.#policy = policy
-    this.#calls = calls
+  constructor(policy: CallPolicy, task: Pick<StreamContext, 'calls' | 'warn'>, signal: AbortSignal) {
+    this.policy = policy
+    this.#task = task
+    this.#calls = task.calls
     this.#signal = signal
-    this.#pacer = new CallPacer(policy.ratePerSecond, calls, signal)
+    this.#waitSignal = AbortSignal.any([signal, this.#stop.signal])
+    this.#pacer = new CallPacer(policy.ratePerSecond, task.calls, this.#waitSignal)
   }
 
   /** Whether a call can be repeated or replaced, so that no part of its result may be used before it has ended. */
   get needsWholeResults(): boolean {
-    const { retries, timeoutMs, onError } = this.#policy
+    const { retries, timeoutMs, onError } = this.policy
     return retries > 0 || timeoutMs !== undefined || onError !== undefined
   }
 
+  get isStopped(): boolean {
+    return this.#stop.signal.aborted
+  }
+
+  /** Begins no further try. @returns the error of the first stop, which the calls that wait then throw */
+  stop(error: unknown, input: unknown): unknown {
+    if (this.isStopped) return this.#stop.signal.reason
+    failedWith(error, input)
+    this.#calls.stop ??= { error }
+    this.#stop.abort(error)
+    return error
+  }
+
+  /** Whether this error of `call` is the user's, and no other attempt of the task would follow it. */
+  endsJob(error: unknown): boolean {
+    if (error instanceof ShoalError || this.#signal.aborted) return false
+    return this.isStopped || isExhausted(error) || !this.#calls.hasOtherPeers
+  }
+
   /** @param input What `onError` receives. */
-  async call(input: unknown, invoke: Invoke): Promise<unknown> {
-    const { retries, timeoutMs, onError } = this.#policy
+  async call(input: unknown, invoke: Invoke, review?: Review): Promise<EndedCall> {
+    const { retries, timeoutMs, onError } = this.policy
     const { counts } = this.#calls
-    for (let tries = 1; ; tries++) {
+    let tries = review?.earlier?.tries ?? 0
+    let error: unknown = review?.earlier?.error
+    for (;;) {
+      if (tries > 0) {
+        this.#afterFailure(error, input)
+        const isExhausting = this.#replacesSecondAttempt() && !(error instanceof OddResult)
+        if (tries >= (isExhausting ? 2 : 1) * (retries + 1)) {
+          counts.failed += 1
+          if (onError !== undefined)
+            return { result: await onError(error, input), tries, failure: { error, input } }
+          if (retries === 0 || error instanceof OddResult) throw error
+          throw isExhausting ? markExhausted(afterTries(error, tries)) : afterTries(error, tries)
+        }
+        counts.retried += 1
+        // The backoff starts anew for the tries of the second attempt, as it would on another peer.
+        const waitMs = backoffMs(((tries - 1) % (retries + 1)) + 1, Math.random())
+        await this.#waitFor(sleep(waitMs, { signal: this.#waitSignal }))
+      }
+      this.#stop.signal.throwIfAborted()
       const turn = this.#pacer.turn()
       if (turn !== undefined) await this.#waitFor(turn)
       const startedMs = performance.now()
-      let error: unknown
+      tries += 1
       counts.running += 1
       try {
         const result = await (timeoutMs === undefined ? invoke() : this.#withTimeout(invoke, timeoutMs))
+        if (review !== undefined) await review.check(result)
         counts.finished += 1
         this.#hasSucceeded = true
-        return result
+        return { result, tries }
       } catch (thrown) {
         error = thrown
       } finally {
@@ -65,24 +138,12 @@ export class Caller {
         counts.totalMs += nowMs - startedMs
         this.#calls.reportIfDue(nowMs)
       }
-      this.#afterFailure(error)
-      const isExhausted = this.#replacesSecondAttempt()
-      if (tries >= (isExhausted ? 2 : 1) * (retries + 1)) {
-        counts.failed += 1
-        if (onError !== undefined) return await onError(error, input)
-        if (retries === 0) throw error
-        throw isExhausted ? markExhausted(afterTries(error, tries)) : afterTries(error, tries)
-      }
-      counts.retried += 1
-      // The backoff starts anew for the tries of the second attempt, as it would on another peer.
-      const waitMs = backoffMs(((tries - 1) % (retries + 1)) + 1, Math.random())
-      await this.#waitFor(sleep(waitMs, { signal: this.#signal }))
     }
   }
 
   /** Loads what the calls need, with their retries. A failure may be due to this peer, so another one tries too. */
   async setUp(load: () => Promise<unknown>): Promise<unknown> {
-    const { retries } = this.#policy
+    const { retries } = this.policy
     for (let tries = 1; ; tries++) {
       try {
         return await load()
@@ -96,11 +157,23 @@ export class Caller {
   }
 
   /** @throws if the call must be neither repeated nor replaced */
-  #afterFailure(error: unknown): void {
+  #afterFailure(error: unknown, input: unknown): void {
     // The engine's own errors, such as a destroyed broadcast, are permanent and must keep their code.
     if (error instanceof ShoalError || this.#signal.aborted) throw error
+    this.#stop.signal.throwIfAborted()
     const waitMs = grantedWaitMs(error)
-    if (waitMs > 0) this.#pacer.pause(waitMs)
+    if (waitMs > 0) return this.#pacer.pause(waitMs)
+    const excess = excessiveWait(error)
+    if (excess === undefined) return
+    const { operator, stopAfterFailures } = this.policy
+    if (stopAfterFailures !== undefined) {
+      this.#calls.counts.failed += 1
+      throw this.stop(stopError(error, excess), input)
+    }
+    this.#task.warn(
+      `long Retry-After of ${operator}`,
+      `${operator}(): ${excess}, so the calls have gone on without that wait. To stop the job in such a case, pass stopAfterFailures`,
+    )
   }
 
   /**
@@ -108,7 +181,7 @@ export class Caller {
    * them, a failing row gets the tries of that attempt here instead.
    */
   #replacesSecondAttempt(): boolean {
-    const { retries, onError } = this.#policy
+    const { retries, onError } = this.policy
     return retries > 0 && onError === undefined && this.#hasSucceeded && this.#calls.hasOtherPeers
   }
 
@@ -116,7 +189,7 @@ export class Caller {
     this.#calls.counts.waiting += 1
     try {
       await wait
-      this.#signal.throwIfAborted()
+      this.#waitSignal.throwIfAborted()
     } finally {
       this.#calls.counts.waiting -= 1
     }

@@ -18,6 +18,8 @@ export interface InOrderOptions {
   /** Whether further calls begin while finished ones wait for an earlier call. */
   readsAhead: boolean
   signal: AbortSignal
+  /** Once it is true, no further input is read, and the calls that have begun are awaited. */
+  isStopped(): boolean
 }
 
 /**
@@ -30,7 +32,7 @@ export async function* inOrder<Input>(
   options: InOrderOptions,
 ): AsyncGenerator<CallResults, void, undefined> {
   const queue = new CallQueue(options)
-  for await (const inputs of chunks) {
+  reading: for await (const inputs of chunks) {
     for (const input of inputs) {
       if (options.signal.aborted) return
       queue.add(call(input), input)
@@ -38,6 +40,7 @@ export async function* inOrder<Input>(
         if (queue.hasOutcome) yield queue.take()
         else await queue.nextEnd()
       }
+      if (options.isStopped()) break reading
     }
   }
   while (!queue.isEmpty) {

@@ -1,6 +1,8 @@
 import { inspect } from 'node:util'
+import { truncate } from '../../../base/printable.ts'
 import { humanMs } from '../../../base/units.ts'
 import { ASYNC_CALLS } from '../../config.ts'
+import { retryAfterMs } from './retry-after.ts'
 
 /** How long to wait before a failed call is repeated, and the error after its last try. */
 
@@ -8,6 +10,7 @@ import { ASYNC_CALLS } from '../../config.ts'
 const FIRST_WAIT_MS = 200
 /** No wait is longer, so that a job continues soon after a service has recovered. */
 const WAIT_MS_MAX = 10_000
+const SHOWN_CHARS_MAX = 400
 
 /**
  * Exponential backoff after `tries` failures. The jitter spreads the retries of calls that failed together.
@@ -17,47 +20,34 @@ export function backoffMs(tries: number, random: number): number {
   return (Math.min(FIRST_WAIT_MS * 2 ** (tries - 1), WAIT_MS_MAX) * (1 + random)) / 2
 }
 
-/**
- * The wait that a service has asked for, or 0. It is the error's `retryAfterMs`, or a header in its `headers`, as SDKs
- * have them, or in its `response.headers`, as HTTP clients do.
- */
-export function retryAfterMs(error: unknown, epochMs: number): number {
-  const given = fieldOf(error, 'retryAfterMs')
-  if (typeof given === 'number') return given > 0 ? given : 0
-  const headers = fieldOf(error, 'headers') ?? fieldOf(fieldOf(error, 'response'), 'headers')
-  const exactMs = Number(headerOf(headers, 'retry-after-ms'))
-  if (exactMs > 0) return exactMs
-  const text = headerOf(headers, 'retry-after')
-  const seconds = Number(text)
-  const waitMs = Number.isNaN(seconds) ? Date.parse(text) - epochMs : seconds * 1_000
-  return waitMs > 0 ? waitMs : 0
-}
-
-/** Empty if the header is missing. */
-function headerOf(headers: unknown, name: string): string {
-  if (typeof headers !== 'object' || headers === null) return ''
-  const value: unknown =
-    'get' in headers && typeof headers.get === 'function'
-      ? headers.get(name)
-      : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1]
-  const first: unknown = Array.isArray(value) ? value[0] : value
-  return typeof first === 'string' || typeof first === 'number' ? String(first) : ''
-}
-
-function fieldOf(holder: unknown, name: string): unknown {
-  return typeof holder === 'object' && holder !== null ? Reflect.get(holder, name) : undefined
-}
-
-/** A copy that says how often the call was tried, because the function may throw one object for all its calls. */
-export function afterTries(thrown: unknown, tries: number): Error {
+/** Names a Retry-After that is too long to be obeyed, if the error has one. */
+export function excessiveWait(thrown: unknown): string | undefined {
   const askedMs = retryAfterMs(thrown, Date.now())
-  const tooLong =
-    askedMs > ASYNC_CALLS.retryAfterMaxMs
-      ? `; Retry-After asks for ${humanMs(askedMs)}, and the limit is ${humanMs(ASYNC_CALLS.retryAfterMaxMs)}`
-      : ''
-  const note = `(tried ${tries} times${tooLong})`
+  if (askedMs <= ASYNC_CALLS.retryAfterMaxMs) return undefined
+  return `Retry-After asks for ${humanMs(askedMs)}, and the limit is ${humanMs(ASYNC_CALLS.retryAfterMaxMs)}`
+}
+
+/** The error of a call, on one line of a message. */
+export function shownError(thrown: unknown): string {
+  const text = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : inspect(thrown)
+  return truncate(text.replaceAll(/\s*\n\s*/g, ' '), SHOWN_CHARS_MAX)
+}
+
+/** A copy that says how often the call was tried. */
+export function afterTries(thrown: unknown, tries: number): Error {
+  const excess = excessiveWait(thrown)
+  return withNote(thrown, `tried ${tries} times${excess === undefined ? '' : `; ${excess}`}`)
+}
+
+/** The error with which `stopAfterFailures` ends a job. Another attempt of the task would only repeat the calls. */
+export function stopError(thrown: unknown, reason: string): Error {
+  return markExhausted(withNote(thrown, `stopAfterFailures has stopped the job: ${reason}`))
+}
+
+/** A copy with a longer message, because the function may throw one object for all its calls. */
+function withNote(thrown: unknown, note: string): Error {
   const isError = thrown instanceof Error
-  const copy = new Error(`${isError ? thrown.message : inspect(thrown)} ${note}`)
+  const copy = new Error(`${isError ? thrown.message : inspect(thrown)} (${note})`)
   if (typeof thrown === 'object' && thrown !== null) copyFields(thrown, copy)
   return Object.assign(copy, isError ? { name: thrown.name, stack: thrown.stack } : { stack: '' })
 }
@@ -67,13 +57,13 @@ function copyFields(thrown: object, copy: Error): void {
   for (const key of new Set(['code', ...Object.getOwnPropertyNames(thrown)])) {
     if (key === 'message' || key === 'stack' || key === 'name' || !(key in thrown)) continue
     const enumerable = Object.prototype.propertyIsEnumerable.call(thrown, key)
-    Object.defineProperty(copy, key, { get: () => fieldOf(thrown, key), enumerable })
+    Object.defineProperty(copy, key, { get: () => Reflect.get(thrown, key), enumerable })
   }
 }
 
 const exhausted = new WeakSet<Error>()
 
-/** Marks the error of a row that has had the tries of two task attempts, so that the task is not run again. */
+/** Marks an error after which the task is not run again: its row has had the tries of two attempts, or it stops the job. */
 export function markExhausted(error: Error): Error {
   exhausted.add(error)
   return error

@@ -11,8 +11,8 @@ import { operatorFn, type Operand } from '../operand.ts'
 interface CallOptions<Input, Replacement> {
   /**
    * How often a call that throws or rejects is repeated. The first wait is 100 to 200 ms, and the range doubles with
-   * each retry, up to 5 to 10 s. If the error has `retryAfterMs`, or a Retry-After in its `headers` or
-   * `response.headers`, the task begins no call for that long, up to five minutes.
+   * each retry, up to 5 to 10 s. If the error, or one that it wraps, has `retryAfterMs`, or a Retry-After in its
+   * `headers`, `responseHeaders` or `response.headers`, the task begins no call for that long, up to five minutes.
    *
    * Without `onError`, on a mesh of several peers, a row gets twice these tries: in its task once another call has
    * succeeded there, and otherwise in a second attempt of the task on another peer.
@@ -31,6 +31,12 @@ interface CallOptions<Input, Replacement> {
    * @default no limit
    */
   ratePerSecond?: number
+  /**
+   * Stops the job, in spite of `onError`, when the calls for this many consecutive rows of a task have failed their last
+   * try, and at once if a Retry-After is above five minutes. A loop of `newRows` first stores the results that it has.
+   * @default no stop, but a warning
+   */
+  stopAfterFailures?: number
   /**
    * Runs after the last try of a call has failed, and may be async. Its result replaces that of the call, so that the
    * job goes on. If it throws, the task fails.
@@ -128,7 +134,7 @@ function withPolicy(
   parent: Operand,
   operator: string,
   fn: UserFunction,
-  { onError, timeoutMs, ratePerSecond }: CallOptions<never, unknown>,
+  { onError, timeoutMs, ratePerSecond, stopAfterFailures }: CallOptions<never, unknown>,
   concurrentBatches = 1,
 ): ReturnType<typeof operatorFn> {
   const called = operatorFn(parent, fn, operator)
@@ -136,6 +142,10 @@ function withPolicy(
   if (timeoutMs !== undefined) settings['timeoutMs'] = positive(operator, 'timeoutMs', timeoutMs)
   if (ratePerSecond !== undefined)
     settings['ratePerSecond'] = positive(operator, 'ratePerSecond', ratePerSecond)
+  if (stopAfterFailures !== undefined) {
+    checkWholeNumber(operator, 'stopAfterFailures', stopAfterFailures, 1)
+    settings['stopAfterFailures'] = stopAfterFailures
+  }
   if (concurrentBatches > 1) settings['concurrency'] = concurrentBatches
   if (onError === undefined)
     return Object.keys(settings).length === 0 ? called : builtin('withPolicy', [called], [settings])

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
 import { CallPacer } from '../../../../src/rdd/engine/calls/call-pacer.ts'
-import { retryAfterMs } from '../../../../src/rdd/engine/calls/retries.ts'
+import { retryAfterMs } from '../../../../src/rdd/engine/calls/retry-after.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { recorder } from '../../../support/rdd/recorder.ts'
 
