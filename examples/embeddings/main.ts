@@ -25,7 +25,7 @@ for await (const batch of mesh.newRows(distinct, { key: 'id', missingIn: 'embedd
         const texts = chunks.map(({ text }) => text)
         return (await embed(model, texts)).map((vector, i) => ({ id: chunks[i].id, vector }))
       },
-      { batchSize: 32, setup: loadModel },
+      { batchSize: 32, setup: loadModel, stopAfterFailures: 3 },
     )
     .saveAsTable('embeddings', {
       mode: 'append',

@@ -1,3 +1,3 @@
 /** The entry point for workers. DuckDB loads with the first fragment. */
 export { copiesDirectoryIn } from './duckdb/parquet/parquet-copy.ts'
-export { fragmentSource } from './execution/fragment-source.ts'
+export { fragmentSource, tableChecker } from './execution/fragment-source.ts'

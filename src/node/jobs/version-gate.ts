@@ -19,6 +19,8 @@ export const FEATURES_SINCE = {
   windowsPaths: 7,
   /** They honour this option of calls. */
   stopAfterFailures: 7,
+  /** They have the builtins that find the odd results of a batch of `newRows`. */
+  resultChecks: 7,
 } as const
 
 /**

@@ -44,17 +44,12 @@ export async function inferColumns(
   const { inference, encoding = {} } = inferring
   const cached = async (lineage: Lineage, unpack: LineageStep): Promise<InferredRows> => {
     using stack = new DisposableStack()
-    const cache = stack.use(new TemporaryCache(derived(dataset, lineage), name))
     const summary = new SchemaInferrer()
-    await gather(
-      cache.dataset,
-      name,
-      { op: 'flatMap', fn: builtin('packedSummary') },
-      summary,
-      options,
-      false,
+    const picking = { op: 'flatMap', fn: builtin('packedSummary') } as const
+    const merge = (schema: RowSchema): void => summary.merge(schema)
+    const cache = stack.use(
+      await cacheWithSummaries(derived(dataset, lineage), name, picking, merge, options),
     )
-    await cache.registered(options)
     warnOfAbsent(dataset, name, inferring, summary.schema())
     const held = stack.move()
     return {
@@ -74,6 +69,25 @@ export async function inferColumns(
   return await cached(rows, { op: 'flatMap', fn: builtin('unpackRows') })
 }
 
+/**
+ * Computes a dataset whose partitions have summaries among their elements, and caches it.
+ * @param picking Keeps only the summaries, which `take` gets in the order of the partitions.
+ */
+export async function cacheWithSummaries<Summary>(
+  dataset: Dataset,
+  name: string,
+  picking: LineageStep,
+  take: (summary: Summary) => void,
+  options: JobOptions,
+): Promise<TemporaryCache> {
+  using stack = new DisposableStack()
+  const cache = stack.use(new TemporaryCache(dataset, name))
+  await gather(cache.dataset, name, picking, take, options, false)
+  await cache.registered(options)
+  stack.move()
+  return cache
+}
+
 /** Samples the first rows of each partition. If a Parquet column is null in all, a second job finds its first value. */
 export async function sampleColumns(
   dataset: Dataset,
@@ -87,7 +101,14 @@ export async function sampleColumns(
   const rows = options.mergesSchema === true ? Number.MAX_SAFE_INTEGER : SAMPLE_ROWS
   const sample = (open: readonly string[]): Promise<void> => {
     const fn = builtin('lookAtRows', [], [rows, open, ...(inference === undefined ? [] : [inference])])
-    return gather(dataset, name, { op: 'stream', fn }, summary, options, true)
+    return gather(
+      dataset,
+      name,
+      { op: 'stream', fn },
+      (schema: RowSchema) => summary.merge(schema),
+      options,
+      true,
+    )
   }
   await sample([])
   if (inference === undefined) return summary.schema()
@@ -108,7 +129,7 @@ function absent({ declared }: Inference, { columns }: RowSchema): string[] {
 }
 
 /** A misspelt name would add an empty column, and leave the one that was meant to inference. */
-function warnOfAbsent(
+export function warnOfAbsent(
   { environment }: Dataset,
   name: string,
   { inference }: Inferring,
@@ -119,11 +140,11 @@ function warnOfAbsent(
 }
 
 /** Runs a job whose last step summarizes the columns of each partition. */
-async function gather(
+async function gather<Summary>(
   { lineage, environment }: Dataset,
   name: string,
   step: LineageStep,
-  summary: SchemaInferrer,
+  take: (summary: Summary) => void,
   { signal, labels, taskTimeoutMs, mergesSchema }: JobOptions,
   isHelper: boolean,
 ): Promise<void> {
@@ -136,6 +157,6 @@ async function gather(
   })
   const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
   await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
-    for (const row of rows) summary.merge(row as RowSchema)
+    for (const row of rows) take(row as Summary)
   })
 }

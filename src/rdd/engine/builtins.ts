@@ -4,6 +4,7 @@ import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from '../io/formats/file-readers.ts'
 import { FILE_WRITERS } from '../io/formats/file-writers.ts'
 import { KEY_BUILTINS } from './builtins/key-builtins.ts'
+import { RESULT_BUILTINS } from './builtins/result-builtins.ts'
 import { COPY_BUILTINS } from './builtins/copy-builtins.ts'
 import { S3_BUILTINS } from './builtins/s3-builtins.ts'
 import { SAMPLING_BUILTINS, SAMPLING_MODELS } from './builtins/sampling-builtins.ts'
@@ -117,6 +118,7 @@ const SHARED: Record<string, BuiltinFactory> = {
   ...FILE_WRITERS,
   ...S3_BUILTINS,
   ...KEY_BUILTINS,
+  ...RESULT_BUILTINS,
 }
 
 /** Other builtins are unknown code to the optimizer. */

@@ -1,11 +1,13 @@
 import { inspect } from 'node:util'
-import { ShoalError } from '../../base/errors.ts'
+import { invariant, ShoalError, type WireError } from '../../base/errors.ts'
 import { truncate } from '../../base/printable.ts'
 import type { Block } from '../task/blocks/block.ts'
 import { failedLine, type LineLocation } from '../task/blocks/line-location.ts'
 import type { Plan } from '../plan/plan.ts'
+import type { TableCheck } from '../plan/result-rules.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { PipelineContext } from './pipeline.ts'
+import { userError } from './task-error.ts'
 import type { FileSourceNode } from '../plan/inputs/tolerant-sources.ts'
 import { emptyReport, RangeDrops, type DropReport } from '../shared/drop-report.ts'
 import type { EncodingWarnings, TaskWarnings } from '../shared/task-warnings.ts'
@@ -14,12 +16,16 @@ import { TaskCalls } from '../task/task-calls.ts'
 import { TaskMemory } from '../task/task-memory.ts'
 import { TaskSpill } from '../task/task-spill.ts'
 
+/** SQL implements it, so the engine depends on no table format. */
+export type TableChecker = (table: string, task: TaskContext, signal: AbortSignal) => TableCheck
+
 /** What the `TaskRunner` provides to each task. */
 export interface TaskEnvironment {
   ports: TaskPorts
   notices: EncodingWarnings
   warnings: TaskWarnings
   drops: DropReport[]
+  tableChecker?: TableChecker | undefined
 }
 
 /**
@@ -98,6 +104,16 @@ export class TaskContext implements PipelineContext {
   /** Records a warning. The program receives one for each topic when the job ends. */
   warn(topic: string, text: string): void {
     this.#environment.warnings.add(topic, text)
+  }
+
+  reportOf(thrown: unknown): WireError {
+    return userError(thrown, this.input, this.plan)
+  }
+
+  tableCheck(table: string, signal: AbortSignal): TableCheck {
+    const { tableChecker } = this.#environment
+    invariant(tableChecker !== undefined, 'a task runner that writes tables can check their rows')
+    return tableChecker(table, this, signal)
   }
 
   /**

@@ -58,7 +58,7 @@ export function failedOutcome(
 }
 
 /** The executor fills in its own name. */
-function userError(thrown: unknown, input: TaskInput, plan?: Plan, line?: LineLocation): WireError {
+export function userError(thrown: unknown, input: TaskInput, plan?: Plan, line?: LineLocation): WireError {
   const { stage, partition, attempt } = input.id
   const failed = failedElement(thrown)
   const message = withoutHelperNames(headline(thrown)) + errorHint(thrown, failed?.element)

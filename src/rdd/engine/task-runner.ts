@@ -14,7 +14,7 @@ import { loadModules, type LoadedModules } from './job-modules.ts'
 import { hiddenClassAnchors } from './hidden-class-anchors.ts'
 import { StageFunctions, type JobCode, CodeCache } from './stage-functions.ts'
 import { failedOutcome } from './task-error.ts'
-import { TaskContext } from './task-context.ts'
+import { TaskContext, type TableChecker } from './task-context.ts'
 import { TaskRun } from './task-run.ts'
 import { WorkerVariables } from './worker-variables.ts'
 import type { FragmentSource } from './branch-runner.ts'
@@ -24,6 +24,8 @@ export interface TaskRunnerOptions {
   deserialize?: (closure: Uint8Array, context: DeserializeContext) => Function
   /** Computes the SQL fragments of plans. @default none: their tasks fail */
   fragmentSource?: FragmentSource | undefined
+  /** Checks rows against a table. @default none: such tasks fail */
+  tableChecker?: TableChecker | undefined
   /** The tasks run in the program's own thread. @default false */
   isLocal?: boolean
 }
@@ -47,6 +49,7 @@ export class TaskRunner {
   static readonly hiddenClassAnchors = hiddenClassAnchors()
   readonly #deserialize: (closure: Uint8Array, context: DeserializeContext) => Function
   readonly #fragmentSource: FragmentSource | undefined
+  readonly #tableChecker: TableChecker | undefined
   readonly #jobs = new Map<string, Job>()
   readonly #names = new CodeNames()
   readonly #setups = new SetupCache()
@@ -60,6 +63,7 @@ export class TaskRunner {
   constructor(options: TaskRunnerOptions = {}) {
     this.#deserialize = options.deserialize ?? deserializeClosure
     this.#fragmentSource = options.fragmentSource
+    this.#tableChecker = options.tableChecker
     this.#isLocal = options.isLocal ?? false
   }
 
@@ -113,6 +117,7 @@ export class TaskRunner {
       notices: shared.notices,
       warnings: shared.warnings,
       drops: shared.drops,
+      tableChecker: this.#tableChecker,
     })
     try {
       const outcome = await new TaskRun(context, functions, this.#fragmentSource).run()

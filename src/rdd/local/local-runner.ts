@@ -22,6 +22,7 @@ import { planStages } from '../plan/planner.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { SharedAtRequester } from '../shared/shared-variables.ts'
 import type { ShuffleInput, Stage, TaskOutcome, TaskPorts } from '../plan/task.ts'
+import type { TableChecker } from '../engine/task-context.ts'
 import type { FragmentSource } from '../engine/branch-runner.ts'
 import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
 
@@ -68,8 +69,12 @@ export class LocalRunner implements JobRunner {
     return this.#cache.bytesMax
   }
 
-  constructor(options: LocalRunnerOptions = {}, fragmentSource?: FragmentSource) {
-    this.#engine = new TaskRunner({ fragmentSource, isLocal: true })
+  constructor(
+    options: LocalRunnerOptions = {},
+    fragmentSource?: FragmentSource,
+    tableChecker?: TableChecker,
+  ) {
+    this.#engine = new TaskRunner({ fragmentSource, tableChecker, isLocal: true })
     this.#files = options.files ?? new LocalFiles()
     this.#envVars = checkedRuntimeEnv(options.runtimeEnv).envVars
     this.#memoryLimitBytes = options.memoryLimitBytes ?? MEMORY_LIMIT_BYTES

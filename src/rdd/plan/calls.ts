@@ -11,6 +11,14 @@ export function isCalling(node: {
   return node.steps?.some(step => step.op === 'stream' && CALLING.has(step.fn.name ?? '')) === true
 }
 
+/** Identifies the calls of a node. The save in a loop of `newRows` makes them in a copy, which names its `original`. */
+export function callsFingerprint(node: PlanNode): string {
+  const step = node.op === 'steps' ? node.steps[0] : undefined
+  const called = step?.op === 'stream' && step.fn.kind === 'builtin' ? step.fn.fns?.[0] : undefined
+  const original: unknown = called?.kind === 'builtin' ? Object(called.args?.[0]).original : undefined
+  return typeof original === 'string' ? original : node.fingerprint
+}
+
 /** Whether an operator of the plan has the option `stopAfterFailures`, which peers of 0.7.0 would ignore. */
 export function stopsAfterFailures({ nodes }: Pick<Plan, 'nodes'>): boolean {
   const hasOption = (fn: FunctionRef): boolean =>

@@ -221,7 +221,7 @@ export interface FileResolver {
   /** Stores bytes for as long as the session lasts. */
   keep(content: Uint8Array, options?: AbortOptions): Promise<FoundFile>
   /** Whether all peers have a feature of tasks, which some may lack during a rolling upgrade. */
-  supports(feature: 'rowCounts' | 'tunedWriter', options: AbortOptions): Promise<boolean>
+  supports(feature: 'rowCounts' | 'tunedWriter' | 'resultChecks', options: AbortOptions): Promise<boolean>
   /** Names a directory for a stored result, which ends with the session at the latest. */
   newResultPath(): string
   /** Removes such a directory, or a file of `keep`; best effort, does not wait. */

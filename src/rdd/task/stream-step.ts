@@ -1,3 +1,5 @@
+import type { WireError } from '../../base/errors.ts'
+import type { TableCheck } from '../plan/result-rules.ts'
 import { rowsBlock, type Block } from './blocks/block.ts'
 import { boundedParts } from './row-sizes.ts'
 import type { TaskCalls } from './task-calls.ts'
@@ -27,6 +29,10 @@ export interface StreamContext {
   checkCancelled(): void
   /** Records a warning. The program receives one for each topic when the job ends. */
   warn(topic: string, text: string): void
+  /** The error that the program would get if the task threw this. */
+  reportOf(thrown: unknown): WireError
+  /** @param table See `ResultRules`. */
+  tableCheck(table: string, signal: AbortSignal): TableCheck
 }
 
 /** Divides chunks of long rows, for a function that holds all it makes of one chunk. */

@@ -1,3 +1,4 @@
+import { destinationOf } from '../../rdd/plan/destination.ts'
 import { hasCode } from '../../base/errors.ts'
 import { atCaller } from '../../rdd/call-site.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
@@ -119,7 +120,8 @@ async function runStatements<Row extends object>(
   }
   const scope = registry.scope(text, sqlOptions)
   const warnOfMissingTxn = missingTxnWarner(environment.files, given)
-  const host = queryHost<Row>(environment, scope, action)
+  const errors: Error[] = []
+  const host = queryHost<Row>(environment, scope, action, errors)
   let last: StatementResult<Row> | undefined
   await withTxn('execute', given, async txn => {
     const { runScript, warnOfRunningLoops } = await import('./query-engine.ts')
@@ -147,14 +149,16 @@ async function runStatements<Row extends object>(
       },
     })
   })
+  if (errors.length > 0) throw errors[0]
   return last!
 }
 
-/** Runs the queries of statements as tables of a context. */
+/** Runs the queries of statements as tables of a context. @param errors See `Destination`. Without it, no row is left out. */
 export function queryHost<Row extends object>(
   environment: DatasetEnvironment,
   scope: QueryScope,
   action: JobOptions,
+  errors?: Error[],
 ): QueryHost<HostedQuery<Row>> {
   const { signal } = action
   const fences = currentFences(environment.files)
@@ -228,8 +232,11 @@ export function queryHost<Row extends object>(
     warn: environment.onWarning,
     fences,
     isRegistered: table => scope.has(table),
-    datasetShape: async (table, isNested) =>
-      await scope.dataset(table)?.shape(isNested, { ...action, labels: environment.runner.labels(action) }),
+    async datasetShape(table, isNested, { path, ...how }) {
+      const destination = errors && destinationOf(path, fences, { ...how, errors })
+      const labels = environment.runner.labels(action)
+      return await scope.dataset(table)?.shape(isNested, { ...action, labels, destination })
+    },
     query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
   }
 }

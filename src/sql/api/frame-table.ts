@@ -1,5 +1,6 @@
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { watchReads } from '../delta/read/stale-reads.ts'
+import { storingAllColumns } from '../../rdd/plan/destination.ts'
 import { frameLinesOf } from '../frame/compiler/frame-lines.ts'
 import { callsOf, sourcesOf } from '../frame/compiler/step-graph.ts'
 import type { FrameSource, FrameStep } from '../frame/compiler/step.ts'
@@ -40,7 +41,9 @@ export function frameTable<Row extends object = Record<string, unknown>>(
 ): Table<Row> {
   let text = 'the sources of a DataFrame'
   let checkAgain: (() => void) | undefined
-  const newQuery: NewQuery = async given => {
+  const newQuery: NewQuery = async ofAction => {
+    // The query of `toDF()` passes the rows of its RDD on unchanged.
+    const given = step.op === 'source' && step.source.name === 'rdd' ? storingAllColumns(ofAction) : ofAction
     checkAgain = watchReads(context.environment.files, given)
     const { frameQuery } = await import('./query-engine.ts')
     const accepted = await acceptedDates(step, given)

@@ -5,7 +5,7 @@ import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { LocalFiles } from '../../rdd/local/local-files.ts'
 import { LocalRunner, MEMORY_LIMIT_BYTES, type LocalRunnerOptions } from '../../rdd/local/local-runner.ts'
 import { RUNTIME_ENV_OPTIONS } from '../../rdd/plan/runtime-env.ts'
-import { fragmentSource } from '../execution/fragment-source.ts'
+import { fragmentSource, tableChecker } from '../execution/fragment-source.ts'
 import { SqlContext } from './sql-context.ts'
 
 /** A context whose jobs run in this process. `createLocal` returns one. */
@@ -18,7 +18,7 @@ export class LocalDatasets extends SqlContext implements AsyncDisposable {
   /** @internal */
   constructor(options: LocalOptions = {}, files = new LocalFiles(options.files)) {
     const { memoryLimitBytes, workers: given, ...rest } = options
-    const runner = new LocalRunner({ ...options, files }, fragmentSource)
+    const runner = new LocalRunner({ ...options, files }, fragmentSource, tableChecker)
     const taskBytes = memoryLimitBytes ?? MEMORY_LIMIT_BYTES
     super({
       ...rest,

@@ -16,6 +16,7 @@ import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { givenType, mergingFiles, sessionOf, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
+import { destinationOf, storingAllColumns, type Destination } from '../../rdd/plan/destination.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
@@ -38,7 +39,7 @@ export const deltaTableSink: TableSink = {
   isTable: isDeltaTable,
 }
 
-export type JobOptions = ActionOptions & { replication?: number }
+export type JobOptions = ActionOptions & { replication?: number; destination?: Destination | undefined }
 
 type HostOf = (text: string, timeZone: string, options: JobOptions) => QueryHost
 
@@ -81,7 +82,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
   return async ({ options }) => {
     const naming = { operator: 'saveAsTable', subject: 'saveAsTable(): the dataset' }
     using stack = new DisposableStack()
-    const rows = stack.use(await typedRows(naming, dataset, schema, options))
+    const rows = stack.use(await typedRows(naming, dataset, schema, storingAllColumns(options)))
     // Without rows, `types` alone would define a table that lacks the inferred columns.
     const hasColumns = Object.keys(rows.types).length > 0 && !rows.isPartial
     if (!hasColumns && !(rows.isInferred && (await hasNoRows(rows, options))))
@@ -137,7 +138,8 @@ export async function saveAsTable(
   const labels = environment.runner.labels(options)
   const warnOfMissingTxn = missingTxnWarner(environment.files, given)
   const fences = currentFences(environment.files)
-  return await withTxn('saveAsTable', given, async txn => {
+  const errors: Error[] = []
+  const result = await withTxn('saveAsTable', given, async txn => {
     if (mode === 'ignore' && txn?.admit !== undefined)
       throw invalid(
         `saveAsTable(): mode: 'ignore' would drop every batch once the table exists: use 'append'`,
@@ -155,7 +157,18 @@ export async function saveAsTable(
       environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
     const path = await writablePath(environment.files, name, { signal: options.signal })
     if (fences.has(path) && (mode === 'errorIfExists' || mode === 'ignore')) throw mustAppend(path)
-    const saved = await writeToTable(environment, path, open, { ...options, ...write, fences }, labels)
+    const destination = destinationOf(path, fences, {
+      match: [],
+      mergesSchema: given.mergeSchema === true,
+      errors,
+    })
+    const saved = await writeToTable(
+      environment,
+      path,
+      open,
+      { ...options, ...write, fences, destination },
+      labels,
+    )
     if (mode !== 'ignore') warnOfMissingTxn(path)
     if (saved.skipped) return saved
     txn?.countRows?.(saved.rowCount)
@@ -163,6 +176,8 @@ export async function saveAsTable(
     await maintainAfterSave(host, { path, version: saved.version, autoCompact })
     return saved
   })
+  if (errors.length > 0) throw errors[0]
+  return result
 }
 
 function propertiesOf(given: unknown): Record<string, string> | undefined {
@@ -232,8 +247,8 @@ export async function tableRows(
   options: JobOptions,
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<TableRows> {
-  const { signal, taskTimeoutMs } = options
-  const action = { runsJobs: true, options: { signal, taskTimeoutMs, labels } }
+  const { signal, taskTimeoutMs, destination } = options
+  const action = { runsJobs: true, options: { signal, taskTimeoutMs, labels, destination } }
   const rows = await mergingFiles(open, options)(action)
   let { isCounted } = rows
   return {

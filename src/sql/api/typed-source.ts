@@ -12,7 +12,7 @@ import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import { withRowTypes } from '../../rdd/dataset/row-types.ts'
-import { inferColumns, type InferredRows } from '../../rdd/dataset/inferred-columns.ts'
+import { inferColumns, warnOfAbsent, type InferredRows } from '../../rdd/dataset/inferred-columns.ts'
 import { TUNING } from '../planner/steps/tuning.ts'
 import { storeResult } from './stored-results.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
@@ -49,7 +49,7 @@ export async function typedRows(
   { operator }: Naming,
   given: Dataset,
   schema: SchemaOptions,
-  options: ActionContext['options'],
+  { destination, ...options }: ActionContext['options'],
 ): Promise<TypedRows> {
   const { columns, types: declared, nested } = schema
   const { dataset, inference } = await withRowTypes(given, operator, {
@@ -58,18 +58,24 @@ export async function typedRows(
     ...(declared && { types: declared }),
     ...(nested !== undefined && { nested }),
   })
+  const typing = { operator, inference, columns }
+  const sound =
+    destination &&
+    (await (await import('./query-engine.ts')).soundRows(dataset, destination, typing, options))
   if (columns !== undefined)
     return {
-      dataset,
+      dataset: sound?.dataset ?? dataset,
       types: columns,
       asJson: [],
       onlyNull: [],
       isInferred: false,
-      isCached: false,
-      [Symbol.dispose]() {},
+      isCached: sound !== undefined,
+      [Symbol.dispose]: () => sound?.[Symbol.dispose](),
     }
-  const { seen, ...rows } = await inferColumns(dataset, operator, { format: 'parquet', inference }, options)
-  const types = inferredTypes(seen, inference.types)
+  const inferring = { format: 'parquet', inference } as const
+  const { seen, ...rows } = sound ?? (await inferColumns(dataset, operator, inferring, options))
+  if (sound !== undefined) warnOfAbsent(dataset, operator, inferring, seen)
+  const types = inferredTypes(seen, sound?.types ?? inference.types)
   const isJson = (name: string): boolean => types[name] === 'JSON' && !Object.hasOwn(inference.types, name)
   const asJson = nested === undefined ? Object.keys(types).filter(isJson) : []
   const isPartial = seen.columns.length === 0 && given.typeSources === undefined
@@ -110,7 +116,7 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
 export async function typedSource(
   { operator, subject }: Naming,
   { dataset, types, isInferred, count = 0, columnBytes = new Map() }: TypedRows,
-  { mayUse = () => true, ...options }: ActionContext['options'],
+  { mayUse = () => true, destination: _destination, ...options }: ActionContext['options'],
 ): Promise<DatasetSource> {
   const names = Object.keys(types)
   if (names.length === 0) throw noColumns({ subject })

@@ -13,6 +13,7 @@ import { rowsSink, type RowsState } from '../../rdd/engine/sinks/sinks.ts'
 import { awaitMemory } from '../../rdd/task/borrowed-memory.ts'
 import type { StreamFunction } from '../../rdd/task/stream-step.ts'
 import type { MapRange } from '../../rdd/plan/task.ts'
+import type { TableCheck } from '../../rdd/plan/result-rules.ts'
 import type { TaskContext } from '../../rdd/engine/task-context.ts'
 import type { BranchRunner } from '../../rdd/engine/branch-runner.ts'
 import { addProfiles } from '../../rdd/plan/schema/step-profile.ts'
@@ -124,6 +125,13 @@ export function fragmentSource(
       if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
     }
   }
+}
+
+/** Checks the results of a task against a table. The casts of tables are loaded on first use. */
+export function tableChecker(json: string, task: TaskContext, signal: AbortSignal): TableCheck {
+  const table = JSON.parse(json)
+  const loaded = import('./table-check.ts')
+  return async results => await (await loaded).tableFaults(table, results, task, signal)
 }
 
 /** If each task of an exchange has its own bucket, only that map output is fetched, instead of one from every peer. */

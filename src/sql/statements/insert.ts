@@ -3,6 +3,7 @@ import { BIGINT, containsType, isScalar, type DataType } from '../../rows/types/
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
+import type { StoredColumns } from '../../rdd/plan/destination.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { isDay } from '../duckdb/instants.ts'
 import { folded, nameList } from '../duckdb/sql-text.ts'
@@ -73,9 +74,10 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
         if (warning !== undefined) session.warn(warning)
         return written
       }
-      const table = { path: target.path, fields }
       // By position, there is no place for the columns that only later files have.
       const mayAddColumns = session.mergeSchema === true && !isByPosition && names === undefined
+      const match = prefix.length > 0 || isByPosition ? [] : storedColumns(tokens, names, isByName)
+      const table = { path: target.path, fields, match, mergesSchema: mayAddColumns }
       const binding = { mergesSchema: mayAddColumns && isByName, mergesFrames: mayAddColumns }
       const { version, rowCount, skipped } = await withTargetTypes(session, query, table, typed =>
         session.withQuery(typed, insert, binding),
@@ -85,6 +87,25 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       return { ...target.fields, version, rowCount, message }
     },
   }
+}
+
+/** The columns that go unchanged into those of the same name, if the query only selects columns of one table. */
+function storedColumns(
+  query: Tokens,
+  listed: readonly string[] | undefined,
+  isByName: boolean,
+): StoredColumns {
+  const from = indexOfWord(query, 'from')
+  if (from !== query.length - 2 || (from > 0 && !isWord(query[0], 'select'))) return []
+  const items = from === 0 ? [] : itemsOf(query.slice(1, from))
+  if (items.some(item => item.length !== 1)) return []
+  if (items.every(([token]) => isSign(token, '*')))
+    return listed !== undefined ? [] : isByName ? 'name' : 'insert'
+  const selected = items
+    .flat()
+    .map(({ kind, value }) => (kind === 'word' || kind === 'name' ? folded(value) : ''))
+  if (selected.includes('')) return []
+  return listed === undefined ? selected : selected.filter((name, at) => name === folded(listed[at] ?? ''))
 }
 
 /** As in standard SQL, columns go by position, except for the fields of objects. */

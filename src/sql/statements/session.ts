@@ -1,3 +1,4 @@
+import type { Destination } from '../../rdd/plan/destination.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
@@ -114,7 +115,11 @@ export interface Session extends WriteContext {
    * Computes the RDD of this name, if there is one.
    * @param isNested Whether the statement converts a JSON column to a nested type, so that it needs no warning.
    */
-  datasetShape(name: string, isNested: (column: string) => boolean): Promise<DatasetShape | undefined>
+  datasetShape(
+    name: string,
+    isNested: (column: string) => boolean,
+    destination: Omit<Destination, 'errors'>,
+  ): Promise<DatasetShape | undefined>
   /** The tree of a query, without binding it. Undefined if DuckDB has none. */
   parse(text: EditedText): Promise<Query | undefined>
   /** Errors get positions in the script. */

@@ -4,6 +4,7 @@ import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../conversions/conversion.ts'
 import { LOSSES } from '../conversions/losses.ts'
 import { dataTypeOf, fieldNamed, holdsText, zonedField, type Field } from '../delta/log/schema.ts'
+import type { StoredColumns } from '../../rdd/plan/destination.ts'
 import { storedValue } from '../delta/write/table-layout.ts'
 import { codeWarning } from '../delta/write/text-warnings.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
@@ -20,6 +21,9 @@ interface TargetColumns {
   path: string
   /** The columns that the statement may write. */
   fields: readonly Field[]
+  /** Those that it stores unchanged, of all rows of the only table that it reads. */
+  match: StoredColumns
+  mergesSchema: boolean
   /** The conditions of a MERGE, as SQL. */
   conditions?: readonly string[]
   /** The columns for which the statement has `mesh.csv()` read as text, so that they need no conversion. */
@@ -43,7 +47,7 @@ export async function withTargetTypes<T>(
   bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
 ): Promise<T> {
   const { fields, conditions = [] } = target
-  const shapes = await datasetsIn(session, query.sql, fields)
+  const shapes = await datasetsIn(session, query.sql, target)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
   const readsCsv = shapes.values().some(({ isCsvReader }) => isCsvReader)
   const asText = readsCsv ? await target.readAsText?.() : undefined
@@ -129,13 +133,13 @@ function comparisonsIn(conditions: readonly string[]): Map<string, 'equality' | 
 async function datasetsIn(
   session: Session,
   sql: string,
-  fields: readonly Field[],
+  { path, fields, match, mergesSchema }: TargetColumns,
 ): Promise<Map<string, DatasetShape>> {
   const isNested = (column: string): boolean => typeof fieldNamed(fields, column)?.type === 'object'
   const names = tokensOf(sql).filter((_, index, tokens) => opensTable(tokens[index - 1]))
   const shapes = new Map<string, DatasetShape>()
   for (const name of new Set(names.map(({ value }) => folded(value)))) {
-    const shape = await session.datasetShape(name, isNested)
+    const shape = await session.datasetShape(name, isNested, { path, match, mergesSchema })
     if (shape !== undefined) shapes.set(name, shape)
   }
   return shapes

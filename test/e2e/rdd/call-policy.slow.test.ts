@@ -107,6 +107,40 @@ describe.each([
     expect(report).toMatch(/stage 0: 38 calls finished, 2 failed, 2 retried, [\d.]+\/(s|min)/)
   })
 
+  test('stopAfterFailures ends the job without a second attempt of the task', async () => {
+    using service = await startService({ refuse: () => 401 })
+    const labelled = (await connect())
+      .range(0, ROWS, 1, 1)
+      .mapAsync(service.label, { concurrency: 1, stopAfterFailures: 3, onError: () => null })
+    await expect(labelled.count()).rejects.toMatchObject({ cause: { status: 401 } })
+    expect(service.requests.map(({ id }) => id)).toEqual([0, 1, 2])
+  })
+
+  test('a loop of newRows pays once for each sound result, beside an odd one and after a stop', async () => {
+    const mesh = await connect()
+    let isRefusing = true
+    using service = await startService({ refuse: id => (isRefusing && id >= ROWS / 2 ? 401 : undefined) })
+    const { label } = service
+    const source = mesh.range(0, ROWS).map(id => ({ id }))
+    const fill = async () => {
+      for await (const { rows } of mesh.newRows(source, { key: 'id', missingIn: 'days' }))
+        await rows
+          .mapAsync(async ({ id }) => (await label(id), { id, day: id === 7 ? 'soon' : '2026-01-02' }), {
+            stopAfterFailures: 1,
+            onError: (_, { id }) => ({ id }),
+          })
+          .saveAsTable('days', { mode: 'append' })
+    }
+    await mesh.execute('create table days (id bigint, day date)')
+    await expect(fill()).rejects.toThrow('stopAfterFailures has stopped the job')
+    isRefusing = false
+    await expect(fill()).rejects.toThrow(/the value soon does not fit/)
+    const sound = Array.from({ length: ROWS / 2 }, (_, id) => id).filter(id => id !== 7)
+    for (const id of sound) expect(service.triesOf(id)).toBeLessThanOrEqual(1)
+    expect(await mesh.sql('from days where day is null').count()).toBe(0)
+    expect(await mesh.table('days').count()).toBeGreaterThan(1)
+  })
+
   test('synchronous batches report their calls too', async () => {
     const mesh = await connect()
     const stop = new AbortController()

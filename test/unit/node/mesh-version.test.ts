@@ -4,6 +4,8 @@ import { meshVersionFor, VersionGate } from '../../../src/node/jobs/version-gate
 import { VersionMonitor, type KnownVersion } from '../../../src/node/leader/version-monitor.ts'
 import { MESH_VERSION, MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
 import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.ts'
+import { insideOf, sketch } from '../../../src/rdd/client.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 import { SMALLEST_PLAN } from './jobs/smallest-plan.ts'
 
 const context = { index: 1, term: 1, timeMs: 0 }
@@ -101,6 +103,13 @@ test('only packages from Windows need peers that convert their paths', () => {
   const versionFor = (root: string): number =>
     meshVersionFor({ ...SMALLEST_PLAN, packages: [{ name: 'a', root }] })
   expect(['/app/node_modules/a', 'C:\\app\\node_modules\\a'].map(versionFor)).toEqual([1, 7])
+})
+
+test('stopAfterFailures needs peers that honour it', async () => {
+  await using local = createLocal()
+  const versionFor = async (options: object): Promise<number> =>
+    meshVersionFor(await sketch(insideOf(local.range(0, 1).mapBatches(rows => rows, options))))
+  expect([await versionFor({ timeoutMs: 1 }), await versionFor({ stopAfterFailures: 1 })]).toEqual([6, 7])
 })
 
 test('a client asks for the version once for all its jobs, and not at all for plans of version 1', async () => {

@@ -45,7 +45,7 @@ import {
   type FromWorker,
   type ToWorker,
 } from './worker-protocol.ts'
-import { copiesDirectoryIn, fragmentSource } from '../../../sql/worker.ts'
+import { copiesDirectoryIn, fragmentSource, tableChecker } from '../../../sql/worker.ts'
 
 /** How long a task may take to end after an uncaught error. */
 const UNCAUGHT_GRACE_MS = 200
@@ -62,7 +62,7 @@ const { settings, cells, memory, filePrefix } = port
 usePackagesOf(settings.packages)
 const disk = { prefix: filePrefix, reserveBytes: settings.diskReserveBytes, peer: settings.self }
 const spills = new SpillFiles({ ...disk, directory: settings.spillDirectory })
-const runner = new TaskRunner({ fragmentSource })
+const runner = new TaskRunner({ fragmentSource, tableChecker })
 /** Decoded lazily, because the tasks that came with a plan may be recalled. */
 const plans = new Map<string, { bytes: Uint8Array } | { plan: Plan }>()
 /** Decoded when a task first reads them. */

@@ -1,6 +1,6 @@
 import { setBounded } from '../../../base/maps.ts'
 import { isGenerator, mayWait } from '../../../closure/index.ts'
-import { isCalling, operatorAt } from '../../plan/calls.ts'
+import { callsFingerprint, isCalling, operatorAt } from '../../plan/calls.ts'
 import type { JobRunner, PartialResult, RunOptions } from '../../plan/job-runner.ts'
 import { closureRefs, parentIds } from '../../plan/plan-graph.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
@@ -81,7 +81,7 @@ export class CallWarnings {
   }
 
   #warnOfRepeat(plan: Plan, { id, partitions }: NodeWork, remedy: string): void {
-    const history = this.#histories.get(plan.nodes[id]!.fingerprint)
+    const history = this.#histories.get(callsFingerprint(plan.nodes[id]!))
     if (history === undefined || !partitions.values().some(each => history.partitions.has(each))) return
     if (!isSlow(plan, id, history)) return
     const operator = operatorAt(plan.nodes[id]!)
@@ -113,7 +113,7 @@ export class CallWarnings {
     if (times === undefined) return
     for (const { id, roots } of calling) {
       if (!roots.values().some(root => nodes[root]!.fingerprint === times.root)) continue
-      const history = this.#historyOf(nodes[id]!.fingerprint)
+      const history = this.#historyOf(callsFingerprint(nodes[id]!))
       const { calls = 0, totalMs = 0 } = history.times ?? {}
       history.times = { calls: calls + times.calls, totalMs: totalMs + times.totalMs }
     }
@@ -129,7 +129,7 @@ export class CallWarnings {
       // The tasks of a `take` stop early, so a later action repeats only a few of their calls.
       const stopsEarly = action.kind === 'take' && roots.size === 1 && roots.has(nodes.length - 1)
       if (!isCalling(node) || stopsEarly) continue
-      for (const partition of partitions) this.#historyOf(node.fingerprint).partitions.add(partition)
+      for (const partition of partitions) this.#historyOf(callsFingerprint(node)).partitions.add(partition)
     }
   }
 

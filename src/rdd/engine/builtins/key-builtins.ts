@@ -42,6 +42,13 @@ export function shownKey(key: string): string {
   return key.length > SHOWN_CHARS_MAX ? `${key.slice(0, SHOWN_CHARS_MAX)}…` : key
 }
 
+/** Undefined unless the row has a valid value in each column of the key. */
+export function keyText(names: readonly string[], row: unknown): string | undefined {
+  if (typeof row !== 'object' || row === null) return undefined
+  const values = names.map((name): unknown => Reflect.get(row, name))
+  return values.some(value => kindOf(value) === undefined) ? undefined : values.map(textOf).join(', ')
+}
+
 function sourceKey(columns: readonly KeyColumn[], row: unknown): string {
   if (typeof row !== 'object' || row === null)
     throw refused(`the rows of the source must be objects, unlike ${abbreviate(row)}`)

@@ -14,6 +14,7 @@ import {
 import { Caller, type Invoke } from '../calls/caller.ts'
 import { callEach, POLICY, policyOf, type Called, type Calling, type NewerOptions } from '../calls/calling.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
+import { checkedCalls, type CheckedCalls } from './result-builtins.ts'
 import { resultOfSetup } from './setup-cache.ts'
 
 /** Builtins of `stream` steps, which process a whole partition asynchronously. */
@@ -81,12 +82,14 @@ function forEachElement(
   operator: string,
   call: (element: unknown, calling: Calling) => Promise<CallResults>,
 ): BuiltinFactory {
-  return (fn: Called, concurrency: number, retries = 0): StreamFunction =>
-    (chunks, _partition, signal, task) => {
+  return (fn: Called, concurrency: number, retries = 0, checked?: CheckedCalls): StreamFunction => {
+    if (checked !== undefined) return checkedCalls(operator, fn, { ...checked, concurrency, retries })
+    return (chunks, _partition, signal, task) => {
       const calling = { fn, caller: new Caller(policyOf(operator, fn, retries), task, signal), signal, task }
       const each = (element: unknown): Promise<CallResults> => call(element, calling)
       return joinedChunks(callEach(chunks, each, concurrency, calling))
     }
+  }
 }
 
 function mapBatches(

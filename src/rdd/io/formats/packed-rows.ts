@@ -28,19 +28,8 @@ export class RowPacker {
   readonly #plain: (row: unknown) => unknown
 
   constructor(format: RowFormat, operator: string, inference: Inference | undefined, task: Warner) {
-    const { types: declared = {}, nested = false } = inference ?? {}
-    const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, declaresNested(type)]))
-    const convert = (value: unknown, column: string): unknown => {
-      if (isNested.get(column) ?? nested) return nestedValue(value, column)
-      const converted = parquetValue(value, column, operator)
-      // The job that writes these rows reports no warnings.
-      if (operator === OPERATOR) {
-        warnOfTypedArray(column, value, task)
-        if (!Object.hasOwn(declared, column)) warnOfBytes(column, converted, task)
-      }
-      return converted
-    }
-    this.#plain = format === 'csv' ? csvRow : row => parquetRow(row, convert)
+    const plain = plainRowsOf(operator, inference, task)
+    this.#plain = format === 'csv' ? csvRow : row => (isRecord(row) ? plain(row) : null)
   }
 
   /** @returns whether the batch is full */
@@ -52,6 +41,27 @@ export class RowPacker {
   take(): Uint8Array {
     return this.#encoder.finish()
   }
+}
+
+/** Returns a function that copies a row for Parquet, so that it survives the row codec. */
+export function plainRowsOf(
+  operator: string,
+  inference: Inference | undefined,
+  task: Warner,
+): (row: Record<string, unknown>) => Record<string, unknown> {
+  const { types: declared = {}, nested = false } = inference ?? {}
+  const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, declaresNested(type)]))
+  const convert = (value: unknown, column: string): unknown => {
+    if (isNested.get(column) ?? nested) return nestedValue(value, column)
+    const converted = parquetValue(value, column, operator)
+    // The job that writes these rows reports no warnings.
+    if (operator === OPERATOR) {
+      warnOfTypedArray(column, value, task)
+      if (!Object.hasOwn(declared, column)) warnOfBytes(column, converted, task)
+    }
+    return converted
+  }
+  return row => withValues(row, convert)
 }
 
 export function packRows(

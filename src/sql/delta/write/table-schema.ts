@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { Destination } from '../../../rdd/plan/destination.ts'
 import { containsKind, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { deltaName } from '../../../rows/types/delta-types.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
@@ -10,6 +11,14 @@ import { withNestedZones } from '../../duckdb/instants.ts'
 
 /** The metadata key under which Spark keeps a declared type with lengths, such as `array<varchar(3)>`. */
 export const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
+
+/** What the tasks of a loop of `newRows` check their results against. */
+export interface CheckedTable extends Omit<Destination, 'errors'> {
+  fields: Field[]
+  partitionBy: readonly string[]
+  /** The program has not given `columns`. */
+  isInferred: boolean
+}
 
 /** The schema of a table for these columns. @throws SQL_INVALID for types and names that Delta Lake lacks */
 export function schemaFor(columns: readonly TypedColumn[]): Field[] {

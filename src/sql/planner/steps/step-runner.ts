@@ -1,3 +1,4 @@
+import type { Destination } from '../../../rdd/plan/destination.ts'
 import { randomUUID } from 'node:crypto'
 import pLimit from 'p-limit'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
@@ -29,6 +30,8 @@ export interface ActionContext extends Pick<Probe, 'runsJobs'> {
   /** `mayUse` tells which columns the query that is being bound may read. @default all */
   options: Probe['options'] & {
     mayUse?: ((column: string) => boolean) | undefined
+    /** The table that the action writes, if any. */
+    destination?: Destination | undefined
     /** Like `mergesSchema`, but only for the sources of DataFrames. */
     mergesFrames?: boolean | undefined
     /** Steps run even if peers have their output, and their reports get profiles. */

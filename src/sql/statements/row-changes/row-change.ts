@@ -25,6 +25,7 @@ import {
   SOURCE,
   type RowChange,
 } from './change-queries.ts'
+import { insertedColumns } from './inserted-columns.ts'
 import { ChangeRun, type StagedChange } from './change-run.ts'
 import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
 import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'
@@ -173,6 +174,8 @@ export class RowChangeStatement implements ParsedStatement {
     const target = {
       path: this.#target.path,
       fields: snapshot.fields,
+      match: isOneTable ? insertedColumns(written, this.#clauses.rest, snapshot.fields) : [],
+      mergesSchema,
       conditions: expressionsOf(written).conditions,
       readAsText: async () =>
         isOneTable ? await onlyCompared(written, snapshot.fields, this.#parserOf(session)) : [],

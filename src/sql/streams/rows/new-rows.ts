@@ -21,6 +21,8 @@ import type { NewRowsOptions, RowBatch } from './options.ts'
 import { ResultFence } from './result-fence.ts'
 import { storedKeys, type RowsOf } from './stored-keys.ts'
 
+export { soundRows } from './sound-rows.ts'
+
 type Context = JobContext & Pick<QueryContext, 'workers'> & { rowsOf: RowsOf }
 
 /** Implements `mesh.newRows`. */
@@ -95,6 +97,7 @@ class NewRows<Row extends object> implements StreamSource<{ batch: RowBatch<Row>
     const stored = { environment, lineage: steps(batch.pairs, 'newRows', [VALUES]) }
     const spread = repartition(stored, Math.min(size, Math.max(1, workerCount)))
     const rows = new RDD<Row>(environment, spread, this.#source.typeSources)
+    fence.batch = { rows: spread, key: this.#settings.key }
     const endFence = useFence(environment.files, this.#settings.path, fence)
     const watch = new AbortController()
     void fence.watchLease(watch.signal)

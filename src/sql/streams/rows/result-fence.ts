@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
+import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type { Txn } from '../../delta/log/actions.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import type { Fence } from '../../delta/write/write-txn.ts'
@@ -20,6 +21,8 @@ export class ResultFence implements Fence {
   readonly txn: Txn = { appId: APP_ID, version: randomInt(2 ** 47) }
   readonly #lost = new AbortController()
   readonly signal = this.#lost.signal
+  /** The current batch, for the writes that store its results. */
+  batch: { rows: Lineage; key: readonly string[] } | undefined
   readonly #lease: Lease
   readonly #previous: number | undefined
 

@@ -1,7 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
 import { CallPacer } from '../../../../src/rdd/engine/calls/call-pacer.ts'
-import { retryAfterMs } from '../../../../src/rdd/engine/calls/retry-after.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { recorder } from '../../../support/rdd/recorder.ts'
 
@@ -267,20 +266,6 @@ test('onError is not called for a failed setup', async () => {
 })
 
 describe('Retry-After', () => {
-  test.each([
-    [{ retryAfterMs: 1_500 }, 1_500],
-    [{ headers: { 'Retry-After': '2' } }, 2_000],
-    [{ headers: { 'retry-after': ['3'] } }, 3_000],
-    [{ headers: new Headers({ 'retry-after': '9', 'retry-after-ms': '250' }) }, 250],
-    [{ response: { headers: { 'retry-after': 'Thu, 01 Jan 1970 00:00:07 GMT' } } }, 7_000],
-    [{ headers: { 'retry-after': 'soon' } }, 0],
-    [{ headers: { 'retry-after': '-1' } }, 0],
-    [{ headers: null }, 0],
-    ['text', 0],
-  ])('of %o is %d ms', (error, ms) => {
-    expect(retryAfterMs(error, 0)).toBe(ms)
-  })
-
   test('beyond the limit is not waited for, and the error says so', async () => {
     const call = () => Promise.reject(Object.assign(new Error('quota'), { retryAfterMs: 3_600_000 }))
     await expect(withFakeTime(() => numbers(1).mapAsync(call, { retries: 1 }).count())).rejects.toThrow(
