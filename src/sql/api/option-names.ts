@@ -83,7 +83,7 @@ const OWN_OPTIONS = {
     1,
     { ...ABORT, checkpoint: true, follow: true, bounds: true, maxOffsets: true, skipMissing: true },
   ],
-  mirrorPostgres: [2, { ...ACTION, ...POSTGRES_COLUMNS, into: true, where: true }],
+  mirrorPostgres: [2, { ...ACTION, ...POSTGRES_COLUMNS, into: true, sourceTypes: true, where: true }],
   storedTables: [0, ABORT],
   streams: [0, ABORT],
   streamFiles: [1, { ...ABORT, all: true }],

@@ -1,13 +1,16 @@
 import { z } from 'zod'
-import { ShoalError } from '../../base/errors.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { conflict, withReruns } from '../delta/commit/conflicts.ts'
 import { AUTO_COMPACT, DELETION_VECTORS, MIRROR } from '../delta/log/properties.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
+import { SOURCE_TYPES } from '../delta/log/source-types.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
+import { Transaction } from '../delta/write/transaction.ts'
 import type { CommitStamp } from '../delta/write/write-txn.ts'
+import { checkWritable } from '../delta/write/writer-features.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import { writablePath } from '../sources/catalog/catalog.ts'
 import type { TableSource } from '../sources/table-source.ts'
@@ -23,6 +26,7 @@ import {
   writtenBetween,
   type Position,
 } from './mirror-position.ts'
+import { sourceDeclarations } from './mirror-types.ts'
 import type { MirroredTable, PostgresMirrorOptions, PostgresSource } from './options.ts'
 import type { ReadColumn } from './read-columns.ts'
 import { RunningCopy } from './running-copy.ts'
@@ -61,6 +65,7 @@ export async function mirrorPostgres(
   const { files, runner } = context.environment
   const {
     into,
+    sourceTypes,
     columns: _columns,
     types: _types,
     connections: _connections,
@@ -70,6 +75,8 @@ export async function mirrorPostgres(
   const selection = selectionOf(METHOD, url, source, options)
   if (typeof into !== 'string')
     throw invalid(`${METHOD}() needs the name of a table, as in { into: 'orders' }`)
+  if (sourceTypes !== undefined && typeof sourceTypes !== 'boolean')
+    throw invalid(`${METHOD}(): sourceTypes is true or false`)
   // Rows could enter and leave a condition without being written.
   if ('where' in options)
     throw invalid(
@@ -89,7 +96,7 @@ export async function mirrorPostgres(
       )
     using refresh = new Refresh(context, path, table, copy, { name: METHOD, ...action, signal })
     try {
-      return await refresh.run(selection)
+      return await refresh.run(selection, sourceTypes)
     } catch (error) {
       if (!(error instanceof Overtaken)) throw error
     }
@@ -120,16 +127,21 @@ class Refresh implements Disposable {
     this.#action = action
   }
 
-  async run(selection: Selection): Promise<MirroredTable> {
+  async run(selection: Selection, sourceTypes: boolean | undefined): Promise<MirroredTable> {
     const { files } = this.#context.environment
     const last = this.#table && (await storedPosition(files, this.#table, this.#action))
-    const { rows, rowCount, changes, columns, position } = await SourceSnapshot.consistently(
+    const { rows, rowCount, changes, columns, position, declared } = await SourceSnapshot.consistently(
       selection,
       this.#copy.signal,
-      snapshot => this.#fetchSince(last, snapshot),
+      async snapshot => ({
+        declared: await sourceDeclarations(snapshot),
+        ...(await this.#fetchSince(last, snapshot)),
+      }),
     )
 
-    const stamp = this.#stamp(position)
+    const recorded = this.#table?.metadata.configuration[SOURCE_TYPES]
+    const record = (sourceTypes ?? recorded !== undefined) ? JSON.stringify(declared.types) : undefined
+    const stamp = this.#stamp(position, record === recorded ? {} : { [SOURCE_TYPES]: record })
     const version = changes
       ? await this.#merge({ rows, rowCount, changes }, columns, stamp)
       : await this.#replace(rows, stamp)
@@ -195,14 +207,13 @@ class Refresh implements Disposable {
     return counted.parse(await query.rows())[0].n
   }
 
-  /** Without changes it commits nothing, and the earlier position stays valid. */
   async #merge(
     { rows, rowCount, changes: { keys, present } }: Required<Fetched>,
     columns: readonly ReadColumn[],
     stamp: CommitStamp,
   ): Promise<number> {
     let { version } = this.#table!
-    if (rowCount === 0 && present === undefined) return version
+    if (rowCount === 0 && present === undefined) return await this.#setProperties(stamp)
     const table = literal(this.#path)
     const on = keys.map(identifier).join(', ')
     const names = columns.map(({ name }) => identifier(name))
@@ -226,6 +237,19 @@ class Refresh implements Disposable {
     return version
   }
 
+  /** Without changes it commits nothing, and the earlier position stays valid. */
+  async #setProperties(stamp: CommitStamp): Promise<number> {
+    const table = this.#table!
+    if (Object.keys(stamp.properties).length === 0) return table.version
+    checkWritable(table, false)
+    using transaction = new Transaction(this.#context.hostOf({}, this.#action), this.#path, table)
+    try {
+      return (await transaction.commit({ operation: 'SET TBLPROPERTIES', dataChange: false, stamp }))!
+    } catch (error) {
+      throw hasCode(error, 'WRITE_CONFLICT') ? new Overtaken() : error
+    }
+  }
+
   async #replace(rows: TableSource, stamp: CommitStamp): Promise<number> {
     const host = this.#context.hostOf({ source: rows }, this.#action)
     const properties = this.#table === undefined ? NEW_TABLE : undefined
@@ -239,11 +263,12 @@ class Refresh implements Disposable {
   }
 
   /** Only compactions and changes of properties may come between the version that was compared and the commit. */
-  #stamp(position: Position): CommitStamp {
+  #stamp(position: Position, properties: CommitStamp['properties']): CommitStamp {
     const compared = this.#table
     const { files } = this.#context.environment
     return {
       info: { [POSITION_KEY]: position },
+      properties,
       check: async latest => {
         if (latest?.metadata.id !== compared?.metadata.id) throw new Overtaken()
         if (latest && (await lastChange(files, latest, compared!.version + 1, this.#action)) !== 'none')

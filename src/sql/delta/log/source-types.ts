@@ -6,7 +6,10 @@ export const SOURCE_TYPES = 'shoal.mirror.sourceTypes'
 
 const sourceColumn = z.object({
   name: z.string(),
-  /** The name in `pg_type` of a built-in type, or of the items of an array, below all domains. Empty for other types. */
+  /**
+   * The name in `pg_type` of a built-in type, or of the items of an array, below all domains. Empty for other types,
+   * and for text with a nondeterministic collation, whose `sql` ends in COLLATE.
+   */
   base: z.string(),
   /** As in `atttypmod`, which holds the length of a `char(n)` or the digits of a `numeric`. */
   modifier: z.int(),

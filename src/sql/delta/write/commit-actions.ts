@@ -134,7 +134,7 @@ function withLocalTimes(adds: readonly Add[], change: Change, base: Snapshot | u
 
 /** Unchanged metadata is omitted, so that concurrent appends do not conflict with an overwrite. */
 function metadataActions(
-  { schema, metadata, properties }: Change,
+  { schema, metadata, properties, stamp }: Change,
   base: Snapshot | undefined,
   nowMs: number,
 ): Action[] {
@@ -145,7 +145,10 @@ function metadataActions(
     metaData = { ...(base?.metadata ?? newTable(nowMs)), schemaString, partitionColumns }
   }
   if (base !== undefined && properties !== undefined) checkProperties(base, properties)
-  metaData &&= { ...metaData, configuration: withProperties(metaData.configuration, properties ?? {}) }
+  metaData &&= {
+    ...metaData,
+    configuration: withProperties(metaData.configuration, { ...properties, ...stamp?.properties }),
+  }
   if (metaData === undefined || isDeepStrictEqual(metaData, base?.metadata)) return []
   const protocol = protocolFor(
     fieldsOf(base?.path ?? '', metaData.schemaString),

@@ -52,6 +52,8 @@ export interface Fence {
 export interface CommitStamp {
   /** Further fields of `commitInfo`. */
   readonly info: Readonly<Record<string, unknown>>
+  /** Table properties to set, or else to remove. */
+  readonly properties: Readonly<Record<string, string | undefined>>
   /** Throws to abort the commit. @param table The version that the commit is to follow; undefined for a new table. */
   check(table: Snapshot | undefined): Promise<void>
 }
