@@ -9,6 +9,7 @@ import type { Snapshot } from '../delta/log/snapshot.ts'
 import { contentsOf, filesBelow, isMissing } from '../delta/log/table-files.ts'
 import { SERVER_RUN } from './commit.ts'
 import { CONNECTOR } from './config.ts'
+import { origin, type Origin } from './mirror-origin.ts'
 import type { SourceSnapshot } from './source-snapshot.ts'
 import { hasRowSecurity, primaryKey } from './target-table.ts'
 
@@ -22,10 +23,17 @@ const position = z.object({
   oldest: z.int(),
   /** It has seen none from this one on. */
   next: z.int(),
+  /** Release 0.7.0 recorded neither this nor `columns`. Only warnings depend on them. */
+  origin: origin.optional(),
+  /** The hash of the columns' types in the source. */
+  columns: z.string().optional(),
 })
 
 /** Which state of its source a mirror has. */
 export type Position = z.infer<typeof position>
+
+/** A position as this release records it. */
+export type PresentPosition = Position & { origin: Origin; columns: string }
 
 /** Rows store the lowest 32 bits of a transaction's id, which can be compared over a distance of 2^31. */
 const XID_SPAN = 2 ** 32
@@ -39,12 +47,22 @@ const SERVER = `
       ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END AS timeline
   FROM txid_current_snapshot() s`
 
+/** A virtual column is computed when it is read. Partitions have expressions of their own. Old servers lack `attgenerated`. */
+const VIRTUAL_COLUMNS = `
+  SELECT attname, pg_get_expr(adbin, adrelid) FROM pg_attrdef JOIN pg_attribute a ON attrelid = adrelid AND attnum = adnum
+  WHERE adrelid = ANY($1::oid[]) AND attname = ANY($2::name[]) AND to_json(a) ->> 'attgenerated' = 'v'
+  ORDER BY adrelid, adnum`
+
 /** @returns no keys if only a whole copy can follow the source */
 export async function sourceState(snapshot: SourceSnapshot): Promise<{ position: Position; keys: string[] }> {
   const { connection, columns, heaps } = snapshot
   const [server] = await connection.rows(z.looseObject({ oldest: z.int(), next: z.int() }), SERVER)
   const { oldest, next, ...identity } = server!
   const keys = await usableKeys(snapshot)
+  const virtual = await connection.rows(z.unknown(), VIRTUAL_COLUMNS, [
+    heaps.map(({ oid }) => oid),
+    columns.map(({ name }) => name),
+  ])
   const shape = [
     identity,
     keys,
@@ -57,6 +75,8 @@ export async function sourceState(snapshot: SourceSnapshot): Promise<{ position:
       field.dataTypeID,
       field.dataTypeModifier,
     ]),
+    // Without such columns the hash is that of release 0.7.0, whose mirrors thus stay incremental.
+    ...virtual,
   ]
   return { position: { shape: hash('sha256', JSON.stringify(shape)), oldest, next }, keys }
 }

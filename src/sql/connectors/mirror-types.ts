@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { z } from 'zod'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
 import type { SourceColumn, SourceTypes } from '../delta/log/source-types.ts'
@@ -19,7 +20,12 @@ const ENUMS = `
   FROM chain JOIN pg_type t ON t.oid = type AND typtype = 'e' JOIN pg_namespace n ON n.oid = typnamespace`
 const enumType = z.object({ at: z.int(), schema: z.string(), name: z.string(), labels: z.array(z.string()) })
 
-const COLLATABLE = ['text', 'varchar', 'bpchar', 'name']
+/** A primary key is not unique among a table's children, unless they are partitions. */
+const CHILDREN = `SELECT FROM pg_inherits JOIN pg_class ON oid = inhparent WHERE oid = $1::regclass AND relkind <> 'p'`
+
+/** The types whose values compare as the text that a mirror stores. */
+export const TEXT_TYPES = ['text', 'varchar', 'name']
+const COLLATABLE = [...TEXT_TYPES, 'bpchar']
 const collation = z.object({ at: z.int(), name: z.string(), isBytewise: z.boolean(), isExact: z.boolean() })
 
 /** What the source declares about the columns of a mirror. */
@@ -31,7 +37,7 @@ export interface SourceDeclarations {
 
 /** Reads the catalog in the snapshot of the rows, so that the labels of an enum are those of the stored values. */
 export async function sourceDeclarations(snapshot: SourceSnapshot): Promise<SourceDeclarations> {
-  const { connection, selection } = snapshot
+  const { connection } = snapshot
   const columns = snapshot.columns.filter(({ type, source }) => isSameType(type, defaultType(source)))
   const enums = await connection.rows(enumType, ENUMS, [columns.map(({ field }) => field.dataTypeID)])
   const collations = await collationsOf(snapshot, columns)
@@ -43,16 +49,29 @@ export async function sourceDeclarations(snapshot: SourceSnapshot): Promise<Sour
     if (found === undefined) return { name, ...source }
     return { name, ...source, enum: { schema: found.schema, name: found.name, labels: found.labels } }
   })
-  const keys = selection.isQuery ? [] : await primaryKey(connection, selection.from)
-  // A primary key is not unique among a table's children, unless they are partitions.
-  const { heaps } = snapshot
-  const isKey =
-    (heaps.length <= 1 || heaps[0]!.kind === 'p') &&
-    keys.every(key => columns.some(({ name }) => name === key))
   return {
-    types: { columns: declared, primaryKey: isKey ? keys : [] },
+    types: { columns: declared, primaryKey: await uniqueKey(snapshot) },
     collated: collations.filter(each => each.isExact && !each.isBytewise).map(({ at }) => columns[at]!.name),
   }
+}
+
+/** The source's primary key, if it is also one among the rows of the mirror. Otherwise empty. */
+async function uniqueKey({ connection, columns, selection }: SourceSnapshot): Promise<string[]> {
+  if (selection.isQuery || (await connection.rows(z.unknown(), CHILDREN, [selection.from])).length > 0)
+    return []
+  const keys = await primaryKey(connection, selection.from)
+  // Different numbers may become one float.
+  const isExact = (key: string): boolean =>
+    columns.some(
+      ({ name, type, source }) =>
+        name === key && (type.kind !== 'float' || isSameType(type, defaultType(source))),
+    )
+  return keys.every(isExact) ? keys : []
+}
+
+/** Changes if a column gets another type or collation in the source, but not with the labels of an enum. */
+export function columnsHash({ types, collated }: SourceDeclarations): string {
+  return hash('sha256', JSON.stringify([types.columns.map(({ name, sql }) => [name, sql]), collated]))
 }
 
 /** A row of NULLs has the collations of the columns, also for a view or a query. */

@@ -18,6 +18,7 @@ import { maintainAfterSave, runScript, type QueryHost } from '../statements/run-
 import { Pins } from '../statements/select/pins.ts'
 import { CONNECTOR } from './config.ts'
 import { Extract } from './extract.ts'
+import { originOf } from './mirror-origin.ts'
 import {
   lastChange,
   POSITION_KEY,
@@ -26,7 +27,8 @@ import {
   writtenBetween,
   type Position,
 } from './mirror-position.ts'
-import { sourceDeclarations } from './mirror-types.ts'
+import { columnsHash, sourceDeclarations } from './mirror-types.ts'
+import { refreshWarnings, type Refreshed } from './mirror-warnings.ts'
 import type { MirroredTable, PostgresMirrorOptions, PostgresSource } from './options.ts'
 import type { ReadColumn } from './read-columns.ts'
 import { RunningCopy } from './running-copy.ts'
@@ -53,6 +55,11 @@ interface Fetched {
   rowCount: number
   /** Only with changed rows. `present` has all keys of the source, if some were deleted. */
   changes?: { keys: readonly string[]; present?: TableSource }
+}
+
+/** What the source's snapshot has besides its rows. */
+interface Described extends Pick<Refreshed, 'position' | 'declared' | 'secured'> {
+  columns: readonly ReadColumn[]
 }
 
 /** Implements `mesh.mirrorPostgres`. */
@@ -130,22 +137,24 @@ class Refresh implements Disposable {
   async run(selection: Selection, sourceTypes: boolean | undefined): Promise<MirroredTable> {
     const { files } = this.#context.environment
     const last = this.#table && (await storedPosition(files, this.#table, this.#action))
-    const { rows, rowCount, changes, columns, position, declared } = await SourceSnapshot.consistently(
-      selection,
-      this.#copy.signal,
-      async snapshot => ({
-        declared: await sourceDeclarations(snapshot),
-        ...(await this.#fetchSince(last, snapshot)),
-      }),
+    const read = await SourceSnapshot.consistently(selection, this.#copy.signal, snapshot =>
+      this.#fetchSince(last, snapshot),
     )
+    const { rows, rowCount, changes, columns, position, declared } = read
 
     const recorded = this.#table?.metadata.configuration[SOURCE_TYPES]
-    const record = (sourceTypes ?? recorded !== undefined) ? JSON.stringify(declared.types) : undefined
+    const isDeclared = sourceTypes ?? recorded !== undefined
+    const record = isDeclared ? JSON.stringify(declared.types) : undefined
     const stamp = this.#stamp(position, record === recorded ? {} : { [SOURCE_TYPES]: record })
     const version = changes
       ? await this.#merge({ rows, rowCount, changes }, columns, stamp)
       : await this.#replace(rows, stamp)
-    return { fetchedRows: rowCount, isIncremental: changes !== undefined, version }
+
+    const isIncremental = changes !== undefined
+    const refreshed = { ...read, path: this.#path, table: this.#table, last, isDeclared, isIncremental }
+    if (version !== this.#table?.version)
+      for (const warning of refreshWarnings(refreshed)) this.#context.hostOf({}, this.#action).warn(warning)
+    return { fetchedRows: rowCount, isIncremental, version }
   }
 
   [Symbol.dispose](): void {
@@ -153,16 +162,16 @@ class Refresh implements Disposable {
   }
 
   /** Fetches only the changes since the mirror's position, if that is possible. */
-  async #fetchSince(
-    last: Position | undefined,
-    snapshot: SourceSnapshot,
-  ): Promise<Fetched & { columns: readonly ReadColumn[]; position: Position }> {
+  async #fetchSince(last: Position | undefined, snapshot: SourceSnapshot): Promise<Fetched & Described> {
+    const { origin, secured } = await originOf(snapshot)
+    const declared = await sourceDeclarations(snapshot)
     const { position, keys } = await sourceState(snapshot)
     const condition = last && keys.length > 0 ? writtenBetween(last, position) : undefined
     const fetched =
       (condition === undefined ? undefined : await this.#fetchChanges(snapshot, keys, condition)) ??
       (await this.#fetch(snapshot, snapshot.columns))
-    return { ...fetched, columns: snapshot.columns, position }
+    const present = { ...position, origin, columns: columnsHash(declared) }
+    return { ...fetched, columns: snapshot.columns, position: present, declared, secured }
   }
 
   async #fetch(

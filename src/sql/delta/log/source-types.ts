@@ -36,5 +36,5 @@ export type SourceTypes = z.infer<typeof sourceTypes>
 /** Undefined for all tables but mirrors that record them. */
 export function sourceTypesOf({ configuration }: Metadata): SourceTypes | undefined {
   const json = configuration[SOURCE_TYPES]
-  return json === undefined ? undefined : sourceTypes.parse(JSON.parse(json))
+  return typeof json === 'string' ? sourceTypes.parse(JSON.parse(json)) : undefined
 }

@@ -1,10 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { PostgresMirrorOptions, PostgresSource, ShoalContext } from '../../../../src/index.ts'
 import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
-import { sourceTypesOf } from '../../../../src/sql/delta/log/source-types.ts'
+import { SOURCE_TYPES, sourceTypesOf } from '../../../../src/sql/delta/log/source-types.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
-import { localMesh } from '../../../support/connectors/database.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import { localMesh, roleWith } from '../../../support/connectors/database.ts'
 import { testsPostgres, usePostgres } from '../../../support/postgres-server.ts'
+import { copyOut, hasDeltalake, python } from '../../../support/sql/deltalake.ts'
+import { tempFolder } from '../../../support/temp-folder.ts'
 
 describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
   const postgres = usePostgres()
@@ -79,7 +82,8 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
     for (const [source, options, columns, primaryKey] of [
       ['orders', { columns: ['id', 'status'] }, [all[0], all[2]], ['id']],
       ['orders', { columns: ['code'] }, [all[1]], []],
-      ['orders', { types: { id: 'VARCHAR' } }, all.slice(1), []],
+      ['orders', { types: { id: 'VARCHAR' } }, all.slice(1), ['id']],
+      ['orders', { types: { id: 'DOUBLE' } }, all.slice(1), []],
       [
         { query: 'select max(status) as top, code from orders group by code' },
         {},
@@ -93,5 +97,107 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
       expect(await declarations(mesh)).toEqual(columns)
       expect(await recordOf(mesh)).toMatchObject({ primaryKey })
     }
+  })
+
+  test('it records no key for a parent by inheritance, also if the role may read only some columns', async () => {
+    const mesh = localMesh()
+    await run('create table child () inherits (orders); insert into child values (1)')
+    const url = await roleWith(postgres(), 'narrow', 'usage on schema public', 'select (id) on orders')
+    await mesh.mirrorPostgres(url, 'orders', { into: 'orders', columns: ['id'], sourceTypes: true })
+    expect(await recordOf(mesh)).toMatchObject({ primaryKey: [] })
+  })
+
+  test('text with a nondeterministic collation is a type of its own', async () => {
+    const mesh = localMesh()
+    await run(`create schema if not exists hidden;
+      create collation hidden."No case" (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+      create collation nocase from hidden."No case"; create domain login as varchar(9) collate nocase;
+      alter table orders add mail text collate hidden."No case", add logins login[]`)
+    for (const source of ['orders', { query: 'table orders' }]) {
+      await mirror(mesh, { sourceTypes: true }, source)
+      expect((await recordOf(mesh))!.columns.slice(3)).toMatchObject([
+        { base: '', sql: 'text COLLATE hidden."No case"' },
+        { base: '', sql: 'character varying(9)[] COLLATE nocase', isArray: true },
+      ])
+    }
+  })
+
+  test('a mirror takes the option without a copy, keeps it while it is omitted, and loses it by false', async () => {
+    const mesh = localMesh()
+    const unchanged = { fetchedRows: 0, isIncremental: true }
+    await mirror(mesh, {})
+    expect(mesh.warnings.splice(0)).toHaveLength(1)
+    const stored = await mesh.sql('from orders order by id').collect()
+    expect(await mirror(mesh)).toEqual({ ...unchanged, version: 1 })
+    expect(await mesh.sql('from orders order by id').collect()).toEqual(stored)
+
+    await run(`alter type status rename to stage; update orders set code = 'c' where id = 1`)
+    expect(await mirror(mesh, {})).toEqual({ fetchedRows: 1, isIncremental: true, version: 2 })
+    expect(await enumOf(mesh)).toMatchObject({ name: 'stage' })
+    expect(mesh.warnings).toEqual([])
+
+    expect(await mirror(mesh, { sourceTypes: false })).toEqual({ ...unchanged, version: 3 })
+    expect(await recordOf(mesh)).toBeUndefined()
+    expect(mesh.warnings.splice(0)).toEqual([expect.stringContaining(`'status' (stage)`)])
+    expect(await mirror(mesh, {})).toEqual({ ...unchanged, version: 3 })
+    await expect(mirror(mesh, JSON.parse('{"sourceTypes":"no"}'))).rejects.toThrow(
+      'sourceTypes is true or false',
+    )
+  })
+
+  test('users see the record but cannot change it, and RESTORE brings back that of the rows', async () => {
+    const mesh = localMesh()
+    await mirror(mesh)
+    for (const change of [
+      `set tblproperties ('${SOURCE_TYPES}' = '{}')`,
+      `unset tblproperties (${SOURCE_TYPES})`,
+    ])
+      await expect(mesh.execute(`alter table orders ${change}`)).rejects.toThrow(
+        'does not support the table property',
+      )
+    await expect(
+      mesh.sql('select 1 as id').saveAsTable('other', { properties: { [SOURCE_TYPES]: '{}' } }),
+    ).rejects.toThrow('does not support the table property')
+    const { table } = await mesh.execute(`show tblproperties orders (${SOURCE_TYPES})`)
+    expect(await table!.collect()).toEqual([{ key: SOURCE_TYPES, value: expect.stringContaining('"paid"') }])
+
+    await run(`alter type status rename value 'new' to 'open'`)
+    await mirror(mesh)
+    await mesh.execute('restore orders version as of 0')
+    expect(await enumOf(mesh)).toMatchObject({ labels: ['new', 'paid'] })
+    expect(await mirror(mesh)).toMatchObject({ isIncremental: false })
+    expect(await enumOf(mesh)).toMatchObject({ labels: ['open', 'paid'] })
+  })
+
+  test.runIf(hasDeltalake)('deltalake reads the table across changes of the record', async () => {
+    const mesh = createLocal({ onWarning: () => {} })
+    await mirror(mesh, {})
+    await mirror(mesh)
+    await run(`alter type status rename to stage; insert into orders values (3, 'c', 'new')`)
+    expect(await mirror(mesh)).toMatchObject({ isIncremental: true, version: 2 })
+    await using folder = await tempFolder('mirror')
+    copyOut(mesh.files, '/tables/orders', folder.path)
+    const script = `import sys, json, pyarrow as pa; from deltalake import DeltaTable, QueryBuilder
+rows = QueryBuilder().register('t', DeltaTable(sys.argv[1])).execute('select code from t order by id').read_all()
+print(json.dumps(pa.table(rows)['code'].to_pylist()))`
+    expect(JSON.parse(await python(script, folder.path))).toEqual(['a   ', 'b   ', 'c   '])
+  })
+
+  test('a loop over the changes continues across changes of the record', async () => {
+    const mesh = localMesh()
+    const changes = async () => {
+      const all = []
+      for await (const { rows } of mesh.tableChanges('orders', { checkpoint: 'changes' }))
+        all.push(...(await rows.select('id', '_change_type').collect()))
+      return all
+    }
+    await mirror(mesh)
+    expect(await changes()).toHaveLength(2)
+    await run('alter type status rename to stage')
+    await mirror(mesh)
+    expect(await changes()).toEqual([])
+    await run('alter type stage rename to step; insert into orders values (3)')
+    await mirror(mesh)
+    expect(await changes()).toEqual([{ id: 3, _change_type: 'insert' }])
   })
 })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { PostgresMirrorOptions, ShoalContext } from '../../../../src/index.ts'
+import type { PostgresMirrorOptions } from '../../../../src/index.ts'
 import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
 import {
   localMesh,
@@ -24,8 +24,13 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
       insert into orders select i, i, 'new' from generate_series(1, 20) i`)
 
   /** Refreshes the mirror, and compares it with what a plain driver reads. */
-  async function refresh(mesh: ShoalContext, { url = postgres().url, ...options }: Options = {}) {
+  async function refresh(
+    mesh: ReturnType<typeof localMesh>,
+    { url = postgres().url, ...options }: Options = {},
+  ) {
     const result = await mesh.mirrorPostgres(url, 'orders', { into: 'orders', ...options })
+    // The enum is compared as text.
+    if (mesh.warnings[0]?.includes('pass sourceTypes')) mesh.warnings.shift()
     const client = url === postgres().url ? postgres().client : await session(url)
     const text = `select ${options.columns?.join() ?? '*'} from orders`
     const { rows } = await client.query({ text, types: { getTypeParser: () => String } })
@@ -96,7 +101,9 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
     const rows =
       way === 'read'
         ? mesh.read.postgres(url, { query }).collect()
-        : mesh.mirrorPostgres(url, { query }, { into: 'orders' }).then(() => mesh.table('orders').collect())
+        : mesh
+            .mirrorPostgres(url, { query }, { into: 'orders', sourceTypes: true })
+            .then(() => mesh.table('orders').collect())
     await untilConnections(client, 1, `wait_event = 'advisory'`)
     await run(`delete from orders where id > 1; alter type status rename value 'new' to 'open'`)
     await holder.query('select pg_advisory_unlock(1)')
@@ -161,6 +168,28 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
     await run('alter table before rename to after')
     expect(await refresh(mesh)).toMatchObject({ isIncremental: false })
     await expect(refresh(mesh, { where: 'id > 5' } as Options)).rejects.toThrow(/mirror a view/)
+  })
+
+  test('it copies everything after a virtual column has got another expression', async ({ skip }) => {
+    const [version] = await valuesOf(postgres().client, 'show server_version_num')
+    skip(Number(version) < 180_000, 'virtual columns need PostgreSQL 18')
+    const mesh = localMesh()
+    await run(`drop table if exists orders cascade;
+      create table orders (id int primary key, net int, gross int generated always as (net * 2) virtual) partition by hash (id);
+      create table part partition of orders for values with (modulus 1, remainder 0);
+      insert into orders values (1, 10), (2, 20)`)
+    await refresh(mesh)
+    await run('update orders set net = 11 where id = 1')
+    expect(await refresh(mesh)).toMatchObject({ fetchedRows: 1, isIncremental: true })
+    await run('alter table orders alter gross set expression as (net * 3)')
+    expect(await refresh(mesh)).toMatchObject({ isIncremental: false })
+    await run('alter table part alter gross set expression as (net * 4)')
+    expect(await refresh(mesh)).toMatchObject({ isIncremental: false })
+
+    const columns = ['id', 'net']
+    await refresh(mesh, { columns })
+    await run('alter table orders alter gross set expression as (net * 5)')
+    expect(await refresh(mesh, { columns })).toMatchObject({ isIncremental: true })
   })
 
   test('it refuses a table that it has not created, and mirrors a query', async () => {

@@ -1,0 +1,163 @@
+import { text } from 'node:stream/consumers'
+import { beforeEach, describe, expect, test } from 'vitest'
+import type { PostgresMirrorOptions, PostgresSource, ShoalContext } from '../../../../src/index.ts'
+import { localMesh, roleWith, session } from '../../../support/connectors/database.ts'
+import { startPostgres, testsPostgres, usePostgres } from '../../../support/postgres-server.ts'
+
+type Options = Partial<PostgresMirrorOptions> & { url?: string }
+
+const FIRST_COMMIT = `/tables/copy/_delta_log/${'0'.repeat(20)}.json`
+const firstCommit = (mesh: ShoalContext) => text(mesh.fs.get(FIRST_COMMIT))
+
+describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
+  const postgres = usePostgres()
+  const run = (sql: string) => postgres().client.query(sql)
+
+  /** `refresh` returns the warnings of one call. */
+  function useMirror() {
+    const mesh = localMesh()
+    const refresh = async (
+      source: PostgresSource = 'orders',
+      { url = postgres().url, ...options }: Options = {},
+    ) => {
+      await mesh.mirrorPostgres(url, source, { into: 'copy', ...options })
+      return mesh.warnings.splice(0)
+    }
+    return { mesh, refresh }
+  }
+
+  beforeEach(async () => {
+    await run(`drop schema public cascade; create schema public; grant usage on schema public to public;
+      create table orders (id int primary key, note text); insert into orders values (1, 'a'), (2, 'b');
+      create table refunds (like orders including all); insert into refunds values (7, 'c')`)
+  })
+
+  test('it names the columns that compare as text, for a new table and after a change of the columns', async () => {
+    const { refresh } = useMirror()
+    await run(`create type status as enum ('new');
+      alter table orders add code char(4), add states status[], add tags varchar(9)[], add price numeric, add raw jsonb`)
+    const options = { types: { raw: 'VARCHAR', price: 'VARCHAR' } }
+    expect(await refresh('orders', options)).toEqual([
+      `/tables/copy stores 'code' (character(4)), 'states' (status[]), 'raw' (jsonb) as text, so shoal_pg compares and sorts ` +
+        'the values differently from the source: pass sourceTypes: true to mirrorPostgres()',
+    ])
+    for (const sql of [
+      'select',
+      'update orders set note = null',
+      `alter type status add value 'paid'`,
+      'truncate orders',
+    ]) {
+      await run(sql)
+      expect(await refresh('orders', options), sql).toEqual([])
+    }
+    // The stored type stays VARCHAR.
+    await run('alter table orders alter note type uuid using null')
+    expect(await refresh('orders', options)).toEqual([expect.stringContaining(`'note' (uuid)`)])
+    expect(await refresh('orders', { ...options, sourceTypes: true })).toEqual([])
+  })
+
+  test('a view, which is copied each time, warns once', async () => {
+    const { refresh } = useMirror()
+    await run(`create view waits as select interval '1 day' as wait`)
+    expect(await refresh('waits')).toEqual([expect.stringContaining(`'wait' (interval)`)])
+    expect(await refresh('waits')).toEqual([])
+  })
+
+  test.for([false, true])(
+    'it names the columns that sort by a language, with sourceTypes: %s',
+    async sourceTypes => {
+      const { refresh } = useMirror()
+      await run(`alter table orders add name text collate "en-x-icu", add code text collate "POSIX"`)
+      expect(await refresh('orders', { sourceTypes })).toEqual([
+        expect.stringContaining(`sorts 'name' by the collation of a language, and Shoal by bytes`),
+      ])
+      await run(`update orders set name = 'Z'`)
+      expect(await refresh('orders', { sourceTypes })).toEqual([])
+    },
+  )
+
+  test.for<PostgresSource>(['orders', 'visible', { query: 'select id from orders' }])(
+    'it warns once if row security empties the mirror of %o',
+    async source => {
+      const { mesh, refresh } = useMirror()
+      const role = `tenant_${typeof source === 'string' ? source : 'query'}`
+      await run('create view visible with (security_invoker) as table orders')
+      const url = await roleWith(postgres(), role, 'select on orders, visible')
+      expect(await refresh(source, { url })).toEqual([])
+      await run('alter table orders enable row level security')
+      expect(await refresh(source, { url })).toEqual([
+        expect.stringContaining(
+          '/tables/copy is now empty, and row security may hide the rows of public.orders',
+        ),
+      ])
+      expect(await refresh(source, { url })).toEqual([])
+      await run(`alter role ${role} bypassrls`)
+      expect(await refresh(source, { url })).toEqual([])
+      expect(await mesh.table('copy').count()).toBe(2)
+      await run('truncate orders')
+      expect(await refresh(source, { url })).toEqual([])
+    },
+  )
+
+  test('it warns if another table, database or server replaces the rows, and stores no password', async () => {
+    const { mesh, refresh } = useMirror()
+    const { host, password } = new URL(postgres().url)
+    await refresh()
+    expect(await firstCommit(mesh)).toContain(host)
+    expect(await firstCommit(mesh)).not.toContain(password)
+    expect(await refresh('refunds')).toEqual([
+      `/tables/copy was a mirror of public.orders in postgres://${host}/postgres, and now has the rows of public.refunds in ` +
+        `postgres://${host}/postgres: if that is a mistake, RESTORE version 0 and give each source a table of its own`,
+    ])
+    await mesh.execute('restore copy version as of 0')
+    expect(await mesh.table('copy').count()).toBe(2)
+    expect(await refresh()).toEqual([])
+
+    await run('create database staging')
+    await using resources = new AsyncDisposableStack()
+    const other = await startPostgres(resources)
+    const staging = new URL('staging', postgres().url).href
+    for (const client of [other.client, await session(staging)])
+      await client.query('create table orders (id int)')
+    for (const url of [staging, postgres().url, other.url]) {
+      expect(await refresh('orders', { url })).toEqual([expect.stringContaining('was a mirror of')])
+      expect(await refresh('orders', { url })).toEqual([])
+    }
+  })
+
+  test('another spelling, role, address or condition is no other source', async () => {
+    const { refresh } = useMirror()
+    const url = await roleWith(postgres(), 'reader', 'select on orders')
+    await refresh()
+    expect(await refresh('public.orders', { url: url.replace('127.0.0.1', 'localhost') })).toEqual([])
+    for (const id of [1, 2])
+      expect(await refresh({ query: `select * from orders where id = ${id}` })).toEqual([])
+    expect(await refresh({ query: 'table refunds' })).toEqual([
+      expect.stringContaining('rows of public.refunds'),
+    ])
+  })
+
+  test('a position of release 0.7.0 stays valid, and causes no warning', async () => {
+    const { mesh, refresh } = useMirror()
+    await run('alter table orders add code char(4), add seen timestamptz, add days date[], add price numeric')
+    for (const [sql, isIncremental] of [
+      ['update orders set note = null', true],
+      ['truncate orders', false],
+    ] as const) {
+      await mesh.execute('drop table if exists copy')
+      await refresh()
+      const [first, ...rest] = (await firstCommit(mesh)).split('\n')
+      const { commitInfo } = JSON.parse(first!)
+      const { shape, oldest, next } = commitInfo.mirrorPosition
+      const earlier = JSON.stringify({
+        commitInfo: { ...commitInfo, mirrorPosition: { shape, oldest, next } },
+      })
+      await mesh.fs.put(FIRST_COMMIT, [earlier, ...rest].join('\n'), { overwrite: true })
+      await run(sql)
+      expect(await mesh.mirrorPostgres(postgres().url, 'orders', { into: 'copy' })).toMatchObject({
+        isIncremental,
+      })
+      expect(mesh.warnings).toEqual([])
+    }
+  })
+})
