@@ -11,10 +11,16 @@ export interface Shape {
   type: string
   /** Of a numeric's DECIMAL, or `FLOATING`. Other types have 0. */
   scale: number
+  /** The numeric is a BIGNUM of its digits instead of a DECIMAL. See `long-numerics.ts`. */
+  isLong?: boolean | undefined
   /** PostgreSQL shows a varying number of decimals for this numeric, as for `coalesce(price, 0)`. */
   hasVaryingScale?: boolean | undefined
+  /** Its final zeros come from the way a mirror stores a plain `numeric`, so a result does not show them. */
+  isPadded?: boolean | undefined
   /** A numeric that is computed from a quotient. Its last digits may differ from PostgreSQL's. */
   hasRoundingError?: boolean | undefined
+  /** The length to which all values of a `bpchar` are padded, so that equal ones have equal texts. */
+  width?: number | undefined
   /** Of a record, which is a STRUCT with the fields c1, c2 and so on. */
   fields?: readonly { name: string; shape: Shape }[] | undefined
 }
@@ -36,6 +42,10 @@ export interface Facts {
   unrounded?: string
   /** The exact value of a numeric, which a floating one lacks otherwise. */
   fraction?: Fraction | undefined
+  /** The same value, computed without the final zeros of its operands. It may fit 128 bits where `fraction` does not. */
+  trimmedFraction?: Fraction | undefined
+  /** The operands of a long numeric that is a product. */
+  factors?: readonly Value[]
   /** The text from which a floating numeric was read, which may have more digits. */
   digits?: string
   /** The valid text from which a `jsonb` is normalized. */
@@ -126,6 +136,7 @@ function duckdbType(shape: Shape): string {
   if (isArray(shape)) return `${duckdbType(itemShape(shape))}[]`
   if (fields)
     return `STRUCT(${fields.map((field, at) => `${columnName(at)} ${duckdbType(field.shape)}`).join()})`
+  if (shape.isLong) return 'BIGNUM'
   if (type === 'numeric') return scale === FLOATING ? 'DOUBLE' : `DECIMAL(38, ${scale})`
   return DUCKDB_TYPES[type] ?? refuse(`the type ${type}`)
 }
