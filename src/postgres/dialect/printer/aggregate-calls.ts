@@ -3,9 +3,10 @@ import { checkKey } from '../rules/comparisons.ts'
 import type { Aggregator } from '../rules/rule.ts'
 import { call } from '../rules/rules.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
+import { fixed } from '../values/numerics.ts'
 import { Value } from '../values/value.ts'
-import { groupKey, inheritedOrder, inputOrder, orderBy, sortKeys } from './keys.ts'
-import { clause, print, typeName, type Scope } from './scope.ts'
+import { groupKey, inheritedOrder, inputOrder, orderBy, sortKeys, targetIndex, targetValue } from './keys.ts'
+import { clause, print, typeName, type Scope, type SortKey } from './scope.ts'
 
 /** The aggregates of DuckDB whose results depend on the order of their rows. */
 const ORDERED = new Set(['list', 'string_agg'])
@@ -44,12 +45,12 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
     node.aggkind === NORMAL || ORDERED.has(callee) || callee === 'count'
       ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter.sql}`
       : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter.sql}`
-  return call(name, args, typeName(node.aggtype, scope), apply)
+  return call(name, args, typeName(node.aggtype, scope), Object.assign(apply, { isDistinct }))
 }
 
 export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
   if (node.ignore_nulls !== 0) refuse('IGNORE NULLS or RESPECT NULLS')
-  const { windowClause, targetList } = scope.query
+  const { windowClause } = scope.query
   const name = scope.statement.functions.get(node.winfnoid)!
   const window = windowClause.find(({ winref }) => winref === node.winref)!
   const partition = clause(
@@ -60,9 +61,7 @@ export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
     ['row_number', 'lag', 'lead', 'ntile'].includes(name) ||
     ((window.frameOptions & UNITS.ROWS) !== 0 && !name.includes('rank'))
   const order =
-    window.orderClause.length === 0 && countsRows
-      ? inheritedOrder(scope)
-      : sortKeys(window.orderClause, targetList, scope)
+    window.orderClause.length === 0 && countsRows ? inheritedOrder(scope) : windowOrder(window, scope)
   const filter = filterOf(node.aggfilter, scope)
   const over = `${filter.sql} OVER (${partition}${orderBy(order)}${frameOf(window, scope)})`
   const apply: Aggregator = (callee, ...given) => `${callee}(${given.join(', ')})${over}`
@@ -72,6 +71,16 @@ export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
     typeName(node.wintype, scope),
     apply,
   )
+}
+
+function windowOrder(window: NodeOf<'WINDOWCLAUSE'>, scope: Scope): SortKey[] {
+  const { orderClause, frameOptions, startOffset, endOffset } = window
+  const { targetList } = scope.query
+  const keys = sortKeys(orderClause, targetList, scope)
+  if ((frameOptions & UNITS.RANGE) === 0 || (startOffset ?? endOffset) === undefined) return keys
+  // DuckDB adds the offsets to the only key, which must therefore be a number, and not the digits of a long numeric.
+  const key = targetValue(targetList[targetIndex(orderClause[0]!.tleSortGroupRef, targetList)]!, scope)
+  return key.shape.isLong ? [{ ...keys[0]!, sql: fixed(key, key.shape.scale).sql }] : keys
 }
 
 /** The clause FILTER, and a scope for the arguments. DuckDB would also compute those for the other rows, where they may fail. */
@@ -102,7 +111,8 @@ function frameOf(
 
 function offsetOf(node: Node | undefined, scope: Scope): string {
   if (node === undefined) return ''
-  const { sql, type, facts } = print(node, scope)
+  const offset = print(node, scope)
+  const { sql, type, facts } = offset.shape.isLong ? fixed(offset, offset.shape.scale) : offset
   if (facts.isNull || facts.constant?.startsWith('-')) refuse('a frame offset that is NULL or negative')
   // The planner can divide a window whose frame is a plain number of rows.
   return type === 'int8' ? (facts.constant ?? sql) : sql

@@ -15,7 +15,7 @@ export function columnReference(node: NodeOf<'VAR'>, inner: Scope): Value {
   const range = scope.ranges.get(varno)
   scope.references.count++
   if (varattno < 0) refuse('a system column such as ctid')
-  if (groupexprs.length > 0) return groupedValue(groupexprs[varattno - 1]!, scope)
+  if (groupexprs.length > 0) return groupedValue(groupexprs, varattno - 1, scope)
   if (varattno > 0) return range?.columns[varattno - 1] ?? print(joinaliasvars[varattno - 1]!, scope)
   if (range === undefined) refuse('the whole row of a join')
   const row = recordOf(eref.colnames, range.columns)

@@ -21,17 +21,35 @@ export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
   return value.isConstant ? cast(value, value.shape) : value.sql
 }
 
-/** A key of GROUP BY, without the facts that refer to the ungrouped columns in it. */
-export function groupedValue(node: Node, scope: Scope): Value {
-  return getOrInsert(scope.groupKeys, node, () => {
-    const value = print(node, scope)
-    return new Value(keySql(value, 'grouping'), value.shape)
+/**
+ * A key of GROUP BY, without the facts that refer to the ungrouped columns in it.
+ * @param keys All of the query, in the order of its `groupClause`.
+ */
+export function groupedValue(keys: readonly Node[], index: number, scope: Scope): Value {
+  return getOrInsert(scope.groupKeys, keys[index]!, () => {
+    const value = print(keys[index]!, scope)
+    let sql = keySql(value, 'grouping')
+    // A grouping set can have one of two equal keys, but DuckDB tells keys apart only by their text.
+    const earlier = scope.query.groupingSets.length > 0 ? keys.slice(0, index) : []
+    const taken = new Set(earlier.map((_, at) => groupedValue(keys, at, scope).sql))
+    while (taken.has(sql)) sql = `coalesce(${sql}, NULL)`
+    return new Value(sql, value.shape)
   })
+}
+
+/** In the tree, each of several equal keys of GROUP BY refers to the first. Only its entry says which one it is. */
+export function targetValue(target: NodeOf<'TARGETENTRY'>, scope: Scope): Value {
+  const { groupingSets, groupClause, targetList, rtable } = scope.query
+  const index = groupClause.findIndex(key => key.tleSortGroupRef === target.ressortgroupref)
+  if (groupingSets.length === 0 || index === -1 || !targetList.includes(target))
+    return print(target.expr, scope)
+  const keys = rtable.flatMap(({ groupexprs }) => groupexprs)
+  return groupedValue(keys, index, scope)
 }
 
 export function groupKey(reference: number, scope: Scope): string {
   const { targetList } = scope.query
-  return keySql(print(targetList[targetIndex(reference, targetList)]!.expr, scope), 'grouping')
+  return keySql(targetValue(targetList[targetIndex(reference, targetList)]!, scope), 'grouping')
 }
 
 export function directionOf({ reverse_sort, nulls_first }: KeyClause): string {
@@ -40,7 +58,7 @@ export function directionOf({ reverse_sort, nulls_first }: KeyClause): string {
 
 export function sortKeys(keys: readonly KeyClause[], targets: Targets, scope: Scope): SortKey[] {
   return keys.map(key => ({
-    sql: keySql(print(targets[targetIndex(key.tleSortGroupRef, targets)]!.expr, scope), 'sorting'),
+    sql: keySql(targetValue(targets[targetIndex(key.tleSortGroupRef, targets)]!, scope), 'sorting'),
     direction: directionOf(key),
   }))
 }

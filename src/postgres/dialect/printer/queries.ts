@@ -7,7 +7,7 @@ import { asStored } from '../values/table-columns.ts'
 import { columnName, Value } from '../values/value.ts'
 import { printValue } from './expressions.ts'
 import { fromItem } from './from-items.ts'
-import { directionOf, groupKey, inheritedOrder, keySql, orderBy, targetIndex } from './keys.ts'
+import { directionOf, groupKey, inheritedOrder, keySql, orderBy, targetIndex, targetValue } from './keys.ts'
 import {
   clause,
   newAlias,
@@ -131,7 +131,7 @@ function printSelect(scope: Scope, use: QueryUse): Relation {
   const { fromlist, quals } = query.jointree!
   const from = fromlist.map(node => fromItem(node, scope))
   const targets = query.targetList
-    .map(({ expr }) => print(expr, scope))
+    .map(each => targetValue(each, scope))
     .map(each => (scope.parent ? each : asStored(each)))
   const columns = targets.filter((_, at) => !query.targetList[at]!.resjunk)
   const inherits =

@@ -27,7 +27,11 @@ export function setOperation(
     onAnchor(left.columns)
   }
   const right = operand(node.rarg, types, scope)
-  const shapes = types.map((_, at) => commonShape([left.columns[at]!, right.columns[at]!]))
+  const shapes = left.columns.map((column, at) => {
+    const shape = commonShape([column, right.columns[at]!])
+    // The recursive part has been printed for the form of the first rows.
+    return onAnchor === undefined ? shape : { ...shape, isLong: column.shape.isLong }
+  })
   if (onAnchor !== undefined && shapes.some(({ scale }, at) => scale !== left.columns[at]!.shape.scale))
     refuse('a recursion that adds decimals', 'cast both of its parts to one type, such as numeric(30, 6)')
   const operator = `${OPERATORS[node.op]!}${node.all ? ' ALL' : ''}`

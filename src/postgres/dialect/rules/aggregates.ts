@@ -2,9 +2,18 @@ import { literal } from '../../../sql/duckdb/sql-text.ts'
 import { failure } from '../../errors.ts'
 import { refuse } from '../refusal.ts'
 import { arrayOf, unified } from '../values/common-shape.ts'
-import { divided, doubleOf, fixed, floating, isFloating, significantDigits } from '../values/numerics.ts'
+import {
+  divided,
+  doubleOf,
+  fixed,
+  floating,
+  isFloating,
+  paddingOf,
+  significantDigits,
+} from '../values/numerics.ts'
 import { cast, constantOf, Value } from '../values/value.ts'
 import { aggregateRule, renamed, windowRule, type Call, type Print, type Rule } from './rule.ts'
+import { exactSpread } from './variances.ts'
 
 const SPREADS = 'stddev stddev_samp stddev_pop variance var_samp var_pop'
 
@@ -24,7 +33,7 @@ export const AGGREGATES: readonly Rule[] = [
   aggregateRule('avg', 'int | numeric', numericAverage),
   // For a single NaN, DuckDB would give 0.
   aggregateRule(SPREADS, 'float', ({ name, apply }, a) => `(${apply(name, a)} + 0 * ${apply('avg', a)})`),
-  aggregateRule(SPREADS, 'int | numeric', ({ name, apply }, a) => floating(apply(name, a))),
+  aggregateRule(SPREADS, 'int | numeric', exactSpread),
   aggregateRule(
     'covar_pop covar_samp regr_avgx regr_avgy regr_count regr_r2 regr_sxx regr_sxy regr_syy',
     'float8 float8',
@@ -63,6 +72,7 @@ export const WINDOWS: readonly Rule[] = [
 ]
 
 function numericSum({ apply }: Call, a: Value): Value {
+  if (a.shape.isLong) return new Value(apply('sum', a), a.shape)
   if (!isFloating(a))
     return new Value(fixed(apply('sum', a), a.shape.scale).sql, { ...a.shape, type: 'numeric' })
   const traits = { ...a.shape, hasVaryingScale: true }
@@ -74,7 +84,7 @@ function numericSum({ apply }: Call, a: Value): Value {
 }
 
 function numericAverage(call: Call, a: Value): Value {
-  if (a.facts.isVolatile) return floating(call.apply('avg', a))
+  if (a.facts.isVolatile) return floating(call.apply('avg', a.shape.isLong ? doubleOf(a) : a), paddingOf(a))
   const sum = numericSum(call, a)
   const count = fixed(call.apply('count', a), 0)
   const { shape, facts } = divided(sum, count)

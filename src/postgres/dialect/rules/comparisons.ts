@@ -1,4 +1,5 @@
 import { refuse } from '../refusal.ts'
+import { unified } from '../values/common-shape.ts'
 import { isArray, itemShape, type Shape, type Value } from '../values/value.ts'
 import { directRule, isOf, rule, type Rule } from './rule.ts'
 import { comparableTimes } from './times/comparable.ts'
@@ -22,6 +23,7 @@ export function comparedOperands(operator: string, values: readonly Value[]): st
   const isTestForZero = values.length === 2 && values.some(({ facts }) => Number(facts.constant) === 0)
   if (isEquality && !isTestForZero && values.some(({ shape }) => shape.hasRoundingError))
     refuse(`${operator} after arithmetic on a quotient`, 'round the number first')
+  if (values.some(({ shape }) => shape.isLong)) return unified(values).map(String)
   const hasOneVariable = values.filter(each => !each.isStable).length === 1
   return comparableTimes(values).map(({ sql, facts }) =>
     hasOneVariable && (!facts.stored || values.every(fitsNanoseconds)) ? (facts.uncast ?? sql) : sql,

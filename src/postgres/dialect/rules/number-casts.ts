@@ -2,7 +2,7 @@ import { DECIMAL_DIGITS_MAX } from '../../../rows/types/data-type.ts'
 import { refuse } from '../refusal.ts'
 import { checked, failWhen, refuseWhen } from '../values/checks.ts'
 import {
-  fixed,
+  fixedText,
   floating,
   isFloating,
   numericConstant,
@@ -36,7 +36,7 @@ export const NUMBER_CASTS: readonly Rule[] = [
   directRule('int2 int4 int8', 'numeric', (_, a) => rounded(a, 'round', 0).sql),
   directRule('float4 float8', 'int | numeric', ({ type }, a) => {
     // DuckDB's own cast of a decimal is not always the nearest float.
-    const number = a.type === 'numeric' ? cast(a, 'text') : a
+    const number = a.shape.isLong ? fixedText(a) : a.type === 'numeric' ? cast(a, 'text') : a
     return new Value(cast(number, type), type, { constant: type === 'float8' ? a.facts.constant : undefined })
   }),
   rule('float4 float8', 'float', ({ type }, a) => cast(a, type)),
@@ -59,9 +59,7 @@ export const NUMBER_CASTS: readonly Rule[] = [
   rule('output', 'bool', (_, a) => `left(${cast(a, 'text')}, 1)`),
   rule('output', 'float8', (_, a) => floatText(a, 1e15)),
   rule('output', 'float4', (_, a) => withVariables([shortestDouble(a)], x => floatText(x, 1e6))),
-  rule('output', 'numeric', (_, a) =>
-    isFloating(a) ? floatingText(a) : cast(fixed(a, a.shape.scale), 'text'),
-  ),
+  rule('output', 'numeric', (_, a) => numericText(a)),
 ]
 
 /** For a text that is part of another, where more or fewer zeros would change the value. */
@@ -145,6 +143,11 @@ function floatText(a: Value, plainBelow: number): string {
     `WHEN isinf(${a}) THEN if(${a} > 0, 'Infinity', '-Infinity')`,
     `WHEN contains(${text}, 'e') THEN ${text}`,
   )
+}
+
+function numericText(a: Value): string {
+  if (isFloating(a)) return floatingText(a)
+  return a.shape.isPadded ? `rtrim(rtrim(${fixedText(a)}, '0'), '.')` : fixedText(a)
 }
 
 /** A numeric never has an exponent. */

@@ -1,10 +1,9 @@
-import { exact } from '../../../sql/serving.ts'
 import { refuse } from '../refusal.ts'
 import { checked, failWhen, refuseWhen, unlessNull } from '../values/checks.ts'
 import { commonShape } from '../values/common-shape.ts'
 import {
+  absolute,
   added,
-  combined,
   divided,
   division,
   doubleOf,
@@ -13,10 +12,11 @@ import {
   isFloating,
   multiplied,
   negated,
+  paddingOf,
   remainder,
   rounded,
 } from '../values/numerics.ts'
-import { arrayShape, cast, constantOf, Value, type Operand } from '../values/value.ts'
+import { arrayShape, cast, constantOf, Value, type Operand, type Shape } from '../values/value.ts'
 import { isCopyable, mapItems, reusing } from '../values/variables.ts'
 import { constantValue } from '../values/constants.ts'
 import { directRule, infix, lambdaRule, renamed, rule, type Call, type Rule } from './rule.ts'
@@ -74,20 +74,20 @@ export const NUMBERS: readonly Rule[] = [
   rule('div', 'numeric numeric', (_, a, b) =>
     rounded(divided(added(a, '-', remainder(a, b)), b), 'round', 0),
   ),
-  directRule(
-    'abs @',
-    'numeric',
-    (_, a) => new Value(`abs(${a})`, a.shape, { fraction: combined([a], exact.absoluteFraction) }),
-  ),
-  rule('sign', 'numeric', (_, a) => fixed(`sign(${a})`, 0)),
+  directRule('abs @', 'numeric', (_, a) => absolute(a)),
+  rule('sign', 'numeric', (_, a) => fixed(`sign(${a.shape.isLong ? doubleOf(a) : a})`, 0)),
   directRule('floor', 'numeric', (_, a) => rounded(a, 'floor', 0)),
   directRule('ceil ceiling', 'numeric', (_, a) => rounded(a, 'ceil', 0)),
   directRule('round', 'numeric | numeric int4', (_, a, places) => rounded(a, 'round', placesOf(places))),
   directRule('trunc', 'numeric | numeric int4', (_, a, places) => rounded(a, 'trunc', placesOf(places))),
-  rule('sqrt ln log log10', 'numeric', ({ name }, a) => floating(`${name}(${doubleOf(a)})`)),
-  rule('log', 'numeric numeric', (_, base, a) => floating(`log(${doubleOf(base)}, ${doubleOf(a)})`)),
-  rule('exp', 'numeric', (_, a) => shortPower(`exp(${doubleOf(a)})`)),
-  rule('power pow ^', 'numeric numeric', (_, a, b) => shortPower(power(doubleOf(a), doubleOf(b)))),
+  rule('sqrt ln log log10', 'numeric', ({ name }, a) => floating(`${name}(${doubleOf(a)})`, paddingOf(a))),
+  rule('log', 'numeric numeric', (_, base, a) =>
+    floating(`log(${doubleOf(base)}, ${doubleOf(a)})`, paddingOf(base, a)),
+  ),
+  rule('exp', 'numeric', (_, a) => shortPower(`exp(${doubleOf(a)})`, paddingOf(a))),
+  rule('power pow ^', 'numeric numeric', (_, a, b) =>
+    shortPower(power(doubleOf(a), doubleOf(b)), paddingOf(a, b)),
+  ),
   rule('width_bucket', 'float8 float8 float8 int4 | numeric numeric numeric int4', widthBucket),
   lambdaRule('generate_series', 'numeric numeric | numeric numeric numeric', numericSeries),
 ]
@@ -138,21 +138,24 @@ function power(a: Operand, b: Operand): string {
   )
 }
 
-function shortPower(result: string): Value {
+function shortPower(result: string, traits: Partial<Shape>): Value {
   const what = 'a numeric power of more than 15 digits'
   return floating(
     reusing([new Value(result, 'float8')], x =>
       checked(x, refuseWhen(`abs(${x}) >= 1e15`, what, 'cast its base to float8')),
     ),
+    traits,
   )
 }
 
-function widthBucket(_: Call, a: Value, low: Value, high: Value, count: Value): string {
+function widthBucket({ call }: Call, a: Value, low: Value, high: Value, count: Value): string {
+  const is = (x: Value, operator: string, y: Value): string =>
+    x.shape.isLong || y.shape.isLong ? call(operator, [x, y], 'bool').sql : `${x} ${operator} ${y}`
   const bucket =
     a.type === 'numeric'
       ? rounded(divided(multiplied(added(a, '-', low), fixed(count, 0)), added(high, '-', low)), 'floor', 0)
       : `least(floor(${count} * ((${a} - ${low}) / (${high} - ${low}))), ${count} - 1)`
-  const isInvalid = `${count} <= 0 OR ${low} = ${high} OR NOT isfinite(${doubleOf(high)} - ${doubleOf(low)})`
+  const isInvalid = `${count} <= 0 OR ${is(low, '=', high)} OR NOT isfinite(${doubleOf(high)} - ${doubleOf(low)})`
   return unlessNull(
     [a, low, high, count],
     checked(
@@ -162,8 +165,8 @@ function widthBucket(_: Call, a: Value, low: Value, high: Value, count: Value): 
         'invalidValue',
         'width_bucket needs a positive count, and two different finite bounds',
       ),
-      `WHEN if(${low} < ${high}, ${a} < ${low}, ${a} > ${low}) THEN 0`,
-      `WHEN if(${low} < ${high}, ${a} >= ${high}, ${a} <= ${high}) THEN ${count} + 1`,
+      `WHEN if(${is(low, '<', high)}, ${is(a, '<', low)}, ${is(a, '>', low)}) THEN 0`,
+      `WHEN if(${is(low, '<', high)}, ${is(a, '>=', high)}, ${is(a, '<=', high)}) THEN ${count} + 1`,
     ),
   )
 }
@@ -181,6 +184,6 @@ function numericSeries(_: Call, from: Value, to: Value, step = ONE): Value {
     refuse('a series of numerics without a fixed scale', 'round its start and step')
   const last = rounded(divided(added(to, '-', from), step), 'floor', 0)
   const indexes = new Value(checkedStep(`generate_series(0, ${cast(last, 'int8')})`, from, to, step), '_int8')
-  const { sql } = mapItems(indexes, index => added(from, '+', multiplied(fixed(index, 0), step)))
-  return new Value(sql, arrayShape(commonShape([from, step])))
+  const { sql, shape } = mapItems(indexes, index => added(from, '+', multiplied(fixed(index, 0), step)))
+  return new Value(sql, arrayShape({ ...commonShape([from, step]), isLong: shape.isLong }))
 }

@@ -2,22 +2,38 @@ import { DECIMAL_DIGITS_MAX } from '../../../rows/types/data-type.ts'
 import { exact, type Fraction } from '../../../sql/serving.ts'
 import { refuse } from '../refusal.ts'
 import { checked, failWhen, refuseWhen } from './checks.ts'
+import { combined } from './fractions.ts'
+import { letting } from './lists.ts'
+import { digitsOf, lengthened, longProduct, longText } from './long-numerics.ts'
 import { cast, FLOATING, Value, type Facts, type Operand, type Shape } from './value.ts'
 import { reusing } from './variables.ts'
 
 /**
- * The arithmetic of `numeric`. Sums and products are DECIMALs. A quotient is a DOUBLE with 15 digits, and also an exact
- * fraction, from which it is rounded.
+ * The arithmetic of `numeric`. PostgreSQL's has any number of digits and DuckDB's DECIMAL has 38, so there are three forms:
+ *
+ * - Fixed: a DECIMAL, for columns and constants, and their sums and products. It is exact. A product with too many decimals
+ *   is kept in a BIGNUM instead (`long-numerics.ts`).
+ * - Floating: a DOUBLE that is rounded to 15 digits, for what has no fixed scale, such as a quotient or a root.
+ * - A fraction of two integers, which accompanies a floating value that was computed from fixed ones (`fractions.ts`).
+ *   Only rounding uses it, and it does not leave its expression.
+ *
+ * In `round(a / b, 2)` with a = 10.05 and b = 2, both operands are fixed. `divided` returns the floating 5.025, and the
+ * fraction 1005 / 200. `rounded` divides those integers, and returns the fixed 5.03. Only in a row where they overflow
+ * does it round the 15 digits instead.
  */
 
 export type Rounding = 'round' | 'trunc' | 'floor' | 'ceil'
 
 /** DuckDB computes narrow decimals in 18 digits, which is much faster. More decimals than this leave too few whole digits. */
 const NARROW_SCALE_MAX = 6
-/** It leaves room for the product of two such quotients. */
+/** A product with more decimals is a long numeric, because a DECIMAL would have fewer than 16 whole digits. */
+const PRODUCT_SCALE_MAX = 22
+/** A quotient by a power of ten stays fixed up to this scale, which leaves room for the product of two such quotients. */
 const SHIFTED_SCALE_MAX = 9
-/** The SQL of a fraction can double with each step. A longer one is dropped. */
-const FRACTION_CHARS_MAX = 8_000
+/** The significant digits that survive the way through a DOUBLE. */
+const FLOATING_DIGITS = 15
+/** Stands in for a magnitude of zero, which has no logarithm. Its 15th digit is at 1e-304, and a DOUBLE ends near 1e-308. */
+const LEAST_MAGNITUDE = '1e-290'
 
 export function isFloating({ shape }: Value): boolean {
   return shape.scale === FLOATING
@@ -42,7 +58,28 @@ export function numericConstant(text: string, scale = text.split('.')[1]?.length
 export function fixed(number: Operand, scale: number): Value {
   if (scale >= DECIMAL_DIGITS_MAX) refuse(`a numeric with ${scale} decimals`, 'round its factors')
   const shape = { type: 'numeric', scale }
+  if (typeof number !== 'string' && number.shape.isLong) return shortened(longText(number), scale)
   return new Value(cast(number, shape), shape)
+}
+
+/** Rounds the text of a long numeric to a DECIMAL. */
+function shortened(text: string, scale: number): Value {
+  const { shape } = fixed('NULL', scale)
+  const what = `this use of a numeric of more than ${DECIMAL_DIGITS_MAX} digits`
+  const decimal = letting(text, x => {
+    const refusal = refuseWhen(
+      `${x} IS NOT NULL`,
+      what,
+      'round it to fewer decimals first, as in round(x, 6)',
+    )
+    return `coalesce(TRY_${cast(x, shape)}, ${checked('NULL', refusal)})`
+  })
+  return new Value(decimal, shape)
+}
+
+/** The text of a fixed or long numeric, with all its decimals. */
+export function fixedText(a: Value): string {
+  return a.shape.isLong ? longText(a) : cast(fixed(a, a.shape.scale), 'text')
 }
 
 /** Makes a numeric of a DOUBLE, without its binary noise. */
@@ -53,50 +90,67 @@ export function floating(unrounded: string, traits: Partial<Shape> = {}, facts: 
 
 /** Adding zero removes the sign of −0. */
 export function significantDigits(double: Operand): string {
-  return `printf('%.15g', ${double} + 0)`
+  return `printf('%.${FLOATING_DIGITS}g', ${double} + 0)`
 }
 
 export function doubleOf(number: Value): Value {
   const { unrounded, constant, isVolatile = false } = number.facts
-  return new Value(unrounded ?? cast(number, 'float8'), 'float8', { constant, isVolatile })
+  const { isLong, scale } = number.shape
+  const readable = isLong ? `${digitsOf(number)} || 'e-${scale}'` : number
+  return new Value(unrounded ?? cast(readable, 'float8'), 'float8', { constant, isVolatile })
 }
 
 export function negated(a: Value): Value {
   if (!isFloating(a)) return new Value(`(- ${a})`, a.shape)
-  return floating(`(- ${doubleOf(a)})`, a.shape, { fraction: combined([a], exact.negateFraction) })
+  return floating(`(- ${doubleOf(a)})`, a.shape, combined([a], exact.negateFraction))
+}
+
+export function absolute(a: Value): Value {
+  const sql = a.shape.isLong ? cast(`ltrim(${digitsOf(a)}, '-')`, a.shape) : `abs(${a})`
+  return new Value(sql, a.shape, combined([a], exact.absoluteFraction))
 }
 
 export function added(a: Value, sign: '+' | '-', b: Value): Value {
   const scale = Math.max(a.shape.scale, b.shape.scale)
+  if (scale !== FLOATING && (a.shape.isLong || b.shape.isLong)) {
+    const shape = { ...traitsOf(a, b), type: 'numeric', scale, isLong: true }
+    return new Value(`(${lengthened(a, scale)} ${sign} ${lengthened(b, scale)})`, shape)
+  }
   if (scale !== FLOATING) return decimalOperation(a, sign, b, scale)
-  // A small difference of large numbers has fewer than 15 valid digits.
+  // A small difference of large numbers has fewer than 15 valid digits, so it is rounded at the larger operand's 15th.
   const sum = reusing([doubleOf(a), doubleOf(b)], (x, y) => {
-    const places = `14 - CAST(floor(log10(greatest(abs(${x}), abs(${y}), 1e-290))) AS INTEGER)`
+    const places = `${FLOATING_DIGITS - 1} - CAST(floor(log10(greatest(abs(${x}), abs(${y}), ${LEAST_MAGNITUDE}))) AS INTEGER)`
     return `round(${x} ${sign} ${y}, ${places})`
   })
-  const fraction = combined([a, b], (x, y) =>
+  const fractions = combined([a, b], (x, y) =>
     exact.addFractions(x, sign === '+' ? y : exact.negateFraction(y)),
   )
-  return floating(sum, traitsOf(a, b), { fraction })
+  return floating(sum, traitsOf(a, b), fractions)
 }
 
 export function multiplied(a: Value, b: Value): Value {
   const scale = a.shape.scale + b.shape.scale
-  if (scale !== FLOATING) return decimalOperation(a, '*', b, scale)
-  return floating(`(${doubleOf(a)} * ${doubleOf(b)})`, traitsOf(a, b), {
-    fraction: combined([a, b], exact.multiplyFractions),
-  })
+  if (scale === FLOATING)
+    return floating(
+      `(${doubleOf(a)} * ${doubleOf(b)})`,
+      traitsOf(a, b),
+      combined([a, b], exact.multiplyFractions),
+    )
+  if (scale <= PRODUCT_SCALE_MAX) return decimalOperation(a, '*', b, scale)
+  const { sql, shape, facts } = longProduct([a, b])
+  return new Value(sql, { ...traitsOf(a, b), ...shape }, facts)
 }
 
 export function divided(a: Value, b: Value): Value {
   // A change of units, as from microseconds to seconds, only moves the point.
   const places = /^1(0+)(?:\.0+)?$/.exec(b.facts.constant ?? '')?.[1]?.length ?? Infinity
-  if (a.shape.scale + places <= SHIFTED_SCALE_MAX) return multiplied(fixed(a, a.shape.scale), unitAt(places))
+  if (a.shape.scale + places <= SHIFTED_SCALE_MAX && !a.shape.isLong)
+    return multiplied(fixed(a, a.shape.scale), unitAt(places))
   const { hasRoundingError } = traitsOf(a, b)
   return floating(
     division(doubleOf(a), '/', doubleOf(b)),
-    { hasRoundingError },
-    { fraction: combined([a, b], exact.divideFractions) },
+    { hasRoundingError, ...paddingOf(a, b) },
+    combined([a, b], exact.divideFractions),
   )
 }
 
@@ -127,20 +181,36 @@ export function rounded(a: Value, rounding: Rounding, places: number): Value {
   const scale = Math.max(0, places)
   const round = (decimal: Operand): Value =>
     fixed(`${rounding}(${decimal}${places === 0 ? '' : `, ${places}`})`, scale)
-  const { digits, fraction, isVolatile = false } = a.facts
+  const { digits, fraction, trimmedFraction, isVolatile = false } = a.facts
+  if (a.shape.isLong) return round(decisiveDigits(a, rounding, places))
   if (!isFloating(a)) return round(fixed(a, a.shape.scale))
   if (digits !== undefined && rounding === 'round' && places >= 0)
     return parsed(new Value(digits, 'text', { isVolatile }), scale)
   const estimate = reusing([a], x => {
-    // At most 15 digits precede the last place, so this scale leaves room for them.
-    const decimal = fixed(significantDigits(x), Math.min(scale + 22, DECIMAL_DIGITS_MAX - 1))
+    // The check below allows 15 digits up to the last place. Of a DECIMAL's 38, that leaves one for a carry, and 22 for
+    // further decimals, so the cast does not round the number before `round` does.
+    const further = DECIMAL_DIGITS_MAX - FLOATING_DIGITS - 1
+    const decimal = fixed(significantDigits(x), Math.min(scale + further, DECIMAL_DIGITS_MAX - 1))
     const what = 'rounding a numeric without a fixed scale to more than 15 digits'
-    const isLong = `abs(${x}) >= 1e${15 - scale}`
+    const isLong = `abs(${x}) >= 1e${FLOATING_DIGITS - scale}`
     const result = places === 0 ? round(x) : round(decimal)
     return checked(result, refuseWhen(isLong, what, 'round it to fewer decimals'))
   })
-  if (fraction === undefined || isVolatile) return fixed(estimate, scale)
-  return fixed(`coalesce(${roundedFraction(a, fraction, rounding, places)}, ${estimate})`, scale)
+  const results = [fraction, trimmedFraction].flatMap(each =>
+    each ? roundedFraction(a, each, rounding, places) : [],
+  )
+  if (results.length === 0 || isVolatile) return fixed(estimate, scale)
+  return fixed(`coalesce(${results.join(', ')}, ${estimate})`, scale)
+}
+
+/** A DECIMAL that is rounded to the same result as a long numeric. */
+function decisiveDigits(long: Value, rounding: Rounding, places: number): Value {
+  const text = longText(long)
+  if (rounding === 'floor' || rounding === 'ceil')
+    return shortened(`regexp_replace(${text}, '[.]0*[1-9].*', '.5')`, 1)
+  if (rounding === 'round' && places >= 0) return shortened(text, places)
+  const scale = Math.max(0, places)
+  return shortened(`regexp_extract(${text}, '[^.]*[.]?[0-9]{0,${scale}}')`, scale)
 }
 
 /** DuckDB would round `6e-7` up at any earlier place. */
@@ -165,33 +235,20 @@ function unitAt(places: number): Value {
   return numericConstant(places > 0 ? `0.${'1'.padStart(places, '0')}` : '1'.padEnd(1 - places, '0'))
 }
 
-/** The exact value of a calculation, if all its operands have one. */
-export function combined(
-  operands: readonly Value[],
-  combine: (...fractions: Fraction[]) => Fraction,
-): Fraction | undefined {
-  const fractions = operands.flatMap(each => fractionOf(each) ?? [])
-  const result = fractions.length === operands.length ? combine(...fractions) : undefined
-  return result && exact.sizeOfFraction(result) <= FRACTION_CHARS_MAX ? result : undefined
-}
-
-function fractionOf(number: Value): Fraction | undefined {
-  const { fraction, constant } = number.facts
-  const { scale } = number.shape
-  if (constant !== undefined) return exact.constantFraction(constant)
-  if (scale === FLOATING || fraction !== undefined) return fraction
-  const digits = scale === 0 ? number.sql : `replace(${cast(fixed(number, scale), 'text')}, '.', '')`
-  return exact.fractionOfSql(`CAST(${digits} AS HUGEINT)`, scale)
-}
-
 function decimalOperation(a: Value, operator: string, b: Value, scale: number): Value {
   const shape = { ...traitsOf(a, b), ...fixed('NULL', scale).shape }
   return new Value(`(${scale > NARROW_SCALE_MAX ? fixed(a, a.shape.scale) : a} ${operator} ${b})`, shape)
 }
 
+/** For a floating result. If the scale of an operand in a mirror's source is unknown, so is that of the result. */
+export function paddingOf(...operands: Value[]): Partial<Shape> {
+  return operands.some(({ shape }) => shape.isPadded) ? { isPadded: true, hasVaryingScale: true } : {}
+}
+
 function traitsOf(...operands: Value[]): Partial<Shape> {
   return {
     hasVaryingScale: operands.some(({ shape }) => shape.hasVaryingScale),
+    isPadded: operands.some(({ shape }) => shape.isPadded),
     hasRoundingError: operands.some(isFloating),
   }
 }

@@ -43,6 +43,11 @@ export const EDGE_VALUES: Record<string, Samples[]> = {
       '0 -1 0.1 0.3 2.5 1.005 -0.125 0.00001 0.0000006 123456.789',
       column => `${column}::numeric`,
     ),
+    samples(
+      'DECIMAL(38, 18)',
+      '0 1 -1 2.5 -0.125 19.99 -1200 0.000000000000000001',
+      column => `${column} * 1.000000`,
+    ),
   ],
 
   text: [samples('VARCHAR', ['', ' ', 'a', 'A', 'ab', 'a,b,,c', ' Ab cD ', 'é😀ß', "o'x\\_%", 'a\nb'])],

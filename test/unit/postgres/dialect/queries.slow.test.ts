@@ -160,6 +160,22 @@ test('a negative OFFSET has its own code', async () => {
   expect(await run('select 1 offset -1')).toEqual(await twins.expected('select 1 offset -1'))
 })
 
+test.for([
+  'select customer as a, customer as b, count(*) from orders group by a, rollup(b) order by 1, 2, 3',
+  'select customer as a, customer as b, customer as c from orders group by cube(c, a, b) order by 1, 2, 3',
+  'select qty + 1 as a, qty + 1 as b from orders group by grouping sets ((a), (b)) order by b desc, a',
+  'select customer as a, customer as b, customer + 1, grouping(customer) from orders group by rollup(b), a order by 1, 2, 3, 4',
+  'select customer, +customer, grouping(customer, +customer) from orders group by cube(1, 2) order by 1, 2, 3',
+  'select status, status::varchar from orders group by status, rollup(status::varchar) order by 1, 2',
+  'select 1 as a, 1 as b, count(*) from orders group by a, rollup(b) order by 2',
+  'select distinct on (b) customer as a, customer as b from orders group by a, rollup(b) order by b, a',
+  'select customer as a, customer as b, count(*) over (partition by customer) from orders group by a, rollup(b) order by 1, 2',
+])('grouping sets tell equal keys apart in %s', async sql => {
+  const expected = await twins.expected(sql)
+  expect(expected).toBeInstanceOf(Array)
+  for (const tuning of [{}, WAYS['by key']]) expect(await run(sql, tuning)).toEqual(expected)
+})
+
 test('a product of narrow decimals that exceeds 18 digits asks for a cast', async () => {
   expect(await run('select 999999999.99 * 999999999.99')).toEqual({
     sqlstate: '22003',
