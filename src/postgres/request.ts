@@ -1,4 +1,4 @@
-import type { FixedVersion } from '../sql/serving.ts'
+import type { FixedVersion, MirrorFacts } from '../sql/serving.ts'
 import type { Dialect } from './config.ts'
 
 /** What a session asks of a query process or a catalog process, and what they answer. */
@@ -7,7 +7,7 @@ import type { Dialect } from './config.ts'
 export interface Field {
   name: string
   oid: number
-  /** The precision and scale of a numeric, or −1. */
+  /** The length of a string, the precision and scale of a numeric or the like, or −1. */
   modifier: number
 }
 
@@ -80,7 +80,8 @@ export interface QueryRequest {
 export interface CatalogTable {
   name: string
   type: 'table' | 'view'
-  columns: { name: string; type: string; isRequired: boolean }[]
+  /** Only PostgreSQL's dialect has the facts of mirrors. */
+  columns: ({ name: string; type: string; isRequired: boolean } & MirrorFacts)[]
 }
 
 /**
@@ -96,7 +97,7 @@ export function formatAt(formats: readonly Format[], index: number): Format {
 /** The head of each answer has the statements, the tables, or a `QueryHead`. */
 export type MeshQuestion =
   | { kind: 'parse'; text: string; dialect: Dialect }
-  | { kind: 'tables' }
+  | { kind: 'tables'; dialect: Dialect }
   | { kind: 'query'; request: QueryRequest }
 
 export interface CatalogQuestion {

@@ -1,4 +1,5 @@
 /** The entry point for the processes that answer other people's queries. */
+export type { MirrorColumn, MirrorFacts } from './api/mirror-columns.ts'
 export { resolveTables, type ResolvedTables } from './api/resolved-tables.ts'
 export {
   fixVersions,
@@ -13,6 +14,7 @@ export {
   startRows,
   watchInputs,
 } from './api/served-query.ts'
+export type { SourceColumn } from './delta/log/source-types.ts'
 export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'
 export { untypedParameter } from './parser/parameter-types.ts'

@@ -6,9 +6,7 @@ import { extendedQuery, openPglite, readReply } from '../pglite/backend.ts'
 import { ANSWER, type CatalogQuestion, type CatalogTable, type QueryRequest } from '../request.ts'
 import { copyData } from '../values/copy-rows.ts'
 import { jsonMessage, message } from '../wire/encoding.ts'
-
-/** PostgreSQL would cut a longer name, and refuses more columns. */
-const LIMITS = { nameBytes: 63, columns: 1_600 } as const
+import { copiesOf } from './copies.ts'
 
 /** The first OID that PostgreSQL gives to a database of its users. */
 const OTHER_DATABASE_OID = 16_384
@@ -20,7 +18,7 @@ const TABLES_READ = `SELECT relname FROM pg_locks JOIN pg_class ON oid = relatio
 export class CatalogDatabase {
   readonly #database: PGlite
   readonly #role: string
-  /** The DROP of each copy, by its CREATE. Unchanged copies stay, because clients remember their OIDs. */
+  /** The DROP of each copy by its key, the oldest first. Unchanged copies stay, because clients remember their OIDs. */
   readonly #copies = new Map<string, string>()
   #dialect: Dialect | undefined
 
@@ -86,43 +84,18 @@ export class CatalogDatabase {
   }
 
   async #refresh(tables: readonly CatalogTable[]): Promise<void> {
-    const wanted = new Map(
-      tables
-        .filter(fits)
-        .map(withoutConflicts)
-        .map(table => [createSql(table), `DROP ${table.type} public.${identifier(table.name)}`]),
-    )
-    for (const [create, drop] of this.#copies) {
-      if (wanted.has(create)) continue
+    const copies = copiesOf(tables)
+    const wanted = new Set(copies.map(({ key }) => key))
+    for (const [key, drop] of [...this.#copies].toReversed()) {
+      if (wanted.has(key)) continue
       await this.#database.exec(drop)
-      this.#copies.delete(create)
+      this.#copies.delete(key)
     }
-    for (const [create, drop] of wanted) {
-      if (!this.#copies.has(create)) await this.#database.exec(create)
-      this.#copies.set(create, drop)
+    for (const { key, create, drop } of copies) {
+      if (!this.#copies.has(key)) await this.#database.exec(create)
+      this.#copies.set(key, drop)
     }
   }
-}
-
-function fits(table: CatalogTable): boolean {
-  const names = [table, ...table.columns].map(({ name }) => name)
-  return (
-    table.columns.length <= LIMITS.columns && names.every(name => Buffer.byteLength(name) <= LIMITS.nameBytes)
-  )
-}
-
-/** Only a view can have a column with the name of a system column, such as the `xmin` of a bounding box. */
-function withoutConflicts(table: CatalogTable): CatalogTable {
-  const hasConflict = table.columns.some(({ name }) => /^(?:[xc]m(?:in|ax)|ctid|tableoid)$/.test(name))
-  return hasConflict ? { ...table, type: 'view' } : table
-}
-
-/** The copy of a view has its columns, but not its query. */
-function createSql({ name, type, columns }: CatalogTable): string {
-  const start = `CREATE ${type} public.${identifier(name)}`
-  if (type === 'view')
-    return `${start} AS SELECT ${columns.map(each => `NULL::${each.type} AS ${identifier(each.name)}`).join()}`
-  return `${start} (${columns.map(each => `${identifier(each.name)} ${each.type}${each.isRequired ? ' NOT NULL' : ''}`).join()})`
 }
 
 async function answerOf(reply: Uint8Array, { query, copy, binding }: QueryRequest): Promise<Buffer> {

@@ -6,14 +6,16 @@ import { extendedQuery, openPglite, readReply, runScript } from '../pglite/backe
 import type { BoundValue, Description, InputZones } from '../request.ts'
 import { binaryItems } from '../values/arrays.ts'
 import { textOfBinary } from '../values/binary.ts'
-import { typeOfOid } from '../values/types.ts'
+import { wireTypeOfOid } from '../values/types.ts'
 import { BodyReader, utf8 } from '../wire/encoding.ts'
+import { withAdvice } from './error-advice.ts'
 import { HiddenSchemas } from './hidden-schemas.ts'
 import { printStatement, type PrintedQuery } from './printer/queries.ts'
 import type { BuiltIns, DeclaredTable } from './printer/scope.ts'
 import { refuse } from './refusal.ts'
 import type { Node } from './tree/nodes.ts'
 import { readTree } from './tree/read-tree.ts'
+import type { OwnTypes } from './values/own-types.ts'
 
 export interface TranslationRequest {
   sql: string
@@ -61,10 +63,13 @@ export class Analyzer implements AsyncDisposable {
 
   /** One at a time. @throws PostgresError */
   async translate({ sql, parameters, values, inputZones, tables }: TranslationRequest): Promise<Translation> {
-    // It could be the row type of another user's table, which an error would then name.
-    const foreign = parameters.find(oid => oid !== 0 && !this.#builtIns.types.has(oid))
-    if (foreign !== undefined) refuse(`a parameter of the type with OID ${foreign}`, 'send it as text')
-    const schema = await this.#schemas.of(tables)
+    const { ownTypes, ...schema } = await this.#schemas.of(tables)
+    // Any other could be a type or table of another user, which an error would then name.
+    const given = parameters.map(oid =>
+      oid === 0 || this.#builtIns.types.has(oid)
+        ? oid
+        : (ownTypes.fromClient(oid) ?? refuse(`a parameter of the type with OID ${oid}`, 'send it as text')),
+    )
     const declared = new Map(schema.oids.map((oid, at) => [oid, tables[at]!]))
     try {
       await runScript(
@@ -72,14 +77,27 @@ export class Analyzer implements AsyncDisposable {
         `BEGIN; ALTER SCHEMA ${schema.name} RENAME TO public;
         SET LOCAL TimeZone = ${literal(inputZones.literals)}; SET LOCAL debug_print_parse = on`,
       )
-      const { tree, description } = await this.#analyze(sql, parameters, 0)
+      const { tree, description: analyzed } = await this.#analyze(sql, given, 0).catch((error: unknown) => {
+        throw withAdvice(error, tables, ownTypes)
+      })
+      const description = {
+        parameters: analyzed.parameters.map(oid => ownTypes.toClient(oid)),
+        fields: analyzed.fields.map(field => ({ ...field, oid: ownTypes.toClient(field.oid) })),
+      }
       if (values === undefined) return { description }
       if (inputZones.values !== inputZones.literals)
         await runScript(this.#database, `SET LOCAL TimeZone = ${literal(inputZones.values)}`)
-      const constants = await this.#constants(description.parameters, values)
+      const constants = await this.#constants(analyzed.parameters, values, ownTypes)
+      const types = new Map([...this.#builtIns.types, ...ownTypes.names])
       return {
         description,
-        query: printStatement(readTree(tree), { ...this.#builtIns, tables: declared, parameters: constants }),
+        query: printStatement(readTree(tree), {
+          ...this.#builtIns,
+          types,
+          ownTypes,
+          tables: declared,
+          parameters: constants,
+        }),
       }
     } finally {
       // PGlite retains the messages of raw calls until the next ordinary one.
@@ -92,16 +110,23 @@ export class Analyzer implements AsyncDisposable {
   }
 
   /** Bind would plan the query, which evaluates constant calls. So the values are analyzed as literals. */
-  async #constants(oids: readonly number[], values: readonly BoundValue[]): Promise<Node[]> {
+  async #constants(
+    oids: readonly number[],
+    values: readonly BoundValue[],
+    ownTypes: OwnTypes,
+  ): Promise<Node[]> {
     if (values.length !== oids.length)
       throw failure(
         'protocolViolation',
         `Bind has ${values.length} parameters, but the statement needs ${oids.length}`,
       )
-    const items = oids.map(
-      (oid, at) =>
-        `${literal(textOf(oid, values[at]!))}::${identifier(this.#builtIns.types.get(oid) ?? 'record')}`,
-    )
+    const items = oids.map((oid, at) => {
+      const own = ownTypes.find(oid)
+      const type = own
+        ? `public.${identifier(own.type.name)}${own.isArray ? '[]' : ''}`
+        : identifier(this.#builtIns.types.get(oid) ?? 'record')
+      return `${literal(textOf(ownTypes.toClient(oid), values[at]!))}::${type}`
+    })
     if (items.some(item => item.includes('\0')))
       throw failure('invalidCharacter', 'invalid byte sequence for encoding "UTF8": 0x00')
     const constants: Node[] = []
@@ -133,7 +158,7 @@ async function namesByOid(database: PGlite, source: string): Promise<Map<number,
 
 function textOf(oid: number, { format, bytes }: BoundValue): string | null {
   if (bytes === null || format === 'text') return bytes && utf8(bytes)
-  const { name, isArray } = typeOfOid(oid) ?? refuse(`a binary parameter of the type with OID ${oid}`)
+  const { name, isArray } = wireTypeOfOid(oid) ?? refuse(`a binary parameter of the type with OID ${oid}`)
   if (!isArray) return textOfBinary(name, bytes)
   const items = binaryItems(new BodyReader(bytes)).map(item =>
     item ? `"${textOfBinary(name, item).replaceAll(/["\\]/g, '\\$&')}"` : 'NULL',

@@ -2,8 +2,10 @@ import { randomUUID } from 'node:crypto'
 import type { PGlite } from '@electric-sql/pglite'
 import { identifier, literal } from '../../sql/duckdb/sql-text.ts'
 import { runScript } from '../pglite/backend.ts'
+import { constraintSql, createTypeSql, Declarations, type PrimaryKey } from '../values/declarations.ts'
 import { declaredName } from '../values/types.ts'
 import type { DeclaredTable } from './printer/scope.ts'
+import { OwnTypes, type TypeOids } from './values/own-types.ts'
 
 /** The least recently used one makes room for another. */
 const SCHEMAS_MAX = 200
@@ -15,6 +17,8 @@ interface HiddenSchema {
   name: string
   /** Of its tables, in their order. */
   oids: number[]
+  /** Of its enums and stand-ins, in their order. */
+  typeOids: TypeOids[]
 }
 
 /**
@@ -32,11 +36,19 @@ export class HiddenSchemas {
   }
 
   /** Call it outside a transaction. @throws PostgresError for a table that PostgreSQL could not have */
-  async of(tables: readonly DeclaredTable[]): Promise<HiddenSchema> {
+  async of(tables: readonly DeclaredTable[]): Promise<HiddenSchema & { ownTypes: OwnTypes }> {
     if (++this.#uses % USES_PER_CLEANUP === 0)
       for (const sql of ['VACUUM', 'CHECKPOINT']) await runScript(this.#database, sql)
-    const key = tables.map(definitionOf).join(';')
-    const schema = this.#schemas.get(key) ?? (await this.#create(tables))
+    const declarations = new Declarations(tables)
+    const keys = tables.map(table => declarations.primaryKey(table))
+    const script = (name: string): string =>
+      [
+        `CREATE SCHEMA ${name}`,
+        ...declarations.types.map(type => createTypeSql(type, name)),
+        ...tables.map((table, at) => createSql(table, keys[at], declarations, name)),
+      ].join(';')
+    const key = script('public')
+    const schema = this.#schemas.get(key) ?? (await this.#create(script, tables, declarations))
     this.#schemas.delete(key)
     this.#schemas.set(key, schema)
     for (const [oldest, { name }] of this.#schemas) {
@@ -44,21 +56,41 @@ export class HiddenSchemas {
       await runScript(this.#database, `DROP SCHEMA ${name} CASCADE`)
       this.#schemas.delete(oldest)
     }
-    return schema
+    return { ...schema, ownTypes: new OwnTypes(declarations, schema.typeOids) }
   }
 
-  async #create(tables: readonly DeclaredTable[]): Promise<HiddenSchema> {
+  async #create(
+    script: (name: string) => string,
+    tables: readonly DeclaredTable[],
+    { types }: Declarations,
+  ): Promise<HiddenSchema> {
     const name = identifier(randomUUID())
-    const views = tables.map(table => `CREATE VIEW ${name}.${definitionOf(table)}`)
-    await runScript(this.#database, [`CREATE SCHEMA ${name}`, ...views].join(';'))
-    const oids = tables.map(table => `${literal(`${name}.${identifier(table.name)}`)}::regclass::oid`)
+    await runScript(this.#database, script(name))
+    const qualified = (object: { name: string }): string => literal(`${name}.${identifier(object.name)}`)
+    const oids = tables.map(table => `${qualified(table)}::regclass::oid`)
     const { rows } = await this.#database.query<number[]>(`SELECT ${oids.join()}`, [], { rowMode: 'array' })
-    return { name, oids: rows[0] ?? [] }
+    const { rows: typeOids } = await this.#database.query<TypeOids>(`
+      SELECT oid, typarray AS "arrayOid",
+        to_json(ARRAY(SELECT oid::int8 FROM pg_enum WHERE enumtypid = own ORDER BY enumsortorder)) AS "labelOids"
+      FROM unnest(ARRAY[${types.map(qualified).join()}]::regtype[]) WITH ORDINALITY given(own, at) JOIN pg_type ON oid = own
+      ORDER BY at`)
+    return { name, oids: rows[0] ?? [], typeOids }
   }
 }
 
-/** Unlike a table, a view needs no files and has no system columns. */
-function definitionOf({ name, columns }: DeclaredTable): string {
-  const items = columns.map(each => `NULL::${declaredName(each.type)} AS ${identifier(each.name)}`)
-  return `${identifier(name)} AS SELECT ${items.join()}`
+/** Unlike a table, a view needs no files and has no system columns. But it cannot have a key. */
+function createSql(
+  table: DeclaredTable,
+  key: PrimaryKey | undefined,
+  declarations: Declarations,
+  schema: string,
+): string {
+  const name = `${schema}.${identifier(table.name)}`
+  const columns = table.columns.map(({ source, ...column }) => ({
+    name: identifier(column.name),
+    type: source ? declarations.typeSql(source, schema) : declaredName(column.type),
+  }))
+  if (key === undefined)
+    return `CREATE VIEW ${name} AS SELECT ${columns.map(each => `NULL::${each.type} AS ${each.name}`).join()}`
+  return `CREATE TABLE ${name} (${columns.map(each => `${each.name} ${each.type}`).join()}, ${constraintSql(key)})`
 }

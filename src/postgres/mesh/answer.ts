@@ -1,6 +1,13 @@
 import { ignoring, inParallel } from '../../base/index.ts'
-import { fixVersions, requiredColumns, resultShape } from '../../sql/serving.ts'
+import {
+  fixVersions,
+  requiredColumns,
+  resolveTables,
+  resultShape,
+  type MirrorColumn,
+} from '../../sql/serving.ts'
 import type { QueryScope } from '../../queries/query-scope.ts'
+import type { Dialect } from '../config.ts'
 import { errorFields } from '../errors.ts'
 import {
   ANSWER,
@@ -24,7 +31,8 @@ export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncG
   try {
     if (question.kind === 'parse')
       yield jsonMessage(ANSWER.head, parseScript(question.text, question.dialect))
-    else if (question.kind === 'tables') yield jsonMessage(ANSWER.head, await catalogTables(scope))
+    else if (question.kind === 'tables')
+      yield jsonMessage(ANSWER.head, await catalogTables(question.dialect, scope))
     else {
       const { request } = question
       query =
@@ -55,17 +63,26 @@ async function* answerQuery(
 }
 
 /** One that is damaged is listed without columns, and does not hide the others. */
-async function catalogTables(scope: QueryScope): Promise<CatalogTable[]> {
+async function catalogTables(dialect: Dialect, scope: QueryScope): Promise<CatalogTable[]> {
   const { signal } = scope
   scope.forbidCaching()
   const mesh = await scope.attach()
+  const stored = await mesh.storedTables({ signal })
+  const names = stored.map(({ name }) => name)
+  const resolved =
+    dialect === 'postgres' ? await resolveTables(mesh, names, { meshOnly: true }, signal) : undefined
   const columnsOf = async (table: string, path: string | null): Promise<CatalogTable['columns']> => {
-    const { columns } = await resultShape(mesh.table(table, { meshOnly: true }), '', signal)
+    const columns: MirrorColumn[] =
+      resolved?.columns.get(table) ??
+      (await resultShape(mesh.table(table, { meshOnly: true }), '', signal)).columns
     const required = path === null ? [] : await requiredColumns(mesh, path, signal)
-    return columns.map(({ name, type }) => ({
+    return columns.map(({ name, type, source, keyPosition, isAltered }) => ({
       name,
       type: declaredName(type),
       isRequired: required.includes(name),
+      source,
+      keyPosition,
+      isAltered,
     }))
   }
   const ignoreDamage = ignoring(
@@ -77,13 +94,8 @@ async function catalogTables(scope: QueryScope): Promise<CatalogTable[]> {
     'ACCESS_DENIED',
   )
   const tables: CatalogTable[] = []
-  await inParallel(
-    await mesh.storedTables({ signal }),
-    LOOKUPS_AT_ONCE,
-    signal,
-    async ({ name, type, path }) => {
-      tables.push({ name, type, columns: (await columnsOf(name, path).catch(ignoreDamage)) ?? [] })
-    },
-  )
+  await inParallel(stored, LOOKUPS_AT_ONCE, signal, async ({ name, type, path }) => {
+    tables.push({ name, type, columns: (await columnsOf(name, path).catch(ignoreDamage)) ?? [] })
+  })
   return tables
 }

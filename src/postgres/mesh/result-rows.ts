@@ -3,7 +3,7 @@ import { formatAt, type Description, type Field, type QueryRequest } from '../re
 import { binaryEncoder } from '../values/binary.ts'
 import { copyData } from '../values/copy-rows.ts'
 import { DataRowWriter, type OutputColumn } from '../values/data-rows.ts'
-import { typeOfOid } from '../values/types.ts'
+import { wireTypeOfOid } from '../values/types.ts'
 
 /** PostgreSQL's text of each value, as CSV. */
 type Csv = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
@@ -30,9 +30,12 @@ export async function* resultRows(
 }
 
 function encoderOf({ name, oid }: Field): OutputColumn['encode'] {
-  const type = typeOfOid(oid)
+  const type = wireTypeOfOid(oid)
   if (type === undefined)
-    throw failure('notSupported', `the type of column "${name}" (OID ${oid}) is only sent in the text format`)
+    throw failure(
+      'notSupported',
+      `the type of column "${name}" (OID ${oid}) is only sent in the text format: cast it to text`,
+    )
   return binaryEncoder(type)
 }
 

@@ -53,7 +53,7 @@ export class Backends {
   /** @param signal Covers only the start. Disposing of the result cancels the query. */
   async start(request: QueryRequest, signal: AbortSignal): Promise<AnswerStream> {
     if (request.query.route === 'mesh') return await this.#askMesh({ kind: 'query', request }, signal)
-    const tables = await this.#tables(signal)
+    const tables = await this.#tables(request.query.dialect, signal)
     return this.streamOf(await this.#parts.catalogs.ask(this.#reader, { request, tables }, signal))
   }
 
@@ -66,9 +66,13 @@ export class Backends {
     return new AnswerStream(new Spool(pieces(), this.#parts.spoolSpace))
   }
 
-  async #tables(signal: AbortSignal): Promise<CatalogTable[]> {
+  /** @param dialect The same in all calls. */
+  async #tables(dialect: Dialect, signal: AbortSignal): Promise<CatalogTable[]> {
     if (this.#listed !== undefined && performance.now() < this.#listed.untilMs) return this.#listed.tables
-    const tables = await onlyHead<CatalogTable[]>(await this.#askMesh({ kind: 'tables' }, signal), signal)
+    const tables = await onlyHead<CatalogTable[]>(
+      await this.#askMesh({ kind: 'tables', dialect }, signal),
+      signal,
+    )
     this.#listed = { tables, untilMs: performance.now() + POSTGRES.tableListMs }
     return tables
   }

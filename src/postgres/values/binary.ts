@@ -71,13 +71,13 @@ const CODECS: Record<ScalarName, Codec> = {
 }
 
 /** Undefined if the binary format is the text itself. */
-export function binaryEncoder({ name, isArray }: PostgresType): Codec['encode'] | undefined {
+export function binaryEncoder({ name, isArray, itemOid }: PostgresType): Codec['encode'] | undefined {
   const { encode } = CODECS[name]
   if (!isArray) return encode === TEXT.encode ? undefined : encode
   return text =>
     arrayBytes(
       arrayItems(text).map(item => (item === null ? null : encode(item))),
-      SCALARS[name].oid,
+      itemOid ?? SCALARS[name].oid,
     )
 }
 

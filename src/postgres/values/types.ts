@@ -25,11 +25,16 @@ export const SCALARS = {
   jsonb: { oid: 3802, arrayOid: 3807, sql: 'JSON' },
 } as const
 
+/** The OIDs of the enums and other own types of mirrors. Those of their arrays are odd. */
+export const OWN_OIDS = { first: 2 ** 30, count: 2 ** 30 } as const
+
 export type ScalarName = keyof typeof SCALARS
 
 export interface PostgresType {
   name: ScalarName
   isArray: boolean
+  /** Of the type or its items, if it only has the formats of `name`. */
+  itemOid?: number
 }
 
 export function oidOf({ name, isArray }: PostgresType): number {
@@ -40,6 +45,12 @@ export function typeOfOid(oid: number): PostgresType | undefined {
   const names = Object.keys(SCALARS).filter((name): name is ScalarName => name in SCALARS)
   const name = names.find(each => SCALARS[each].oid === oid || SCALARS[each].arrayOid === oid)
   return name && { name, isArray: SCALARS[name].arrayOid === oid }
+}
+
+/** Like `typeOfOid`, but includes the own types of mirrors, which travel as text does. */
+export function wireTypeOfOid(oid: number): PostgresType | undefined {
+  const isOwn = oid >= OWN_OIDS.first && oid < OWN_OIDS.first + OWN_OIDS.count
+  return isOwn ? { name: 'text', isArray: oid % 2 === 1, itemOid: oid - (oid % 2) } : typeOfOid(oid)
 }
 
 /** PostgreSQL's arrays are rectangular, so lists of lists are JSON, like structs and maps. */

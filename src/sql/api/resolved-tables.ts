@@ -1,9 +1,9 @@
 import { inParallel } from '../../base/index.ts'
 import { environmentOf } from '../../rdd/dataset/context.ts'
-import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { Database } from '../duckdb/database.ts'
 import { withZones } from '../duckdb/instants.ts'
 import type { QueryOptions } from '../statements/select/sql-options.ts'
+import type { MirrorColumn } from './mirror-columns.ts'
 import type { SqlContext } from './sql-context.ts'
 import { queryOf, Table } from './table.ts'
 
@@ -12,7 +12,7 @@ const LOOKUPS_AT_ONCE = 8
 /** Stored tables and views that are looked up before their query is known. */
 export interface ResolvedTables {
   /** By name, as a query sees them. A name that does not exist, or that a reader may not use, is missing. */
-  columns: Map<string, TypedColumn[]>
+  columns: Map<string, MirrorColumn[]>
   /** By name, for those that cannot be read. */
   errors: Map<string, unknown>
   /** A query that reads exactly the versions with these columns. @param shown Its text in the lists of jobs. */
@@ -27,17 +27,19 @@ export async function resolveTables(
   signal: AbortSignal,
 ): Promise<ResolvedTables> {
   const { SqlQuery } = await import('./query-engine.ts')
+  const { MirrorColumns } = await import('./mirror-columns.ts')
   const { spec } = await queryOf(context.sql('', options), { signal })
   const { tables, isZoned, workers, store } = spec
   const environment = environmentOf(context)
-  const columns = new Map<string, TypedColumn[]>()
+  const columns = new Map<string, MirrorColumn[]>()
   const errors = new Map<string, unknown>()
   await using database = await Database.open({ signal })
   const lookup = { resolver: environment.files, warn: environment.onWarning, database, signal, isZoned }
+  const described = new MirrorColumns(lookup, { runsJobs: false, options: { signal } })
   await inParallel(names, LOOKUPS_AT_ONCE, signal, async name => {
     try {
       const source = await tables.findAhead(name, lookup)
-      const own = await source?.columns({ runsJobs: false, options: { signal } })
+      const own = source && (await described.of(source))
       if (own !== undefined) columns.set(name, isZoned ? withZones(own) : own)
     } catch (error) {
       signal.throwIfAborted()

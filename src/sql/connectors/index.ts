@@ -5,6 +5,8 @@
  * Read first: `source-snapshot.ts`, `extract.ts`, `save.ts`, `mirror.ts`.
  */
 export { mirrorPostgres } from './mirror.ts'
+export { storedPosition } from './mirror-position.ts'
+export { defaultType } from './postgres-types.ts'
 export { ReadSource } from './read-source.ts'
 export { PostgresSave, type SavedRows } from './save.ts'
 export { selectionOf } from './selection.ts'

@@ -1,4 +1,5 @@
 import type { TypedColumn } from '../../rows/types/data-type.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { Relation } from '../planner/steps/relation.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
@@ -34,6 +35,8 @@ export interface TableSource {
   skipping?: (filter: ZoneFilter, action: ActionContext) => Promise<Relation>
   /** It is at most one small file, of which a LIMIT would save nothing. */
   isTiny?: boolean
+  /** The version of a Delta table whose rows these are. */
+  snapshot?: Snapshot
 }
 
 /** Reading fewer bytes than this costs less than choosing among their row groups. */

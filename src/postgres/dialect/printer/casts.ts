@@ -4,7 +4,8 @@ import { isOf } from '../rules/rule.ts'
 import { call } from '../rules/rules.ts'
 import type { NodeOf } from '../tree/nodes.ts'
 import { arrayOf } from '../values/common-shape.ts'
-import { isArray, nullOf, Value } from '../values/value.ts'
+import { enumOfText, refuseOpaque } from '../values/source-types.ts'
+import { isArray, isOpaque, nullOf, Value } from '../values/value.ts'
 import { mapItems } from '../values/variables.ts'
 import { print, typeName, type Scope } from './scope.ts'
 
@@ -14,18 +15,38 @@ function isString(type: string): boolean {
   return type === 'bpchar' || isOf('text', { type })
 }
 
+/** PostgreSQL's `CoercionForm` of a cast that the query has written. */
+const EXPLICIT_CAST = 1
+
+/** A stand-in is a domain over text, so PostgreSQL would apply the operators of text to it. */
+export function relabel({ arg, resulttype, relabelformat }: NodeOf<'RELABELTYPE'>, scope: Scope): Value {
+  const value = print(arg, scope)
+  const type = typeName(resulttype, scope)
+  if (!isOpaque(value) || value.type === type) return relabeled(value, type)
+  const isAllowed = isString(type) ? relabelformat === EXPLICIT_CAST : type === 'inet'
+  return isAllowed ? new Value(value.sql, type) : refuseOpaque('this use of the type', value.type)
+}
+
 /** Between types that PostgreSQL stores alike. */
-export function relabeled(value: Value, type: string): Value {
+function relabeled(value: Value, type: string): Value {
   if (value.type !== type && !(isString(value.type) && isString(type)))
     refuse(`a cast from ${value.type} to ${type}`)
   return new Value(value.sql, { ...value.shape, type }, value.facts)
 }
 
 /** Writes the value as text, and reads that as the type. */
-export function castThroughText(value: Value, type: string): Value {
+export function castThroughText({ arg, resulttype }: NodeOf<'COERCEVIAIO'>, scope: Scope): Value {
+  const value = print(arg, scope)
+  const type = typeName(resulttype, scope)
   if (value.facts.isNull) return nullOf(type)
   const text = isString(value.type) ? relabeled(value, 'text') : exactText({ call }, value)
+  if (type === 'anyenum') return enumOfText(scope.statement.ownTypes.find(resulttype)!.type, text)
   return isString(type) ? relabeled(text, type) : call(`::${type}`, [text], type)
+}
+
+/** The only domains are stand-ins, which cannot read a text. */
+export function castToDomain({ resulttype }: NodeOf<'COERCETODOMAIN'>, scope: Scope): never {
+  return refuseOpaque('a cast to the type', typeName(resulttype, scope))
 }
 
 export function castArray({ arg, elemexpr, resulttype }: NodeOf<'ARRAYCOERCEEXPR'>, scope: Scope): Value {
@@ -38,5 +59,6 @@ export function castArray({ arg, elemexpr, resulttype }: NodeOf<'ARRAYCOERCEEXPR
 export function implicitCast(value: Value, type: string): Value {
   if (value.type === type) return value
   if (isArray(value)) return mapItems(value, item => implicitCast(item, type.slice(1)))
+  if (isOpaque(value)) refuseOpaque('this use of the type', value.type)
   return isOf('text', value) ? relabeled(value, type) : call(type, [value], type)
 }

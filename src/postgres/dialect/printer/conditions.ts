@@ -2,7 +2,9 @@ import { comparedOperands } from '../rules/comparisons.ts'
 import { isOf } from '../rules/rule.ts'
 import { call } from '../rules/rules.ts'
 import type { NodeOf } from '../tree/nodes.ts'
-import { fieldsOf, Value } from '../values/value.ts'
+import { checked, refuseWhen } from '../values/checks.ts'
+import { shownType } from '../values/source-types.ts'
+import { fieldsOf, STAND_IN_PREFIX, Value } from '../values/value.ts'
 import { mapItems, reusing, withVariables } from '../values/variables.ts'
 import { print, type Scope } from './scope.ts'
 
@@ -17,8 +19,27 @@ export function nullTest({ arg, argisrow, nulltesttype }: NodeOf<'NULLTEST'>, sc
   const value = print(arg, scope)
   const tested = argisrow ? fieldsOf(value) : [value]
   return tested
-    .map(each => `${each.facts.uncast ?? each} IS ${nulltesttype === 0 ? '' : 'NOT '}NULL`)
+    .map(
+      each =>
+        `${argisrow ? (each.facts.uncast ?? each) : nullTested(each)} IS ${nulltesttype === 0 ? '' : 'NOT '}NULL`,
+    )
     .join(' AND ')
+}
+
+/** A stand-in may be a composite, whose fields PostgreSQL would test. */
+function nullTested(value: Value): string {
+  if (!value.type.startsWith(STAND_IN_PREFIX))
+    return value.facts.spelling?.column ?? value.facts.uncast ?? value.sql
+  return reusing([value], text =>
+    checked(
+      text,
+      refuseWhen(
+        String.raw`regexp_full_match(${text}, '(?s)\((.*,)?(,.*)?\)')`,
+        `a test for NULL of a value of the type ${shownType(value.type)} that has an empty field`,
+        'cast the column to text',
+      ),
+    ),
+  )
 }
 
 export function isDistinct(pair: readonly Value[]): string {

@@ -2,10 +2,10 @@ import { identifier } from '../../../sql/duckdb/sql-text.ts'
 import { refuse } from '../refusal.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { unified } from '../values/common-shape.ts'
-import { columnValue } from '../values/table-columns.ts'
 import { columnName, fieldsOf, itemShape, Value, type Shape } from '../values/value.ts'
 import { functionCall } from './calls.ts'
 import { MARKER } from './columns.ts'
+import { declaredValue } from './mirror-columns.ts'
 import { nested, newAlias, outerScope, print, type Range, type Relation, type Scope } from './scope.ts'
 import { selectList } from './set-operations.ts'
 import { printFilter } from './subqueries.ts'
@@ -42,7 +42,9 @@ export function fromItem(node: Node, scope: Scope): () => string {
 function table({ relid, eref }: Entry, alias: string, { statement }: Scope): Relation {
   const { name, columns } =
     statement.tables.get(relid!) ?? refuse(`the catalog's table ${eref.aliasname!} in this query`)
-  const values = columns.map(column => columnValue(`${alias}.${identifier(column.name)}`, column.type))
+  const values = columns.map(column =>
+    declaredValue(`${alias}.${identifier(column.name)}`, column, statement.ownTypes),
+  )
   return { sql: identifier(name), columns: values, order: [] }
 }
 

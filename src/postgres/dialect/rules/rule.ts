@@ -1,4 +1,4 @@
-import { isArray, type Operand, type Value } from '../values/value.ts'
+import { isArray, isOpaque, type Operand, type Value } from '../values/value.ts'
 
 /** The entries of the table of functions, operators and casts. */
 
@@ -8,7 +8,7 @@ const NUMBERS = [...INTEGERS, ...FLOATS, 'numeric']
 const TEXTS = ['text', 'varchar', 'name', 'unknown']
 const STAMPS = ['timestamp', 'timestamptz']
 
-/** A signature has these names, those of `pg_type`, `array` or `any`. A final `...` stands for further arguments. */
+/** A signature has these names, those of `pg_type`, `array`, `opaque` or `any`. A final `...` stands for further arguments. */
 export const FAMILIES: Readonly<Record<string, readonly string[]>> = {
   int: INTEGERS,
   float: FLOATS,
@@ -16,11 +16,15 @@ export const FAMILIES: Readonly<Record<string, readonly string[]>> = {
   text: TEXTS,
   stamp: STAMPS,
   /** DuckDB compares them as PostgreSQL does. */
-  sortable: [...NUMBERS, ...TEXTS, ...STAMPS, 'date', 'time', 'interval', 'bool', 'uuid', 'bytea'],
+  sortable: [...NUMBERS, ...TEXTS, ...STAMPS, 'date', 'time', 'interval', 'bool', 'uuid', 'bytea', 'anyenum'],
 }
 
 /** Prints a call of an aggregate or window function, with the query's DISTINCT, ORDER BY, FILTER and OVER. */
-export type Aggregator = (callee: string, ...args: Operand[]) => string
+export interface Aggregator {
+  (callee: string, ...args: Operand[]): string
+  /** It prints DISTINCT before the arguments. */
+  isDistinct?: boolean
+}
 
 export interface Call {
   name: string
@@ -80,5 +84,6 @@ export function renamed(callee: string): Print {
 
 export function isOf(family: string, value: { type: string }): boolean {
   if (family === 'array') return isArray(value)
+  if (family === 'opaque') return isOpaque(value)
   return family === 'any' || (FAMILIES[family] ?? [family]).includes(value.type)
 }

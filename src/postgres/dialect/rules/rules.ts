@@ -1,10 +1,12 @@
 import { refuse } from '../refusal.ts'
-import { cast, Value, type Operand } from '../values/value.ts'
+import { opaqueRemedy, shownType } from '../values/source-types.ts'
+import { cast, isArray, isOpaque, itemShape, Value, type Operand } from '../values/value.ts'
 import { isCopyable, withVariables } from '../values/variables.ts'
 import { AGGREGATES, WINDOWS } from './aggregates.ts'
 import { ARRAYS } from './arrays/arrays.ts'
 import { COMPARISONS } from './comparisons.ts'
 import { JSON_RULES } from './json/json.ts'
+import { MIRRORS } from './mirrors.ts'
 import { NUMBER_CASTS } from './number-casts.ts'
 import { NUMBERS } from './numbers.ts'
 import { isOf, type Aggregator, type Rule } from './rule.ts'
@@ -21,6 +23,7 @@ export const RULES: Readonly<Record<string, readonly Rule[]>> = {
   Comparisons: COMPARISONS,
   Aggregates: AGGREGATES,
   Windows: WINDOWS,
+  'Types of mirrors': MIRRORS,
 }
 
 const BY_NAME = Map.groupBy(
@@ -53,11 +56,11 @@ function ruleFor(name: string, args: readonly Value[]): Rule {
   const types = args.map(({ type }) => shownType(type)).join(', ')
   if (name === 'output') refuse(`the text of the type ${types}`)
   if (name.startsWith('::')) refuse(`a cast from text to ${shownType(name.slice(2))}`)
-  return refuse(/^\w/.test(name) ? `the function ${name}(${types})` : `the operator ${name} (${types})`)
-}
-
-function shownType(type: string): string {
-  return type.replace(/^_(.*)/, '$1[]')
+  const opaque = args.find(({ shape }) => isOpaque(isArray(shape) ? itemShape(shape) : shape))
+  return refuse(
+    /^\w/.test(name) ? `the function ${name}(${types})` : `the operator ${name} (${types})`,
+    opaque && opaqueRemedy(opaque.type),
+  )
 }
 
 function fits(signature: readonly string[], args: readonly Value[]): boolean {

@@ -135,8 +135,12 @@ export const NODES = {
   NAMEDARGEXPR: { read: { arg: 'node', argnumber: 'number' }, ignored: 'name' },
   SQLVALUEFUNCTION: { read: { op: 'number', type: 'number', typmod: 'number' }, ignored: '' },
   RELABELTYPE: {
+    read: { arg: 'node', resulttype: 'number', relabelformat: 'number' },
+    ignored: 'resulttypmod resultcollid',
+  },
+  COERCETODOMAIN: {
     read: { arg: 'node', resulttype: 'number' },
-    ignored: 'resulttypmod resultcollid relabelformat',
+    ignored: 'resulttypmod resultcollid coercionformat',
   },
   COERCEVIAIO: { read: { arg: 'node', resulttype: 'number' }, ignored: 'resultcollid coerceformat' },
   ARRAYCOERCEEXPR: {

@@ -4,12 +4,16 @@ import { refuse } from '../refusal.ts'
 import { arrayOf } from './common-shape.ts'
 import { jsonbText } from './jsonb-constants.ts'
 import { numericConstant, refuseLongNumeric } from './numerics.ts'
-import { cast, isArray, nullOf, Value } from './value.ts'
+import type { OwnTypes } from './own-types.ts'
+import { refuseOpaque } from './source-types.ts'
+import { cast, isArray, isOpaque, nullOf, Value } from './value.ts'
 
 /** Decodes the constants of a tree, which have PostgreSQL's layout in memory. */
 
 /** A value of variable size begins with four times its size. */
 const HEADER_BYTES = 4
+/** An enum's value is the OID of its label. */
+const OID_BYTES = 4
 
 interface Layout {
   /** Undefined if it varies. */
@@ -45,9 +49,10 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
 }
 
 /** @param bytes Undefined for NULL. */
-export function decodeConstant(type: string, bytes: Buffer | undefined): Value {
+export function decodeConstant(type: string, bytes: Buffer | undefined, ownTypes: OwnTypes): Value {
   if (bytes === undefined) return nullOf(type)
-  if (isArray({ type })) return arrayOf(arrayItems(type.slice(1), bytes), type)
+  if (isArray({ type })) return arrayOf(arrayItems(type.slice(1), bytes, ownTypes), type)
+  if (type === 'anyenum') return ownTypes.label(bytes.readUInt32LE())
   return constantValue(type, layoutOf(type).decode(bytes))
 }
 
@@ -61,6 +66,7 @@ export function constantValue(type: string, constant: string): Value {
 }
 
 function layoutOf(type: string): Layout {
+  if (isOpaque({ type })) refuseOpaque('a constant of the type', type)
   return LAYOUTS[type] ?? refuse(`the type ${type}`)
 }
 
@@ -99,18 +105,18 @@ function numericText(bytes: Buffer): string {
 /** The offsets within an array of one dimension. Without NULLs, the items take the place of the bitmap. */
 const ARRAY = { dimensions: 4, itemsOffset: 8, length: 16, lowerBound: 20, bitmap: 24 } as const
 
-function arrayItems(type: string, bytes: Buffer): Value[] {
+function arrayItems(type: string, bytes: Buffer, ownTypes: OwnTypes): Value[] {
   const dimensions = bytes.readInt32LE(ARRAY.dimensions)
   if (dimensions === 0) return []
   if (dimensions > 1) refuse('an array of arrays')
   if (bytes.readInt32LE(ARRAY.lowerBound) !== 1) refuse('an array whose first index is not 1')
   const itemsOffset = bytes.readInt32LE(ARRAY.itemsOffset)
-  const fixedSize = layoutOf(type).size
+  const fixedSize = type === 'anyenum' ? OID_BYTES : layoutOf(type).size
   let offset = itemsOffset || ARRAY.bitmap
   return Array.from({ length: bytes.readInt32LE(ARRAY.length) }, (_, at) => {
     if (itemsOffset !== 0 && (bytes[ARRAY.bitmap + (at >> 3)]! & (1 << (at & 7))) === 0) return nullOf(type)
     const size = fixedSize ?? bytes.readUInt32LE(offset) >>> 2
-    const item = decodeConstant(type, bytes.subarray(offset, offset + size))
+    const item = decodeConstant(type, bytes.subarray(offset, offset + size), ownTypes)
     offset += fixedSize ?? 4 * Math.ceil(size / 4)
     return item
   })

@@ -1,9 +1,13 @@
 import type { DataType } from '../../../rows/types/data-type.ts'
 import type { Fraction } from '../../../sql/serving.ts'
+import { OPAQUE_TYPES } from '../../values/opaque-types.ts'
 import { refuse } from '../refusal.ts'
 
 /** The scale of a numeric that has no fixed one, such as a quotient. It is a DOUBLE that is rounded to 15 digits. */
 export const FLOATING = Infinity
+
+/** Precedes the name of a type that is neither built in nor an enum, such as `citext`. */
+export const STAND_IN_PREFIX = 'public.'
 
 /** PostgreSQL's type of an expression, and how DuckDB holds it. For an array, all but `type` describe its items. */
 export interface Shape {
@@ -50,6 +54,8 @@ export interface Facts {
   digits?: string
   /** The valid text from which a `jsonb` is normalized. */
   rawJson?: string
+  /** The column of a mirror that this is, if equal values have one text there. `of` gives that text for a constant. */
+  spelling?: { column: string; of: (constant: string) => string; keepsOrder: boolean }
   /** The column of a table that this is, if its type has more digits than calculations can hold. */
   stored?: { column: string; type: DataType }
 }
@@ -99,6 +105,7 @@ const DUCKDB_TYPES: Readonly<Record<string, string>> = {
   bpchar: 'VARCHAR',
   name: 'VARCHAR',
   unknown: 'VARCHAR',
+  anyenum: 'VARCHAR',
   json: 'VARCHAR',
   jsonb: 'VARCHAR',
   bytea: 'BLOB',
@@ -116,6 +123,11 @@ function shapeOf(given: Shape | string): Shape {
 
 export function isArray({ type }: Pick<Shape, 'type'>): boolean {
   return type.startsWith('_')
+}
+
+/** A mirror's type whose operators are missing. It is held as PostgreSQL's text. */
+export function isOpaque({ type }: Pick<Shape, 'type'>): boolean {
+  return OPAQUE_TYPES.has(type) || type.startsWith(STAND_IN_PREFIX)
 }
 
 export function itemShape(array: Shape): Shape {
@@ -138,6 +150,7 @@ function duckdbType(shape: Shape): string {
     return `STRUCT(${fields.map((field, at) => `${columnName(at)} ${duckdbType(field.shape)}`).join()})`
   if (shape.isLong) return 'BIGNUM'
   if (type === 'numeric') return scale === FLOATING ? 'DOUBLE' : `DECIMAL(38, ${scale})`
+  if (isOpaque(shape)) return 'VARCHAR'
   return DUCKDB_TYPES[type] ?? refuse(`the type ${type}`)
 }
 

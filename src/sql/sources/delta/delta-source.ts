@@ -70,7 +70,7 @@ export async function deltaSource(
     isZoned = false,
     warn,
   }: { database: Database; isZoned?: boolean; warn: (text: string) => void },
-): Promise<Required<Pick<TableSource, 'columns' | 'relation' | 'skipping' | 'isTiny'>>> {
+): Promise<Required<Pick<TableSource, 'columns' | 'relation' | 'skipping' | 'isTiny' | 'snapshot'>>> {
   const snapshot = isZoned ? withZonedInstants(given.snapshot) : given.snapshot
   const { path, fields } = snapshot
   const odd = options.keys().find(name => !OPTIONS.includes(name))
@@ -105,6 +105,7 @@ export async function deltaSource(
       const files = (await filter.needed(fileZones(snapshot))).map(({ dataFile }) => dataFile)
       return await filter.narrowed(await relationOf(table, files, { signal }))
     },
+    snapshot: given.snapshot,
     isTiny:
       snapshot.files.size <= 1 && snapshot.files.values().every(({ size }) => size < SKIPPING_BYTES_MIN),
   }

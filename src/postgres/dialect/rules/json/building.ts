@@ -3,12 +3,14 @@ import { failure } from '../../../errors.ts'
 import { checked, failWhen, unlessNull } from '../../values/checks.ts'
 import { constantValue } from '../../values/constants.ts'
 import { enclosed, joined, letting, transformed } from '../../values/lists.ts'
+import { refuseOpaque } from '../../values/source-types.ts'
 import {
   cast,
   fieldsOf,
   isArray,
   itemShape,
   recordOf,
+  STAND_IN_PREFIX,
   Value,
   type Operand,
   type Shape,
@@ -73,6 +75,9 @@ function scalarJson({ call, type }: Call, value: Value): Operand {
   const constant = constantText(value)
   if (constant !== undefined) return literal(JSON.stringify(constant))
   if (value.type === 'bool') return cast(value, 'text')
+  // A composite or an `hstore` would become an object.
+  if (value.type.startsWith(STAND_IN_PREFIX) && value.type !== `${STAND_IN_PREFIX}citext`)
+    refuseOpaque('JSON of the type', value.type)
   const text = call('output', [value], 'text')
   if (isOf('float', value))
     return letting(

@@ -1,8 +1,8 @@
 import { refuse } from '../../refusal.ts'
 import { checked, failWhen, refuseWhen, unlessNull } from '../../values/checks.ts'
 import { constantValue } from '../../values/constants.ts'
-import { cast, constantOf, Value, type Operand } from '../../values/value.ts'
-import { lambda } from '../../values/variables.ts'
+import { cast, constantOf, structOf, Value, type Operand } from '../../values/value.ts'
+import { lambda, reusing } from '../../values/variables.ts'
 import { exactText } from '../number-casts.ts'
 import { isOf, type Call } from '../rule.ts'
 import { namedClass } from './character-sets.ts'
@@ -24,6 +24,12 @@ function known(number: Value): number {
 
 export function unpadded(a: Value): Operand {
   return a.type === 'bpchar' ? `rtrim(${a}, ' ')` : a
+}
+
+/** `min` and `max` ignore the padding, but return it. */
+export function paddedExtreme({ name, apply }: Call, a: Value): Value {
+  const keyed = reusing([a], x => unlessNull([x], structOf([unpadded(x), x])))
+  return new Value(`struct_extract(${apply(name, keyed)}, 'c2')`, a.shape)
 }
 
 export function converted({ type }: Call, a: Value): Operand {

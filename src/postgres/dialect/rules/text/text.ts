@@ -1,7 +1,8 @@
+import { storedOperands } from '../../values/source-types.ts'
 import { cast, Value } from '../../values/value.ts'
 import { COMPARISON_OPERATORS } from '../comparisons.ts'
 import { exactText } from '../number-casts.ts'
-import { directRule, infix, renamed, rule, type Rule } from '../rule.ts'
+import { aggregateRule, directRule, infix, renamed, rule, type Rule } from '../rule.ts'
 import { byteaOfText, decoded, encoded, inUtf8, uuidOfText } from './encodings.ts'
 import { formatted, quoted } from './format.ts'
 import { like, similarToRegex, withBackslashes } from './like.ts'
@@ -16,6 +17,7 @@ import {
   inCase,
   overlaid,
   padded,
+  paddedExtreme,
   repeated,
   reversed,
   splitPart,
@@ -32,8 +34,9 @@ export const TEXT: readonly Rule[] = [
   rule(
     COMPARISON_OPERATORS.join(' '),
     'bpchar bpchar',
-    ({ name }, a, b) => `(${unpadded(a)} ${name} ${unpadded(b)})`,
+    ({ name }, a, b) => `(${(storedOperands(name, [a, b]) ?? [a, b].map(unpadded)).join(` ${name} `)})`,
   ),
+  aggregateRule('min max', 'bpchar', paddedExtreme),
 
   // Strings
   directRule(

@@ -1,12 +1,19 @@
+import { unified } from '../../values/common-shape.ts'
 import { cast, Value } from '../../values/value.ts'
 import { reusing } from '../../values/variables.ts'
 import { instantOf } from './zones.ts'
 
 /** Where DuckDB would compare times differently. */
 
-/** DuckDB compares intervals part by part, so `1 day -20 hours` would be more than `5 hours`. */
+/** DuckDB compares intervals part by part, so `1 day -20 hours` would be more than `5 hours`. It also counts padding. */
 export function orderingOf(value: Value): Value {
+  if (value.type === 'bpchar') return new Value(`rtrim(${value}, ' ')`, 'text')
   return value.type === 'interval' ? new Value(`epoch_us(${value})`, 'int8') : value
+}
+
+/** Whether its `orderingOf` is another value. */
+export function hasOwnOrdering({ type }: Value): boolean {
+  return type === 'interval' || type === 'bpchar'
 }
 
 /** DuckDB's optimizer moves casts and `date_trunc` to the constant side of a comparison, and mishandles NULL and infinity there. */
@@ -33,10 +40,12 @@ function amongDates(instant: Value): Value {
   return new Value(`(${day} + to_seconds(${side}))`, 'timestamp')
 }
 
-export function extremeInterval(callee: 'greatest' | 'least', intervals: readonly Value[]): Value {
-  const sql = reusing(intervals, (...all) => {
-    const lengths = all.map(orderingOf).join(', ')
-    return `list_extract([${all.join(', ')}], list_position([${lengths}], ${callee}(${lengths})))`
+/** For values that have their own ordering. */
+export function extremeOf(callee: 'greatest' | 'least', given: readonly Value[]): Value {
+  const values = unified(given)
+  const sql = reusing(values, (...all) => {
+    const keys = all.map(orderingOf).join(', ')
+    return `list_extract([${all.join(', ')}], list_position([${keys}], ${callee}(${keys})))`
   })
-  return new Value(sql, 'interval')
+  return new Value(sql, values[0]!.shape)
 }
