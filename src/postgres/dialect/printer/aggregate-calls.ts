@@ -2,6 +2,7 @@ import { refuse } from '../refusal.ts'
 import { checkKey } from '../rules/comparisons.ts'
 import type { Aggregator } from '../rules/rule.ts'
 import { call } from '../rules/rules.ts'
+import { hasOwnOrdering } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { fixed } from '../values/numerics.ts'
 import { Value } from '../values/value.ts'
@@ -34,8 +35,8 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
   const isDistinct = node.aggdistinct.length > 0
   if (isDistinct) for (const { shape } of args) checkKey(shape, 'grouping')
   const name = scope.statement.functions.get(node.aggfnoid)!
-  if (isDistinct && name !== 'count' && args[0]!.type === 'interval')
-    refuse(`${name}(DISTINCT interval)`, 'remove the duplicates in a subquery')
+  if (isDistinct && name !== 'count' && hasOwnOrdering(args[0]!))
+    refuse(`${name}(DISTINCT ${args[0]!.type})`, 'remove the duplicates in a subquery')
   const order = (): string => {
     // PostgreSQL sorts for DISTINCT, and queries rely on that.
     const keys = node.aggorder.length > 0 ? node.aggorder : node.aggdistinct.slice(0, 1)

@@ -1,13 +1,13 @@
 import { refuse } from '../refusal.ts'
 import { checkKey } from '../rules/comparisons.ts'
-import { extremeInterval } from '../rules/times/comparable.ts'
+import { extremeOf, hasOwnOrdering } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { arrayOf, unified } from '../values/common-shape.ts'
 import { decodeConstant } from '../values/constants.ts'
 import { cast, fieldsOf, itemShape, recordOf, Value } from '../values/value.ts'
 import { aggregateCall, windowCall } from './aggregate-calls.ts'
 import { functionCall, jsonConstructor, keywordCall, operatorCall, subscript } from './calls.ts'
-import { castArray, castThroughText, relabeled } from './casts.ts'
+import { castArray, castThroughText, castToDomain, relabel } from './casts.ts'
 import { columnReference } from './columns.ts'
 import { arrayComparison, isDistinct, nullIf, nullTest, rowComparison } from './conditions.ts'
 import { groupKey } from './keys.ts'
@@ -38,7 +38,7 @@ function expression(node: Node, scope: Scope): Value {
     case 'VAR':
       return columnReference(node, scope)
     case 'CONST':
-      return decodeConstant(typeName(node.consttype, scope), node.constvalue)
+      return decodeConstant(typeName(node.consttype, scope), node.constvalue, scope.statement.ownTypes)
     case 'PARAM':
       if (node.paramkind === CLIENT_PARAMETER)
         return print(scope.statement.parameters[node.paramid - 1]!, scope)
@@ -59,9 +59,11 @@ function expression(node: Node, scope: Scope): Value {
       return print(node.formatted_expr, scope)
 
     case 'RELABELTYPE':
-      return relabeled(print(node.arg, scope), typeName(node.resulttype, scope))
+      return relabel(node, scope)
     case 'COERCEVIAIO':
-      return castThroughText(print(node.arg, scope), typeName(node.resulttype, scope))
+      return castThroughText(node, scope)
+    case 'COERCETODOMAIN':
+      return castToDomain(node, scope)
     case 'ARRAYCOERCEEXPR':
       return castArray(node, scope)
     case 'COLLATEEXPR':
@@ -125,7 +127,7 @@ function condition(sql: string): Value {
 }
 
 function oneOf(callee: 'coalesce' | 'greatest' | 'least', values: readonly Value[]): Value {
-  if (callee !== 'coalesce' && values[0]!.type === 'interval') return extremeInterval(callee, values)
+  if (callee !== 'coalesce' && hasOwnOrdering(values[0]!)) return extremeOf(callee, values)
   const args = unified(values)
   return new Value(`${callee}(${args.join(', ')})`, args[0]!.shape)
 }

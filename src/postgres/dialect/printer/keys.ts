@@ -1,6 +1,6 @@
 import { getOrInsert } from '../../../base/index.ts'
 import { checkKey } from '../rules/comparisons.ts'
-import { orderingOf } from '../rules/times/comparable.ts'
+import { hasOwnOrdering, orderingOf } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { cast, Value } from '../values/value.ts'
 import { clause, print, type Scope, type SortKey } from './scope.ts'
@@ -16,7 +16,7 @@ export function targetIndex(reference: number, targets: Targets): number {
 
 export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
   checkKey(value.shape, use)
-  if (use === 'sorting' && value.type === 'interval') return orderingOf(value).sql
+  if (use === 'sorting' && hasOwnOrdering(value)) return orderingOf(value).sql
   // A bare number would be a position.
   return value.isConstant ? cast(value, value.shape) : value.sql
 }

@@ -2,9 +2,11 @@ import { failure } from '../../errors.ts'
 import { postgresText } from '../../values/text-sql.ts'
 import { refuse } from '../refusal.ts'
 import { call } from '../rules/rules.ts'
+import { hasOwnOrdering } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { asStored } from '../values/table-columns.ts'
 import { columnName, Value } from '../values/value.ts'
+import { dependentColumns } from './dependent-columns.ts'
 import { printValue } from './expressions.ts'
 import { fromItem } from './from-items.ts'
 import { directionOf, groupKey, inheritedOrder, keySql, orderBy, targetIndex, targetValue } from './keys.ts'
@@ -120,8 +122,8 @@ function ownOrder({ sortClause, targetList }: Query, targets: readonly Value[]):
   return sortClause.map(key => {
     const at = targetIndex(key.tleSortGroupRef, targetList)
     const sql = keySql(targets[at]!, 'sorting')
-    const { type, facts } = targets[at]!
-    const isComputed = targetList[at]!.resjunk || (type === 'interval' && !facts.isVolatile)
+    const target = targets[at]!
+    const isComputed = targetList[at]!.resjunk || (hasOwnOrdering(target) && !target.facts.isVolatile)
     return { sql: isComputed ? sql : columnName(at), direction: directionOf(key) }
   })
 }
@@ -147,13 +149,11 @@ function printSelect(scope: Scope, use: QueryUse): Relation {
   const order = use === 'table' ? keys.map(exposed) : keys
   const groups =
     query.groupingSets.length > 0 ? query.groupingSets : query.groupClause.map(key => key.tleSortGroupRef)
+  const having = query.havingQual && printFilter(query.havingQual, scope)
   const rest =
     clause('WHERE', [quals && printFilter(quals, scope)]) +
-    clause(
-      'GROUP BY',
-      groups.map(each => groupingItem(each, scope)),
-    ) +
-    clause('HAVING', [query.havingQual && printFilter(query.havingQual, scope)])
+    clause('GROUP BY', [...groups.map(each => groupingItem(each, scope)), ...dependentColumns(scope)]) +
+    clause('HAVING', [having])
   const sql = `SELECT ${distinct(query, targets)}${selectList(items)}${clause(
     'FROM',
     from.map(finish => finish()),

@@ -1,12 +1,13 @@
-import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import type { MirrorColumn } from '../../../sql/serving.ts'
 import { refuse } from '../refusal.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
+import type { OwnTypes } from '../values/own-types.ts'
 import type { Value } from '../values/value.ts'
 
 /** A stored table or view. */
 export interface DeclaredTable {
   name: string
-  columns: readonly TypedColumn[]
+  columns: readonly MirrorColumn[]
 }
 
 /** PostgreSQL's own objects, by OID. */
@@ -21,6 +22,8 @@ export interface BuiltIns {
 /** What all levels of a statement share. */
 export interface Statement extends BuiltIns {
   tables: ReadonlyMap<number, DeclaredTable>
+  /** `types` has their names too. */
+  ownTypes: OwnTypes
   /** The constants for $1, $2 and so on. */
   parameters: readonly Node[]
   aliasCount: number
@@ -102,7 +105,7 @@ export function newAlias({ statement }: Scope): string {
   return `__r${++statement.aliasCount}`
 }
 
-/** The only types that are not built in are the rows of tables. */
+/** The only types without a name are the rows of tables. */
 export function typeName(oid: number, { statement }: Scope): string {
   return statement.types.get(oid) ?? 'record'
 }

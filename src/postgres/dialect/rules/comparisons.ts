@@ -1,6 +1,7 @@
 import { refuse } from '../refusal.ts'
 import { unified } from '../values/common-shape.ts'
-import { isArray, itemShape, type Shape, type Value } from '../values/value.ts'
+import { refuseOpaque, storedOperands } from '../values/source-types.ts'
+import { isArray, isOpaque, itemShape, type Shape, type Value } from '../values/value.ts'
 import { directRule, isOf, rule, type Rule } from './rule.ts'
 import { comparableTimes } from './times/comparable.ts'
 
@@ -19,6 +20,8 @@ export const COMPARISONS: readonly Rule[] = [
 
 /** The SQL of sortable values, for comparing the first with the others. */
 export function comparedOperands(operator: string, values: readonly Value[]): string[] {
+  const stored = storedOperands(operator, values)
+  if (stored !== undefined) return stored
   const isEquality = operator === '=' || operator === '<>'
   const isTestForZero = values.length === 2 && values.some(({ facts }) => Number(facts.constant) === 0)
   if (isEquality && !isTestForZero && values.some(({ shape }) => shape.hasRoundingError))
@@ -36,8 +39,13 @@ function fitsNanoseconds({ type, facts: { constant } }: Value): boolean {
 }
 
 /** Refuses a key that DuckDB would sort or group differently. */
-export function checkKey(shape: Shape, use: 'sorting' | 'grouping' | 'comparing'): void {
-  if (isArray(shape)) checkKey(itemShape(shape), use)
-  else if (shape.fields) for (const field of shape.fields) checkKey(field.shape, use)
-  else if (!isOf('sortable', shape)) refuse(`${use} by the type ${shape.type}`, 'cast it to text')
+export function checkKey(shape: Shape, use: 'sorting' | 'grouping' | 'comparing', isPart = false): void {
+  // Only a whole key is sorted without its padding.
+  const isPaddedKey =
+    shape.type === 'bpchar' && (use === 'grouping' ? shape.width !== undefined : use === 'sorting' && !isPart)
+  if (isArray(shape)) checkKey(itemShape(shape), use, true)
+  else if (shape.fields) for (const field of shape.fields) checkKey(field.shape, use, true)
+  else if (isOpaque(shape)) refuseOpaque(`${use} by the type`, shape.type)
+  else if (!isOf('sortable', shape) && !isPaddedKey)
+    refuse(`${use} by the type ${shape.type}`, 'cast it to text')
 }

@@ -20,6 +20,7 @@ export function commonShape(values: readonly Value[]): Shape {
     isLong: scale !== FLOATING && shapes.some(each => each.isLong),
     isPadded: shapes.some(each => each.isPadded),
     hasVaryingScale: shapes.some(each => each.hasVaryingScale === true || each.scale !== first.scale),
+    width: shapes.every(({ width }) => width === first.width) ? first.width : undefined,
     hasRoundingError: shapes.some(each => each.hasRoundingError),
   }
 }
