@@ -3,6 +3,8 @@ export interface MirroredType {
   sql: string
   /** No two are equal, so that grouping has one answer. */
   values: string[]
+  /** PostgreSQL has no operators for a domain over an enum. */
+  isEnum?: boolean
   /** Other spellings, for literals. */
   literals?: string[]
   /** Expressions of this type. `#same` stands for another one, and `#literal` for an untyped literal. */
@@ -37,6 +39,7 @@ const DOCUMENTS = [
 ]
 const OF_DOCUMENTS = `#same ->> 'plan'; #same -> 0; #same #>> '{tags,1}'; (#same ->> 'n')::numeric(5,2)`
 const ENUM = {
+  isEnum: true,
   derived: `#same::text || '|'; length(#same::text); #same::varchar`,
   conditions: `#same::text < 'a'`,
 }

@@ -1,4 +1,4 @@
-import type { Client } from 'pg'
+import { types, type Client } from 'pg'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { literal } from '../../../../src/sql/duckdb/sql-text.ts'
 import { testsPostgres, usePostgres } from '../../../support/postgres-server.ts'
@@ -15,7 +15,6 @@ import { Dice } from '../../../support/sql/dice.ts'
 const QUERY_COUNT = runs(14, 140)
 /** The share of a type's queries that may be refused. */
 const REFUSED_MAX = 0.15
-const NUMERIC_OID = 1700
 const FIRST_USER_OID = 16_384
 
 /** Each level of `compares` adds to those before it. `$t` is the table. */
@@ -24,7 +23,8 @@ const GRAMMAR = {
     same: 'a; b; a; b; list[1]; coalesce(#same, #same); case when #bool then #same else #same end; coalesce(#same, #literal)',
     any: `#same; #same::text; to_json(#same); json_build_object('k', #same); list; cardinality(list)`,
     bool: 'id < 9; part = 1; #same is null; not #bool; #bool or #bool',
-    total: 'count(#same); array_agg(#same order by id); json_agg(#same order by id)',
+    // A mirror has no domains, so an array of the domain `b` would have another type.
+    total: 'count(#same); array_agg(coalesce(#same, a) order by id); json_agg(#same order by id)',
     query: `select * from $t where #bool order by id; select id, #any, #any from $t where #bool order by id;
       select part, #total, #total from $t group by part order by part;
       select id, a, #any, count(*) from $t, generate_series(1, 2) group by id order by id;
@@ -59,11 +59,15 @@ function formsOf(type: MirroredType, symbol: string): string[] {
   )
 }
 
-function expand(template: string, type: MirroredType, dice: Dice, depth: number): string {
+/** @param values Gets the values of the parameters. */
+function expand(template: string, type: MirroredType, dice: Dice, depth: number, values: string[]): string {
   return template.replaceAll(/#(\w+)/g, (_, symbol: string) => {
-    if (symbol === 'literal') return literal(dice.one(...type.values, ...(type.literals ?? [])))
+    if (symbol === 'literal') {
+      const value = dice.one(...type.values, ...(type.literals ?? []))
+      return dice.chance(0.3) ? `$${values.push(value)}` : literal(value)
+    }
     const forms = formsOf(type, symbol).filter(each => depth > 0 || !/#\w/.test(each))
-    return `(${expand(dice.one(...forms), type, dice, depth - 1)})`
+    return `(${expand(dice.one(...forms), type, dice, depth - 1, values)})`
   })
 }
 
@@ -77,20 +81,43 @@ function rowsOf({ sql, values }: MirroredType, dice: Dice, first: number, count:
   ).join()
 }
 
-async function outcomeOf(client: Client, text: string) {
+async function outcomeOf(client: Client, text: string, values: string[]) {
   try {
     const { fields, rows } = await client.query<(string | null)[]>({
       text,
+      values,
       rowMode: 'array',
       types: { getTypeParser: () => String },
     })
     // The two servers number their enums differently.
-    const types = fields.map(({ dataTypeID }) => (dataTypeID < FIRST_USER_OID ? dataTypeID : 'user-defined'))
-    return { names: fields.map(({ name }) => name), types, rows }
+    const oids = fields.map(({ dataTypeID }) => (dataTypeID < FIRST_USER_OID ? dataTypeID : 'user-defined'))
+    return { names: fields.map(({ name }) => name), oids, rows }
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error
     return { sqlstate: error.code, message: error.message }
   }
+}
+
+type Outcome = Awaited<ReturnType<typeof outcomeOf>>
+
+/** The dialect gives a numeric 15 digits if it is a quotient, and the column's final zeros beside a literal, also in JSON. */
+function withDigitsOf(expected: Outcome, actual: Outcome, { sql }: MirroredType): Outcome {
+  if (actual.rows === undefined) return actual
+  const withoutZeros = (text: string | null) => text?.replaceAll(/\.0+\b|(?<=\.\d*[1-9])0+\b/g, '')
+  const rows = actual.rows.map((cells, row) =>
+    cells.map((cell, column) => {
+      const wanted = expected.rows?.[row]?.[column] ?? null
+      const oid = actual.oids[column]
+      const isSame =
+        oid === types.builtins.NUMERIC
+          ? isClose(cell, wanted)
+          : oid !== types.builtins.TEXT &&
+            sql.startsWith('numeric(') &&
+            withoutZeros(cell) === withoutZeros(wanted)
+      return isSame ? wanted : cell
+    }),
+  )
+  return { ...actual, rows }
 }
 
 describe.runIf(testsPostgres)('a mirror with sourceTypes', () => {
@@ -105,9 +132,10 @@ describe.runIf(testsPostgres)('a mirror with sourceTypes', () => {
       const { url, client: source } = postgres()
       const dice = new Dice(type.seed)
       const table = `mirrored_${type.seed}`
+      const domain = `domain_${type.seed}`
       const mirror = () => server.peer.mesh.mirrorPostgres(url, table, { into: table, sourceTypes: true })
-      await source.query(`create domain domain_${type.seed} as ${type.sql};
-        create table ${table} (id int primary key, part int, a ${type.sql}, b domain_${type.seed}, list ${type.sql}[]);
+      await source.query(`create domain ${domain} as ${type.sql};
+        create table ${table} (id int primary key, part int, a ${type.sql}, b ${type.isEnum ? type.sql : domain}, list ${type.sql}[]);
         insert into ${table} values ${rowsOf(type, dice, 1, 16)}`)
       await mirror()
       await source.query(
@@ -119,21 +147,20 @@ describe.runIf(testsPostgres)('a mirror with sourceTypes', () => {
       const queries = formsOf(type, 'query')
       const refusals: string[] = []
       for (let at = 0; at < QUERY_COUNT; at++) {
-        const sql = expand(queries[at % queries.length]!, type, dice, 2).replaceAll('$t', table)
-        const [expected, actual] = [await outcomeOf(source, sql), await outcomeOf(dashboard, sql)]
-        expect(expected, sql).toHaveProperty('rows')
+        const values: string[] = []
+        const text = expand(queries[at % queries.length]!, type, dice, 2, values).replaceAll('$t', table)
+        const sql = `${text} ${JSON.stringify(values)}`
+        const [expected, actual] = [
+          await outcomeOf(source, text, values),
+          await outcomeOf(dashboard, text, values),
+        ]
+        expect(expected.message, sql).toBeUndefined()
         if (actual.sqlstate === '0A000') {
           expect(actual.message, sql).toMatch(/\S.* not supported/)
           refusals.push(`${actual.message}: ${sql}`)
           continue
         }
-        // A numeric may have other trailing zeros.
-        for (const [row, cells] of actual.rows?.entries() ?? [])
-          for (const [column, cell] of cells.entries()) {
-            const wanted = expected.rows?.[row]?.[column] ?? null
-            if (actual.types?.[column] === NUMERIC_OID && isClose(cell, wanted)) cells[column] = wanted
-          }
-        expect.soft(actual, sql).toEqual(expected)
+        expect.soft(withDigitsOf(expected, actual, type), sql).toEqual(expected)
       }
       expect(refusals.length / QUERY_COUNT, refusals.join('\n')).toBeLessThanOrEqual(REFUSED_MAX)
     },
