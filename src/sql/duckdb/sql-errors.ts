@@ -7,6 +7,13 @@ const FAILED_CAST = new RegExp(`^Could not convert string '${FAILURE_MARK}([^]*)
 /** Shoal has no such setting. */
 const SETTING_ADVICE = /\s*Use "SET scalar_subquery_error_on_multiple_rows.*/
 
+/** DuckDB's advice does not say which operands to cast, and a cast to DOUBLE would change digits. */
+const DECIMAL_OVERFLOW =
+  /^(Overflow in (?:multiplication|addition|subtract\w*) of DECIMAL\(38\) \(.*?\)|Needed scale \d+ .*? DECIMAL type).*/
+const DECIMAL_ADVICE =
+  'A DECIMAL has 38 digits, and a product has the decimals of all its factors together. Cast each operand to the ' +
+  'decimals that its values have, as in price::DECIMAL(38, 2) * items::DECIMAL(38, 0). Such a cast rounds any further decimals'
+
 /** How DuckDB's parser of JSON refuses an escape such as \ud83d that lacks its other half. */
 export const LONE_SURROGATE = /Malformed JSON.*(?:low|high) surrogate in string/
 
@@ -34,6 +41,7 @@ export class DuckError extends Error {
       .replace(/\n+LINE \d+: .*\n *\^\s*$/, '')
       .replace(FAILED_CAST, '$1')
       .replace(SETTING_ADVICE, '')
+      .replace(DECIMAL_OVERFLOW, `$1. ${DECIMAL_ADVICE}`)
       .trim()
   }
 }
