@@ -100,6 +100,16 @@ export const FAULTS = {
     remedy: 'rewrite',
     tokens: [['*'], ['- 1'], COMPARISON],
   },
+  // Two constant bounds on a list or struct become a BETWEEN, which fails for these types.
+  nestedBounds: {
+    optimizer: 'filter_pushdown',
+    remedy: 'rewrite',
+    tokens: [
+      ['<', '>', 'between'],
+      ['> [', '> {', '= [', '= {', 'between [', 'between {'],
+      ['< [', '< {', '= [', '= {', 'and [', 'and {'],
+    ],
+  },
   // A window without keys or order is streamed. There first_value ignores its frame (duckdb/duckdb#24458), and calls with
   // IGNORE NULLS take the rows that another has chosen.
   streamedWindow: {

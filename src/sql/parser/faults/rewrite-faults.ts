@@ -1,17 +1,29 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { FaultWith } from '../../duckdb/version/faults.ts'
 import type { Binder } from '../binder.ts'
-import { argumentsOf, calledName, constant, constantValue, nullLiteral, operation } from '../nodes.ts'
+import {
+  argumentsOf,
+  calledName,
+  constant,
+  constantValue,
+  nullLiteral,
+  operation,
+  parameterOf,
+} from '../nodes.ts'
 import { ownExpressions, queriesIn, replaceNode, type Expression, type Query } from '../tree.ts'
-import { QueryBlock, termsOf } from './query-block.ts'
+import { isConstant, QueryBlock, termsOf } from './query-block.ts'
+
+type ParameterValues = ReadonlyMap<string, unknown>
 
 interface Rewrite {
   /** The nodes at or below an expression that must be replaced. */
-  find(expression: Expression, block: QueryBlock): Expression[]
+  find(expression: Expression, block: QueryBlock, parameters: ParameterValues): Expression[]
   replace(found: Expression): Expression
 }
 
 const WHOLE_DAYS = /^(?:day|week|month|quarter|year)s?$/
+const NESTED_CONSTRUCTORS = ['list_value', 'list_pack', 'array_value', 'row', 'struct_pack', 'map']
+const NESTED_TYPES = ['LIST', 'ARRAY', 'STRUCT', 'MAP']
 
 const REWRITES: Record<FaultWith<'rewrite'>, Rewrite> = {
   /**
@@ -73,6 +85,22 @@ const REWRITES: Record<FaultWith<'rewrite'>, Rewrite> = {
   },
 
   /**
+   *   tags >= [1, 5] AND tags < [2]
+   *   coalesce(tags >= [1, 5], NULL) AND coalesce(tags < [2], NULL)
+   */
+  nestedBounds: {
+    find(expression, _, parameters) {
+      const isNested = (bound: Expression): boolean =>
+        isNestedConstant(bound) || Array.isArray(parameters.get(parameterOf(bound)))
+      if (expression.class === 'BETWEEN')
+        return [expression.lower, expression.upper].some(isNested) ? [expression] : []
+      const isBound = expression.class === 'COMPARISON' && /LESSTHAN|GREATERTHAN/.test(expression.type)
+      return isBound && [expression.left, expression.right].some(isNested) ? [expression] : []
+    },
+    replace: opaque,
+  },
+
+  /**
    * DuckDB does not stream the second forms, and keeps the order of their rows.
    *
    *   first_value(x) OVER (ROWS 1 PRECEDING)
@@ -95,6 +123,7 @@ const REWRITES: Record<FaultWith<'rewrite'>, Rewrite> = {
 /**
  * Gives the expressions that DuckDB would optimize wrongly an equivalent form. Mutates the tree, and keeps its column names.
  * @param faults By default, all that have a rewrite.
+ * @param parameters The values of the query's parameters, where they are known.
  * @returns whether the tree has changed
  * @throws NotDistributable
  */
@@ -102,13 +131,14 @@ export async function rewriteFaults(
   tree: Query,
   binder: Binder,
   faults?: readonly FaultWith<'rewrite'>[],
+  parameters: ParameterValues = new Map(),
 ): Promise<boolean> {
   const rewrites = faults?.map(name => REWRITES[name]) ?? Object.values(REWRITES)
   let hasChanged = false
   for (const query of queriesIn(tree)) {
     let block = new QueryBlock(query)
     for (const rewrite of rewrites) {
-      const found = new Set(block.expressions.flatMap(each => rewrite.find(each, block)))
+      const found = new Set(block.expressions.flatMap(each => rewrite.find(each, block, parameters)))
       if (found.size === 0) continue
       await pinNames(query, found, binder)
       for (const node of found)
@@ -132,6 +162,14 @@ async function pinNames(query: Query, changing: ReadonlySet<Expression>, binder:
 /** The same value, in a form that DuckDB's rules do not look into. */
 function opaque(expression: Expression): Expression {
   return operation('OPERATOR_COALESCE', [expression, nullLiteral()])
+}
+
+function isNestedConstant(value: Expression): boolean {
+  const isNested =
+    value.class === 'CAST'
+      ? NESTED_TYPES.includes(value.cast_type.id)
+      : value.type === 'ARRAY_CONSTRUCTOR' || NESTED_CONSTRUCTORS.includes(calledName(value))
+  return isNested && isConstant(value)
 }
 
 function isStreamedWrongly(window: Expression): boolean {

@@ -57,7 +57,7 @@ export const AFTER_BINDING: readonly BindingPass[] = [
   ({ tree, tables, dates, clocks, spec, binder }) =>
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
   // It hides the operands of comparisons, also from the other passes.
-  async ({ tree, binder }) => void (await rewriteFaults(tree, binder)),
+  async ({ tree, binder, spec }) => void (await rewriteFaults(tree, binder, undefined, spec.parameters)),
   ({ tree }) => fenceGrowingConditions(tree),
 ]
 

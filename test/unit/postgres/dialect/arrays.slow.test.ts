@@ -37,6 +37,10 @@ test.for([
   `select array_to_string(array(select id from posts q where q.id < p.id order by 1), '-') from posts p order by id`,
   `select tags, array_agg(id) over (order by id rows between 1 preceding and 1 preceding) from posts order by tags desc`,
   `select q from posts p left join posts q on q.id = p.id + 1 order by p.id`,
+  `select id from posts where tags >= '{a}' and tags < '{c}' order by id`,
+  `select id from posts where array[id, 1] between '{1,5}' and array[2] || 7 order by id`,
+  `select id from (select * from posts where tags > string_to_array('a', ',')) p where tags <= '{z}' order by id`,
+  `select id from posts where (id, tags) > (1, '{a}') and (id, tags) < (3, '{}') order by id`,
   `select array['NaN'::float8, 0] @> array['NaN', '-0']::float8[]`,
 ])('%s', async sql => {
   const expected = await twins.expected(sql)

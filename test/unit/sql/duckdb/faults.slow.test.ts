@@ -70,6 +70,14 @@ const CASES: Record<FaultName, [string, ...string[]]> = {
     `select id from t where try_cast(id * 1000 as smallint) - 1 <> 5`,
   ],
   comparedNegation: [`select id from t where id * -1 > -2147483648`],
+  nestedBounds: [
+    `select id from t where l >= [3, 5] and l < [9]`,
+    `select id from t where l between array[3] and array[9]`,
+    `select id from t where l > '[3]'::bigint[] and '[9]'::bigint[] > l`,
+    `select id from t where (k, ts) > (2, 50) and (k, ts) <= (4, 20)`,
+    `select id from (select id, {k: k, n: n} as s from t where s > {k: 2, n: 1}) where s < {k: 5, n: 0}`,
+    `select k from t group by k having min(l) > [2] and min(l) < [6]`,
+  ],
   streamedWindow: [
     `select id, first_value(id) over (rows between current row and unbounded following) from t`,
     `select id, first(id) over (rows between unbounded preceding and 1 preceding) as f from t`,
@@ -142,6 +150,21 @@ test.for([
   using avoid = vi.spyOn(Database.prototype, 'avoid')
   await mesh.sql(sql).collect()
   expect(avoid.mock.calls).toEqual([[[]]])
+})
+
+test('nested bounds can be parameters', async () => {
+  const sql = 'select id from t where l >= $low and l < $high order by id'
+  expect(await mesh.sql(sql, { values: { low: [3, 5], high: [6] } }).collect()).toEqual([
+    { id: 4 },
+    { id: 5 },
+  ])
+})
+
+test('for nested bounds that a query computes, the error has a remedy that works', async () => {
+  const query = (low: string) =>
+    mesh.sql(`select id from t where ${low} and l < range(6, 7) order by id`).collect()
+  await expect(query('l >= range(4, 5)')).rejects.toThrow('as in coalesce(x >= low, NULL) AND x < high')
+  expect(await query('coalesce(l >= range(4, 5), NULL)')).toEqual([{ id: 4 }, { id: 5 }])
 })
 
 describe('a task', () => {

@@ -44,11 +44,7 @@ export const ARRAYS: readonly Rule[] = [
   rule('array_ndims', 'array', (_, a) => `CASE WHEN len(${a}) > 0 THEN 1 END`),
 
   // Comparisons and searches
-  rule(
-    COMPARISON_OPERATORS.join(' '),
-    'array array',
-    comparing(({ name }, a, b) => `(${a} ${name} ${b})`),
-  ),
+  rule(COMPARISON_OPERATORS.join(' '), 'array array', comparing(compared)),
   rule(
     '@>',
     'array array',
@@ -116,6 +112,11 @@ function comparing(print: Print): Print {
     }
     return print(call, ...withOneScale(args))
   }
+}
+
+/** DuckDB would merge two bounds into a BETWEEN, which it lacks for lists. It does not look into `coalesce`. */
+function compared({ name }: Call, a: Value, b: Value): string {
+  return name === '=' || name === '<>' ? `(${a} ${name} ${b})` : `coalesce(${a} ${name} ${b}, NULL)`
 }
 
 /** No array contains NULL. */
