@@ -1,7 +1,7 @@
 import { refuse } from '../refusal.ts'
 import type { NodeOf } from '../tree/nodes.ts'
 import { recordOf, Value } from '../values/value.ts'
-import { groupedValue } from './keys.ts'
+import { keyReference } from './keys.ts'
 import { outerScope, print, type Scope } from './scope.ts'
 
 /** A column that is NULL only in the rows that an outer join adds. */
@@ -15,7 +15,7 @@ export function columnReference(node: NodeOf<'VAR'>, inner: Scope): Value {
   const range = scope.ranges.get(varno)
   scope.references.count++
   if (varattno < 0) refuse('a system column such as ctid')
-  if (groupexprs.length > 0) return groupedValue(groupexprs, varattno - 1, scope)
+  if (groupexprs.length > 0) return keyReference(groupexprs, varattno - 1, scope)
   if (varattno > 0) return range?.columns[varattno - 1] ?? print(joinaliasvars[varattno - 1]!, scope)
   if (range === undefined) refuse('the whole row of a join')
   const row = recordOf(eref.colnames, range.columns)

@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from 'node:util'
 import { getOrInsert } from '../../../base/index.ts'
+import { refuse } from '../refusal.ts'
 import { checkKey } from '../rules/comparisons.ts'
 import { hasOwnOrdering, orderingOf } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
@@ -25,16 +27,43 @@ export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
  * A key of GROUP BY, without the facts that refer to the ungrouped columns in it.
  * @param keys All of the query, in the order of its `groupClause`.
  */
-export function groupedValue(keys: readonly Node[], index: number, scope: Scope): Value {
+function groupedValue(keys: readonly Node[], index: number, scope: Scope): Value {
   return getOrInsert(scope.groupKeys, keys[index]!, () => {
     const value = print(keys[index]!, scope)
     let sql = keySql(value, 'grouping')
     // A grouping set can have one of two equal keys, but DuckDB tells keys apart only by their text.
-    const earlier = scope.query.groupingSets.length > 0 ? keys.slice(0, index) : []
-    const taken = new Set(earlier.map((_, at) => groupedValue(keys, at, scope).sql))
+    const earlier = keysApartFrom(index, scope).filter(at => at < index)
+    const taken = new Set(earlier.map(at => groupedValue(keys, at, scope).sql))
     while (taken.has(sql)) sql = `coalesce(${sql}, NULL)`
     return new Value(sql, value.shape)
   })
+}
+
+/** A key of GROUP BY within another expression. Which of two equal keys that means depends on PostgreSQL's plan. */
+export function keyReference(keys: readonly Node[], index: number, scope: Scope): Value {
+  if (keysApartFrom(index, scope).some(at => isDeepStrictEqual(keys[at], keys[index])))
+    refuse(
+      'computing with an expression that is two keys of different grouping sets',
+      'give it two names in a subquery, and group by those',
+    )
+  return groupedValue(keys, index, scope)
+}
+
+/** The indexes of the keys that some grouping set may have without this key, or lack although it has this key. */
+function keysApartFrom(index: number, { query: { groupingSets, groupClause } }: Scope): number[] {
+  const referencesOf = ({ content }: NodeOf<'GROUPINGSET'>): number[] =>
+    content.filter(each => typeof each === 'number')
+  const listsIn = (item: Node | number): number[][] =>
+    typeof item !== 'number' && item.node === 'GROUPINGSET'
+      ? [referencesOf(item), ...item.content.flatMap(listsIn)]
+      : []
+  // The keys outside ROLLUP, CUBE and GROUPING SETS are in all sets.
+  const lists = [
+    groupingSets.flatMap(referencesOf),
+    ...groupingSets.flatMap(({ content }) => content.flatMap(listsIn)),
+  ]
+  const has = (list: number[], at: number): boolean => list.includes(groupClause[at]!.tleSortGroupRef)
+  return [...groupClause.keys()].filter(at => lists.some(list => has(list, at) !== has(list, index)))
 }
 
 /** In the tree, each of several equal keys of GROUP BY refers to the first. Only its entry says which one it is. */

@@ -2,6 +2,7 @@ import { beforeAll, expect, test, vi } from 'vitest'
 import { readTree } from '../../../../src/postgres/dialect/tree/read-tree.ts'
 import { ZoneFilter } from '../../../../src/sql/planner/skipping/zone-filter.ts'
 import { comparable, useShop } from '../../../support/postgres/dialect/shop.ts'
+import type { Outcome } from '../../../support/postgres/dialect/twins.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 
 const { twins, mesh, run } = useShop()
@@ -161,19 +162,30 @@ test('a negative OFFSET has its own code', async () => {
 })
 
 test.for([
-  'select customer as a, customer as b, count(*) from orders group by a, rollup(b) order by 1, 2, 3',
-  'select customer as a, customer as b, customer as c from orders group by cube(c, a, b) order by 1, 2, 3',
-  'select qty + 1 as a, qty + 1 as b from orders group by grouping sets ((a), (b)) order by b desc, a',
-  'select customer as a, customer as b, customer + 1, grouping(customer) from orders group by rollup(b), a order by 1, 2, 3, 4',
-  'select customer, +customer, grouping(customer, +customer) from orders group by cube(1, 2) order by 1, 2, 3',
-  'select status, status::varchar from orders group by status, rollup(status::varchar) order by 1, 2',
-  'select 1 as a, 1 as b, count(*) from orders group by a, rollup(b) order by 2',
-  'select distinct on (b) customer as a, customer as b from orders group by a, rollup(b) order by b, a',
-  'select customer as a, customer as b, count(*) over (partition by customer) from orders group by a, rollup(b) order by 1, 2',
+  'select customer as a, customer as b, count(*) from orders group by a, rollup(b)',
+  'select customer as a, customer as b, customer as c from orders group by cube(c, a, b)',
+  'select qty + 1 as a, qty + 1 as b from orders group by grouping sets ((a), (b))',
+  'select customer as a, customer as b, grouping(customer) from orders group by rollup(b), a',
+  'select customer as a, customer as b, customer + 1 from orders group by rollup((a, b)), rollup(status)',
+  'select a, b, a + 1 from (select customer as a, customer as b from orders) o group by rollup(b), a',
+  'select customer, +customer, grouping(customer, +customer) from orders group by cube(1, 2)',
+  'select status, status::varchar from orders group by status, rollup(status::varchar)',
+  'select 1 as a, 1 as b, count(*) from orders group by a, rollup(b)',
+  'select customer as a, customer as b, count(*) over (partition by customer) from orders group by a, rollup(b)',
 ])('grouping sets tell equal keys apart in %s', async sql => {
   const expected = await twins.expected(sql)
   expect(expected).toBeInstanceOf(Array)
-  for (const tuning of [{}, WAYS['by key']]) expect(await run(sql, tuning)).toEqual(expected)
+  const sorted = (outcome: Outcome) => [comparable(outcome)].flat().toSorted()
+  for (const tuning of [{}, WAYS['by key']]) expect(sorted(await run(sql, tuning))).toEqual(sorted(expected))
+})
+
+test('an expression that could mean either of two equal keys is refused', async () => {
+  expect(
+    await run('select customer as a, customer as b, customer + 1 from orders group by rollup(b), a'),
+  ).toEqual({
+    sqlstate: '0A000',
+    message: expect.stringContaining('give it two names in a subquery'),
+  })
 })
 
 test('a product of narrow decimals that exceeds 18 digits asks for a cast', async () => {
