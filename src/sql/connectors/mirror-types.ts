@@ -69,9 +69,13 @@ async function uniqueKey({ connection, columns, selection }: SourceSnapshot): Pr
   return keys.every(isExact) ? keys : []
 }
 
-/** Changes if a column gets another type or collation in the source, but not with the labels of an enum. */
+/** Changes if a column gets another type or collation in the source, but not if an enum is altered. */
 export function columnsHash({ types, collated }: SourceDeclarations): string {
-  return hash('sha256', JSON.stringify([types.columns.map(({ name, sql }) => [name, sql]), collated]))
+  const columns = types.columns.map(column => [
+    column.name,
+    column.enum ? ['enum', column.isArray] : column.sql,
+  ])
+  return hash('sha256', JSON.stringify([columns, collated]))
 }
 
 /** A row of NULLs has the collations of the columns, also for a view or a query. */
@@ -87,13 +91,15 @@ async function collationsOf(
   })
   // Servers before version 12 lack `collisdeterministic`.
   const sql = `
-    SELECT probe.*, NOT EXISTS (
-      SELECT FROM pg_collation c WHERE to_json(c) ->> 'collisdeterministic' = 'false' AND probe.name =
-        CASE WHEN pg_collation_is_visible(c.oid) THEN '' ELSE collnamespace::regnamespace || '.' END || quote_ident(collname)
+    WITH probes AS (
+      SELECT probe.* FROM (SELECT) one
+        LEFT JOIN (SELECT ${texts.map(({ name }) => identifier(name)).join(', ')} FROM ${selection.from} LIMIT 0) source ON true,
+        LATERAL (VALUES ${probes.join(', ')}) probe(at, name, "isBytewise")
+    )
+    SELECT *, name NOT IN (
+      SELECT CASE WHEN pg_collation_is_visible(oid) THEN '' ELSE collnamespace::regnamespace || '.' END || quote_ident(collname)
+      FROM pg_collation c WHERE to_json(c) ->> 'collisdeterministic' = 'false'
     ) AS "isExact"
-    FROM (SELECT) one
-      LEFT JOIN (SELECT ${texts.map(({ name }) => identifier(name)).join(', ')} FROM ${selection.from} LIMIT 0) source ON true,
-      LATERAL (VALUES ${probes.join(', ')}) probe(at, name, "isBytewise")
-    ORDER BY at`
+    FROM probes ORDER BY at`
   return await connection.rows(collation, sql)
 }

@@ -112,7 +112,7 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
     await run(`create schema if not exists hidden;
       create collation hidden."No case" (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
       create collation nocase from hidden."No case"; create domain login as varchar(9) collate nocase;
-      alter table orders add mail text collate hidden."No case", add logins login[]`)
+      alter table orders add c text collate hidden."No case", add logins login[]`)
     for (const source of ['orders', { query: 'table orders' }]) {
       await mirror(mesh, { sourceTypes: true }, source)
       expect((await recordOf(mesh))!.columns.slice(3)).toMatchObject([

@@ -45,7 +45,7 @@ describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
       'select',
       'update orders set note = null',
       `alter type status add value 'paid'`,
-      'truncate orders',
+      'alter type status rename to stage; truncate orders',
     ]) {
       await run(sql)
       expect(await refresh('orders', options), sql).toEqual([])
