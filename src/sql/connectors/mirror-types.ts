@@ -6,7 +6,6 @@ import { identifier } from '../duckdb/sql-text.ts'
 import { defaultType } from './postgres-types.ts'
 import type { ReadColumn } from './read-columns.ts'
 import type { SourceSnapshot } from './source-snapshot.ts'
-import { primaryKey } from './target-table.ts'
 
 /** Follows domains and arrays down to an enum. */
 const ENUMS = `
@@ -20,8 +19,12 @@ const ENUMS = `
   FROM chain JOIN pg_type t ON t.oid = type AND typtype = 'e' JOIN pg_namespace n ON n.oid = typnamespace`
 const enumType = z.object({ at: z.int(), schema: z.string(), name: z.string(), labels: z.array(z.string()) })
 
-/** A primary key is not unique among a table's children, unless they are partitions. */
-const CHILDREN = `SELECT FROM pg_inherits JOIN pg_class ON oid = inhparent WHERE oid = $1::regclass AND relkind <> 'p'`
+/** In the order of its declaration. A primary key is not unique among a table's children, unless they are partitions. */
+const KEY = `
+  SELECT attname AS name FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = ANY(conkey)
+  WHERE conrelid = $1::regclass AND contype = 'p'
+    AND NOT EXISTS (SELECT FROM pg_inherits JOIN pg_class c ON c.oid = inhparent WHERE c.oid = conrelid AND relkind <> 'p')
+  ORDER BY array_position(conkey, attnum)`
 
 /** The types whose values compare as the text that a mirror stores. */
 export const TEXT_TYPES = ['text', 'varchar', 'name']
@@ -57,9 +60,9 @@ export async function sourceDeclarations(snapshot: SourceSnapshot): Promise<Sour
 
 /** The source's primary key, if it is also one among the rows of the mirror. Otherwise empty. */
 async function uniqueKey({ connection, columns, selection }: SourceSnapshot): Promise<string[]> {
-  if (selection.isQuery || (await connection.rows(z.unknown(), CHILDREN, [selection.from])).length > 0)
-    return []
-  const keys = await primaryKey(connection, selection.from)
+  if (selection.isQuery) return []
+  const parts = await connection.rows(z.object({ name: z.string() }), KEY, [selection.from])
+  const keys = parts.map(({ name }) => name)
   // Different numbers may become one float.
   const isExact = (key: string): boolean =>
     columns.some(

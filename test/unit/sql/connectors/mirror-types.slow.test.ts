@@ -99,6 +99,14 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
     }
   })
 
+  test('it records the key of a partitioned table in its declared order', async () => {
+    const mesh = localMesh()
+    await run(`create table parts (a int, b int, primary key (b, a)) partition by hash (a);
+      create table part partition of parts for values with (modulus 1, remainder 0)`)
+    await mirror(mesh, { sourceTypes: true }, 'parts')
+    expect(await recordOf(mesh)).toMatchObject({ primaryKey: ['b', 'a'] })
+  })
+
   test('it records no key for a parent by inheritance, also if the role may read only some columns', async () => {
     const mesh = localMesh()
     await run('create table child () inherits (orders); insert into child values (1)')
