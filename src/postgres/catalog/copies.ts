@@ -82,9 +82,8 @@ function tableCopies(table: CatalogTable, declarations: Declarations): Copy[] {
     undoings.push(`ALTER ${quoted} TYPE ${type} USING NULL`)
   }
   if (changes.length === 0) return [plain]
-  const alter = `ALTER TABLE ${name} ${changes.join()}`
-  return [
-    plain,
-    { key: create + alter + ownTypes, create: alter, drop: `ALTER TABLE ${name} ${undoings.join()}` },
-  ]
+  // `table_constraints` hides the key from a role that may only select.
+  const alter = `ALTER TABLE ${name} ${changes.join()}; GRANT REFERENCES ON ${name} TO PUBLIC`
+  const drop = `ALTER TABLE ${name} ${undoings.join()}; REVOKE REFERENCES ON ${name} FROM PUBLIC`
+  return [plain, { key: create + alter + ownTypes, create: alter, drop }]
 }

@@ -3,6 +3,7 @@ import { formatAt, type Description, type Field, type QueryRequest } from '../re
 import { binaryEncoder } from '../values/binary.ts'
 import { copyData } from '../values/copy-rows.ts'
 import { DataRowWriter, type OutputColumn } from '../values/data-rows.ts'
+import { opaqueEncoder } from '../values/opaque-types.ts'
 import { wireTypeOfOid } from '../values/types.ts'
 
 /** PostgreSQL's text of each value, as CSV. */
@@ -31,12 +32,13 @@ export async function* resultRows(
 
 function encoderOf({ name, oid }: Field): OutputColumn['encode'] {
   const type = wireTypeOfOid(oid)
-  if (type === undefined)
-    throw failure(
-      'notSupported',
-      `the type of column "${name}" (OID ${oid}) is only sent in the text format: cast it to text`,
-    )
-  return binaryEncoder(type)
+  if (type !== undefined) return binaryEncoder(type)
+  const encode = opaqueEncoder(oid)
+  if (encode !== undefined) return encode
+  throw failure(
+    'notSupported',
+    `the type of column "${name}" (OID ${oid}) is only sent in the text format: cast it to text`,
+  )
 }
 
 async function* dataRows(chunks: Csv, columns: OutputColumn[]): AsyncGenerator<Buffer, void> {

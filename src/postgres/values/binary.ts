@@ -74,10 +74,14 @@ const CODECS: Record<ScalarName, Codec> = {
 export function binaryEncoder({ name, isArray, itemOid }: PostgresType): Codec['encode'] | undefined {
   const { encode } = CODECS[name]
   if (!isArray) return encode === TEXT.encode ? undefined : encode
+  return arrayEncoder(encode, itemOid ?? SCALARS[name].oid)
+}
+
+export function arrayEncoder(encode: Codec['encode'], itemOid: number): Codec['encode'] {
   return text =>
     arrayBytes(
       arrayItems(text).map(item => (item === null ? null : encode(item))),
-      itemOid ?? SCALARS[name].oid,
+      itemOid,
     )
 }
 
@@ -88,7 +92,7 @@ export function textOfBinary(name: ScalarName, bytes: Uint8Array): string {
   return text
 }
 
-function floatBytes(text: string, size: 4 | 8): Buffer {
+export function floatBytes(text: string, size: 4 | 8): Buffer {
   const bytes = Buffer.allocUnsafe(size)
   if (size === 4) bytes.writeFloatBE(Number(text))
   else bytes.writeDoubleBE(Number(text))

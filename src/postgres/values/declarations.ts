@@ -19,7 +19,7 @@ export interface OwnType {
   name: string
   /** Of an enum, in their order. */
   labels: readonly string[] | undefined
-  /** The one that clients see. It follows from the name, so all processes agree on it. The array's is one higher. */
+  /** The one that clients see. It follows from the source's name, so all processes agree on it. The array's is one higher. */
   oid: number
 }
 
@@ -82,11 +82,11 @@ export class Declarations {
   #addTypes(sources: readonly SourceColumn[]): void {
     const variants: OwnType[] = []
     for (const source of sources) {
-      const labels = source.enum?.labels
+      const labels = labelsOf(source)
       let type = variants.find(each => isWithin(each.labels, labels) || isWithin(labels, each.labels))
       if (type === undefined) {
         const name = this.#freeName(nameOf(source))
-        type = { name, labels, oid: this.#freeOid(name) }
+        type = { name, labels, oid: this.#freeOid(nameOf(source)) }
         variants.push(type)
         this.types.push(type)
       }
@@ -134,8 +134,14 @@ function isBuiltIn({ base }: SourceColumn): boolean {
   return Object.hasOwn(SCALARS, base) || OPAQUE_TYPES.has(base)
 }
 
+/** In UTF-8, a label of a source with another encoding may be too long. Its enum then gets a stand-in. */
+function labelsOf(source: SourceColumn): string[] | undefined {
+  const labels = source.enum?.labels
+  return labels?.every(each => Buffer.byteLength(each) <= NAME_BYTES_MAX) ? labels : undefined
+}
+
 function identityOf(source: SourceColumn): string {
-  return JSON.stringify([source.enum?.schema, nameOf(source)])
+  return JSON.stringify([labelsOf(source) && source.enum?.schema, nameOf(source)])
 }
 
 /** `extensions.vector(3)[]` gives `vector`. A text with a collation that ignores case, say, is named after that. */

@@ -23,7 +23,7 @@ export function relabel({ arg, resulttype, relabelformat }: NodeOf<'RELABELTYPE'
   const value = print(arg, scope)
   const type = typeName(resulttype, scope)
   if (!isOpaque(value) || value.type === type) return relabeled(value, type)
-  const isAllowed = isString(type) ? relabelformat === EXPLICIT_CAST : type === 'inet'
+  const isAllowed = isString(type) && relabelformat === EXPLICIT_CAST
   return isAllowed ? new Value(value.sql, type) : refuseOpaque('this use of the type', value.type)
 }
 

@@ -1,5 +1,7 @@
 import type { MirrorColumn, SourceColumn } from '../../../sql/serving.ts'
 import { call } from '../rules/rules.ts'
+import { isoInterval } from '../rules/times/text-casts.ts'
+import { checked, refuseWhen } from '../values/checks.ts'
 import { valueType, type OwnTypes } from '../values/own-types.ts'
 import { sourceNumeric } from '../values/source-numerics.ts'
 import { enumOfText, POSITION_DIGITS } from '../values/source-types.ts'
@@ -31,8 +33,9 @@ function converted(text: Value, source: SourceColumn, isAltered: boolean, ownTyp
   }
   if (own !== undefined) return new Value(column, valueType(own))
   if (base === 'bpchar' && modifier >= 0) return padded(column, modifier - 4, isAltered)
-  if (base === 'interval' || (isAltered && ['time', 'uuid', 'json', 'jsonb'].includes(base)))
+  if (isAltered && ['time', 'interval', 'uuid', 'json', 'jsonb'].includes(base))
     return call(`::${base}`, [text], base)
+  if (base === 'interval') return finiteInterval(column)
   if (base === 'time') return new Value(cast(text, base), base)
   if (base !== 'uuid') return new Value(column, base)
   return new Value(cast(text, base), base, { spelling: { column, of: uuidText, keepsOrder: true } })
@@ -49,6 +52,11 @@ function padded(column: string, width: number, isAltered: boolean): Value {
     return letters.join('') + ' '.repeat(Math.max(0, width - letters.length))
   }
   return new Value(column, shape, { spelling: { column, of, keepsOrder: false } })
+}
+
+function finiteInterval(column: string): Value {
+  const refusal = refuseWhen(`suffix(${column}, 'infinity')`, 'an infinite interval')
+  return new Value(checked(isoInterval(column), refusal), 'interval')
 }
 
 function uuidText(hex: string): string {

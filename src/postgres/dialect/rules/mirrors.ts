@@ -13,7 +13,7 @@ export const MIRRORS: readonly Rule[] = [
   // Unlike its output, the cast shows the mask of a single address.
   rule(
     'text',
-    'inet',
+    'inet | cidr',
     (_, a) =>
       `(${a} || CASE WHEN contains(${a}, '/') THEN '' WHEN contains(${a}, ':') THEN '/128' ELSE '/32' END)`,
   ),

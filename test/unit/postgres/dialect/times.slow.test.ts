@@ -70,7 +70,7 @@ const HINTS: Hints = {
       0: listed(
         'VARCHAR',
         '1 day|-3 MONTHS|2weeks|2.00 days|1 year 2 mons -3 days +04:05:06.5|1 day -02:00:00|-00:30|100:30|-0.5 hours|1.000001 mins|0.29 seconds|2 hrs 5 secs|' +
-          '15 milliseconds|1.5 days|1 day 1 day|1 quarter|5|',
+          '15 milliseconds|1.5 days|1 day 1 day|1 quarter|5|PT0S|P1Y2M3DT4H5M6.789S|P-1Y-1M2DT-100H-0.000001S|P2W|PT2562047788H|P9999999999D|P|PT|P1.5D|P1H|',
       ),
     },
   },

@@ -1,9 +1,8 @@
 import { checked, refuseWhen } from '../../values/checks.ts'
-import { letting } from '../../values/lists.ts'
 import { cast, type Operand, type Value } from '../../values/value.ts'
 import type { Call } from '../rule.ts'
 import { timeOfDay } from './arithmetic.ts'
-import { HOUR, microsOfSeconds, MINUTE, SECOND } from './micros.ts'
+import { microsOfSeconds } from './micros.ts'
 import { instantOf, localOf, offsetText } from './zones.ts'
 
 /** The text of dates and times. PostgreSQL itself reads literals, so only computed texts are limited to these forms. */
@@ -20,11 +19,8 @@ const INTERVAL =
   `(${count('hour|hr', DECIMALS)}${count('min|minute', DECIMALS)}${count('sec|second', DECIMALS)}` +
   String.raw`|${count('millisecond')}${count('microsecond')}|[+-]?\d+:[0-5]\d(:[0-5]\d${DECIMALS})?)`
 
-/** ISO 8601, as in `P1Y2M-3DT4H5M6.5S`. It has at least one part, and only its seconds have decimals. */
-const isoParts = (letters: string): string =>
-  Array.from(letters, unit => String.raw`(?:(-?\d+)${unit})?`).join('')
-const ISO_INTERVAL = String.raw`^P${isoParts('YMWD')}(?:T${isoParts('HM')}(?:(-?\d+(?:\.\d{1,6})?)S)?)?$`
-const ISO_UNITS = ['years', 'months', 'weeks', 'days', 'hours', 'minutes', 'seconds']
+/** ISO 8601, as in `P1Y2M-3DT4H5M6.5S`. Only its seconds may have decimals. */
+const ISO_INTERVAL = String.raw`P(-?\d+Y)?(-?\d+M)?(-?\d+W)?(-?\d+D)?(T(-?\d+H)?(-?\d+M)?(-?\d+${DECIMALS}S)?)?`
 
 /** DuckDB writes "(BC)" after the day, and omits the seconds that some offsets had before 1973. */
 export function stampText(_: Call, time: Value): string {
@@ -79,7 +75,7 @@ export function intervalOfText({ type }: Call, text: Value): string {
   const isOther = `trim(${text}) = '' OR NOT regexp_full_match(trim(${text}), '(?i)${INTERVAL}')`
   return checked(
     cast(`replace(trim(${text}), '+', '')`, type),
-    `WHEN ${text} <> 'P' AND regexp_matches(${text}, '${ISO_INTERVAL}') THEN ${isoInterval(text)}`,
+    `WHEN ${text} NOT IN ('P', 'PT') AND regexp_full_match(${text}, '${ISO_INTERVAL}') THEN ${isoInterval(text)}`,
     refuseWhen(
       isOther,
       'a cast to interval of a text that is not like 2 days 3 hours or P2DT3H',
@@ -88,15 +84,8 @@ export function intervalOfText({ type }: Call, text: Value): string {
   )
 }
 
-/** @param text Matches `ISO_INTERVAL`. */
-function isoInterval(text: Operand): string {
-  const names = ISO_UNITS.map(unit => `'${unit}'`).join(', ')
-  return letting(`regexp_extract(${text}, '${ISO_INTERVAL}', [${names}])`, parts => {
-    const [years, months, weeks, days, hours, minutes, seconds] = ISO_UNITS.map(
-      unit =>
-        `CAST(coalesce(nullif(struct_extract(${parts}, '${unit}'), ''), '0') AS ${unit === 'seconds' ? 'DECIMAL(19, 6)' : 'BIGINT'})`,
-    )
-    const micros = `${hours} * ${HOUR} + ${minutes} * ${MINUTE} + ${cast(`${seconds} * ${SECOND}`, 'int8')}`
-    return `to_months(${cast(`12 * ${years} + ${months}`, 'int4')}) + to_days(${cast(`7 * ${weeks} + ${days}`, 'int4')}) + to_microseconds(${micros})`
-  })
+/** DuckDB knows the letters of ISO 8601 as units, except that its M always means minutes. @param text Is valid. */
+export function isoInterval(text: Operand): string {
+  const days = `replace(replace(split_part(${text}, 'T', 1), 'P', ''), 'M', 'mon')`
+  return cast(`${days} || split_part(${text}, 'T', 2)`, 'interval')
 }
