@@ -10,7 +10,7 @@ import {
   paddingOf,
   significantDigits,
 } from '../values/numerics.ts'
-import { cast, Value } from '../values/value.ts'
+import { Value } from '../values/value.ts'
 import type { Call } from './rule.ts'
 
 /**

@@ -136,7 +136,10 @@ export function multiplied(a: Value, b: Value): Value {
       traitsOf(a, b),
       combined([a, b], exact.multiplyFractions),
     )
-  if (scale <= PRODUCT_SCALE_MAX) return decimalOperation(a, '*', b, scale)
+  return scale <= PRODUCT_SCALE_MAX ? decimalOperation(a, '*', b, scale) : multipliedAsLong(a, b)
+}
+
+function multipliedAsLong(a: Value, b: Value): Value {
   const { sql, shape, facts } = longProduct([a, b])
   return new Value(sql, { ...traitsOf(a, b), ...shape }, facts)
 }
@@ -146,6 +149,8 @@ export function divided(a: Value, b: Value): Value {
   const places = /^1(0+)(?:\.0+)?$/.exec(b.facts.constant ?? '')?.[1]?.length ?? Infinity
   if (a.shape.scale + places <= SHIFTED_SCALE_MAX && !a.shape.isLong)
     return multiplied(fixed(a, a.shape.scale), unitAt(places))
+  // The result of a padded numeric shows no final zeros, so further decimals do no harm.
+  if (a.shape.isPadded && a.shape.scale + places !== FLOATING) return multipliedAsLong(a, unitAt(places))
   const { hasRoundingError } = traitsOf(a, b)
   return floating(
     division(doubleOf(a), '/', doubleOf(b)),

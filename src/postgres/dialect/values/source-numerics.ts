@@ -1,4 +1,4 @@
-import type { SourceColumn } from '../../../sql/delta/log/source-types.ts'
+import type { SourceColumn } from '../../../sql/serving.ts'
 import { cast, Value } from './value.ts'
 
 /**
