@@ -23,8 +23,16 @@ import { checkOverwrite, findTarget, matchName, primaryKey, type TargetTable } f
 const METHOD = 'saveToPostgres'
 const STAGED = 'pg_temp.shoal_rows'
 const CARDINALITY_VIOLATION = '21000'
-/** Before PostgreSQL 15, the catalog lacks the column. */
-const NULLS_EQUAL = `SELECT FROM pg_index i WHERE indrelid = $1::regclass AND (to_json(i) ->> 'indnullsnotdistinct')::bool`
+/**
+ * The indexes that ON CONFLICT infers from the key columns, and in which NULL equals NULL. They are not partial, and have
+ * exactly these columns, apart from those of INCLUDE. An expression has the number 0. Before PostgreSQL 15, none qualifies.
+ */
+const NULLS_EQUAL = `
+  SELECT FROM pg_index i,
+    LATERAL (SELECT (indkey::int2[])[0:indnkeyatts - 1]) own(indexed),
+    (SELECT array_agg(attnum) FROM pg_attribute WHERE attrelid = $1::regclass AND attname = ANY($2::name[])) given(keys)
+  WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL
+    AND indexed @> keys AND indexed <@ keys AND (to_json(i) ->> 'indnullsnotdistinct')::bool`
 
 /** The result of a query, as a save needs it. */
 export interface SavedRows {
@@ -125,7 +133,7 @@ async function upsert(connection: Connection, table: TargetTable, keys: readonly
   const refusal = (reason: string): Error =>
     postgresFailed(connection.target, `${reason} in ${inspect(keys)}`)
   const withNull = `SELECT FROM ${STAGED} WHERE num_nulls(${keyList}) > 0 AND NOT EXISTS (${NULLS_EQUAL}) LIMIT 1`
-  if ((await connection.rows(z.unknown(), withNull, [table.sql])).length > 0)
+  if ((await connection.rows(z.unknown(), withNull, [table.sql, keys])).length > 0)
     throw refusal('every upsert would add a row again that has NULL')
   const others = table.columns.filter(({ name }) => !keys.includes(name)).map(({ name }) => identifier(name))
   const action =

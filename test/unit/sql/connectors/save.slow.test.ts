@@ -193,6 +193,45 @@ describe.runIf(testsPostgres)('saveToPostgres', () => {
     expect([await rowsOf('loose'), await rowsOf('tight')]).toEqual([[], ['(,2)']])
   })
 
+  test.each<[indexes: string, matchesNull: boolean]>([
+    ['(a, b); (id) nulls not distinct', false],
+    ['(a, b); (a, b, id) nulls not distinct', false],
+    ['(a, b); (a) include (b) nulls not distinct', false],
+    ['(a, b); (a, b) nulls not distinct where v > 5', false],
+    ['(a, b); (a, b, abs(id)) nulls not distinct', false],
+    ['(a, b); (a, abs(b)) nulls not distinct', false],
+    ['(a, b); (b, a) nulls not distinct', true],
+    ['(a, b) include (v) nulls not distinct; (id, a)', true],
+  ])(
+    'with the unique indexes %s, whether an upsert matches a NULL key is %s',
+    async (indexes, matchesNull) => {
+      const created = indexes.split(';').map(index => `create unique index on keyed ${index}`)
+      await run(`drop table if exists keyed; create table keyed (gone int, id serial, a int, b int, v int);
+      alter table keyed drop gone; ${created.join(';')}`)
+      const upsert = (v: number) =>
+        save(localMesh(), `select 1 as a, null::int as b, ${v} as v`, 'keyed', {
+          mode: 'upsert',
+          keys: ['a', 'b'],
+        })
+      if (matchesNull) for (const v of [1, 2]) await upsert(v)
+      else await expect(upsert(1)).rejects.toThrow(/NULL in \[ 'a', 'b' \]/)
+      expect(await rowsOf('keyed')).toEqual(matchesNull ? ['(1,1,,2)'] : [])
+    },
+  )
+
+  test('only a valid index of a partitioned table itself matches a NULL key', async () => {
+    await run(`create table parted (k int unique, v int) partition by list (k);
+      create table parted_rest partition of parted default;
+      create unique index of_part on parted_rest (k) nulls not distinct;
+      create unique index of_all on only parted (k) nulls not distinct`)
+    const upsert = (v: number) =>
+      save(localMesh(), `select null::int as k, ${v} as v`, 'parted', { mode: 'upsert', keys: 'k' })
+    await expect(upsert(1)).rejects.toThrow(/NULL in \[ 'k' \]/)
+    await run('alter index of_all attach partition of_part')
+    for (const v of [1, 2]) await upsert(v)
+    expect(await rowsOf('parted')).toEqual(['(,2)'])
+  })
+
   test('an overwrite waits for other writers, shows the old rows until it commits, and can read its own table', async () => {
     const mesh = localMesh()
     await run('create table report as select 1 as n; create view report_view as table report')
