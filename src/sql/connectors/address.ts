@@ -4,6 +4,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { CONNECTOR } from './config.ts'
+import { ignoredWarning } from './ignored-parameters.ts'
 
 /** An unescaped `/`, `?` or `#` in a password leaves an `@` behind the host, so no part of it passes for a name. */
 const URL_PARTS =
@@ -40,6 +41,11 @@ export class Address {
   readonly connectTimeoutMs: number
   /** Whether to go on without TLS if the server has none. */
   readonly allowsPlainText: boolean
+  /** Whether a login that is refused with TLS is tried without it, and the reverse. */
+  readonly triesBothWays: boolean
+  readonly beginsInPlainText: boolean
+  /** Names the parameters that have no effect. The call that has made the address reports it. */
+  readonly warning: string | undefined
   readonly #given: ReadonlyMap<string, string>
   readonly #user: string
   readonly #database: string
@@ -47,12 +53,13 @@ export class Address {
 
   /** @throws PLAN_INVALID, which never quotes the URL */
   constructor(method: string, url: unknown) {
-    const given = typeof url === 'string' ? orUndefined(() => parametersOf(url)) : undefined
-    if (given === undefined)
+    const parsed = typeof url === 'string' ? orUndefined(() => parametersOf(url)) : undefined
+    if (parsed === undefined)
       throw invalid(
         `${method}() takes a URL such as 'postgres://user:password@host:5432/database', or 'postgres://' for the PG ` +
           `variables. It has one host, and the characters @ / ? # % of its values are percent-encoded`,
       )
+    const { given, names } = parsed
     this.#given = given
     this.host = this.#get('host') ?? 'localhost'
     this.port = Number(this.#get('port') ?? 5432)
@@ -70,6 +77,14 @@ export class Address {
       throw invalid(`${method}(): sslmode=verify-ca needs a file in sslrootcert; verify-full does not`)
     this.connectTimeoutMs = timeoutS > 0 ? timeoutS * 1_000 : Infinity
     this.allowsPlainText = this.#sslMode === 'allow' || this.#sslMode === 'prefer'
+    // For libpq, the system's certificates imply verify-full.
+    this.triesBothWays = this.allowsPlainText && this.#get('sslrootcert') !== 'system'
+    this.beginsInPlainText = this.triesBothWays && this.#sslMode === 'allow'
+    this.warning = ignoredWarning(
+      method,
+      names,
+      name => Object.hasOwn(VARIABLES, name) || (name === 'ssl' && isSslFlag),
+    )
     const host = this.host.includes(':') ? `[${this.host}]` : encodeURIComponent(this.host)
     this.shown = `postgres://${host}:${this.port}/${encodeURIComponent(this.#database)}`
   }
@@ -120,14 +135,15 @@ export class Address {
   }
 }
 
-/** @throws URIError */
-function parametersOf(url: string): Map<string, string> | undefined {
+/** @returns the values that the URL gives, and the names in its query @throws URIError */
+function parametersOf(url: string): { given: Map<string, string>; names: string[] } | undefined {
   const parts = URL_PARTS.exec(url)?.groups
   if (parts === undefined) return undefined
   const { query = '', ip, ...rest } = parts
-  const pairs = [
-    ...Object.entries({ ...rest, host: ip ?? rest['host'] }),
-    ...query.split('&').map(pair => pair.split(/=(.*)/s)),
-  ]
-  return new Map(pairs.flatMap(([name = '', value]) => (value ? [[name, decodeURIComponent(value)]] : [])))
+  const ofQuery = query.split('&').map(pair => pair.split(/=(.*)/s))
+  const pairs = [...Object.entries({ ...rest, host: ip ?? rest['host'] }), ...ofQuery]
+  return {
+    given: new Map(pairs.flatMap(([name = '', value]) => (value ? [[name, decodeURIComponent(value)]] : []))),
+    names: ofQuery.flatMap(([name]) => name || []),
+  }
 }

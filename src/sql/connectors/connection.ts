@@ -1,6 +1,5 @@
-import { once } from 'node:events'
 import { createRequire } from 'node:module'
-import { connect } from 'node:net'
+import type { ConnectionOptions } from 'node:tls'
 import type * as Pg from 'pg'
 import type * as CopyStreams from 'pg-copy-streams'
 import type { z } from 'zod'
@@ -8,8 +7,9 @@ import { ShoalError } from '../../base/errors.ts'
 import { raceAbort, untilAborted, withDeadline, withExactDeadline } from '../../base/time/deadline.ts'
 import { unwatched } from '../../closure/index.ts'
 import type { Address } from './address.ts'
+import { sendCancelRequest, type CancelKey } from './cancel-request.ts'
 import { CONNECTOR } from './config.ts'
-import { driverFailure, postgresFailed } from './failures.ts'
+import { driverFailure, failureOfBoth, postgresFailed, type Refusal } from './failures.ts'
 
 /** A role's defaults must not change the text of values, or end a transaction that waits for a job. */
 const SETTINGS = Object.entries({
@@ -21,7 +21,10 @@ const SETTINGS = Object.entries({
   standard_conforming_strings: 'on',
   idle_in_transaction_session_timeout: '0',
 }).map(([name, value]) => `SET LOCAL ${name} = '${value}'`)
-const CANCEL_REQUEST_CODE = 80_877_102
+/** The server is starting or stopping. */
+const CANNOT_CONNECT_NOW = '57P03'
+
+type Tls = ConnectionOptions | false
 
 const require = createRequire(import.meta.url)
 
@@ -60,25 +63,28 @@ export class Connection implements AsyncDisposable {
   signal: AbortSignal
   readonly #client: Pg.Client
   readonly #copy: typeof CopyStreams
+  readonly #tls: Tls
   /** The server's first error outside a statement, which says why it has closed the connection. */
   #lost: unknown
-  #cancelKey: { processID: number; secretKey: number } | undefined
+  #cancelKey: CancelKey | undefined
   /** False from the start of a statement until it has succeeded. */
   #isIdle = false
   #isInTransaction = false
 
-  private constructor(address: Address, target: string, signal: AbortSignal, ssl: Pg.ClientConfig['ssl']) {
+  private constructor(address: Address, target: string, signal: AbortSignal, tls: Tls) {
     const { pg, copy } = loadDriver()
     this.address = address
     this.target = target
     this.signal = signal
     this.#copy = copy
+    this.#tls = tls
     this.#client = unwatched(
       () =>
         new pg.Client({
           ...address.login(),
           port: address.port,
-          ssl,
+          // pg hides the key of the object that it gets, which a cancel request needs too.
+          ssl: tls && { ...tls },
           keepAlive: true,
           keepAliveInitialDelayMillis: CONNECTOR.keepAliveMs,
           // The program may have changed the parsers of its own copy of pg.
@@ -89,27 +95,22 @@ export class Connection implements AsyncDisposable {
     this.#client.connection.on('backendKeyData', key => (this.#cancelKey = key))
   }
 
-  /** @throws PACKAGE_MISSING, POSTGRES_FAILED */
+  /** As in libpq, `prefer` and `allow` try once more, without TLS or with it. @throws PACKAGE_MISSING, POSTGRES_FAILED */
   static async open(address: Address, target: string, signal: AbortSignal): Promise<Connection> {
     using deadline = withExactDeadline('connecting', address.connectTimeoutMs, signal)
-    const attempt = async (ssl: Pg.ClientConfig['ssl']): Promise<Connection> => {
-      const connection = new Connection(address, target, signal, ssl)
-      try {
-        await raceAbort(
-          unwatched(() => connection.#client.connect()),
-          deadline,
-        )
-      } catch (error) {
-        connection.#client.connection.stream.destroy()
-        const lacksTls = error instanceof Error && error.message.includes('does not support SSL')
-        if (lacksTls && address.allowsPlainText) return await attempt(false)
-        throw error
-      }
-      connection.#isIdle = true
-      return connection
-    }
+    const attempt = (tls: Tls): Promise<Connection | Refusal> =>
+      new Connection(address, target, signal, tls).#connect(deadline)
     try {
-      return await attempt(await address.tls())
+      const tls = await address.tls()
+      const first = await attempt(address.beginsInPlainText ? false : tls)
+      if (first instanceof Connection) return first
+      const triesAgain = first.lacksTls
+        ? address.allowsPlainText
+        : first.mayDependOnTls && address.triesBothWays && tls !== false
+      if (!triesAgain) throw first.failure
+      const second = await attempt(address.beginsInPlainText ? tls : false)
+      if (second instanceof Connection) return second
+      throw failureOfBoth(first, second)
     } catch (error) {
       signal.throwIfAborted()
       if (deadline.aborted)
@@ -205,20 +206,41 @@ export class Connection implements AsyncDisposable {
     this.#client.connection.stream.destroy()
   }
 
+  async #connect(deadline: AbortSignal): Promise<Connection | Refusal> {
+    const { connection } = this.#client
+    let isInHandshake = false
+    let isAuthenticated = false
+    connection.once('sslconnect', () => {
+      isInHandshake = true
+      connection.stream.once('secureConnect', () => (isInHandshake = false))
+    })
+    connection.once('authenticationOk', () => (isAuthenticated = true))
+    try {
+      await raceAbort(
+        unwatched(() => this.#client.connect()),
+        deadline,
+      )
+    } catch (error) {
+      connection.stream.destroy()
+      deadline.throwIfAborted()
+      const failure = driverFailure(this.target, error, false)
+      const { sqlState } = failure.details
+      const isLoginRefused = !isAuthenticated && sqlState !== undefined && sqlState !== CANNOT_CONNECT_NOW
+      return {
+        failure,
+        usedTls: this.#tls !== false,
+        lacksTls: error instanceof Error && error.message.includes('does not support SSL'),
+        mayDependOnTls: isInHandshake || isLoginRefused,
+      }
+    }
+    this.#isIdle = true
+    return this
+  }
+
   /** A server notices a closed socket only when it next sends something. */
   async #cancel(signal: AbortSignal): Promise<void> {
-    if (this.#cancelKey === undefined) return
-    const request = Buffer.alloc(16)
-    const words = [request.length, CANCEL_REQUEST_CODE, this.#cancelKey.processID, this.#cancelKey.secretKey]
-    for (const [at, word] of words.entries()) request.writeInt32BE(word, 4 * at)
-    const { socketPath: path, host, port } = this.address
-    const socket = connect(path === undefined ? { host, port } : { path })
-    try {
-      socket.resume().write(request)
-      await once(socket, 'close', { signal })
-    } finally {
-      socket.destroy()
-    }
+    if (this.#cancelKey !== undefined)
+      await sendCancelRequest(this.address, this.#tls, this.#cancelKey, signal)
   }
 
   async #statement<T>(start: () => Promise<T>): Promise<T> {

@@ -6,6 +6,7 @@ const PART_CHARS_MAX = 500
 /** Lost connections, shutdowns, too many connections, deadlocks, and conflicts with a standby's recovery. */
 const TRANSIENT_STATES = /^(?:08(?!P01)|57P0[1-3]|53300|40001|40P01)/
 const NETWORK_CODES = /^(?:ECONN|EPIPE|ETIMEDOUT|EHOST|ENET|EAI_AGAIN)/
+const NOT_ADMITTED = '28000'
 
 export type PostgresError = ShoalError<'POSTGRES_FAILED'>
 
@@ -36,4 +37,25 @@ export function driverFailure(target: string, error: unknown, isLost: boolean): 
   return postgresFailed(target, `${isLost ? 'the connection was lost' : 'cannot connect'}: ${reason}`, {
     transient: isLost || NETWORK_CODES.test(code) || reason.startsWith('Connection terminated'),
   })
+}
+
+/** A failed attempt to connect. */
+export interface Refusal {
+  failure: PostgresError
+  usedTls: boolean
+  /** The server has answered that it has no TLS. */
+  lacksTls: boolean
+  /** The handshake has failed, or the server has refused the login before it had authenticated the role. */
+  mayDependOnTls: boolean
+}
+
+/** The error for an attempt with TLS and one without. It has the SQLSTATE of the one that `pg_hba.conf` has admitted. */
+export function failureOfBoth(first: Refusal, second: Refusal): PostgresError {
+  const isSecondBarred =
+    second.lacksTls || (!first.lacksTls && second.failure.details.sqlState === NOT_ADMITTED)
+  const [main, other] = isSecondBarred ? [first, second] : [second, first]
+  const { target, reason, ...more } = main.failure.details
+  const otherReason = other.failure.details.reason
+  if (other.lacksTls || otherReason === reason) return main.failure
+  return postgresFailed(target, `${reason}\n${other.usedTls ? 'With' : 'Without'} TLS: ${otherReason}`, more)
 }

@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, existsSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { requiresTools } from '../ci-tools.ts'
@@ -76,4 +76,14 @@ export async function enableTls(
   await turn('on')
   resources.defer(() => turn('off'))
   return certificate
+}
+
+/** Puts lines before the others of `pg_hba.conf`, for as long as the server runs. */
+export async function addAccessRules({ client }: PostgresServer, rules: readonly string[]): Promise<void> {
+  const [path] = await valuesOf(client, 'show hba_file')
+  writeFileSync(path!, `${rules.join('\n')}\n${readFileSync(path!, 'utf8')}`)
+  const loadedAt = async (): Promise<unknown> => (await valuesOf(client, 'select pg_conf_load_time()'))[0]
+  const before = await loadedAt()
+  await client.query('select pg_reload_conf()')
+  await waitFor('the rules to be loaded', async () => (await loadedAt()) !== before)
 }

@@ -1,0 +1,129 @@
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { connect, createServer, type Socket } from 'node:net'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import {
+  failureOf,
+  largeTable,
+  localMesh,
+  roleWith,
+  untilConnections,
+  valuesOf,
+} from '../../../support/connectors/database.ts'
+import { addAccessRules, enableTls } from '../../../support/connectors/servers.ts'
+import { freePort } from '../../../support/net/free-port.ts'
+import { testsPostgres, usePostgres } from '../../../support/postgres-server.ts'
+
+const USES_TLS = 'select ssl from pg_stat_ssl where pid = pg_backend_pid()'
+/** By the code in a connection's first packet. */
+const OPENINGS: Record<number, string> = { 196_608: 'plain', 80_877_102: 'plain cancel', 80_877_103: 'tls' }
+
+/** A proxy in front of the test's server, which records how each connection begins. */
+async function watched(url: string): Promise<{ url: string; openings: string[] }> {
+  const address = new URL(url)
+  const serverPort = Number(address.port)
+  const openings: string[] = []
+  const sockets: Socket[] = []
+  const proxy = createServer(client => {
+    const server = connect(serverPort, '127.0.0.1')
+    for (const socket of [client, server]) sockets.push(socket.on('error', () => {}))
+    client.once('data', (packet: Buffer) => openings.push(OPENINGS[packet.readInt32BE(4)]!))
+    client.pipe(server).pipe(client)
+  })
+  address.port = String(await freePort())
+  await once(proxy.listen(Number(address.port), '127.0.0.1'), 'listening')
+  onTestFinished(() => {
+    proxy.close()
+    for (const socket of sockets) socket.destroy()
+  })
+  return { url: address.href, openings }
+}
+
+describe.runIf(testsPostgres)('a server that admits some roles only with TLS, and some only without', () => {
+  const postgres = usePostgres()
+  const resources = new AsyncDisposableStack()
+  let [formerCertificate, certificate] = ['', '']
+  const urlOf = (role: string, query: string): string =>
+    `${postgres().url.replace('//shoal:', `//${role}:`)}?${query}`
+  const usesTls = async (url: string): Promise<unknown> =>
+    (await localMesh().read.postgres(url, { query: USES_TLS }).first())['ssl']
+
+  beforeAll(async () => {
+    await postgres().client.query(largeTable('large'))
+    for (const role of ['plain', 'secure', 'either']) await roleWith(postgres(), role, 'all on large')
+    formerCertificate = await enableTls(resources, postgres(), 'IP:127.0.0.1')
+    certificate = await enableTls(resources, postgres(), 'IP:127.0.0.1')
+    await addAccessRules(postgres(), ['hostssl all plain all reject', 'hostnossl all secure all reject'])
+  })
+  afterAll(() => resources.disposeAsync())
+
+  test.each(['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'])(
+    'sslmode=%s connects as psql does',
+    async mode => {
+      for (const role of ['plain', 'secure', 'either'])
+        for (const trusted of [certificate, formerCertificate]) {
+          const url = urlOf(role, `sslmode=${mode}&sslrootcert=${trusted}`)
+          const ofPsql = await promisify(execFile)('psql', [url, '-XAtc', USES_TLS]).then(
+            ({ stdout }) => stdout === 't\n',
+            (error: { code: unknown }) => (error.code === 2 ? 'refused' : error),
+          )
+          expect([role, await usesTls(url).catch(() => 'refused')]).toEqual([role, ofPsql])
+        }
+    },
+  )
+
+  test.each([
+    ['plain', 'sslmode=require', /rejects connection/],
+    ['plain', 'sslmode=no-verify', /rejects connection/],
+    ['plain', 'ssl=true', /self.signed/],
+    ['either', 'sslrootcert=system', /self.signed/],
+    ['either', 'dbname=nowhere', /does not exist/],
+  ])('the role %s with %s makes no attempt in plain text', async (role, query, message) => {
+    const { url, openings } = await watched(urlOf(role, query))
+    await expect(usesTls(url)).rejects.toThrow(message)
+    expect(openings).toEqual(['tls'])
+  })
+
+  test.each([
+    ['plain', 'prefer', 'With'],
+    ['plain', 'allow', 'With'],
+    ['secure', 'prefer', 'Without'],
+    ['secure', 'allow', 'Without'],
+  ])('a wrong password of the role %s is named first with sslmode=%s', async (role, mode, other) => {
+    const error = await failureOf(usesTls(urlOf(role, `sslmode=${mode}&password=wrong`)))
+    expect(error.message).toMatch(
+      new RegExp(`password authentication failed.*\n${other} TLS: pg_hba.conf rejects`),
+    )
+    expect(error.details).toMatchObject({ sqlState: '28P01' })
+  })
+
+  describe.each([
+    { role: 'plain', mode: 'prefer', cancel: 'plain cancel' },
+    { role: 'secure', mode: 'allow', cancel: 'tls' },
+    { role: 'secure', mode: 'require', cancel: 'tls' },
+  ])('the role $role with sslmode=$mode', ({ role, mode, cancel }) => {
+    test('reads with several connections, and cancels all their statements', async () => {
+      const { client } = postgres()
+      const { url, openings } = await watched(urlOf(role, `sslmode=${mode}`))
+      const stop = new AbortController()
+      const where = 'pg_sleep(1000 + 0 * id) is not null'
+      const reading = localMesh().read.postgres(url, 'large', { where }).count({ signal: stop.signal })
+      const failed = expect(reading).rejects.toThrow('enough')
+      await untilConnections(client, 3, `wait_event = 'PgSleep'`)
+      openings.length = 0
+      stop.abort(new Error('enough'))
+      await failed
+      await untilConnections(client, 0)
+      expect(openings).toEqual([cancel, cancel, cancel])
+    })
+
+    test('saves and mirrors', async () => {
+      const mesh = localMesh()
+      const url = urlOf(role, `sslmode=${mode}`)
+      await mesh.sql('select 0 as id').saveToPostgres(url, 'large')
+      const { fetchedRows } = await mesh.mirrorPostgres(url, 'large', { into: 'large', columns: ['id'] })
+      expect([String(fetchedRows)]).toEqual(await valuesOf(postgres().client, 'select count(*) from large'))
+    })
+  })
+})
