@@ -203,7 +203,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { schema: '*' },
   ],
   'src/rdd/io/formats/parquet': [
-    { rewrite: 'batch-file decompressed-layout decompressed-pages first-pages physical-chunks split-file' },
+    {
+      rewrite:
+        'batch-file decompressed-layout decompressed-pages first-pages packed-groups physical-chunks split-file',
+    },
     {
       pages: 'chunk-bytes leaf leaf-batches page-reader',
       writer: 'column-writers index leaf-column row-errors row-group',
@@ -234,7 +237,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
-      execution: 'fragment-source row-values run-fragment',
+      execution: 'fragment-source negative-zeros row-values run-fragment',
     },
     { meanings: '*' },
     { sources: '*' },
@@ -262,7 +265,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       read: 'commits data-files delta-path known-table parquet-source partition-values small-files stale-reads statistics vacuumed-files',
     },
     {
-      log: 'actions ancestry deletion-vectors history log-files properties retention schema snapshot table-files table-log widening',
+      log: 'actions ancestry deletion-vectors history log-files properties retention schema snapshot source-types table-files table-log widening',
     },
   ],
   'src/sql/duckdb': [

@@ -56,7 +56,7 @@ export class Extract implements Disposable {
   async table(signal: AbortSignal | undefined): Promise<TableSource> {
     await using database = await Database.open({ signal })
     if (this.files.length === 0)
-      await this.#keep((await parquetOf(database, noRows(this.#columns))).content, signal)
+      await this.#keep((await parquetOf(database, noRows(this.#columns), this.#columns)).content, signal)
     return await sessionTable(this.files, this.#target, { resolver: this.#resolver, database, signal })
   }
 
@@ -73,7 +73,9 @@ export class Extract implements Disposable {
   async #drain(connection: Connection, queue: Iterable<string>, copy: RunningCopy): Promise<void> {
     const { signal } = connection
     await using database = await Database.open({ signal })
-    const writer = new PieceWriter(database, this.#target, this.#columns, file => this.#keep(file, signal))
+    await using writer = new PieceWriter(database, this.#target, this.#columns, file =>
+      this.#keep(file, signal),
+    )
     let sentRows = 0
     for (const rows of queue) {
       const chunks = connection.copyOut(copyStatement(this.#columns, rows))

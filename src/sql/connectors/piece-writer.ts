@@ -1,25 +1,27 @@
-import { appendFile, readFile, rm } from 'node:fs/promises'
+import { open, readFile, rm, type FileHandle } from 'node:fs/promises'
 import { ShoalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import { humanBytes } from '../../base/units.ts'
-import { VARCHAR } from '../../rows/types/data-type.ts'
+import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { columnsOption, identifier, literal, reader } from '../duckdb/sql-text.ts'
+import { withNegativeZeros } from '../execution/negative-zeros.ts'
 import { CONNECTOR } from './config.ts'
 import { CsvRows } from './csv-rows.ts'
 import { postgresFailed } from './failures.ts'
 import { parsedValue, sentValue, type ReadColumn } from './read-columns.ts'
 
 const WRITTEN_AT_ONCE_BYTES = 2 ** 20
-/** These files are temporary, and larger dictionaries would nearly double the time to write them. */
-const DICTIONARY_VALUES_MAX = 1_000
+/** Control characters are rare in values, so that JSON and prose need no quoting and unquoting. */
+const DELIMITER = '\x1f'
+const QUOTE = '\x1e'
 const DIALECT = [
   'auto_detect = false',
   'header = false',
-  `delim = ','`,
-  `quote = '"'`,
-  `escape = '"'`,
+  `delim = '${DELIMITER}'`,
+  `quote = '${QUOTE}'`,
+  `escape = '${QUOTE}'`,
   String.raw`new_line = '\n'`,
   'allow_quoted_nulls = false',
   'parallel = false',
@@ -27,19 +29,22 @@ const DIALECT = [
 
 /** Without the constant column, DuckDB would drop a leading byte order mark, and a row of one NULL. */
 export function copyStatement(columns: readonly ReadColumn[], rows: string): string {
-  return `COPY (SELECT 0, ${columns.map(sentValue).join(', ')} FROM ${rows}) TO STDOUT (FORMAT csv)`
+  const format = `FORMAT csv, DELIMITER '${DELIMITER}', QUOTE '${QUOTE}'`
+  return `COPY (SELECT 0, ${columns.map(sentValue).join(', ')} FROM ${rows}) TO STDOUT (${format})`
 }
 
 /** Cuts the output of `copyStatement`s into pieces of whole rows, and converts each to a Parquet file. */
-export class PieceWriter {
-  readonly rows = new CsvRows()
+export class PieceWriter implements AsyncDisposable {
+  readonly rows = new CsvRows(QUOTE)
   readonly #database: Database
   readonly #target: string
   readonly #columns: readonly ReadColumn[]
   readonly #onFile: (content: Uint8Array) => Promise<void>
   readonly #textPath: string
-  readonly #unwritten: Uint8Array[] = []
-  #writtenBytes = 0
+  /** Each piece overwrites the last one, which saves the system from allocating its pages again. */
+  #textFile: FileHandle | undefined
+  readonly #buffer = Buffer.allocUnsafeSlow(WRITTEN_AT_ONCE_BYTES)
+  #bufferedBytes = 0
   #pieceBytes = 0
   #convertedRows = 0
 
@@ -70,6 +75,7 @@ export class PieceWriter {
   async flush(): Promise<void> {
     if (this.#pieceBytes === 0) return
     await this.#writeOut()
+    await this.#textFile?.truncate(this.#pieceBytes)
     const texts = this.#columns.map((_, at) => ({ name: `c${at}`, type: VARCHAR }))
     const values = this.#columns.map(
       (column, at) => `${parsedValue(`piece.c${at}`, column)} AS ${identifier(column.name)}`,
@@ -88,12 +94,12 @@ export class PieceWriter {
     const { rowCount, content } = await parquetOf(
       this.#database,
       `SELECT ${values.join(', ')} FROM ${piece} AS piece`,
+      this.#columns,
     ).catch((error: unknown) => {
       throw error instanceof DuckError ? postgresFailed(this.#target, printable(error.reason)) : error
     })
     this.#convertedRows += rowCount
-    this.#pieceBytes = this.#writtenBytes = 0
-    await rm(this.#textPath)
+    this.#pieceBytes = 0
     await this.#onFile(content)
   }
 
@@ -104,16 +110,28 @@ export class PieceWriter {
       throw postgresFailed(this.#target, `it sent ${sentRows} rows, but ${this.#convertedRows} were parsed`)
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#textFile?.close()
+  }
+
   async #append(bytes: Uint8Array): Promise<void> {
-    this.#unwritten.push(bytes)
-    this.#pieceBytes += bytes.length
-    if (this.#pieceBytes - this.#writtenBytes < WRITTEN_AT_ONCE_BYTES) return
-    this.#writtenBytes = this.#pieceBytes
-    await this.#writeOut()
+    for (let at = 0; at < bytes.length;) {
+      const part = bytes.subarray(at, at + this.#buffer.length - this.#bufferedBytes)
+      this.#buffer.set(part, this.#bufferedBytes)
+      this.#bufferedBytes += part.length
+      this.#pieceBytes += part.length
+      at += part.length
+      if (this.#bufferedBytes === this.#buffer.length) await this.#writeOut()
+    }
   }
 
   async #writeOut(): Promise<void> {
-    await appendFile(this.#textPath, Buffer.concat(this.#unwritten.splice(0)))
+    this.#textFile ??= await open(this.#textPath, 'wx')
+    for (let at = 0; at < this.#bufferedBytes;) {
+      const left = this.#bufferedBytes - at
+      at += (await this.#textFile.write(this.#buffer, at, left, this.#pieceBytes - left)).bytesWritten
+    }
+    this.#bufferedBytes = 0
   }
 
   #tooLarge(): ShoalError {
@@ -126,14 +144,16 @@ export class PieceWriter {
   }
 }
 
-/** The rows of a query as a Parquet file. */
+/** The rows of a query as a Parquet file. It is encoded like those of tables, so that a save can copy its row groups. */
 export async function parquetOf(
   database: Database,
   query: string,
+  columns: readonly TypedColumn[],
 ): Promise<{ rowCount: number; content: Uint8Array }> {
   const path = database.newPath()
-  const options = `format parquet, dictionary_size_limit ${DICTIONARY_VALUES_MAX}`
-  const rowCount = await database.run(`COPY (${query}) TO ${literal(path)} (${options})`)
+  const rowCount = await withNegativeZeros(query, columns, (sql, options) =>
+    database.run(`COPY (${sql}) TO ${literal(path)} (${['format parquet', ...options].join(', ')})`),
+  )
   const content = await readFile(path)
   await rm(path)
   return { rowCount, content }

@@ -117,17 +117,21 @@ export function parsedValue(text: string, { name, type, source }: ReadColumn): s
 function parsedScalar(text: string, type: DataType, mayHavePlaces: boolean, refusal: string): string {
   if (type.kind === 'text') return text
   if (type.kind === 'blob') return `unhex(substr(${text}, 3))`
-  const places = `strlen(rtrim(split_part(${text}, '.', 2), '0'))`
+  // The first test costs a tenth of the second, and mostly decides.
+  const hasMorePlaces = (count: number): string =>
+    `CASE WHEN strlen(${text}) - strpos(${text}, '.') > ${count} THEN strlen(rtrim(split_part(${text}, '.', 2), '0')) > ${count} ELSE false END`
   const cast = (value: string, to: DataType): string => `TRY_CAST(${value} AS ${sqlName(to)})`
   const attempts = [cast(text, type)]
   if (type.kind === 'decimal' && type.precision > NARROW_DIGITS) {
     const narrow = decimalType(NARROW_DIGITS, Math.min(type.scale, NARROW_DIGITS / 2))
-    attempts.unshift(`CASE WHEN ${places} <= ${narrow.scale} THEN ${cast(cast(text, narrow), type)} END`)
+    attempts.unshift(
+      `CASE WHEN NOT ${hasMorePlaces(narrow.scale)} THEN ${cast(cast(text, narrow), type)} END`,
+    )
   }
   let changes = 'false'
   if (['date', 'timestamp', 'timestamptz'].includes(type.kind))
     changes = `suffix(${text}, 'BC') OR suffix(${text}, 'infinity')`
   else if (type.kind === 'float') changes = `isinf(${attempts[0]}) AND NOT suffix(${text}, 'Infinity')`
-  else if (mayHavePlaces) changes = `${places} > ${scaleOf(type)}`
+  else if (mayHavePlaces) changes = hasMorePlaces(scaleOf(type))
   return `CASE WHEN ${text} IS NULL THEN NULL WHEN ${changes} THEN ${refusal} ELSE coalesce(${attempts.join(', ')}, ${refusal}) END`
 }

@@ -9,12 +9,13 @@ import { withNegativeZeros } from './negative-zeros.ts'
 import { fileStatistics } from '../duckdb/parquet/file-statistics.ts'
 import { renamed } from '../duckdb/sql-text.ts'
 import { rowsByFolder } from './rows-by-folder.ts'
-import { rowsIn, takePieces, writeSaved, type WriteBuffers } from './written-files.ts'
+import { takePieces, writeSaved, type WriteBuffers } from './written-files.ts'
 import { partName } from '../../rdd/plan/detached-job.ts'
+import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { splitFile } from '../../rdd/io/formats/parquet/rewrite/split-file.ts'
 
 /** About the size of a table's largest file, which bounds what a change of one row rewrites. */
-const TABLE_FILE_BYTES = 128 * 2 ** 20
+export const TABLE_FILE_BYTES = 128 * 2 ** 20
 
 /**
  * Writes a task's rows as files, and yields their contents.
@@ -66,7 +67,6 @@ export async function* savedFiles(
   return total
 }
 
-/** Their names sort in the order of their rows: `part-00003.parquet`, `part-00003_00001.parquet`. */
 async function* tableFiles(
   paths: AsyncIterable<string>,
   columns: readonly TypedColumn[],
@@ -75,10 +75,20 @@ async function* tableFiles(
 ): AsyncGenerator<readonly [Uint8Array | FolderStart], void> {
   let at = 0
   for await (const path of paths) {
-    const rows = await rowsIn(path)
-    const name = partName(partition, at === 0 ? '.parquet' : `_${String(at).padStart(5, '0')}.parquet`)
-    yield [{ name, values, statistics: { rows, json: await fileStatistics(path, columns) } }]
+    yield [tableFileStart(await ParquetFooter.readLocal(path), columns, values, partition, at++)]
     for (const piece of takePieces(path)) yield [piece]
-    at++
   }
+}
+
+/** The names of a task's files sort in the order of their rows: `part-00003.parquet`, `part-00003_00001.parquet`. */
+export function tableFileStart(
+  footer: ParquetFooter,
+  columns: readonly TypedColumn[],
+  values: FolderStart['values'],
+  partition: number,
+  index: number,
+): FolderStart {
+  const name = partName(partition, index === 0 ? '.parquet' : `_${String(index).padStart(5, '0')}.parquet`)
+  const rows = footer.groups.reduce((sum, group) => sum + group.rows, 0)
+  return { name, values, statistics: { rows, json: fileStatistics(footer, columns) } }
 }

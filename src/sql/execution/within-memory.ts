@@ -3,6 +3,7 @@ import type { Database } from '../duckdb/database.ts'
 import { isOvercommitted, batchingBytes, shareBytes, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { sliceBytesFor } from '../duckdb/long-rows.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
+import { copiedFiles, groupsToCopy } from './copied-groups.ts'
 import { emptyOutput } from './empty-output.ts'
 import { isOutOfMemory, queryTooLarge } from './memory-errors.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
@@ -51,6 +52,8 @@ export interface FragmentTask {
 /** @throws TASK_MEMORY */
 export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly unknown[], void> {
   const { database, fragment, host } = task
+  const groups = await groupsToCopy(fragment, host)
+  if (groups !== undefined) return yield* copiedFiles(groups, fragment, host)
   const { output, splitBy = [] } = fragment
   // Emitted rows cannot be retracted, so a task that may need slicing materializes its result first.
   const isAtRisk =

@@ -124,7 +124,11 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
   return source
 }
 
-/** Parquet files that this session has written, as a table. No cache retains them. @param shown Its name in plans. */
+/**
+ * Parquet files that this session has written, as a table. No cache retains them.
+ * @param found They satisfy `hasTableEncoding`.
+ * @param shown Its name in plans.
+ */
 export async function sessionTable(
   found: FoundFile[],
   shown: string,
@@ -133,7 +137,7 @@ export async function sessionTable(
   const options = await readerOptions(new Map(), database)
   const inspection = { ...inspectedFiles(found, resolver, { signal }), database, isZoned: false, options }
   const table = (await tableOf(inspection, 'parquet', false))!
-  return sourceOf({ ...table, scan: { ...table.scan, paths: [shown] } })
+  return sourceOf({ ...table, scan: { ...table.scan, paths: [shown] }, hasTableEncoding: true })
 }
 
 function hasParameters(options: ReadonlyMap<string, string>): boolean {

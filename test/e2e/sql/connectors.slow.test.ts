@@ -158,6 +158,20 @@ describe.runIf(testsPostgres)('PostgreSQL and a mesh', () => {
     },
   )
 
+  test('workers pack the pieces of a read into one file of a table', async () => {
+    const { url, client } = postgres()
+    const mesh = await cluster().connect()
+    await client.query(
+      'create table pieces as select i as id, md5(i::text) as digest from generate_series(1, 200000) i',
+    )
+    const pieces = mesh.read.postgres(url, 'pieces', { tuning: { parts: 1 } })
+    expect(await pieces.saveAsTable('pieces')).toMatchObject({ rowCount: 200_000 })
+    expect(await mesh.fs.glob('/tables/pieces/data-*/*.parquet')).toHaveLength(1)
+    expect(await mesh.sql('select distinct id from pieces where digest = md5(id::text)').count()).toBe(
+      200_000,
+    )
+  })
+
   test('the password reaches no file, log, job or event of a peer', async () => {
     const { url, client } = postgres()
     const mesh = await cluster().connect()

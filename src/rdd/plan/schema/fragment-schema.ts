@@ -243,6 +243,8 @@ export const output = z.discriminatedUnion('kind', [
     statistics: z.boolean().exactOptional(),
     /** The warnings that the SQL may raise, by their index. */
     warnings: texts.exactOptional(),
+    /** The row groups of the only input are valid in a table's files. Releases up to 0.7.0 run the SQL anyway. */
+    mayCopyGroups: z.literal(true).exactOptional(),
   }),
   /** A `FolderStart` and the bytes of one file with new deletion vectors for some of these. Since mesh version 6. */
   z.object({ kind: z.literal('vectors'), files: z.array(markedFile) }),

@@ -1,5 +1,6 @@
 import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
 import { isInstant, VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import {
@@ -10,11 +11,12 @@ import {
   holdsInstants,
   INSTANT_MARK,
   zonedField,
+  type DeltaType,
   type Field,
 } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { atUtc, holdsDates, withNestedZones } from '../../duckdb/instants.ts'
-import { DECLARED_TYPE, mergedField, schemaFor } from './table-schema.ts'
+import { DECLARED_TYPE, mergedField, schemaFor, typesIn } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 import { codeWarning } from './text-warnings.ts'
@@ -47,6 +49,8 @@ export interface TableFiles {
   widenings: Map<string, NewType>
   /** The wall-clock columns that get instants as local times, whereas a save of the same rows would store their time in UTC. */
   localized: Set<string>
+  /** `select` changes no value, and refuses only those that no table holds. */
+  keepsValues: boolean
   /** Wraps a query so that it returns `columns`. */
   select(sql: string): string
 }
@@ -191,9 +195,25 @@ export function tableFiles(
     warnings,
     widenings,
     localized,
+    keepsValues:
+      !isUpdate &&
+      stored.length === columns.length &&
+      fields.every((field, at) => targets[at] === field && takesUnchanged(field, columns[at]!, isZoned)),
     select: sql =>
       `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
   }
+}
+
+function takesUnchanged(field: Field, { type }: GivenColumn, isZoned: boolean): boolean {
+  const isChecked =
+    typesIn(field.type).some(refusesNulls) || !field.nullable || DECLARED_TYPE in field.metadata
+  return !isChecked && !(isZoned && holdsInstants(field)) && isSameType(type, dataTypeOf(field.type))
+}
+
+function refusesNulls(type: DeltaType): boolean {
+  if (typeof type === 'string') return false
+  if (type.type === 'struct') return type.fields.some(({ nullable }) => !nullable)
+  return !(type.type === 'array' ? type.containsNull : type.valueContainsNull)
 }
 
 /** The warnings and remedies of a write's casts. Each is recorded when a cast asks for it. */

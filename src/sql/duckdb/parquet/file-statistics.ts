@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
 import { scaleOf, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { integerOf } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
-import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 
 /** The statistics of a file in a Delta table's log, from the footer that DuckDB has written. */
 
@@ -14,8 +14,7 @@ const LAST_CHARACTER = '\u{10FFFF}'
 type Side = 'min' | 'max'
 
 /** @returns JSON. A bound that is unknown, or that JSON cannot hold, is left out. */
-export async function fileStatistics(path: string, columns: readonly TypedColumn[]): Promise<string> {
-  const footer = await ParquetFooter.readLocal(path)
+export function fileStatistics(footer: ParquetFooter, columns: readonly TypedColumn[]): string {
   const all = footer.scalarStatistics()
   const members: Record<Side | 'nulls', string[]> = { min: [], max: [], nulls: [] }
   for (const { name, type } of columns.slice(0, COLUMNS_MAX)) {

@@ -66,6 +66,8 @@ export interface StoredTable {
   pruning?: { columns: ReadonlySet<string>; leafSizes: { of(columns: readonly TypedColumn[]): ColumnSizes } }
   /** The footers of multi-block Parquet files, by file index. Absent if too large to embed in a plan. */
   footers?: ReadonlyMap<number, Uint8Array>
+  /** Its files have one schema, were written like those of a Delta table, and have no value that a table refuses. */
+  hasTableEncoding?: true
   /** For a Delta table: the log's statistics of a stored column, by file index. */
   statistics?: (file: number, column: string) => FieldStatistics | undefined
 }

@@ -8,7 +8,7 @@ import type { Projection } from './projection.ts'
  * The fraction of a task's memory for one vector, or for one page of each column. DuckDB holds up to five copies of
  * either. There is little margin, because rewriting costs more than a scan, and a task that runs out is retried.
  */
-const UNDIVIDED_FRACTION_MAX = 1 / 6
+export const UNDIVIDED_FRACTION_MAX = 1 / 6
 /** Most writers end a page at 1 MiB, so the pages of smaller chunks are not worth a request. */
 const PROBED_BYTES_MIN = 2 * 2 ** 20
 /** Small pages count less. They fill a task only in a wide table, whose short values are slow to rewrite. */

@@ -3,14 +3,22 @@ import { mayMatch } from '../../../rdd/plan/inputs/may-match.ts'
 import type { PlainScan } from '../../../rdd/plan/inputs/plain-scan.ts'
 import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
-import { sqlName } from '../../../rows/types/duckdb-types.ts'
+import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded, identifier, nameList, renamed } from '../../duckdb/sql-text.ts'
 import type { Functions } from '../../parser/functions.ts'
-import { argumentsOf, bareName, column, isPlainStar, select, signature } from '../../parser/nodes.ts'
+import {
+  argumentsOf,
+  bareName,
+  column,
+  isPlainStar,
+  nameParts,
+  select,
+  signature,
+} from '../../parser/nodes.ts'
 import { expressionsIn, type BaseTable, type Expression, type Select } from '../../parser/tree.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { fragmentOf } from '../../planner/steps/fragment-of.ts'
-import type { InputSplit } from '../../planner/steps/relation.ts'
+import { hasLongRows, type InputSplit } from '../../planner/steps/relation.ts'
 import type { Input, Step } from '../../planner/steps/step.ts'
 import { splitStatistics } from './split-statistics.ts'
 
@@ -92,6 +100,34 @@ export function plainScanOf(
       }
     },
   }
+}
+
+/** Whether the row groups that the step reads are, as they stand, those of table files with these columns. */
+export function readsTableGroups(query: ScanQuery, step: Step, columns: readonly TypedColumn[]): boolean {
+  const [input, other] = step.inputs
+  if (input?.name !== query.from_table.table_name || other || !('splits' in input)) return false
+  const { relation } = input
+  const nameOf = (item: Expression): string | undefined => {
+    const [table, name, field] = nameParts(item)
+    return table === query.from_table.alias && name !== undefined && field === undefined
+      ? name
+      : bareName(item)
+  }
+  const selected = query.select_list.flatMap(item =>
+    item.class === 'STAR' ? relation.columns.map(({ name }) => name) : [nameOf(item)],
+  )
+  return (
+    relation.hasTableEncoding === true &&
+    query.where_clause === null &&
+    input.where === undefined &&
+    // Long rows get smaller row groups and dictionaries, and may be divided within a row group.
+    !hasLongRows(input) &&
+    [selected, columns].every(({ length }) => length === relation.columns.length) &&
+    relation.columns.every(
+      ({ name, type }, at) =>
+        selected[at] === name && columns[at]!.name === name && isSameType(type, columns[at]!.type),
+    )
+  )
 }
 
 /** The step's SQL stays as it is, and sees NULL in the columns that are not read. @param columns Those to return. */

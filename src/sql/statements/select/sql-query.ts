@@ -14,7 +14,7 @@ import { inlinedQuery } from './inlined-query.ts'
 import { mixedJsonWarnings } from './mixed-json-warnings.ts'
 import type { Binding } from './pins.ts'
 import { withTwins, zoned } from './planned-functions.ts'
-import { plainScanOf } from './plain-scan.ts'
+import { plainScanOf, readsTableGroups } from './plain-scan.ts'
 import { calledIn, tokensOf } from '../../parser/tokens.ts'
 import { refuseSparkSyntax } from '../spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
@@ -331,7 +331,9 @@ export class SqlQuery implements ComputedSource {
     isSingle: boolean,
     action: ActionContext,
   ): Promise<Lineage> {
-    const { last } = await this.#plan(action)
+    const { last, scan } = await this.#plan(action)
+    if (saved.format === 'delta' && saved.keepsValues && scan && readsTableGroups(scan, last, saved.columns))
+      return this.#written(last, saved, { mayCopyGroups: true })
     if (this.#storedRows !== undefined)
       this.#spec.environment.onWarning(
         'this table is not deterministic and runs again to be saved, so its rows may differ from the cached ones: ' +
@@ -351,9 +353,13 @@ export class SqlQuery implements ComputedSource {
     return { op: 'union', ...origin('sql'), parents: [first, rows] }
   }
 
-  #written(rows: Step, saved: SavedFormat | TableFiles | VectorFiles): StepLineage {
+  #written(
+    rows: Step,
+    saved: SavedFormat | TableFiles | VectorFiles,
+    hints: { mayCopyGroups?: true } = {},
+  ): StepLineage {
     const { step, output } = savedAs(rows, saved)
-    const lineage = fragmentOf(step, output, this.#spec.settings)
+    const lineage = fragmentOf(step, { ...output, ...hints }, this.#spec.settings)
     lineage.step.gives = 'files'
     return lineage
   }

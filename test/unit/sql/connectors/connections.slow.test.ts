@@ -98,7 +98,7 @@ describe.runIf(testsPostgres)('connections to PostgreSQL', () => {
   })
 
   test('a connection that is cut during a read fails it, and the next action reads again', async () => {
-    const url = await cuttingProxy(postgres().url, { from: 'server', text: '0,7000,100' })
+    const url = await cuttingProxy(postgres().url, { from: 'server', text: '\x1f7000\x1f' })
     const rows = localMesh().read.postgres(url, 'large')
     const error = await failureOf(rows.count())
     expect(error.message).toMatch(/large: the connection was lost/)

@@ -98,6 +98,8 @@ describe.runIf(testsPostgres)('read.postgres', () => {
 
   test('texts that mean something in CSV stay as they are, in a single column', async () => {
     const texts = ['\uFEFFfirst', '', null, '\\.', '\\N', '"', 'a\r', '\r\n', 'a\n"b",', ' ', '#', '🐟']
+    // The delimiter and the quote of the read's own COPY.
+    texts.push('\x1f', '\x1e', '\x1e\x1e\n\x1f')
     await run('create table texts (text text)')
     await postgres().client.query('insert into texts select unnest($1::text[])', [texts])
     expect(await localMesh().read.postgres(postgres().url, 'texts').collect()).toEqual(

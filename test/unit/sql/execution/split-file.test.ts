@@ -29,4 +29,6 @@ test('a large file is split into valid ones with the same rows, order and Bloom 
     `select count(*) from parquet_bloom_probe('${parts[2]}', 'key', md5('70')) where not bloom_filter_excludes`,
   )
   expect(probed).toEqual([[1n]])
+  const offsets = `select min(bloom_filter_offset) > 0 from parquet_metadata('${parts[2]}') where path_in_schema = 'd'`
+  expect(await database.rows(offsets)).toEqual([[true]])
 })

@@ -2,7 +2,7 @@
 
 export const PARQUET_MAGIC = Buffer.from('PAR1')
 /** The footer's length and the magic. */
-const TAIL_BYTES = 8
+export const TAIL_BYTES = 8
 
 interface FooterRequest {
   sizeBytes: number

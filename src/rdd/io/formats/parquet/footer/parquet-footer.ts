@@ -30,6 +30,9 @@ export interface RowGroup extends Extent {
   encoded: Uint8Array
 }
 
+/** The Bloom filters whose offsets a footer keeps. By default they are those that DuckDB probes correctly. */
+type BloomFilters = 'usable' | 'none' | 'all'
+
 /** Large enough to fetch most footers in one read. */
 const FIRST_READ_BYTES = 64 * 1024
 const FOOTER_BYTES_MAX = 256 * 2 ** 20
@@ -57,7 +60,7 @@ export class ParquetFooter {
   #rowsAt: Extent = { start: 0, end: 0 }
   #groupsAt: Extent = { start: 0, end: 0 }
 
-  private constructor(stored: Buffer, keepsBloomFilters = true) {
+  private constructor(stored: Buffer, bloomFilters: BloomFilters = 'usable') {
     const defined = withoutUndefinedBounds(stored)
     // Footers are cached, and a small Buffer would retain a whole slab of Node's pool.
     const bytes = Buffer.allocUnsafeSlow(defined.length)
@@ -65,7 +68,7 @@ export class ParquetFooter {
     this.bytes = bytes
     let leaves: SchemaElement[] | undefined
     const keepsBloomFilter = (leaf: number): boolean => {
-      if (!keepsBloomFilters) return false
+      if (bloomFilters !== 'usable') return bloomFilters === 'all'
       leaves ??= this.elements().filter(({ children }) => children === 0)
       return isProbedCorrectly(leaves[leaf])
     }
@@ -92,11 +95,11 @@ export class ParquetFooter {
 
   /** Parses the `bytes` of another footer, and clears its Bloom filter offsets. */
   static withoutBloomFilters(bytes: Uint8Array): ParquetFooter {
-    return new ParquetFooter(Buffer.from(bytes), false)
+    return new ParquetFooter(Buffer.from(bytes), 'none')
   }
 
   /** @throws BAD_CONTENT */
-  static async read(file: ByteSource): Promise<ParquetFooter> {
+  static async read(file: ByteSource, bloomFilters?: BloomFilters): Promise<ParquetFooter> {
     const { path, sizeBytes } = file
     const stored = await readFooter({
       sizeBytes,
@@ -106,7 +109,7 @@ export class ParquetFooter {
       refuse: reason => badContent(path, reason),
     })
     try {
-      const footer = new ParquetFooter(stored)
+      const footer = new ParquetFooter(stored, bloomFilters)
       if (footer.groups.every(({ start, end }) => start >= 0 && start < end && end <= sizeBytes))
         return footer
       throw new RangeError('a row group lies outside the file')
@@ -117,14 +120,14 @@ export class ParquetFooter {
   }
 
   /** Reads on this thread: a task has just written the file, and a stream would cost several times as much. */
-  static async readLocal(path: string): Promise<ParquetFooter> {
+  static async readLocal(path: string, bloomFilters?: BloomFilters): Promise<ParquetFooter> {
     const descriptor = openSync(path, 'r')
     async function* bytes(start: number, end: number): AsyncGenerator<Uint8Array> {
       const buffer = Buffer.allocUnsafe(end - start)
       yield buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, start))
     }
     try {
-      return await ParquetFooter.read({ path, sizeBytes: fstatSync(descriptor).size, bytes })
+      return await ParquetFooter.read({ path, sizeBytes: fstatSync(descriptor).size, bytes }, bloomFilters)
     } finally {
       closeSync(descriptor)
     }
