@@ -89,6 +89,8 @@ export async function mirrorPostgres(
     throw invalid(
       `${METHOD}() has no option where: mirror a view or { query }, which is copied whole each time`,
     )
+  const { warning } = selection.address
+  if (warning !== undefined) context.environment.onWarning(warning)
   using copy = new RunningCopy(METHOD, runner, { ...options, labels: runner.labels(action) })
   const { signal } = copy
   const path = await writablePath(files, into, { signal })
