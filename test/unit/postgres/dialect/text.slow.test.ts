@@ -38,6 +38,10 @@ const PADDED_HINTS: Hints = Object.fromEntries(
 
 testRules(twins, RULES['Text']!, {
   ...PADDED_HINTS,
+  // Of equal values with different padding, either may be returned.
+  'min(bpchar), max(bpchar)': {
+    args: { 0: samples('VARCHAR', ['a ', 'a\t', '', 'b  '], a => `${a}::bpchar`) },
+  },
   'varchar(text int4 bool)': { args: { 1: ['1', '3'], 2: ['true'] }, write: (a, n) => `${a}::varchar(${n})` },
   'bpchar(bpchar int4 bool)': {
     args: { 0: PADDED, 1: ['1', '3'], 2: ['true'] },
@@ -207,7 +211,7 @@ describe('explicit cases', () => {
     [`format('a', count(*))`, 'remove it', `format('a')`],
     [`repeat('a', 64)::name`, 'to text', `repeat('a', 64)::text`],
     [`encode('é', 'escape')`, 'hex', `encode('é', 'hex')`],
-    [`'a'::char(2) ORDER BY 1`, 'to text', `'a'::char(2)::text ORDER BY 1`],
+    [`'a'::char(2) GROUP BY 1`, 'to text', `'a'::char(2)::text GROUP BY 1`],
   ])('%s is refused with a remedy that works', async (refused, remedy, repaired) => {
     expect(await twins.actual(`SELECT ${refused}`)).toMatchObject({
       sqlstate: '0A000',
