@@ -11,8 +11,8 @@ import { copiesOf } from './copies.ts'
 /** The first OID that PostgreSQL gives to a database of its users. */
 const OTHER_DATABASE_OID = 16_384
 
-/** A statement keeps a lock on each table that it has read. */
-const TABLES_READ = `SELECT relname FROM pg_locks JOIN pg_class ON oid = relation WHERE relnamespace = 'public'::regnamespace`
+/** A statement keeps a lock on each table that it has read, and on the index of its key. */
+const TABLES_READ = `SELECT relname FROM pg_locks JOIN pg_class ON oid = relation WHERE relnamespace = 'public'::regnamespace AND relkind <> 'i'`
 
 /** A PostgreSQL in memory that has an empty copy of each table that one user may see. */
 export class CatalogDatabase {

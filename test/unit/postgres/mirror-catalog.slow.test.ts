@@ -54,6 +54,7 @@ describe.runIf(testsPostgres)("the catalog of a mirror's types", () => {
       '{G,PG,R}',
       'rating',
     ])
+    await expect(values('select pg_typeof(rating) from films')).rejects.toThrow('use both films and')
     // The array names the type of its items, and then has one of them, "G".
     expect(await binaryOf(client, 'select earlier from films')).toContain(
       `${item!.toString(16)}00000001000000010000000147`,

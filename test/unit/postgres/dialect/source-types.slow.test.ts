@@ -128,6 +128,7 @@ describe.runIf(testsPostgres)('in shoal_pg, a mirror with sourceTypes', () => {
     await agrees(
       `select id from tickets where opens between '08:00' and '17:30' order by id`,
       `select id from tickets where took > '30 minutes' order by id`,
+      `select count(distinct x) from (select took from tickets union all select '-23:59:58.75') u(x)`,
       'select avg(took), sum(took), min(took), max(opens) from tickets',
       `select id, ref = '${UUID.toUpperCase()}', ref >= '${UUID}', ref in ('{${UUID}}', null) from tickets order by id`,
       ['select id from tickets where ref = $1::uuid', [UUID]],
