@@ -1,6 +1,10 @@
 /** The entry point for the processes that answer other people's queries. */
-export type { MirrorColumn, MirrorFacts } from './api/mirror-columns.ts'
-export { resolveTables, type ResolvedTables } from './api/resolved-tables.ts'
+export {
+  resolveTables,
+  type MirrorColumn,
+  type MirrorFacts,
+  type ResolvedTables,
+} from './api/resolved-tables.ts'
 export {
   fixVersions,
   hasUsedView,

@@ -13,10 +13,10 @@ import {
 import { Binder } from '../parser/binder.ts'
 import { readStatement } from '../parser/statement.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
-import { columnNamed, pickedColumns, type Origins } from '../sources/catalog/picked-columns.ts'
 import { View } from '../sources/catalog/views.ts'
 import type { TableLookup } from '../sources/files-source.ts'
 import type { TableSource } from '../sources/table-source.ts'
+import { columnNamed, pickedColumns, type Origins } from './picked-columns.ts'
 
 /** What a mirror with `sourceTypes` records about one of its columns. */
 export interface MirrorFacts {

@@ -7,6 +7,8 @@ import type { MirrorColumn } from './mirror-columns.ts'
 import type { SqlContext } from './sql-context.ts'
 import { queryOf, Table } from './table.ts'
 
+export type { MirrorColumn, MirrorFacts } from './mirror-columns.ts'
+
 const LOOKUPS_AT_ONCE = 8
 
 /** Stored tables and views that are looked up before their query is known. */

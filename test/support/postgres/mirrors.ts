@@ -21,7 +21,7 @@ export function useMirrors() {
     return {
       ...dashboard,
       /** Each query has the source's rows, column names, types and modifiers. */
-      async agrees(...queries: (string | [string, unknown[]])[]) {
+      agrees: async (...queries: (string | [string, unknown[]])[]) => {
         for (const [sql, values] of queries.map((each): [string, unknown[]] =>
           typeof each === 'string' ? [each, []] : each,
         )) {
@@ -30,7 +30,7 @@ export function useMirrors() {
           expect.soft(actual, sql).toEqual(expected)
         }
       },
-      async agreesInBinary(sql: string) {
+      agreesInBinary: async (sql: string) => {
         const [expected, actual] = [
           await binaryOf(postgres().client, sql),
           await binaryOf(dashboard.client, sql),

@@ -1,7 +1,7 @@
 import { checked, refuseWhen } from '../values/checks.ts'
 import { fixed } from '../values/numerics.ts'
 import { labelOf } from '../values/source-types.ts'
-import { cast, Value } from '../values/value.ts'
+import { cast, type Value } from '../values/value.ts'
 import { aggregateRule, directRule, rule, type Rule } from './rule.ts'
 
 /** For the types that only the columns of mirrors have. An enum is also `sortable`. */
