@@ -4,7 +4,7 @@ export {
   type MirrorColumn,
   type MirrorFacts,
   type ResolvedTables,
-} from './api/resolved-tables.ts'
+} from './api/served/resolved-tables.ts'
 export {
   fixVersions,
   hasUsedView,
@@ -17,7 +17,7 @@ export {
   startBoundRows,
   startRows,
   watchInputs,
-} from './api/served-query.ts'
+} from './api/served/served-query.ts'
 export type { SourceColumn } from './delta/log/source-types.ts'
 export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'

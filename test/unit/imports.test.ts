@@ -228,7 +228,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
     {
-      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine resolved-tables served-query sql-context table table-registry text-table udf',
+      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served/resolved-tables served/served-query sql-context table table-registry text-table udf',
     },
     { connectors: 'index options', frame: '*', streams: '*' },
     {
@@ -247,6 +247,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { conversions: '*' },
     { duckdb: '*' },
   ],
+  'src/sql/api': [{ served: 'resolved-tables served-query' }],
+  'src/sql/connectors': [{ mirror: 'mirror mirror-position' }, { connection: 'address connection failures' }],
   'src/sql/streams': [
     {
       changes: 'options table-changes',

@@ -97,7 +97,7 @@ describe('with the committed table', () => {
   test.each([
     ['queries/start-query.ts', 'queries/cached-queries'],
     ['sql/planner/skipping/zone-filter.ts', 'sql/planner/skipped-groups'],
-    ['sql/connectors/mirror-position.ts', 'sql/connectors/mirror'],
+    ['sql/connectors/mirror/mirror-position.ts', 'sql/connectors/mirror'],
     ['sql/connectors/batch-record.ts', 'sql/connectors/save'],
     ['sql/streams/ranges/plan-ranges.ts', 'sql/streams/new-ranges'],
     ['rdd/engine/calls/call-pacer.ts', 'rdd/operators/call-policy'],

@@ -3,8 +3,8 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import type { Txn } from '../delta/log/actions.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
-import type { Connection } from './connection.ts'
-import { postgresFailed } from './failures.ts'
+import type { Connection } from './connection/connection.ts'
+import { postgresFailed } from './connection/failures.ts'
 import type { TargetTable } from './target-table.ts'
 
 /** A `regclass` follows a rename and survives pg_dump, but does not match a table that was created again. */

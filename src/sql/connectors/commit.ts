@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { sleep, withDeadline } from '../../base/time/deadline.ts'
 import { CONNECTOR } from './config.ts'
-import { Connection } from './connection.ts'
+import { Connection } from './connection/connection.ts'
 
 /** SQL whose value changes when a server restarts or recovers from a crash. It may then reuse the ids of lost transactions. */
 export const SERVER_RUN = `concat(

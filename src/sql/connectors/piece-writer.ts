@@ -9,7 +9,7 @@ import { columnsOption, identifier, literal, reader } from '../duckdb/sql-text.t
 import { withNegativeZeros } from '../execution/negative-zeros.ts'
 import { CONNECTOR } from './config.ts'
 import { CsvRows } from './csv-rows.ts'
-import { postgresFailed } from './failures.ts'
+import { postgresFailed } from './connection/failures.ts'
 import { parsedValue, sentValue, type ReadColumn } from './read-columns.ts'
 
 const WRITTEN_AT_ONCE_BYTES = 2 ** 20

@@ -16,7 +16,7 @@ import {
   type DataType,
   type ScalarType,
 } from '../../rows/types/data-type.ts'
-import type { Connection, ResultField } from './connection.ts'
+import type { Connection, ResultField } from './connection/connection.ts'
 
 const postgresType = z.object({
   /** The name in `pg_type` of a built-in type, or of the items of an array. Empty for other types. */

@@ -14,7 +14,7 @@ import {
 import { parseDeclaredType } from '../../rows/types/declared-types.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { folded, identifier, literal } from '../duckdb/sql-text.ts'
-import type { ResultField } from './connection.ts'
+import type { ResultField } from './connection/connection.ts'
 import { defaultType, itemType, placesMax, type PostgresType } from './postgres-types.ts'
 
 /** The way of a value: PostgreSQL prints it, and DuckDB parses that text. */

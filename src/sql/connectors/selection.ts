@@ -1,5 +1,5 @@
 import { invalid } from '../../rdd/lineage/arguments.ts'
-import { Address } from './address.ts'
+import { Address } from './connection/address.ts'
 import { CONNECTOR } from './config.ts'
 import type { PostgresReadOptions, PostgresSource } from './options.ts'
 import { tableName } from './table-name.ts'

@@ -1,7 +1,7 @@
 import { printable } from '../../base/printable.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import type { Address } from './address.ts'
+import type { Address } from './connection/address.ts'
 
 const PART = String.raw`"(?:[^"\0]|"")+"|[^".\0][^.\0]*`
 const NAME = new RegExp(`^(?:(${PART})[.])?(${PART})$`)

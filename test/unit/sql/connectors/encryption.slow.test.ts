@@ -59,17 +59,28 @@ describe.runIf(testsPostgres)('a server that admits some roles only with TLS, an
   afterAll(() => resources.disposeAsync())
 
   test.each(['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'])(
-    'sslmode=%s connects as psql does',
+    'sslmode=%s connects wherever psql does, with TLS if the server admits that',
     async mode => {
-      for (const role of ['plain', 'secure', 'either'])
-        for (const trusted of [certificate, formerCertificate]) {
-          const url = urlOf(role, `sslmode=${mode}&sslrootcert=${trusted}`)
-          const ofPsql = await promisify(execFile)('psql', [url, '-XAtc', USES_TLS]).then(
-            ({ stdout }) => stdout === 't\n',
-            (error: { code: unknown }) => (error.code === 2 ? 'refused' : error),
-          )
-          expect([role, await usesTls(url).catch(() => 'refused')]).toEqual([role, ofPsql])
-        }
+      for (const role of ['plain', 'secure', 'either']) {
+        const url = urlOf(role, `sslmode=${mode}&sslrootcert=${certificate}`)
+        const ofPsql = await promisify(execFile)('psql', [url, '-XAtc', USES_TLS]).then(
+          () => 'connected',
+          (error: { code: unknown }) => (error.code === 2 ? 'refused' : error),
+        )
+        const expected = ofPsql === 'refused' ? ofPsql : mode !== 'disable' && role !== 'plain'
+        expect([role, await usesTls(url).catch(() => 'refused')]).toEqual([role, expected])
+      }
+    },
+  )
+
+  test.each(['allow', 'prefer', 'require'])(
+    'sslmode=%s fails on a certificate that is not trusted',
+    async mode => {
+      const { url, openings } = await watched(
+        urlOf('either', `sslmode=${mode}&sslrootcert=${formerCertificate}`),
+      )
+      await expect(usesTls(url)).rejects.toThrow(/self.signed/)
+      expect(openings).toEqual(['tls'])
     },
   )
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { printable } from '../../base/printable.ts'
-import { SERVER_RUN } from './commit.ts'
-import type { SourceSnapshot } from './source-snapshot.ts'
+import { printable } from '../../../base/printable.ts'
+import { SERVER_RUN } from '../commit.ts'
+import type { SourceSnapshot } from '../source-snapshot.ts'
 
 export const origin = z.object({
   /** The URL of the database, without the user and the password. */

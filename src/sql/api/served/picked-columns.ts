@@ -1,6 +1,6 @@
-import { folded } from '../duckdb/sql-text.ts'
-import { nameOf } from '../parser/table-names.ts'
-import type { Expression, From, Query } from '../parser/tree.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { nameOf } from '../../parser/table-names.ts'
+import type { Expression, From, Query } from '../../parser/tree.ts'
 
 /** The columns of a table or query in their order, each with what is known about its values. */
 export type Origins<Origin> = { name: string; origin: Origin | undefined }[]

@@ -3,12 +3,12 @@ import type { ConnectionOptions } from 'node:tls'
 import type * as Pg from 'pg'
 import type * as CopyStreams from 'pg-copy-streams'
 import type { z } from 'zod'
-import { ShoalError } from '../../base/errors.ts'
-import { raceAbort, untilAborted, withDeadline, withExactDeadline } from '../../base/time/deadline.ts'
-import { unwatched } from '../../closure/index.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { raceAbort, untilAborted, withDeadline, withExactDeadline } from '../../../base/time/deadline.ts'
+import { unwatched } from '../../../closure/index.ts'
 import type { Address } from './address.ts'
 import { sendCancelRequest, type CancelKey } from './cancel-request.ts'
-import { CONNECTOR } from './config.ts'
+import { CONNECTOR } from '../config.ts'
 import { driverFailure, failureOfBoth, postgresFailed, type Refusal } from './failures.ts'
 
 /** A role's defaults must not change the text of values, or end a transaction that waits for a job. */
@@ -95,20 +95,24 @@ export class Connection implements AsyncDisposable {
     this.#client.connection.on('backendKeyData', key => (this.#cancelKey = key))
   }
 
-  /** As in libpq, `prefer` and `allow` try once more, without TLS or with it. @throws PACKAGE_MISSING, POSTGRES_FAILED */
+  /**
+   * `prefer` and `allow` try once more without TLS if the server has none, or refuses the login. Unlike in libpq, a
+   * certificate that fails its check is an error.
+   * @throws PACKAGE_MISSING, POSTGRES_FAILED
+   */
   static async open(address: Address, target: string, signal: AbortSignal): Promise<Connection> {
     using deadline = withExactDeadline('connecting', address.connectTimeoutMs, signal)
     const attempt = (tls: Tls): Promise<Connection | Refusal> =>
       new Connection(address, target, signal, tls).#connect(deadline)
     try {
       const tls = await address.tls()
-      const first = await attempt(address.beginsInPlainText ? false : tls)
+      const first = await attempt(tls)
       if (first instanceof Connection) return first
       const triesAgain = first.lacksTls
         ? address.allowsPlainText
-        : first.mayDependOnTls && address.triesBothWays && tls !== false
+        : first.isLoginRefused && address.retriesInPlainText && tls !== false
       if (!triesAgain) throw first.failure
-      const second = await attempt(address.beginsInPlainText ? tls : false)
+      const second = await attempt(false)
       if (second instanceof Connection) return second
       throw failureOfBoth(first, second)
     } catch (error) {
@@ -208,12 +212,7 @@ export class Connection implements AsyncDisposable {
 
   async #connect(deadline: AbortSignal): Promise<Connection | Refusal> {
     const { connection } = this.#client
-    let isInHandshake = false
     let isAuthenticated = false
-    connection.once('sslconnect', () => {
-      isInHandshake = true
-      connection.stream.once('secureConnect', () => (isInHandshake = false))
-    })
     connection.once('authenticationOk', () => (isAuthenticated = true))
     try {
       await raceAbort(
@@ -225,12 +224,10 @@ export class Connection implements AsyncDisposable {
       deadline.throwIfAborted()
       const failure = driverFailure(this.target, error, false)
       const { sqlState } = failure.details
-      const isLoginRefused = !isAuthenticated && sqlState !== undefined && sqlState !== CANNOT_CONNECT_NOW
       return {
         failure,
-        usedTls: this.#tls !== false,
         lacksTls: error instanceof Error && error.message.includes('does not support SSL'),
-        mayDependOnTls: isInHandshake || isLoginRefused,
+        isLoginRefused: !isAuthenticated && sqlState !== undefined && sqlState !== CANNOT_CONNECT_NOW,
       }
     }
     this.#isIdle = true

@@ -1,13 +1,13 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
-import { printable } from '../../base/printable.ts'
-import type { TypedColumn } from '../../rows/types/data-type.ts'
-import type { Snapshot } from '../delta/log/snapshot.ts'
-import { SOURCE_TYPES } from '../delta/log/source-types.ts'
-import { newSchema } from '../delta/write/table-layout.ts'
+import { printable } from '../../../base/printable.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
+import { SOURCE_TYPES } from '../../delta/log/source-types.ts'
+import { newSchema } from '../../delta/write/table-layout.ts'
 import { isSameOrigin, shownOrigin } from './mirror-origin.ts'
 import type { Position, PresentPosition } from './mirror-position.ts'
 import { TEXT_TYPES, type SourceDeclarations } from './mirror-types.ts'
-import { itemType } from './postgres-types.ts'
+import { itemType } from '../postgres-types.ts'
 
 /** A refresh that has committed a version. */
 export interface Refreshed {

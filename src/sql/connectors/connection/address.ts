@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { userInfo } from 'node:os'
 import type { ConnectionOptions } from 'node:tls'
-import { orUndefined } from '../../base/fallbacks.ts'
-import { invalid } from '../../rdd/lineage/arguments.ts'
-import { CONNECTOR } from './config.ts'
+import { orUndefined } from '../../../base/fallbacks.ts'
+import { invalid } from '../../../rdd/lineage/arguments.ts'
+import { CONNECTOR } from '../config.ts'
 import { ignoredWarning } from './ignored-parameters.ts'
 
 /** An unescaped `/`, `?` or `#` in a password leaves an `@` behind the host, so no part of it passes for a name. */
@@ -41,9 +41,8 @@ export class Address {
   readonly connectTimeoutMs: number
   /** Whether to go on without TLS if the server has none. */
   readonly allowsPlainText: boolean
-  /** Whether a login that is refused with TLS is tried without it, and the reverse. */
-  readonly triesBothWays: boolean
-  readonly beginsInPlainText: boolean
+  /** Whether a login that is refused with TLS is tried again without it. */
+  readonly retriesInPlainText: boolean
   /** Names the parameters that have no effect. The call that has made the address reports it. */
   readonly warning: string | undefined
   readonly #given: ReadonlyMap<string, string>
@@ -78,8 +77,7 @@ export class Address {
     this.connectTimeoutMs = timeoutS > 0 ? timeoutS * 1_000 : Infinity
     this.allowsPlainText = this.#sslMode === 'allow' || this.#sslMode === 'prefer'
     // For libpq, the system's certificates imply verify-full.
-    this.triesBothWays = this.allowsPlainText && this.#get('sslrootcert') !== 'system'
-    this.beginsInPlainText = this.triesBothWays && this.#sslMode === 'allow'
+    this.retriesInPlainText = this.allowsPlainText && this.#get('sslrootcert') !== 'system'
     this.warning = ignoredWarning(
       method,
       names,

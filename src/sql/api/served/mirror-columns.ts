@@ -1,21 +1,21 @@
 import { LRUCache } from 'lru-cache'
-import { badContent } from '../../base/content/bad-content.ts'
-import { getOrInsert } from '../../base/maps.ts'
-import { isInstant, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
-import { isSameType } from '../../rows/types/duckdb-types.ts'
-import type { Snapshot } from '../delta/log/snapshot.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { getOrInsert } from '../../../base/maps.ts'
+import { isInstant, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
 import {
   SOURCE_TYPES,
   sourceTypesOf,
   type SourceColumn,
   type SourceTypes,
-} from '../delta/log/source-types.ts'
-import { Binder } from '../parser/binder.ts'
-import { readStatement } from '../parser/statement.ts'
-import type { ActionContext } from '../planner/steps/step-runner.ts'
-import { View } from '../sources/catalog/views.ts'
-import type { TableLookup } from '../sources/files-source.ts'
-import type { TableSource } from '../sources/table-source.ts'
+} from '../../delta/log/source-types.ts'
+import { Binder } from '../../parser/binder.ts'
+import { readStatement } from '../../parser/statement.ts'
+import type { ActionContext } from '../../planner/steps/step-runner.ts'
+import { View } from '../../sources/catalog/views.ts'
+import type { TableLookup } from '../../sources/files-source.ts'
+import type { TableSource } from '../../sources/table-source.ts'
 import { columnNamed, pickedColumns, type Origins } from './picked-columns.ts'
 
 /** What a mirror with `sourceTypes` records about one of its columns. */
@@ -56,7 +56,7 @@ export class MirrorColumns {
       const columns = await table.columns(this.#action)
       const known = table instanceof View ? await this.#ofView(table) : await this.#ofTable(table.snapshot)
       if (known === undefined) return columns.map(({ name }) => ({ name, origin: undefined }))
-      const { defaultType } = await import('../connectors/index.ts')
+      const { defaultType } = await import('../../connectors/index.ts')
       return columns.map(({ name, type }) => {
         const origin = columnNamed(known, name)?.origin
         const fits = origin?.source === undefined || isStoredAs(type, defaultType(origin.source))
@@ -84,7 +84,7 @@ export class MirrorColumns {
 
   async #isAltered(snapshot: Snapshot): Promise<boolean> {
     const { resolver, signal } = this.#lookup
-    const { storedPosition } = await import('../connectors/index.ts')
+    const { storedPosition } = await import('../../connectors/index.ts')
     const key = `${snapshot.metadata.id} ${snapshot.version}`
     const isAltered =
       alteredVersions.get(key) ?? (await storedPosition(resolver, snapshot, { signal })) === undefined

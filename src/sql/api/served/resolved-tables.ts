@@ -1,11 +1,11 @@
-import { inParallel } from '../../base/index.ts'
-import { environmentOf } from '../../rdd/dataset/context.ts'
-import { Database } from '../duckdb/database.ts'
-import { withZones } from '../duckdb/instants.ts'
-import type { QueryOptions } from '../statements/select/sql-options.ts'
+import { inParallel } from '../../../base/index.ts'
+import { environmentOf } from '../../../rdd/dataset/context.ts'
+import { Database } from '../../duckdb/database.ts'
+import { withZones } from '../../duckdb/instants.ts'
+import type { QueryOptions } from '../../statements/select/sql-options.ts'
 import type { MirrorColumn } from './mirror-columns.ts'
-import type { SqlContext } from './sql-context.ts'
-import { queryOf, Table } from './table.ts'
+import type { SqlContext } from '../sql-context.ts'
+import { queryOf, Table } from '../table.ts'
 
 export type { MirrorColumn, MirrorFacts } from './mirror-columns.ts'
 
@@ -28,7 +28,7 @@ export async function resolveTables(
   options: QueryOptions,
   signal: AbortSignal,
 ): Promise<ResolvedTables> {
-  const { SqlQuery } = await import('./query-engine.ts')
+  const { SqlQuery } = await import('../query-engine.ts')
   const { MirrorColumns } = await import('./mirror-columns.ts')
   const { spec } = await queryOf(context.sql('', options), { signal })
   const { tables, isZoned, workers, store } = spec

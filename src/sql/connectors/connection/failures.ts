@@ -1,5 +1,5 @@
-import { ShoalError } from '../../base/errors.ts'
-import { printable, truncate } from '../../base/printable.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { printable, truncate } from '../../../base/printable.ts'
 
 /** The server's details may quote a whole row. */
 const PART_CHARS_MAX = 500
@@ -42,20 +42,19 @@ export function driverFailure(target: string, error: unknown, isLost: boolean): 
 /** A failed attempt to connect. */
 export interface Refusal {
   failure: PostgresError
-  usedTls: boolean
   /** The server has answered that it has no TLS. */
   lacksTls: boolean
-  /** The handshake has failed, or the server has refused the login before it had authenticated the role. */
-  mayDependOnTls: boolean
+  /** The server has refused the login before it had authenticated the role. */
+  isLoginRefused: boolean
 }
 
 /** The error for an attempt with TLS and one without. It has the SQLSTATE of the one that `pg_hba.conf` has admitted. */
-export function failureOfBoth(first: Refusal, second: Refusal): PostgresError {
-  const isSecondBarred =
-    second.lacksTls || (!first.lacksTls && second.failure.details.sqlState === NOT_ADMITTED)
-  const [main, other] = isSecondBarred ? [first, second] : [second, first]
+export function failureOfBoth(withTls: Refusal, plain: Refusal): PostgresError {
+  if (withTls.lacksTls) return plain.failure
+  const isPlainBarred = plain.failure.details.sqlState === NOT_ADMITTED
+  const [main, other] = isPlainBarred ? [withTls, plain] : [plain, withTls]
   const { target, reason, ...more } = main.failure.details
   const otherReason = other.failure.details.reason
-  if (other.lacksTls || otherReason === reason) return main.failure
-  return postgresFailed(target, `${reason}\n${other.usedTls ? 'With' : 'Without'} TLS: ${otherReason}`, more)
+  if (otherReason === reason) return main.failure
+  return postgresFailed(target, `${reason}\n${isPlainBarred ? 'Without' : 'With'} TLS: ${otherReason}`, more)
 }

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import { z } from 'zod'
-import { isSameType } from '../../rows/types/duckdb-types.ts'
-import type { SourceColumn, SourceTypes } from '../delta/log/source-types.ts'
-import { identifier } from '../duckdb/sql-text.ts'
-import { defaultType } from './postgres-types.ts'
-import type { ReadColumn } from './read-columns.ts'
-import type { SourceSnapshot } from './source-snapshot.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
+import type { SourceColumn, SourceTypes } from '../../delta/log/source-types.ts'
+import { identifier } from '../../duckdb/sql-text.ts'
+import { defaultType } from '../postgres-types.ts'
+import type { ReadColumn } from '../read-columns.ts'
+import type { SourceSnapshot } from '../source-snapshot.ts'
 
 /** Follows domains and arrays down to an enum. */
 const ENUMS = `
