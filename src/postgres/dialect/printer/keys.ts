@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { getOrInsert } from '../../../base/index.ts'
 import { refuse } from '../refusal.ts'
-import { checkKey } from '../rules/comparisons.ts'
+import { checkKey, groupable } from '../rules/comparisons.ts'
 import { hasOwnOrdering, orderingOf } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { cast, Value } from '../values/value.ts'
@@ -19,6 +19,7 @@ export function targetIndex(reference: number, targets: Targets): number {
 export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
   checkKey(value.shape, use)
   if (use === 'sorting' && hasOwnOrdering(value)) return orderingOf(value).sql
+  if (value.shape.mayMixSigns) return groupable(value).sql
   // A bare number would be a position.
   return value.isConstant ? cast(value, value.shape) : value.sql
 }
@@ -29,7 +30,7 @@ export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
  */
 function groupedValue(keys: readonly Node[], index: number, scope: Scope): Value {
   return getOrInsert(scope.groupKeys, keys[index]!, () => {
-    const value = print(keys[index]!, scope)
+    const value = groupable(print(keys[index]!, scope))
     let sql = keySql(value, 'grouping')
     // A grouping set can have one of two equal keys, but DuckDB tells keys apart only by their text.
     const earlier = keysApartFrom(index, scope).filter(at => at < index)

@@ -33,9 +33,11 @@ function converted(text: Value, source: SourceColumn, isAltered: boolean, ownTyp
   }
   if (own !== undefined) return new Value(column, valueType(own))
   if (base === 'bpchar' && modifier >= 0) return padded(column, modifier - 4, isAltered)
-  if (isAltered && ['time', 'interval', 'uuid', 'json', 'jsonb'].includes(base))
-    return call(`::${base}`, [text], base)
-  if (base === 'interval') return finiteInterval(column)
+  if (base === 'interval') {
+    const { sql } = isAltered ? call('::interval', [text], base) : finiteInterval(column)
+    return new Value(sql, { type: base, scale: 0, mayMixSigns: true })
+  }
+  if (isAltered && ['time', 'uuid', 'json', 'jsonb'].includes(base)) return call(`::${base}`, [text], base)
   if (base === 'time') return new Value(cast(text, base), base)
   if (base !== 'uuid') return new Value(column, base)
   return new Value(cast(text, base), base, { spelling: { column, of: uuidText, keepsOrder: true } })

@@ -1,6 +1,7 @@
 import { failure } from '../../errors.ts'
 import { postgresText } from '../../values/text-sql.ts'
 import { refuse } from '../refusal.ts'
+import { groupable } from '../rules/comparisons.ts'
 import { call } from '../rules/rules.ts'
 import { hasOwnOrdering } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
@@ -132,14 +133,13 @@ function printSelect(scope: Scope, use: QueryUse): Relation {
   const { query } = scope
   const { fromlist, quals } = query.jointree!
   const from = fromlist.map(node => fromItem(node, scope))
+  const isDistinct = query.distinctClause.length > 0 && !query.hasDistinctOn
   const targets = query.targetList
     .map(each => targetValue(each, scope))
+    .map(each => (isDistinct ? groupable(each) : each))
     .map(each => (scope.parent ? each : asStored(each)))
   const columns = targets.filter((_, at) => !query.targetList[at]!.resjunk)
-  const inherits =
-    query.sortClause.length === 0 &&
-    !query.hasTargetSRFs &&
-    (query.distinctClause.length === 0 || query.hasDistinctOn)
+  const inherits = query.sortClause.length === 0 && !query.hasTargetSRFs && !isDistinct
   const keys = inherits ? inheritedOrder(scope) : ownOrder(query, targets)
   const items = columns.map(String)
   const exposed = (key: SortKey): SortKey =>

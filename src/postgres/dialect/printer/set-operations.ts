@@ -1,5 +1,5 @@
 import { refuse } from '../refusal.ts'
-import { checkKey } from '../rules/comparisons.ts'
+import { groupable } from '../rules/comparisons.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { commonShape, withShape } from '../values/common-shape.ts'
 import { cast, columnName, Value, type Operand } from '../values/value.ts'
@@ -35,9 +35,10 @@ export function setOperation(
   if (onAnchor !== undefined && shapes.some(({ scale }, at) => scale !== left.columns[at]!.shape.scale))
     refuse('a recursion that adds decimals', 'cast both of its parts to one type, such as numeric(30, 6)')
   const operator = `${OPERATORS[node.op]!}${node.all ? ' ALL' : ''}`
-  if (operator !== 'UNION ALL') for (const shape of shapes) checkKey(shape, 'grouping')
   const sides = [left, right].map(({ sql, columns }) => {
-    const items = columns.map((each, at) => withShape(each, shapes[at]!))
+    const items = columns
+      .map((each, at) => withShape(each, shapes[at]!))
+      .map(each => (operator === 'UNION ALL' ? each : groupable(each)))
     return items.every((each, at) => each.sql === columnName(at))
       ? `(${sql})`
       : `(SELECT ${selectList(items)} FROM (${sql}))`
