@@ -92,7 +92,7 @@ export async function connectors(
       await work()
       return 1_000 * (total() - before)
     }
-    const mirror = (into: string) => mesh.mirrorPostgres(url, 'orders', { into })
+    const mirror = (into: string) => mesh.mirrorPostgres(url, 'orders', { into, sourceTypes: true })
     await mirror('refreshed')
 
     const step = Math.ceil(rows / UPDATED_ROWS)
