@@ -9,7 +9,7 @@ const SETTING_ADVICE = /\s*Use "SET scalar_subquery_error_on_multiple_rows.*/
 
 /** DuckDB's advice does not say which operands to cast, and a cast to DOUBLE would change digits. */
 const DECIMAL_OVERFLOW =
-  /^(Overflow in (?:multiplication|addition|subtract\w*) of DECIMAL\(38\) \(.*?\)|Needed scale \d+ .*? DECIMAL type).*/
+  /^(Overflow in (?:multiplication|addition|subtract\w*) of \w+\(38\) \(.*?\)|Needed scale \d+ .*? \w+ type).*/
 const DECIMAL_ADVICE =
   'A DECIMAL has 38 digits, and a product has the decimals of all its factors together. Cast each operand to the ' +
   'decimals that its values have, as in price::DECIMAL(38, 2) * items::DECIMAL(38, 0). Such a cast rounds any further decimals'
