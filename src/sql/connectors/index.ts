@@ -6,7 +6,7 @@
  */
 export { mirrorPostgres } from './mirror/mirror.ts'
 export { storedPosition } from './mirror/mirror-position.ts'
-export { defaultType } from './postgres-types.ts'
+export { isStoredAs } from './postgres-types.ts'
 export { ReadSource } from './read-source.ts'
 export { PostgresSave, type SavedRows } from './save.ts'
 export { selectionOf } from './selection.ts'

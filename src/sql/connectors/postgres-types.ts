@@ -9,6 +9,7 @@ import {
   DOUBLE,
   FLOAT,
   INTEGER,
+  isInstant,
   SMALLINT,
   TIMESTAMP,
   TIMESTAMPTZ,
@@ -16,6 +17,7 @@ import {
   type DataType,
   type ScalarType,
 } from '../../rows/types/data-type.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
 import type { Connection, ResultField } from './connection/connection.ts'
 
 const postgresType = z.object({
@@ -74,6 +76,15 @@ export function resolveTypes(
 /** The type that a column is read as by default. */
 export function defaultType(type: PostgresType): DataType {
   return type.isArray ? { kind: 'list', item: itemType(type) } : itemType(type)
+}
+
+/** Whether a column of this type holds the source's values as PostgreSQL's dialect expects them of a mirror. */
+export function isStoredAs(type: DataType, source: PostgresType): boolean {
+  if (source.isArray) return type.kind === 'list' && isStoredAs(type.item, { ...source, isArray: false })
+  // A plain `numeric` has no scale of its own, so any DECIMAL that takes its values will do.
+  if (source.base === 'numeric' && source.modifier === -1) return type.kind === 'decimal'
+  // A table's instants are TIMESTAMPTZ only for a query in another zone than UTC.
+  return isInstant(type) ? source.base === 'timestamptz' : isSameType(type, itemType(source))
 }
 
 /** That of its values, or of their items. */

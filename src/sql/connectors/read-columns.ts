@@ -101,7 +101,13 @@ export function sentValue({ name, type, source }: ReadColumn): string {
 
 /** DuckDB's SQL for the value of a column, which fails rather than change it. @param text What PostgreSQL has sent. */
 export function parsedValue(text: string, { name, type, source }: ReadColumn): string {
-  const remedy = `pass types: ${inspect({ [name]: 'VARCHAR' }, { breakLength: Infinity })} to read its text`
+  const option = (wanted: string): string =>
+    `types: ${inspect({ [name]: wanted }, { breakLength: Infinity })}`
+  const otherDigits =
+    source.base === 'numeric' && !source.isArray
+      ? `, or ${option('DECIMAL(38,20)')} with as many decimals as it needs`
+      : ''
+  const remedy = `pass ${option('VARCHAR')} to read its text${otherDigits}`
   const refusal = (value: string): string =>
     `error(${literal(`column ${inspect(name)} has `)} || ${value} || ${literal(`, which does not fit ${sqlName(type)}: ${remedy}`)})`
   const mayHavePlaces = placesMax(source) > scaleOf(type.kind === 'list' ? type.item : type)

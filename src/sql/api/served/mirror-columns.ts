@@ -1,8 +1,7 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { getOrInsert } from '../../../base/maps.ts'
-import { isInstant, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
-import { isSameType } from '../../../rows/types/duckdb-types.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import {
   SOURCE_TYPES,
@@ -56,10 +55,10 @@ export class MirrorColumns {
       const columns = await table.columns(this.#action)
       const known = table instanceof View ? await this.#ofView(table) : await this.#ofTable(table.snapshot)
       if (known === undefined) return columns.map(({ name }) => ({ name, origin: undefined }))
-      const { defaultType } = await import('../../connectors/index.ts')
+      const { isStoredAs } = await import('../../connectors/index.ts')
       return columns.map(({ name, type }) => {
         const origin = columnNamed(known, name)?.origin
-        const fits = origin?.source === undefined || isStoredAs(type, defaultType(origin.source))
+        const fits = origin?.source === undefined || isStoredAs(type, origin.source)
         return { name, origin: fits ? origin : { ...origin, source: undefined } }
       })
     })
@@ -113,10 +112,4 @@ function recordOf({ path, metadata }: Snapshot): SourceTypes | undefined {
   } catch (error) {
     throw badContent(path, `its property ${SOURCE_TYPES} is damaged: refresh the mirror`, error)
   }
-}
-
-/** A table's instants are TIMESTAMPTZ only for a query in another zone than UTC. */
-function isStoredAs(type: DataType, expected: DataType): boolean {
-  if (type.kind === 'list' && expected.kind === 'list') return isStoredAs(type.item, expected.item)
-  return isInstant(type) ? expected.kind === 'timestamptz' : isSameType(type, expected)
 }

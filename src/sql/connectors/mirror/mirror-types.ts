@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { SourceColumn, SourceTypes } from '../../delta/log/source-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import { defaultType } from '../postgres-types.ts'
+import { defaultType, isStoredAs, itemType } from '../postgres-types.ts'
 import type { ReadColumn } from '../read-columns.ts'
 import type { SourceSnapshot } from '../source-snapshot.ts'
 
@@ -36,12 +36,14 @@ export interface SourceDeclarations {
   types: SourceTypes
   /** The text columns that are equal where their bytes are, but sort by the rules of a language. */
   collated: string[]
+  /** The columns of numbers, times and the like that the option `types` stores as text. */
+  asText: ReadColumn[]
 }
 
 /** Reads the catalog in the snapshot of the rows, so that the labels of an enum are those of the stored values. */
 export async function sourceDeclarations(snapshot: SourceSnapshot): Promise<SourceDeclarations> {
   const { connection } = snapshot
-  const columns = snapshot.columns.filter(({ type, source }) => isSameType(type, defaultType(source)))
+  const columns = snapshot.columns.filter(({ type, source }) => isStoredAs(type, source))
   const enums = await connection.rows(enumType, ENUMS, [columns.map(({ field }) => field.dataTypeID)])
   const collations = await collationsOf(snapshot, columns)
   const declared = columns.map(({ name, source }, at): SourceColumn => {
@@ -54,6 +56,9 @@ export async function sourceDeclarations(snapshot: SourceSnapshot): Promise<Sour
   })
   return {
     types: { columns: declared, primaryKey: await uniqueKey(snapshot) },
+    asText: snapshot.columns.filter(
+      ({ type, source }) => type.kind === 'text' && itemType(source).kind !== 'text',
+    ),
     collated: collations.filter(each => each.isExact && !each.isBytewise).map(({ at }) => columns[at]!.name),
   }
 }
@@ -90,7 +95,7 @@ async function collationsOf(
   if (texts.length === 0) return []
   const probes = texts.map(column => {
     const text = `coalesce(source.${identifier(column.name)}::text, 'B')`
-    return `(${columns.indexOf(column)}, pg_collation_for(${text}), ${text} < 'a')`
+    return `(${columns.indexOf(column)}, pg_collation_for(${text}) COLLATE "C", ${text} < 'a')`
   })
   // Servers before version 12 lack `collisdeterministic`.
   const sql = `
@@ -99,7 +104,7 @@ async function collationsOf(
         LEFT JOIN (SELECT ${texts.map(({ name }) => identifier(name)).join(', ')} FROM ${selection.from} LIMIT 0) source ON true,
         LATERAL (VALUES ${probes.join(', ')}) probe(at, name, "isBytewise")
     )
-    SELECT *, name NOT IN (
+    SELECT *, name COLLATE "C" NOT IN (
       SELECT CASE WHEN pg_collation_is_visible(oid) THEN '' ELSE collnamespace::regnamespace || '.' END || quote_ident(collname)
       FROM pg_collation c WHERE to_json(c) ->> 'collisdeterministic' = 'false'
     ) AS "isExact"

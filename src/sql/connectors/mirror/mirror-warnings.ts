@@ -30,7 +30,9 @@ export interface Refreshed {
 
 /** Each describes a change, so a scheduled refresh does not repeat it. */
 export function refreshWarnings(refreshed: Refreshed): string[] {
-  const ofColumns = hasNewColumns(refreshed) ? [typesWarning(refreshed), collationWarning(refreshed)] : []
+  const ofColumns = hasNewColumns(refreshed)
+    ? [typesWarning(refreshed), textWarning(refreshed), collationWarning(refreshed)]
+    : []
   return [originWarning(refreshed), hiddenRowsWarning(refreshed), ...ofColumns].filter(
     warning => warning !== undefined,
   )
@@ -50,6 +52,12 @@ function typesWarning({ path, isDeclared, declared }: Refreshed): string | undef
   if (isDeclared || differing.length === 0) return undefined
   const list = differing.map(({ name, sql }) => `${inspect(name)} (${printable(sql)})`).join(', ')
   return `${path} stores ${list} as text, so shoal_pg compares and sorts the values differently from the source: pass sourceTypes: true to mirrorPostgres()`
+}
+
+function textWarning({ path, declared: { asText } }: Refreshed): string | undefined {
+  if (asText.length === 0) return undefined
+  const list = asText.map(({ name, source }) => `${inspect(name)} (${printable(source.sql)})`).join(', ')
+  return `the option types stores ${list} of ${path} as text, in which '9' sorts after '10': cast the values in the queries that compare them`
 }
 
 function collationWarning({ path, declared: { collated } }: Refreshed): string | undefined {

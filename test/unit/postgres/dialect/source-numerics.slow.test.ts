@@ -35,6 +35,16 @@ describe.runIf(testsPostgres)('a mirror of plain numerics', () => {
     `select round(price, 2) || ' EUR', price::numeric(20, 2)::text, to_char(items, 'FM990.00') from sales order by id`,
   ])('%s', sql => expectSourceAnswer(sql))
 
+  test('more than 18 decimals need a DECIMAL in types, which stays a plain numeric', async () => {
+    const { url, client } = postgres()
+    await client.query('create table thirds as select unnest(array[1 / 3.0, 10, 9]) as share')
+    const mirror = (types = {}) =>
+      server.peer.mesh.mirrorPostgres(url, 'thirds', { into: 'thirds', sourceTypes: true, types })
+    await expect(mirror()).rejects.toThrow(`types: { share: 'DECIMAL(38,20)' }`)
+    await mirror({ share: 'DECIMAL(38,20)' })
+    await expectSourceAnswer('select share from thirds order by share')
+  })
+
   test('the type of a result has no modifier', async () => {
     const { fields } = await (await dashboard()).result('select price, prices from sales')
     expect(fields.map(({ dataTypeModifier }) => dataTypeModifier)).toEqual([-1, -1])

@@ -97,6 +97,9 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
       expect(await declarations(mesh)).toEqual(columns)
       expect(await recordOf(mesh)).toMatchObject({ primaryKey })
     }
+    expect(mesh.warnings.splice(0)).toEqual([
+      expect.stringContaining(`the option types stores 'id' (integer)`),
+    ])
   })
 
   test('it records the key of a partitioned table in its declared order', async () => {

@@ -37,9 +37,13 @@ describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
     await run(`create type status as enum ('new');
       alter table orders add code char(4), add states status[], add tags varchar(9)[], add price numeric, add raw jsonb`)
     const options = { types: { raw: 'VARCHAR', price: 'VARCHAR' } }
+    const priceWarning = expect.stringContaining(
+      `the option types stores 'price' (numeric) of /tables/copy as text`,
+    )
     expect(await refresh('orders', options)).toEqual([
       `/tables/copy stores 'code' (character(4)), 'states' (status[]), 'raw' (jsonb) as text, so shoal_pg compares and sorts ` +
         'the values differently from the source: pass sourceTypes: true to mirrorPostgres()',
+      priceWarning,
     ])
     for (const sql of [
       'select',
@@ -52,9 +56,21 @@ describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
     }
     // The stored type stays VARCHAR.
     await run('alter table orders alter note type uuid using null')
-    expect(await refresh('orders', options)).toEqual([expect.stringContaining(`'note' (uuid)`)])
-    expect(await refresh('orders', { ...options, sourceTypes: true })).toEqual([])
+    expect(await refresh('orders', options)).toEqual([expect.stringContaining(`'note' (uuid)`), priceWarning])
+    expect(await refresh('orders', { ...options, sourceTypes: true })).toEqual([priceWarning])
   })
+
+  test.each(['POSIX', 'ucs_basic', 'en-x-icu'])(
+    'a column with the collation %s is mirrored',
+    async collation => {
+      await run(`alter table orders alter note type text collate "${collation}"`)
+      expect(await useMirror().refresh()).toEqual(
+        collation === 'en-x-icu'
+          ? [expect.stringContaining(`sorts 'note' by the collation of a language`)]
+          : [],
+      )
+    },
+  )
 
   test('a view, which is copied each time, warns once', async () => {
     const { refresh } = useMirror()
