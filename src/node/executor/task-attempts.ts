@@ -94,7 +94,7 @@ export class TaskAttempts {
     } finally {
       job.planListeners.delete(onProgress)
     }
-    for (const { id, holders, returned, prefetch } of tasks) {
+    for (const { id, holders, returned, followsError, prefetch } of tasks) {
       const attempt = this.#active.get(keyOf(jobId, id))
       if (attempt === undefined) continue
       attempt.started = true
@@ -105,6 +105,7 @@ export class TaskAttempts {
       }
       if (stage.resources !== undefined) task.resources = stage.resources
       if (head.capacity !== undefined) task.input.capacity = head.capacity
+      if (followsError === true) task.input.followsError = true
       if (head.pool !== undefined) task.pool = head.pool
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (head.isOnlyExecutor === true) task.isOnlyExecutor = true

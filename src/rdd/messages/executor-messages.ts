@@ -67,6 +67,8 @@ export const runTasks = message({
         holders: z.record(z.string(), z.array(z.string())),
         /** Earlier attempts that were recalled before they started. */
         returned: count.exactOptional(),
+        /** An earlier attempt has failed with an error of the task's own. */
+        followsError: z.boolean().exactOptional(),
         /** Partitions of shuffles that it will read, to be fetched while it waits for a worker. */
         prefetch: z.array(z.object({ node: count, partition: count })).exactOptional(),
       }),

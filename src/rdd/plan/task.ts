@@ -63,6 +63,8 @@ export interface TaskInput {
   /** Set for a stage that may make calls, with the number of the worker among those of its peer. */
   capacity?: StageCapacity
   worker?: number
+  /** An earlier attempt has failed with an error of the task's own, so the same error would now fail the job. */
+  followsError?: true
   /** The attempt records its calls in flight. `recordFrom` is what an earlier run has `skipped`. */
   tracking?: { recordFrom?: CallRecord['skipped'] }
 }

@@ -31,6 +31,7 @@ export class TaskBatches {
       id,
       holders: holders[stage.id]?.[task.partition] ?? {},
       ...(returned === 0 ? {} : { returned }),
+      ...(task.errors.length > 0 && { followsError: true }),
     })
   }
 

@@ -9,20 +9,27 @@ export class TaskCalls {
   readonly mayStopEarly: boolean
   /** After a failure, the scheduler would run the task on another peer. */
   readonly hasOtherPeers: boolean
+  /** There is no other peer, or one has already failed. */
+  readonly isLastAttempt: boolean
   /** The most tasks of the stage that can run at once. */
   readonly tasksAtOnce: number
   /** This task's number among them. */
   readonly slot: number
-  /** The error that has ended an operator's calls early. */
+  /** The first error that has left a row without its result, although the task goes on. */
   stop: { error: unknown } | undefined
   readonly #ports: Pick<TaskPorts, 'reportCalls'>
   readonly #timer: NodeJS.Timeout | undefined
   #reportedMs = performance.now()
 
-  constructor({ action }: Plan, { id, sink, capacity, worker = 0 }: TaskInput, ports: TaskPorts) {
+  constructor(
+    { action }: Plan,
+    { id, sink, capacity, worker = 0, followsError }: TaskInput,
+    ports: TaskPorts,
+  ) {
     const { tasks = 1, slots = 1, firstSlot = 0, peers = 1 } = capacity ?? {}
     this.mayStopEarly = sink.kind === 'result' && action.kind === 'take'
     this.hasOtherPeers = peers > 1
+    this.isLastAttempt = !this.hasOtherPeers || followsError === true
     this.tasksAtOnce = Math.max(1, Math.min(tasks, slots))
     this.slot = (tasks <= slots ? id.partition : firstSlot + worker) % this.tasksAtOnce
     this.#ports = ports

@@ -1,6 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { getOrInsert } from '../../../base/maps.ts'
-import { encodeRows, decodeRows } from '../../../rows/index.ts'
 import { typeOfKind, type ColumnKind } from '../../io/formats/schema/column-kinds.ts'
 import { SchemaInferrer, type RowSchema } from '../../io/formats/schema/row-schema.ts'
 import {
@@ -16,7 +15,7 @@ import type { BuiltinFactory, Chunks, StreamFunction } from '../../task/stream-s
 import { joinedChunks, settled, type CallResults } from '../calls/call-results.ts'
 import { Caller, OddResult, type Invoke, type Review } from '../calls/caller.ts'
 import { callEach, policyOf, type Called, type Calling } from '../calls/calling.ts'
-import { CopyCheck } from '../calls/copy-check.ts'
+import { storedCopy } from '../calls/copy-check.ts'
 import { shownError } from '../calls/retries.ts'
 import { abbreviate } from '../../task/failed-element.ts'
 import { keyText } from './key-builtins.ts'
@@ -223,10 +222,6 @@ async function checkedCall(
 
 /** Undefined if a stored copy of the input would differ from it. */
 function repeatable(input: unknown, tries: number): ResultGroup['call'] {
-  if (new CopyCheck('objects').obstacleIn(input) !== undefined) return undefined
-  try {
-    return { input: decodeRows(encodeRows([input]))[0], tries }
-  } catch {
-    return undefined
-  }
+  const copy = storedCopy(input)
+  return copy === input || copy !== undefined ? { input: copy, tries } : undefined
 }

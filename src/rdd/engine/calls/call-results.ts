@@ -22,6 +22,8 @@ export interface CallResults {
 export interface CallFailure {
   error: unknown
   input: unknown
+  /** Nothing replaces the result, and the task will report the error. */
+  isReported?: true
 }
 
 type Lazy = Iterable<unknown> | AsyncIterable<unknown>

@@ -5,7 +5,8 @@ import { failedWith } from '../../task/failed-element.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import type { TaskCalls } from '../../task/task-calls.ts'
 import { CallPacer } from './call-pacer.ts'
-import type { CallFailure } from './call-results.ts'
+import type { CallFailure, CallResults } from './call-results.ts'
+import { storedCopy } from './copy-check.ts'
 import { afterTries, backoffMs, excessiveWait, isExhausted, markExhausted, stopError } from './retries.ts'
 import { retryAfterMs } from './retry-after.ts'
 
@@ -19,7 +20,7 @@ export interface CallPolicy {
   ratePerSecond?: number | undefined
   stopAfterFailures?: number | undefined
   onError?: ((error: unknown, input: unknown) => unknown) | undefined
-  /** An error that would end the job only ends the calls. A later step of the task reports it, with the results so far. */
+  /** A failed call does not fail the task. A later step reports the error, with the results of the other calls. */
   keepsResults?: boolean | undefined
 }
 
@@ -60,6 +61,8 @@ export class Caller {
   readonly #waitSignal: AbortSignal
   readonly #pacer: CallPacer
   #hasSucceeded = false
+  #firstFailure: CallFailure | undefined
+  #pausedUntilMs = 0
 
   /** @param signal Aborts when the task needs no more results. */
   constructor(policy: CallPolicy, task: Pick<StreamContext, 'calls' | 'warn'>, signal: AbortSignal) {
@@ -90,10 +93,44 @@ export class Caller {
     return error
   }
 
-  /** Whether this error of `call` is the user's, and no other attempt of the task would follow it. */
-  endsJob(error: unknown): boolean {
-    if (error instanceof ShoalError || this.#signal.aborted) return false
-    return this.isStopped || isExhausted(error) || !this.#calls.hasOtherPeers
+  /**
+   * Makes a call under `keepsResults`. A second attempt of the task would lose the other results, so a failed call is
+   * repeated here instead, with a row that the function has not changed.
+   */
+  async keepingResults<Input>(
+    input: Input,
+    call: (input: Input) => Promise<CallResults>,
+  ): Promise<CallResults> {
+    const { hasOtherPeers, counts } = this.#calls
+    const copy = hasOtherPeers ? storedCopy(input) : undefined
+    try {
+      return await call(input).catch(async (error: unknown) => {
+        if (!hasOtherPeers || this.isStopped || this.#isFinal(error)) throw error
+        counts.retried += 1
+        await this.#waitFor(sleep(backoffMs(1, Math.random()), { signal: this.#waitSignal }))
+        return await call(copy ?? input)
+      })
+    } catch (error) {
+      if (this.#isFinal(error)) throw error
+      failedWith(error, input)
+      const failure = { error, input, isReported: true } as const
+      this.#firstFailure ??= failure
+      this.#calls.stop ??= failure
+      return { ready: [], failure }
+    }
+  }
+
+  /** Call after the last result. @throws the first failure if no call has given results, so that another peer tries */
+  async end(hasResults: boolean): Promise<void> {
+    const failure = this.#firstFailure
+    if (failure !== undefined && !hasResults && this.#isTriedElsewhere(failure.error)) throw failure.error
+    if (!this.isStopped) await this.#outlastPause()
+  }
+
+  /** Call before the task fails with this error. */
+  async beforeFailing(error: unknown): Promise<void> {
+    this.#stop.abort(error)
+    if (this.#isTriedElsewhere(error)) await this.#outlastPause()
   }
 
   /** @param input What `onError` receives. */
@@ -158,10 +195,10 @@ export class Caller {
 
   /** @throws if the call must be neither repeated nor replaced */
   #afterFailure(error: unknown, input: unknown): void {
-    // The engine's own errors, such as a destroyed broadcast, are permanent and must keep their code.
-    if (error instanceof ShoalError || this.#signal.aborted) throw error
-    this.#stop.signal.throwIfAborted()
+    if (this.#isFinal(error)) throw error
     const waitMs = grantedWaitMs(error)
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, performance.now() + waitMs)
+    this.#stop.signal.throwIfAborted()
     if (waitMs > 0) return this.#pacer.pause(waitMs)
     const excess = excessiveWait(error)
     if (excess === undefined) return
@@ -181,8 +218,28 @@ export class Caller {
    * them, a failing row gets the tries of that attempt here instead.
    */
   #replacesSecondAttempt(): boolean {
-    const { retries, onError } = this.policy
-    return retries > 0 && onError === undefined && this.#hasSucceeded && this.#calls.hasOtherPeers
+    const { retries, onError, keepsResults = false } = this.policy
+    return (
+      retries > 0 && onError === undefined && !keepsResults && this.#hasSucceeded && this.#calls.hasOtherPeers
+    )
+  }
+
+  /** The engine's own errors, such as a destroyed broadcast, are permanent and must keep their code. */
+  #isFinal(error: unknown): boolean {
+    return error instanceof ShoalError || this.#signal.aborted
+  }
+
+  #isTriedElsewhere(error: unknown): boolean {
+    return !this.#calls.isLastAttempt && !this.#isFinal(error) && !isExhausted(error)
+  }
+
+  /** The next task or attempt knows nothing of a Retry-After, and would call at once. */
+  async #outlastPause(): Promise<void> {
+    const leftMs = Math.ceil(this.#pausedUntilMs - performance.now())
+    if (leftMs <= 0) return
+    this.#calls.counts.waiting += 1
+    await sleep(leftMs, { signal: this.#signal })
+    this.#calls.counts.waiting -= 1
   }
 
   async #waitFor(wait: Promise<void>): Promise<void> {

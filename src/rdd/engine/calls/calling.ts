@@ -33,19 +33,20 @@ export function policyOf(operator: string, fn: Called, retries: number): CallPol
 }
 
 /** Makes a call for each input until the caller stops, and yields the results in order. */
-export function callEach<Input>(
+export async function* callEach<Input>(
   chunks: AsyncIterable<Iterable<Input>>,
   call: (input: Input) => Promise<CallResults>,
   concurrency: number,
   { caller, signal, task }: Omit<Calling, 'fn'>,
-): AsyncIterable<CallResults> {
+): AsyncGenerator<CallResults, void, undefined> {
   const { keepsResults = false } = caller.policy
-  const orStop = (input: Input): Promise<CallResults> =>
-    call(input).catch((error: unknown) => {
-      if (!caller.endsJob(error)) throw error
-      return { ready: [], failure: { error: caller.stop(error, input), input } }
-    })
+  const keeping = (input: Input): Promise<CallResults> => caller.keepingResults(input, call)
   const isStopped = (): boolean => keepsResults && caller.isStopped
   const options = { concurrency, readsAhead: !task.calls.mayStopEarly, signal, isStopped }
-  return watchingFailures(inOrder(chunks, keepsResults ? orStop : call, options), caller, task)
+  try {
+    yield* watchingFailures(inOrder(chunks, keepsResults ? keeping : call, options), caller, task)
+  } catch (error) {
+    await caller.beforeFailing(error)
+    throw error
+  }
 }

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { isCaptured, isNativeText, textOf } from '../../../closure/index.ts'
-import { allExtraNames, classOf, LISTED_LENGTH_MAX } from '../../../rows/index.ts'
+import { allExtraNames, classOf, decodeRows, encodeRows, LISTED_LENGTH_MAX } from '../../../rows/index.ts'
 import type { RowUse } from '../../plan/calls.ts'
 
 /** Encoding and decoding are recursive, and the stack holds about three times as many levels. */
@@ -194,4 +194,14 @@ function overlap(views: readonly (ArrayBufferView | ArrayBuffer)[]): boolean {
     ends.set(buffer, byteOffset + byteLength)
   }
   return false
+}
+
+/** A row as it would be after storing it. Undefined if that would differ from it. */
+export function storedCopy<Row>(row: Row): Row | undefined {
+  try {
+    if (new CopyCheck('objects').obstacleIn(row) !== undefined) return undefined
+    return decodeRows<Row>(encodeRows([row]))[0]
+  } catch {
+    return undefined
+  }
 }

@@ -55,7 +55,9 @@ function headerOf(headers: unknown, name: string): string {
       ? headers.get(name)
       : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1]
   const first: unknown = Array.isArray(value) ? value[0] : value
-  return typeof first === 'string' || typeof first === 'number' ? String(first).trim() : ''
+  const text = typeof first === 'string' || typeof first === 'number' ? String(first).trim() : ''
+  // The values of a repeated header are joined with commas, and a date has one of its own.
+  return text.replace(/^([\d.]+|.*?(?:GMT|:\d\d \d{4})),.*/, '$1')
 }
 
 function fieldOf(holder: unknown, name: string): unknown {

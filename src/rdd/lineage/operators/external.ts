@@ -15,7 +15,8 @@ interface CallOptions<Input, Replacement> {
    * `headers`, `responseHeaders` or `response.headers`, the task begins no call for that long, up to five minutes.
    *
    * Without `onError`, on a mesh of several peers, a row gets twice these tries: in its task once another call has
-   * succeeded there, and otherwise in a second attempt of the task on another peer.
+   * succeeded there, and otherwise in a second attempt of the task on another peer. In a loop of `newRows` it always
+   * gets them in its task.
    * @default 0
    */
   retries?: number
@@ -39,7 +40,7 @@ interface CallOptions<Input, Replacement> {
   stopAfterFailures?: number
   /**
    * Runs after the last try of a call has failed, and may be async. Its result replaces that of the call, so that the
-   * job goes on. If it throws, the task fails.
+   * job goes on. If it throws, the call counts as failed without a replacement.
    */
   onError?: (error: unknown, input: Input) => Replacement
 }

@@ -266,6 +266,17 @@ test('onError is not called for a failed setup', async () => {
 })
 
 describe('Retry-After', () => {
+  test('of the last call holds up the end of its task, but not the failure of the job', async () => {
+    const call = () => Promise.reject(Object.assign(new Error('busy'), { retryAfterMs: 20_000 }))
+    const endsMs = await withFakeTime(async () => {
+      await expect(numbers(1).mapAsync(call).count()).rejects.toThrow('busy')
+      const failedMs = performance.now()
+      await numbers(1).forEachAsync(call, { onError() {} })
+      return [failedMs, performance.now()]
+    })
+    expect(endsMs.map(ms => ms >= 20_000)).toEqual([false, true])
+  })
+
   test('beyond the limit is not waited for, and the error says so', async () => {
     const call = () => Promise.reject(Object.assign(new Error('quota'), { retryAfterMs: 3_600_000 }))
     await expect(withFakeTime(() => numbers(1).mapAsync(call, { retries: 1 }).count())).rejects.toThrow(

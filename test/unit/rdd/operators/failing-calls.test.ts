@@ -29,6 +29,10 @@ describe('Retry-After', () => {
     [{ headers: {}, responseHeaders: { 'retry-after-ms': '12.5' } }, 12.5],
     [{ lastError: { responseHeaders: { 'retry-after': '5' } } }, 5_000],
     [new Error('wrapped', { cause: { cause: { retryAfterMs: 6 } } }), 6],
+    [{ headers: { 'retry-after': '2, 2' } }, 2_000],
+    [{ headers: { 'retry-after-ms': '2.5,2.5' } }, 2.5],
+    [{ headers: { 'retry-after': 'Thu, 01 Jan 1970 00:00:07 GMT, Thu, 01 Jan 1970 00:00:07 GMT' } }, 7_000],
+    [{ headers: { 'retry-after': 'Thu Jan  1 00:00:08 1970, Thu Jan  1 00:00:08 1970' } }, 8_000],
     [looped, 0],
     [{ headers: { 'retry-after': 'soon' } }, 0],
     [{ headers: { 'retry-after': '-1' } }, 0],
@@ -115,6 +119,16 @@ describe('stopAfterFailures', () => {
     expect(await results.collect()).toEqual(await numbers(11).collect())
   })
 
+  test('above the rows of a task, causes a warning with a number that stops the job', async () => {
+    const run = (stopAfterFailures: number) =>
+      numbers(12, 2).forEachAsync(() => refuse(), { stopAfterFailures, onError() {} })
+    await run(20)
+    expect(warnings.splice(0)).toEqual([
+      expect.stringMatching(/stopAfterFailures is 20, .* had only 6 calls: lower it to 6$/),
+    ])
+    await expect(run(6)).rejects.toThrow('stopAfterFailures has stopped the job')
+  })
+
   test.each([0, 1.5, NaN])('refuses %d', stopAfterFailures => {
     expect(() => numbers(1).mapAsync(async n => n, { stopAfterFailures })).toThrow(/stopAfterFailures/)
   })
@@ -135,4 +149,17 @@ test('a loop of newRows stores the sound results beside an odd one', async () =>
     { score: null },
     { score: 0.5 },
   ])
+})
+
+test('a loop of newRows with one worker gets past a first row that is always refused', async () => {
+  const { events, record } = recorder()
+  const fill = async () => {
+    const source = numbers(6).map(id => ({ id }))
+    for await (const { rows } of mesh.newRows(source, { key: 'id', missingIn: 'passed' }))
+      await rows
+        .mapAsync(async row => (record(row.id), record('call') === 1 ? refuse() : row), { concurrency: 1 })
+        .saveAsTable('passed', { mode: 'append' })
+  }
+  await expect(fill()).rejects.toMatchObject({ cause: { status: 401 } })
+  expect([events.length, await mesh.table('passed').count()]).toEqual([12, 5])
 })
