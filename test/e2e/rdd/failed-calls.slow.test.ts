@@ -72,7 +72,7 @@ describe('a loop of newRows on three peers', () => {
   })
 
   test.each([
-    ['default options', {}],
+    ['retries alone', { retries: 1 }],
     ['stopAfterFailures alone', { concurrency: 4, stopAfterFailures: 1 }],
     ['an onError that throws', { concurrency: 4, retries: 1, stopAfterFailures: 5, onError: rethrow }],
   ])('stores what it has paid for when the credit runs out: %s', async (_, options) => {
@@ -107,6 +107,16 @@ describe('a loop of newRows on three peers', () => {
     // It reports each of its failures under a negative id.
     const call = ({ id }) => (process.pid === offline ? label(-1).then(rethrow) : label(id))
     const { error, stored } = await (await loop(rows => rows.mapAsync(call, options)))()
+    expect([error, stored.length, service.triesOf(-1) > 0]).toEqual([undefined, ROWS, true])
+  })
+
+  test('succeeds with default options if the network of a peer fails halfway through a task', async () => {
+    using service = await startService()
+    const { label } = service
+    const [offline] = pids
+    let calls = 0
+    const call = ({ id }) => (process.pid === offline && ++calls > 2 ? label(-1).then(rethrow) : label(id))
+    const { error, stored } = await (await loop(rows => rows.mapAsync(call)))()
     expect([error, stored.length, service.triesOf(-1) > 0]).toEqual([undefined, ROWS, true])
   })
 

@@ -120,10 +120,14 @@ export class Caller {
     }
   }
 
-  /** Call after the last result. @throws the first failure if no call has given results, so that another peer tries */
+  /** Call after the last result. @throws the first failure if it may be this peer's fault, so that another one tries */
   async end(hasResults: boolean): Promise<void> {
     const failure = this.#firstFailure
-    if (failure !== undefined && !hasResults && this.#isTriedElsewhere(failure.error)) throw failure.error
+    const { retries, onError, stopAfterFailures } = this.policy
+    // The peer's network may have failed halfway. Only these options say that the results so far matter more.
+    const prefersResults = stopAfterFailures !== undefined || (retries > 0 && onError === undefined)
+    const suspectsPeer = !hasResults || (this.isStopped && !prefersResults)
+    if (failure !== undefined && suspectsPeer && this.#isTriedElsewhere(failure.error)) throw failure.error
     if (!this.isStopped) await this.#outlastPause()
   }
 
