@@ -16,6 +16,10 @@ export interface ResultRules {
   isClosed: boolean
   /** Names that differ only in case from those that other results have. */
   misspelt: readonly string[]
+  /** Columns that are JSON only because they have objects. A value that would get quotes in them is odd. */
+  unquoted: readonly string[]
+  /** Text columns of the table whose numbers and booleans become texts, so that they can stand beside texts. */
+  asText: readonly string[]
   /** The JSON of the table, which only SQL interprets. Absent if nothing has to fit a table. */
   table?: string | undefined
 }

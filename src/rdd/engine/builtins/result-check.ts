@@ -4,6 +4,7 @@ import { truncate } from '../../../base/printable.ts'
 import { writtenText } from '../../io/formats/json-values.ts'
 import { plainRowsOf } from '../../io/formats/packed-rows.ts'
 import type { RowGroupWriter } from '../../io/formats/parquet/writer/row-group.ts'
+import { scalarKind, type ScalarKind } from '../../io/formats/schema/column-kinds.ts'
 import {
   inferredTypes,
   isRecord,
@@ -19,6 +20,8 @@ import { keyText } from './key-builtins.ts'
 const OPERATOR = 'saveAsTable'
 const WRITERS_MAX = 4
 const FAULT_CHARS_MAX = 600
+const QUOTED_KINDS = new Set<ScalarKind | null>(['string', 'date', 'bytes'])
+const UNQUOTED_SCALARS = new Set(['number', 'bigint', 'boolean'])
 
 /** A copy of a result, which later changes to the object do not reach. */
 export type Inspected = { key: string | undefined } & (
@@ -78,9 +81,10 @@ export class ResultCheck {
       inferrer.add(result)
       const schema = inferrer.schema()
       const row = this.#plain(this.#withGetters(result))
-      const { types: given, isClosed } = this.#rules
+      const { types: given, isClosed, asText } = this.#rules
+      for (const name of asText) if (UNQUOTED_SCALARS.has(typeof row[name])) row[name] = String(row[name])
       const types = isClosed ? given : inferredTypes(schema, given)
-      const fault = this.#nameFault(row)
+      const fault = this.#columnFault(row)
       if (fault !== undefined) return { key, fault }
       this.#encode(row, types)
       return { key, row, types, schema }
@@ -130,13 +134,15 @@ export class ResultCheck {
     return { ...result, ...Object.fromEntries(names.map(name => [name, result[name]])) }
   }
 
-  #nameFault(row: Record<string, unknown>): string | undefined {
-    const { types, isClosed, misspelt } = this.#rules
+  #columnFault(row: Record<string, unknown>): string | undefined {
+    const { types, isClosed, misspelt, unquoted } = this.#rules
     const names = Object.keys(row)
     const faultOf = (name: string, problem: string): string =>
       shortened(`column "${name}", with the value ${shownValue(row[name])}, ${problem}`)
     const further = names.find(name => isClosed && !Object.hasOwn(types, name) && row[name] !== undefined)
     if (further !== undefined) return faultOf(further, 'is not among the declared columns')
+    const quoted = unquoted.find(name => QUOTED_KINDS.has(scalarKind(row[name])))
+    if (quoted !== undefined) return faultOf(quoted, 'has objects or arrays in the other results')
     const twin = names.find(name => misspelt.includes(name))
     return twin === undefined ? undefined : faultOf(twin, 'differs only in case from another column')
   }

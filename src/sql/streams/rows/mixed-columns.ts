@@ -21,7 +21,7 @@ interface Tally {
 }
 
 export interface MixedColumns {
-  /** The rules with the types that inference gives. Absent if no save could succeed with these. */
+  /** The rules with the types that inference gives. Absent if no save could succeed with these, or they would change the prevailing values. */
   inferred: ResultRules | undefined
   /** The rules with the types and spellings of the table, or else of most results. */
   prevailing: ResultRules
@@ -50,18 +50,45 @@ export function mixedColumns(
     )
   })
   if (mixed.length + misspelt.length === 0) return undefined
-  const withTypes = (kindOf: (name: string, inferred: ColumnKind) => ColumnKind): ResultRules => ({
-    ...rules,
-    types: {
-      ...rules.types,
-      ...Object.fromEntries(mixed.map(([name, kind]) => [name, typeOfKind(kindOf(name, kind))])),
-    },
-    misspelt: [...rules.misspelt, ...misspelt],
+  const choices = mixed.map(([name, inferred]) => {
+    const field = fieldNamed(table?.fields ?? [], name)
+    const stored = field === undefined || UNTYPED_MARK in field.metadata ? undefined : dataTypeOf(field.type)
+    return {
+      name,
+      inferred,
+      prevailing: prevailingKind(name, tallies.get(name)!, stored),
+      isText: stored?.kind === 'text',
+    }
   })
-  return {
-    inferred: misspelt.length > 0 ? undefined : withTypes((_, kind) => kind),
-    prevailing: withTypes(name => prevailingKind(name, tallies.get(name)!, table)),
+  const withTypes = (which: 'inferred' | 'prevailing'): ResultRules => {
+    const types = Object.fromEntries(choices.map(choice => [choice.name, typeOfKind(choice[which])]))
+    return {
+      ...rules,
+      types: { ...rules.types, ...types },
+      misspelt: [...rules.misspelt, ...misspelt],
+      unquoted: [...rules.unquoted, ...Object.keys(types).filter(name => types[name] === 'JSON')],
+    }
   }
+  const asText = choices
+    .filter(({ isText, prevailing }) => isText && prevailing === 'string')
+    .map(({ name }) => name)
+  // On the way into a text column, these types change no value that they accept.
+  const mayInfer = choices.every(
+    ({ inferred, prevailing, isText }) =>
+      keeps(inferred, prevailing) || (isText && (isNumber(inferred) || typeOfKind(inferred) === 'JSON')),
+  )
+  return {
+    inferred: mayInfer && misspelt.length === 0 ? withTypes('inferred') : undefined,
+    prevailing: { ...withTypes('prevailing'), asText: [...rules.asText, ...asText] },
+  }
+}
+
+/** Whether a column stores values of this kind as what they are, at any depth. */
+function keeps(column: ColumnKind, kind: ColumnKind): boolean {
+  if (kind === null || typeOfKind(column) === typeOfKind(kind)) return true
+  if (sortOf(column) !== sortOf(kind)) return false
+  if (column === null || typeof column === 'string' || typeof kind === 'string') return true
+  return kind.children.entries().every(([name, child]) => keeps(column.children.get(name) ?? null, child))
 }
 
 function mergedTallies(summaries: readonly Summary[]): Map<string, Tally[]> {
@@ -106,24 +133,37 @@ function misspeltNames(
   )
 }
 
-/** On a tie a text loses, because that is what a model gives in place of anything else. */
-function prevailingKind(name: string, tallies: readonly Tally[], table: Snapshot | undefined): ColumnKind {
-  const field = fieldNamed(table?.fields ?? [], name)
-  const stored = field === undefined || UNTYPED_MARK in field.metadata ? undefined : dataTypeOf(field.type)
-  const isStored = ({ kind }: Tally): number => Number(stored !== undefined && isKindOf(stored, kind))
-  const isText = ({ kind }: Tally): number => Number(kind === 'string')
-  const numbers = total(tallies.filter(({ kind }) => isNumber(kind)))
-  const countOf = ({ kind, count }: Tally): number => (isNumber(kind) ? numbers : count)
+/**
+ * On a tie a text loses, because that is what a model gives in place of anything else. A text column also holds the JSON of
+ * objects, so its type only breaks a tie. Its numbers and booleans count as texts.
+ */
+function prevailingKind(name: string, given: readonly Tally[], stored: DataType | undefined): ColumnKind {
+  const isText = stored?.kind === 'text'
+  const tallies = given.map(({ kind, count }): Tally => {
+    const isString = kind === 'text' || (isText && (isNumber(kind) || kind === 'boolean'))
+    return { kind: isString ? 'string' : kind, count }
+  })
+  const isStored = ({ kind }: Tally): number =>
+    Number(stored !== undefined && !isText && isKindOf(stored, kind))
+  const bySort = Map.groupBy(tallies, ({ kind }) => sortOf(kind))
+  const countOf = ({ kind }: Tally): number => total(bySort.get(sortOf(kind))!)
+  const winsTie = ({ kind }: Tally): number => Number((kind === 'string') === isText)
   return tallies
     .toSorted(
       (a, b) =>
-        isStored(b) - isStored(a) || countOf(b) - countOf(a) || isText(a) - isText(b) || b.count - a.count,
+        isStored(b) - isStored(a) || countOf(b) - countOf(a) || winsTie(b) - winsTie(a) || b.count - a.count,
     )
     .reduce<ColumnKind>((known, { kind }) => commonKind(known, structuredClone(kind), name), null)
 }
 
+/** The same for all numbers, for all lists, and so on. */
+function sortOf(kind: ColumnKind): string | null {
+  if (kind === null || typeof kind === 'string') return isNumber(kind) ? 'number' : kind
+  return kind.of
+}
+
 function isNumber(kind: ColumnKind): boolean {
-  return kind === 'whole' || kind === 'number' || kind === 'bigint'
+  return kind === 'whole' || kind === 'number' || kind === 'float' || kind === 'bigint'
 }
 
 /** Whether values of this kind go into such a column without being converted to another sort of value. */
@@ -131,5 +171,5 @@ function isKindOf(type: DataType, kind: ColumnKind): boolean {
   if (!isScalar(type)) return kind === 'object' || (typeof kind === 'object' && kind !== null)
   if (isNumeric(type)) return isNumber(kind)
   if (isDateOrTimestamp(type)) return kind === 'date'
-  return kind === (type.kind === 'text' ? 'string' : type.kind === 'blob' ? 'bytes' : type.kind)
+  return kind === (type.kind === 'blob' ? 'bytes' : type.kind)
 }

@@ -73,6 +73,8 @@ export async function soundRows(
     nested: inference.nested,
     isClosed: columns !== undefined,
     misspelt: [],
+    unquoted: [],
+    asText: [],
     table: table && JSON.stringify(checkedTable(table, destination, declared, columns === undefined)),
   }
   using stack = new DisposableStack()

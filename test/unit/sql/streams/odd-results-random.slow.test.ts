@@ -27,7 +27,7 @@ const TYPES = [
 ] as [string, unknown[]][]
 
 test.each(Array.from({ length: runs(20, 400) }, (_, seed) => seed))(
-  'a save keeps its result, or stores all rows but those that it counts as odd (seed %i)',
+  'a save keeps a right result, or stores all rows but those that it counts as odd (seed %i)',
   async seed => {
     const random = seededRandom(seed)
     const pick = <T>(values: readonly T[]): T => values[Math.floor(random.next() * values.length)]!
@@ -40,7 +40,8 @@ test.each(Array.from({ length: runs(20, 400) }, (_, seed) => seed))(
     const options = { mode: 'append', nested: random.next() < 0.5, mergeSchema: random.next() < 0.3 } as const
     mesh.files.clear()
     if (type !== '')
-      for (const name of ['t', 'twin']) await mesh.execute(`create table ${name} (id int, v ${type})`)
+      for (const name of ['t', 'twin', ...values.map((_, id) => `alone${id}`)])
+        await mesh.execute(`create table ${name} (id int, v ${type})`)
     const source = mesh.parallelize(values.map((_, id) => ({ id })))
     const errors: (Error | undefined)[] = []
     for await (const { rows } of mesh.newRows(source, { key: 'id', missingIn: 't' })) {
@@ -57,8 +58,16 @@ test.each(Array.from({ length: runs(20, 400) }, (_, seed) => seed))(
     const read = (name: string) =>
       mesh.sql(`select *, typeof(v) from ${name} order by id`, { asText: true }).collect()
     const [ofTwin, ofLoop] = errors
-    if (ofTwin === undefined)
-      return expect([ofLoop, await read('t')]).toEqual([undefined, await read('twin')])
+    if (ofTwin === undefined && ofLoop === undefined)
+      return expect(await read('t')).toEqual(await read('twin'))
+    if (ofTwin === undefined) {
+      // The loop differs only where the twin has let its first value change another one.
+      for (const [id, v] of values.entries())
+        await mesh.parallelize([{ id, v }]).saveAsTable(`alone${id}`, options)
+      const alone = await Promise.all(values.map((_, id) => read(`alone${id}`)))
+      const texts = (rows: Record<string, unknown>[]) => rows.map(row => row.v)
+      expect(texts(await read('twin'))).not.toEqual(texts(alone.flat()))
+    }
     const oddCount =
       ofLoop === undefined ? 0 : Number(/^newRows\(\): (\d+) results? do/.exec(ofLoop.message)?.[1])
     expect(oddCount, ofLoop?.message).not.toBeNaN()

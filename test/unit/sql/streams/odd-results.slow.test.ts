@@ -44,6 +44,13 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     }
     return { calls: events.filter(each => typeof each === 'number').sort((a, b) => a - b), error }
   }
+  /** The ids at both ends of a batch. */
+  async function firstAndLast() {
+    const ids: number[] = []
+    mesh.files.clear()
+    await run(undefined, async rows => ids.push(...(await rows.collect()).map(row => row.id)))
+    return [ids[0]!, ids.at(-1)!]
+  }
   const saving =
     (options = {}, saveOptions = {}) =>
     (rows, call) =>
@@ -55,7 +62,8 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
   it.each([
     ['a text for a number', 'score double', { score: 0.5 }, { score: 'high' }, /"score".*high/],
     ['a further field', 'score double', { score: 0.5 }, { score: 1, why: 'polite' }, /"why".*'polite'/],
-    ['a number among texts', 'label text', { label: 'a' }, { label: 5 }, /"label".*5/],
+    ['an object among texts', 'label text', { label: 'a' }, { label: [5] }, /"label".*5/],
+    ['a text among objects', 'label text', { label: [5] }, { label: 'sorry' }, /"label".*sorry/],
     ['a fraction', 'n integer', { n: 1 }, { n: 1.5 }, /"n".*1\.5/],
     ['a number out of range', 'n smallint', { n: 1 }, { n: 32_768 }, /"n".*32768/],
     ['too many places', 'n decimal(4,2)', { n: 1.25 }, { n: 1.255 }, /"n".*1\.255/],
@@ -101,6 +109,41 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
       [oddId],
       ALL.filter(id => id !== oddId),
     ])
+  })
+
+  it.each([
+    ['an object', 'praise', { name: 'praise' }, false],
+    ['an empty struct', 'praise', {}, true],
+    ['a Date', '2026-01-02T03:04:05Z', new Date(0), false],
+    ['bytes', 'é', new Uint8Array(1), false],
+    ['a text', { a: 1 }, 'sorry', false],
+    ['an empty struct in a struct', { a: 'x' }, { a: {} }, true],
+    ['an empty struct in a list', ['x'], [{}], true],
+  ])('stores the others unchanged wherever %s stands', async (_, sound, odd, nested) => {
+    const text = typeof sound === 'string' ? sound : JSON.stringify(sound)
+    for (const hasTable of [false, true])
+      for (const oddId of await firstAndLast()) {
+        mesh.files.clear()
+        if (hasTable) await create('id bigint, v text')
+        const { error } = await run(oddly({ v: odd }, { v: sound }, oddId), saving({}, { nested }))
+        expect(error?.message).toContain(`(id) = (${oddId}): `)
+        const rows = await mesh.sql('select v from t').collect()
+        const texts = rows.map(({ v }) => (typeof v === 'string' ? v : JSON.stringify(v)))
+        expect(texts).toEqual(SOUND.map(() => text))
+      }
+  })
+
+  it.each([{ a: 1 }, 7n])('keeps the type of most results in a new table, if the first has %o', async odd => {
+    const sound = typeof odd === 'bigint' ? '12' : 0.5
+    const [first] = await firstAndLast()
+    await run(oddly({ v: odd }, { v: sound }, first), saving())
+    expect(await mesh.sql('select v from t').collect()).toEqual(SOUND.map(() => ({ v: sound })))
+  })
+
+  it('stores numbers beside texts in a text column, as it does each alone', async () => {
+    await create('id bigint, v text')
+    const { error } = await run(id => ({ id, v: [0.25, 'high', 3, true][id % 4] }), saving())
+    expect([error, await stored(`v = ['0.25', 'high', '3', 'true'][id % 4 + 1]`)]).toEqual([undefined, ALL])
   })
 
   it("prefers the table's own type to that of most results", async () => {
