@@ -12,6 +12,8 @@ export interface Destination {
   path: string
   match: StoredColumns
   mergesSchema: boolean
+  /** The option of a save, which may create the table. */
+  partitionBy?: readonly string[] | undefined
   /** Receives the errors of the rows that were left out. The action throws the first once it has stored the others. */
   errors: Error[]
 }

@@ -14,6 +14,8 @@ export interface ResultRules {
   nested: boolean
   /** `types` has all columns that a row may have. */
   isClosed: boolean
+  /** The lower-case names of the columns whose values name the table's folders. */
+  partitionBy: readonly string[]
   /** Names that differ only in case from those that other results have. */
   misspelt: readonly string[]
   /** Columns that are JSON only because they have objects. A value that would get quotes in them is odd. */

@@ -160,6 +160,7 @@ export async function saveAsTable(
     const destination = destinationOf(path, fences, {
       match: [],
       mergesSchema: given.mergeSchema === true,
+      partitionBy: names,
       errors,
     })
     const saved = await writeToTable(

@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { setBounded } from '../../../base/maps.ts'
 import { truncate } from '../../../base/printable.ts'
+import { folderName } from '../../io/formats/folder-columns.ts'
 import { writtenText } from '../../io/formats/json-values.ts'
 import { plainRowsOf } from '../../io/formats/packed-rows.ts'
 import type { RowGroupWriter } from '../../io/formats/parquet/writer/row-group.ts'
@@ -84,7 +85,7 @@ export class ResultCheck {
       const { types: given, isClosed, asText } = this.#rules
       for (const name of asText) if (UNQUOTED_SCALARS.has(typeof row[name])) row[name] = String(row[name])
       const types = isClosed ? given : inferredTypes(schema, given)
-      const fault = this.#columnFault(row)
+      const fault = this.#columnFault(row, types)
       if (fault !== undefined) return { key, fault }
       this.#encode(row, types)
       return { key, row, types, schema }
@@ -134,13 +135,22 @@ export class ResultCheck {
     return { ...result, ...Object.fromEntries(names.map(name => [name, result[name]])) }
   }
 
-  #columnFault(row: Record<string, unknown>): string | undefined {
-    const { types, isClosed, misspelt, unquoted } = this.#rules
+  /** @throws TypeError for a value that is too long for a folder */
+  #columnFault(row: Record<string, unknown>, types: ResultRules['types']): string | undefined {
+    const { isClosed, misspelt, unquoted, partitionBy } = this.#rules
     const names = Object.keys(row)
     const faultOf = (name: string, problem: string): string =>
-      shortened(`column "${name}", with the value ${shownValue(row[name])}, ${problem}`)
+      shortened(`column ${JSON.stringify(name)}, with the value ${shownValue(row[name])}, ${problem}`)
     const further = names.find(name => isClosed && !Object.hasOwn(types, name) && row[name] !== undefined)
     if (further !== undefined) return faultOf(further, 'is not among the declared columns')
+    const unnamed = Object.keys(types).find(name => name === '' || `${name}${types[name]}`.includes('\0'))
+    if (unnamed !== undefined) return faultOf(unnamed, 'has a name that is empty or has a NUL character')
+    for (const name of names.filter(each => partitionBy.includes(each.toLowerCase()))) {
+      const text = writtenText(row[name]) ?? row[name]
+      if (typeof text !== 'string') continue
+      if (text.includes('\0')) return faultOf(name, 'names a partition, which cannot have a NUL character')
+      folderName(name, text)
+    }
     const quoted = unquoted.find(name => QUOTED_KINDS.has(scalarKind(row[name])))
     if (quoted !== undefined) return faultOf(quoted, 'has objects or arrays in the other results')
     const twin = names.find(name => misspelt.includes(name))

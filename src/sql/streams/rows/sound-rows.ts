@@ -9,14 +9,17 @@ import { origin, steps } from '../../../rdd/lineage/builders.ts'
 import { ancestry, builtin, type Lineage, type Probe } from '../../../rdd/lineage/lineage.ts'
 import { runsUserCode } from '../../../rdd/lineage/user-code.ts'
 import { FAULTS_SHOWN_MAX, type ResultRules } from '../../../rdd/plan/result-rules.ts'
+import { VARCHAR } from '../../../rows/types/data-type.ts'
 import type { ColumnTypes } from '../../../rows/types/declared-types.ts'
 import { fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { loadSnapshot } from '../../delta/log/table-log.ts'
 import type { Destination } from '../../../rdd/plan/destination.ts'
+import { newSchema } from '../../delta/write/table-layout.ts'
 import type { CheckedTable } from '../../delta/write/table-schema.ts'
 import { currentFences } from '../../delta/write/write-txn.ts'
 import { sqlFailed, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
 import { checkedLineage } from './checked-lineage.ts'
 import { mixedColumns } from './mixed-columns.ts'
 import { ResultFence } from './result-fence.ts'
@@ -66,12 +69,24 @@ export async function soundRows(
   if (!(await files.supports('resultChecks', { signal }))) return undefined
   const table = await loadSnapshot(files, destination.path, { signal })
   const declared = columns === undefined ? inference.declared : Object.keys(columns)
+  const { match, partitionBy = table?.metadata.partitionColumns ?? [] } = destination
+  // Refuses a wrong `partitionBy` before any call. Only `columns` tells which names the results will have.
+  const names = columns === undefined ? [...new Set(partitionBy.map(folded))] : declared
+  if (table === undefined)
+    newSchema(
+      names.map(name => ({ name, type: VARCHAR })),
+      partitionBy,
+      [],
+    )
   let rules: ResultRules = {
     key: batch.key,
     types: columns ?? inference.types,
     declared,
     nested: inference.nested,
     isClosed: columns !== undefined,
+    partitionBy: partitionBy
+      .filter(name => typeof match === 'string' || match.includes(folded(name)))
+      .map(name => name.toLowerCase()),
     misspelt: [],
     unquoted: [],
     asText: [],

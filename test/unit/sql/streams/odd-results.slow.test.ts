@@ -161,6 +161,33 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     expect([error.message, await stored()]).toEqual([expect.stringContaining('(id) = (7)'), SOUND])
   })
 
+  it.each([
+    ['a long partition value', { label: 'I am sorry '.repeat(40) }, /"label" is too long/],
+    ['a partition value that is long once escaped', { label: '/'.repeat(90) }, /"label" is too long/],
+    ['a NUL in a partition value', { label: 'a\0b' }, /"label".*NUL/],
+    ['a field without a name', { '': 2 }, /column "", with the value 2/],
+    ['a NUL in a name', { 'a\0b': 2 }, /column "a\\u0000b"/],
+    ['a nested field without a name', { s: { '': 2 } }, /"s"/],
+    ['a NUL in a nested name', { s: [{ 'a\0b': 2 }] }, /"s".*NUL/],
+  ])('%s costs one row, in a new table and in an existing one', async (_, odd, message) => {
+    for (const partitionBy of ['label', undefined]) {
+      const body = saving({}, { partitionBy, nested: true, mergeSchema: true })
+      const { error } = await run(oddly(odd, { label: 'x' }), body)
+      expect([error.message, await stored()]).toEqual([expect.stringMatching(message), SOUND])
+      await mesh.execute('delete from t where id < 5')
+    }
+  })
+
+  it.each([
+    { partitionBy: 'scor', columns: { id: 'BIGINT', score: 'DOUBLE' } },
+    { partitionBy: ['score', 'score'] },
+  ])('refuses %o before the first call', async options => {
+    expect(await run(oddly({}), saving({}, options))).toMatchObject({
+      calls: [],
+      error: { code: 'SQL_INVALID' },
+    })
+  })
+
   it('refuses a declared column that the table lacks before the first call', async () => {
     await create()
     const outcome = await run(oddly({}), saving({ onError }, { types: { why: 'VARCHAR' } }))
