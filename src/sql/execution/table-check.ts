@@ -152,7 +152,8 @@ async function refusal(
   )
   const items = columns.map(({ name, type }) => `${identifier(name)}::${sqlName(type)}`)
   const attempt = async (schema: TableSchema): Promise<string | undefined> => {
-    const layout = tableFiles(table.path, schema, { columns, isZoned: false }, 'name')
+    // A text column would suit this value, and spoil all others.
+    const layout = tableFiles(table.path, schema, { columns, isZoned: false }, 'name', { advise: undefined })
     try {
       const stored = layout.select(`SELECT ${items.join(', ')} FROM read_parquet(${literal(file)})`)
       await database.run(`SELECT max(hash(COLUMNS(*))) FROM (${stored})`)

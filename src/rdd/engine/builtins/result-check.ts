@@ -167,6 +167,7 @@ export class ResultCheck {
       rowGroupRows: undefined,
       operator: OPERATOR,
       option,
+      advises: false,
     } as const
     const writer = this.#writers.get(signature) ?? new this.#Writer(options, this.#task)
     // A writer is dropped when it is full, and after an error, which leaves a part of a row in it.

@@ -142,12 +142,16 @@ export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[
   return { ...schema, fields: [...merged, ...withUntypedMarks(newSchema(added, [], []), added).fields] }
 }
 
-/** @throws SQL_INVALID where the columns do not match */
+/**
+ * @param casts Replaces the remedies in the errors of `select`.
+ * @throws SQL_INVALID where the columns do not match
+ */
 export function tableFiles(
   table: string,
   { fields, partitionFields }: TableSchema,
   { columns, isZoned }: GivenRows,
   match: ColumnMatch,
+  casts: Pick<CastOptions, 'advise'> = {},
 ): TableFiles {
   const isUpdate = typeof match === 'object' && 'updates' in match
   const targets = isUpdate ? fields : targetsOf(table, fields, columns, match)
@@ -164,7 +168,8 @@ export function tableFiles(
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
     // A declared type would no longer describe the column.
-    const casting = DECLARED_TYPE in field.metadata ? { warnOfCode: options.warnOfCode } : options
+    const casting =
+      DECLARED_TYPE in field.metadata ? { warnOfCode: options.warnOfCode } : { ...options, ...casts }
     const value = (index: number): string => {
       if (becomesLocalTime(columns[index]!.type, field)) localized.add(field.name)
       return storedValue(`__c${index}`, columns[index]!, field, isZoned, casting)

@@ -187,6 +187,7 @@ function oddError(path: string, names: readonly string[], odd: Summary['odd']): 
   const [verb, pronoun] = odd.length === 1 ? ['does', 'its key'] : ['do', 'their keys']
   return sqlFailed(
     `newRows(): ${counted(odd.length, 'result')} ${verb} not fit ${path}, so the next run takes ${pronoun} again. ` +
-      `The other results are stored.${odd.length === 1 ? ' ' : '\n  '}${faults.join('\n  ')}`,
+      `The other results are stored. Convert such a result in the function, or throw there and let onError give its row.` +
+      `${odd.length === 1 ? ' ' : '\n  '}${faults.join('\n  ')}`,
   )
 }

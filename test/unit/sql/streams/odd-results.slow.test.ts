@@ -194,6 +194,18 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     expect(outcome).toMatchObject({ calls: [], error: { code: 'SQL_INVALID' } })
   })
 
+  it.each(['high', '0.5', true, { a: 1 }])(
+    'advises no other type of column for the one value %o',
+    async score => {
+      await create()
+      const { error } = await run(oddly({ score }), saving())
+      expect(error.message).toMatch(/Convert such a result in the function, or throw.*"score" is DOUBLE/)
+      expect(error.message).not.toMatch(/ALTER|types:/)
+      const rejected = await run(() => Promise.reject(new Error('no score')), saving({ onError }))
+      expect([rejected.error, await stored()]).toEqual([undefined, ALL])
+    },
+  )
+
   it('stores a retry that is sound', async () => {
     await create()
     const answer = (id, tries) => ({ id, score: id === ODD && tries === 1 ? 'high' : 1 })

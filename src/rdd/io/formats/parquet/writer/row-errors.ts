@@ -11,6 +11,8 @@ export interface RowTarget {
   columns: ColumnTypes
   /** The option by which this call declares types. */
   option: 'columns' | 'types'
+  /** Whether an error suggests another type for the column. @default true */
+  advises?: boolean
 }
 
 /** The suggested type suits the value that has failed, but perhaps not the others. */
@@ -39,9 +41,9 @@ export function rowError({ value, path, field, message, scalar }: Mismatch, targ
   const reason =
     (scalar && driverRemedy(scalar, value, declare)) ??
     (isScalar(type) ? remedy : isInferred ? `${message}; ${remedy}` : message)
-  return new TypeError(
-    `${operator}(): column "${column}" is ${typeName} but a row has ${described(value)} ${steps === '' ? 'in it' : `at ${column}${steps}`}: ${reason}`,
-  )
+  const fault = `${operator}(): column "${column}" is ${typeName} but a row has ${described(value)} ${steps === '' ? 'in it' : `at ${column}${steps}`}`
+  if (target.advises === false) return new TypeError(isScalar(type) ? fault : `${fault}: ${message}`)
+  return new TypeError(`${fault}: ${reason}`)
 }
 
 /** For the values that database drivers return: numbers as text, and days as local midnight. */
