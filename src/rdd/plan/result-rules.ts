@@ -47,6 +47,9 @@ export interface ResultGroup {
   call?: { input: unknown; tries: number } | undefined
 }
 
+/** The keys of sound rows that lack the key of their call, by that key. Either may be unknown. */
+export type Strays = Map<string | undefined, string | undefined>
+
 /** The last element of each partition of result groups. */
 export interface ResultSummary<Schema, Kind> {
   /** That of the sound rows. */
@@ -57,6 +60,7 @@ export interface ResultSummary<Schema, Kind> {
   odd: Pick<ResultGroup, 'key' | 'fault'>[]
   /** The number of those that can. */
   repeatable: number
+  strays?: Strays
   /** The error that has ended the calls before the last row. */
   stop: WireError | undefined
 }

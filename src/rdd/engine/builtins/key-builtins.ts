@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
+import type { ResultGroup, ResultSummary, Strays } from '../../plan/result-rules.ts'
 import { abbreviate } from '../../task/failed-element.ts'
-import type { BuiltinFactory } from '../../task/stream-step.ts'
+import type { BuiltinFactory, StreamFunction } from '../../task/stream-step.ts'
 
 /**
  * The keys of `newRows`. A key is compared as text, which is the same for a value and for what a table returns of it:
@@ -34,6 +35,20 @@ export const KEY_BUILTINS: Record<string, BuiltinFactory> = {
         `add a column to the key, or keep one row of each, as dropDuplicates() of a DataFrame does`,
     )
   },
+  /** Passes result groups on, and adds their `Strays` to the summary that follows them. */
+  noteStrays: (names: readonly string[]): StreamFunction =>
+    async function* (chunks) {
+      const strays: Strays = new Map()
+      for await (const chunk of chunks as AsyncIterable<
+        Iterable<ResultGroup | ResultSummary<unknown, unknown>>
+      >)
+        yield Array.from(chunk, element => {
+          if (!('rows' in element)) return { ...element, strays }
+          for (const key of element.rows.map(row => keyText(names, row)))
+            if (key === undefined || key !== element.key) strays.set(element.key, key)
+          return element
+        })
+    },
   /** The number of the batch that has the row with this index. */
   batchOfIndex: (maxRows: number) => (index: number) => Math.floor(index / maxRows),
 }

@@ -5,6 +5,7 @@ import { shownKey } from '../../../rdd/engine/builtins/key-builtins.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { steps, VALUES } from '../../../rdd/lineage/builders.ts'
 import { repartition } from '../../../rdd/lineage/operators/partitions.ts'
+import type { Strays } from '../../../rdd/plan/result-rules.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { filesOnlyIn } from '../../delta/commit/conflicts.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -49,6 +50,18 @@ export async function* newRows<Row extends object>(
 function checkpointOf(path: string): string {
   return (
     ROWS_PREFIX + (/^\/tables\/(\w{1,80})$/.exec(path)?.[1] ?? `path-${hash('sha256', path).slice(0, 16)}`)
+  )
+}
+
+/** Names a row that was stored in place of one of these keys, or without any. */
+function strayNote(strays: Strays | undefined, unstored: readonly string[]): string {
+  const found = [...unstored, undefined].filter(key => strays?.has(key))
+  if (found.length === 0) return ''
+  const [key] = found
+  const given = strays!.get(key)
+  return (
+    `. A stray row was stored ${given === undefined ? 'without a key' : `under the key (${shownKey(given)})`}` +
+    `${key === undefined ? '' : ` for (${shownKey(key)})`}, and each run may add another: delete it, and take the key from the input`
   )
 }
 
@@ -125,7 +138,8 @@ class NewRows<Row extends object> implements StreamSource<{ batch: RowBatch<Row>
     const shown = examples.map(each => `(${shownKey(each)})`).join(', ')
     environment.onWarning(
       `newRows(): a batch has left ${count} of its ${step.size} keys out of ${path}, such as (${key.join(', ')}) = ${shown}, ` +
-        `so the next run takes them again: append a row with the unchanged key for each, also if it has no result`,
+        `so the next run takes them again: append a row with the unchanged key for each, also if it has no result` +
+        strayNote(this.#current!.fence.batch?.strays, examples),
     )
     return step
   }

@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
+import type { Strays } from '../../../rdd/plan/result-rules.ts'
 import type { Txn } from '../../delta/log/actions.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import type { Fence } from '../../delta/write/write-txn.ts'
@@ -22,7 +23,7 @@ export class ResultFence implements Fence {
   readonly #lost = new AbortController()
   readonly signal = this.#lost.signal
   /** The current batch, for the writes that store its results. */
-  batch: { rows: Lineage; key: readonly string[] } | undefined
+  batch: { rows: Lineage; key: readonly string[]; strays?: Strays } | undefined
   readonly #lease: Lease
   readonly #previous: number | undefined
 

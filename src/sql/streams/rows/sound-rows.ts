@@ -94,7 +94,10 @@ export async function soundRows(
   }
   using stack = new DisposableStack()
   const compute = async (groups: Lineage): Promise<Part> => {
-    const summarized = steps(groups, operator, [{ op: 'stream', fn: builtin('summarizeResults') }])
+    const summarized = steps(groups, operator, [
+      { op: 'stream', fn: builtin('summarizeResults') },
+      { op: 'stream', fn: builtin('noteStrays', [], [batch.key]) },
+    ])
     const summaries: Summary[] = []
     const picking = { op: 'filter', fn: builtin('resultSummaries') } as const
     const take = (summary: Summary): void => void summaries.push(summary)
@@ -125,6 +128,9 @@ export async function soundRows(
   const stop = all.find(summary => summary.stop !== undefined)?.stop
   if (stop !== undefined) destination.errors.push(fromWire(stop))
   else if (odd.length > 0) destination.errors.push(oddError(destination.path, batch.key, odd))
+  // A query may compute the key.
+  if (match.length > 0)
+    batch.strays = new Map(parts.flatMap(part => part.summaries).flatMap(({ strays = [] }) => [...strays]))
   const oddKeys = [...new Set(odd.flatMap(({ key }) => key ?? []))]
   const sound = steps(unionOf(parts), operator, [
     { op: 'flatMap', fn: builtin('soundRows', [], [batch.key, oddKeys]) },

@@ -7,7 +7,7 @@ import { isDateOrTimestamp, isNumeric, type DataType } from '../../../rows/types
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
+import { identifier, literal } from '../../duckdb/sql-text.ts'
 import { Pins, type Binding } from '../../statements/select/pins.ts'
 
 /** Returns the rows of a query, with times as `Date`s. */
@@ -41,7 +41,7 @@ function keyColumn({ path, fields }: Snapshot, name: string): { column: KeyColum
   if (field === undefined)
     throw invalid(
       `newRows(): ${path} has no column "${name}", so it cannot tell which rows it has: save each result with its key, ` +
-        `in a table that has that column`,
+        `and first remove the table, or run ALTER TABLE ${literal(path)} ADD COLUMN ${identifier(name)} with the key's type`,
     )
   const type = dataTypeOf(field.type)
   const kind = kindOf(type)

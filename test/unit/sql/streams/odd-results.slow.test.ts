@@ -206,6 +206,26 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     },
   )
 
+  it.each([
+    [3, false, 'under the key (3) for (7)'],
+    [undefined, false, 'without a key for (7)'],
+    [undefined, true, 'without a key, and'],
+  ])('warns of the stray row of a result with the key %s', async (id, isMapped, text) => {
+    await create()
+    const { error } = await run(oddly({ id }), (rows, call) =>
+      (isMapped ? rows.mapAsync(call).map(row => row) : rows.mapAsync(call)).saveAsTable('t', APPEND),
+    )
+    expect([error, (await stored()).length]).toEqual([undefined, ROWS])
+    expect(warnings).toEqual([expect.stringContaining(`A stray row was stored ${text}`)])
+  })
+
+  it('says how to go on if the first batch has left the key out of the table', async () => {
+    const { error } = await run(() => ({ score: 1 }), saving())
+    await mesh.execute(`${/ALTER TABLE .* "id"/.exec(error.message)![0]} bigint`)
+    expect(await run(oddly({}), saving())).toEqual({ calls: ALL, error: undefined })
+    expect(await stored('id is not null')).toEqual(ALL)
+  })
+
   it('stores a retry that is sound', async () => {
     await create()
     const answer = (id, tries) => ({ id, score: id === ODD && tries === 1 ? 'high' : 1 })
