@@ -11,7 +11,7 @@ import { runsUserCode } from '../../../rdd/lineage/user-code.ts'
 import { FAULTS_SHOWN_MAX, type ResultRules } from '../../../rdd/plan/result-rules.ts'
 import { VARCHAR } from '../../../rows/types/data-type.ts'
 import type { ColumnTypes } from '../../../rows/types/declared-types.ts'
-import { fieldNamed } from '../../delta/log/schema.ts'
+import { duckTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { loadSnapshot } from '../../delta/log/table-log.ts'
 import type { Destination } from '../../../rdd/plan/destination.ts'
@@ -70,6 +70,7 @@ export async function soundRows(
   const table = await loadSnapshot(files, destination.path, { signal })
   const declared = columns === undefined ? inference.declared : Object.keys(columns)
   const { match, partitionBy = table?.metadata.partitionColumns ?? [] } = destination
+  const isStored = (name: string): boolean => typeof match === 'string' || match.includes(folded(name))
   // Refuses a wrong `partitionBy` before any call. Only `columns` tells which names the results will have.
   const names = columns === undefined ? [...new Set(partitionBy.map(folded))] : declared
   if (table === undefined)
@@ -84,9 +85,7 @@ export async function soundRows(
     declared,
     nested: inference.nested,
     isClosed: columns !== undefined,
-    partitionBy: partitionBy
-      .filter(name => typeof match === 'string' || match.includes(folded(name)))
-      .map(name => name.toLowerCase()),
+    partitionBy: partitionBy.filter(isStored).map(name => name.toLowerCase()),
     misspelt: [],
     unquoted: [],
     asText: [],
@@ -135,9 +134,18 @@ export async function soundRows(
   const sound = steps(unionOf(parts), operator, [
     { op: 'flatMap', fn: builtin('soundRows', [], [batch.key, oddKeys]) },
   ])
+  const seen = schemaOf(parts.flatMap(part => part.summaries))
+  for (const [name, kind] of seen.columns) {
+    const type = fieldNamed(table?.fields ?? [], name)?.type
+    if (kind === 'string' && typeof type === 'object' && isStored(name) && !declared.includes(name))
+      dataset.environment.onWarning(
+        `newRows(): column "${name}" of ${destination.path} is ${duckTypeOf(type)}, so the texts that results have for it ` +
+          `are parsed, and '[see above, sorry]' would become a list of two: convert them in the function`,
+      )
+  }
   const held = stack.move()
   return {
-    seen: schemaOf(parts.flatMap(part => part.summaries)),
+    seen,
     types: rules.types,
     dataset: derived(dataset, sound),
     isCached: true,

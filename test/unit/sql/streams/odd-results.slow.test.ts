@@ -226,6 +226,16 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     expect(await stored('id is not null')).toEqual(ALL)
   })
 
+  it('warns when the text that was odd beside lists is parsed on the next run', async () => {
+    await create('id bigint, tags text[]')
+    const answer = oddly({ tags: '[see above, sorry]' }, { tags: ['a'] })
+    await run(answer, saving())
+    expect([await stored(), warnings]).toEqual([SOUND, []])
+    await run(answer, saving())
+    expect(await stored('len(tags) = 2')).toEqual([ODD])
+    expect(warnings).toEqual([expect.stringMatching(/"tags".*are parsed/)])
+  })
+
   it('stores a retry that is sound', async () => {
     await create()
     const answer = (id, tries) => ({ id, score: id === ODD && tries === 1 ? 'high' : 1 })
