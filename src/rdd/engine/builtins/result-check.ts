@@ -83,7 +83,13 @@ export class ResultCheck {
       const schema = inferrer.schema()
       const row = this.#plain(this.#withGetters(result))
       const { types: given, isClosed, asText } = this.#rules
-      for (const name of asText) if (UNQUOTED_SCALARS.has(typeof row[name])) row[name] = String(row[name])
+      for (const name of asText.filter(each => UNQUOTED_SCALARS.has(typeof row[each]))) {
+        row[name] = String(row[name])
+        this.#task.warn(
+          `numbers in ${name}`,
+          `column "${name}" holds text, so its numbers and booleans are stored as text, in which '9' > '100'`,
+        )
+      }
       const types = isClosed ? given : inferredTypes(schema, given)
       const fault = this.#columnFault(row, types)
       if (fault !== undefined) return { key, fault }

@@ -144,6 +144,7 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     await create('id bigint, v text')
     const { error } = await run(id => ({ id, v: [0.25, 'high', 3, true][id % 4] }), saving())
     expect([error, await stored(`v = ['0.25', 'high', '3', 'true'][id % 4 + 1]`)]).toEqual([undefined, ALL])
+    expect(warnings).toEqual([expect.stringContaining('are stored as text')])
   })
 
   it("prefers the table's own type to that of most results", async () => {
