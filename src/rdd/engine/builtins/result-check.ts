@@ -149,8 +149,11 @@ export class ResultCheck {
       shortened(`column ${JSON.stringify(name)}, with the value ${shownValue(row[name])}, ${problem}`)
     const further = names.find(name => isClosed && !Object.hasOwn(types, name) && row[name] !== undefined)
     if (further !== undefined) return faultOf(further, 'is not among the declared columns')
-    const unnamed = Object.keys(types).find(name => name === '' || `${name}${types[name]}`.includes('\0'))
-    if (unnamed !== undefined) return faultOf(unnamed, 'has a name that is empty or has a NUL character')
+    const unnamed = Object.keys(types).find(
+      name => name === '' || /[\0\p{Surrogate}]/u.test(`${name} ${types[name]}`),
+    )
+    if (unnamed !== undefined)
+      return faultOf(unnamed, 'has a name that is empty, or has a NUL or half a surrogate pair')
     for (const name of names.filter(each => partitionBy.includes(each.toLowerCase()))) {
       const text = writtenText(row[name]) ?? row[name]
       if (typeof text !== 'string') continue

@@ -168,6 +168,7 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     ['a NUL in a partition value', { label: 'a\0b' }, /"label".*NUL/],
     ['a field without a name', { '': 2 }, /column "", with the value 2/],
     ['a NUL in a name', { 'a\0b': 2 }, /column "a\\u0000b"/],
+    ['half a surrogate pair in a name', { '\ud800': 2 }, /surrogate/],
     ['a nested field without a name', { s: { '': 2 } }, /"s"/],
     ['a NUL in a nested name', { s: [{ 'a\0b': 2 }] }, /"s".*NUL/],
   ])('%s costs one row, in a new table and in an existing one', async (_, odd, message) => {
