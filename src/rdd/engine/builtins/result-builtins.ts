@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { getOrInsert } from '../../../base/maps.ts'
-import { typeOfKind, type ColumnKind } from '../../io/formats/schema/column-kinds.ts'
+import type { ColumnKind } from '../../io/formats/schema/column-kinds.ts'
 import { SchemaInferrer, type RowSchema } from '../../io/formats/schema/row-schema.ts'
 import {
   FAULTS_SHOWN_MAX,
@@ -132,7 +132,8 @@ function groupOf({ results, key, call }: Unchecked, fault: string | undefined): 
 function tally(tallies: Summary['tallies'], { columns }: RowSchema): void {
   for (const [name, kind] of columns) {
     const ofColumn = getOrInsert(tallies, name, () => new Map())
-    const type = typeof kind === 'string' ? kind : kind === null ? '' : typeOfKind(kind)
+    // The name of a type would not tell an empty list from one of texts.
+    const type = JSON.stringify(kind, (_, part: unknown) => (part instanceof Map ? [...part] : part))
     const known = ofColumn.get(type)
     if (known !== undefined) known.count += 1
     // Merging schemas changes their nested kinds.

@@ -140,6 +140,13 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     expect(await mesh.sql('select v from t').collect()).toEqual(SOUND.map(() => ({ v: sound })))
   })
 
+  it('does not let an empty first list hide the type of the other lists', async () => {
+    const [first, last] = await firstAndLast()
+    const answer = id => ({ id, v: id === first ? [] : id === last ? [1] : ['a'] })
+    await run(answer, saving({}, { nested: true }))
+    expect(await stored()).toEqual(ALL.filter(id => id !== last))
+  })
+
   it('stores numbers beside texts in a text column, as it does each alone', async () => {
     await create('id bigint, v text')
     const { error } = await run(id => ({ id, v: [0.25, 'high', 3, true][id % 4] }), saving())
