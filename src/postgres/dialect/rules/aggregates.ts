@@ -2,6 +2,7 @@ import { literal } from '../../../sql/duckdb/sql-text.ts'
 import { failure } from '../../errors.ts'
 import { refuse } from '../refusal.ts'
 import { arrayOf, unified } from '../values/common-shape.ts'
+import { longSum } from '../values/long-numerics.ts'
 import {
   divided,
   doubleOf,
@@ -72,7 +73,7 @@ export const WINDOWS: readonly Rule[] = [
 ]
 
 function numericSum({ apply }: Call, a: Value): Value {
-  if (a.shape.isLong) return new Value(apply('sum', a), a.shape)
+  if (a.shape.isLong) return new Value(longSum(apply, a), a.shape)
   if (!isFloating(a))
     return new Value(fixed(apply('sum', a), a.shape.scale).sql, { ...a.shape, type: 'numeric' })
   const traits = { ...a.shape, hasVaryingScale: true }

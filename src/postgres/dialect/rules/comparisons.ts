@@ -1,14 +1,18 @@
 import { refuse } from '../refusal.ts'
 import { checked, refuseWhen } from '../values/checks.ts'
-import { unified } from '../values/common-shape.ts'
+import { commonShape, unified } from '../values/common-shape.ts'
+import { lengthened } from '../values/long-numerics.ts'
 import { refuseOpaque, storedOperands } from '../values/source-types.ts'
-import { isArray, isOpaque, itemShape, Value, type Shape } from '../values/value.ts'
+import { FLOATING, isArray, isOpaque, itemShape, Value, type Shape } from '../values/value.ts'
 import { reusing } from '../values/variables.ts'
 import { directRule, isOf, rule, type Rule } from './rule.ts'
 import { comparableTimes } from './times/comparable.ts'
 import { justifyInterval } from './times/intervals.ts'
 
 export const COMPARISON_OPERATORS = ['=', '<>', '<', '<=', '>', '>=']
+
+/** That of a plain `numeric` in a table. */
+const PLAIN_SCALE = 18
 
 export const COMPARISONS: readonly Rule[] = [
   directRule(
@@ -30,10 +34,18 @@ export function comparedOperands(operator: string, values: readonly Value[]): st
   if (isEquality && !isTestForZero && values.some(({ shape }) => shape.hasRoundingError))
     refuse(`${operator} after arithmetic on a quotient`, 'round the number first')
   if (values.some(({ shape }) => shape.isLong)) return unified(values).map(String)
+  if (needsLongForm(values)) return values.map(each => lengthened(each, commonShape(values).scale).sql)
   const hasOneVariable = values.filter(each => !each.isStable).length === 1
   return comparableTimes(values).map(({ sql, facts }) =>
     hasOneVariable && (!facts.stored || values.every(fitsNanoseconds)) ? (facts.uncast ?? sql) : sql,
   )
+}
+
+/** DuckDB would cast a column to the many decimals of a constant, where its whole digits may not fit. */
+function needsLongForm(values: readonly Value[]): boolean {
+  const { scale } = commonShape(values)
+  const hasAll = ({ shape }: Value): boolean => shape.scale === scale
+  return scale > PLAIN_SCALE && scale !== FLOATING && values.filter(hasAll).every(each => each.isConstant)
 }
 
 /** DuckDB compares a column of nanoseconds only with local times of a few centuries. */

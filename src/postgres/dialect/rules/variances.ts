@@ -1,4 +1,4 @@
-import { lengthened, longProduct } from '../values/long-numerics.ts'
+import { lengthened, longProduct, longSum } from '../values/long-numerics.ts'
 import {
   added,
   divided,
@@ -58,7 +58,8 @@ function variance(call: Call, a: Value): Value {
 function sumsOf({ apply }: Call, a: Value): { sum: Value; squares: Value } {
   const { scale, isLong } = a.shape
   const total = (term: Value, condition: string): Value => {
-    const sum = apply('sum', `CASE WHEN ${condition} THEN ${term} END`)
+    const chosen = new Value(`CASE WHEN ${condition} THEN ${term} END`, term.shape)
+    const sum = term.shape.isLong ? longSum(apply, chosen) : apply('sum', chosen)
     return new Value(`coalesce(${sum}, 0)`, term.shape)
   }
   const sums = ranges(a, isLong === true || scale > SHORT_DIGITS).map(({ isShort, condition }) => {

@@ -7,10 +7,13 @@ import { pairLambda, withVariables } from './variables.ts'
  * A long numeric is one whose decimals would leave a DECIMAL too few whole digits, such as the product of two
  * DECIMAL(38, 18). It is a BIGNUM of its digits without the point, so 1.5 at a scale of 36 is 15 and 35 zeros.
  * DuckDB can add, compare, sort and group BIGNUMs of any length. All else goes through their text.
+ * Its own `-` and `sum` give wrong results for them, so only this file prints those.
  */
 
 /** The product of two numbers of this many digits fits a HUGEINT. */
 const LIMB_DIGITS = 18
+/** A power of ten with this many zeros has 65 bytes, so a sum of such terms fills only half of its buffer of 128. */
+const BIAS_ZEROS = 155
 
 /** The text of an integer or a numeric of fixed scale, without the point. It may have leading zeros. */
 export function digitsOf(number: Value): string {
@@ -37,6 +40,25 @@ export function longText(number: Value): string {
     text =>
       String.raw`regexp_replace(left(${text}, -${scale}), '^(-?)0*(\d)', '\1\2') || '.' || right(${text}, ${scale})`,
   )
+}
+
+/** DuckDB's subtraction overwrites its right operand, and a bare negation cannot be compared. Addition has neither fault. */
+export function longDifference(a: Operand, b: Operand): string {
+  return `(${a} + (- ${b}))`
+}
+
+/**
+ * DuckDB loses a carry when it merges a partial sum that fills its buffer, whose bytes are a power of two. So each term gets
+ * a large bias, which keeps all partial sums far from such a size.
+ * @param apply Prints a call of an aggregate.
+ */
+export function longSum(apply: (callee: string, term: Operand) => string, term: Value): string {
+  // A second aggregate would get other values, and a list is summed in one part.
+  if (term.facts.isVolatile) return `list_sum(${apply('list', term)})`
+  const zeros = BIAS_ZEROS * 2 ** Math.ceil(Math.log2(Math.max(1, term.shape.scale / BIAS_ZEROS)))
+  const bias = (count: string): string => cast(`${count} || repeat('0', ${zeros})`, term.shape)
+  const biased = `${term} + ${bias(`'1'`)}`
+  return longDifference(apply('sum', biased), bias(apply('count', biased)))
 }
 
 /** The exact product of integers and numerics of fixed scale. */

@@ -41,6 +41,20 @@ beforeAll(async () => {
     ['0.000000000000000001', '-0.000000000000000001'],
   ]
   await create('extremes', ['a', 'b'], [...extremes, ...Array.from({ length: 60 }, () => [long(), long()])])
+  // At 36 decimals, the small values of a window's segment fill 16 bytes, and a segment with a large one makes them overflow.
+  const carries = Array.from({ length: 200 }, (_, at) => [
+    at % 16 < 4 ? '0.005' : at % 64 === 5 ? '320' : '1.3',
+    '1',
+  ])
+  await create('carries', ['a', 'b'], carries)
+  // Around the powers of 256, at which a BIGNUM gets another byte. DuckDB keeps up to 9 of them inline.
+  const border = () => {
+    const units = String(256n ** BigInt(dice.between(0, 15)) + BigInt(dice.between(-1, 1))).padStart(19, '0')
+    return `${dice.one('', '-')}${units.slice(0, -18)}.${units.slice(-18)}`
+  }
+  const factor = () => dice.rule(border, () => dice.one('0.000000000000000001', '1', '-1', '0', 'NULL'))
+  const borders = Array.from({ length: 80 }, () => [border(), factor()])
+  await create('borders', ['a', 'b'], borders)
 }, 120_000)
 
 describe.for(['in place', 'by key', 'by range'] as const)('%s', way => {
@@ -55,6 +69,10 @@ describe.for(['in place', 'by key', 'by range'] as const)('%s', way => {
     `select count(*), count(distinct a.price * a.items) from sales a join sales b on a.price * a.items = b.price`,
     `select sum(net * (1 + tax)) from (select price * items - discount as net, tax from sales) s`,
     `select a * b, a * b * a - b, sum(a * b) over () from extremes order by id`,
+    `select price * items - price * items, round(price * items - least(price * items, 100), 2) from sales order by id`,
+    `select id, x - y, y, -x = 0 - x, -x < y from (select id, a * b as x, b * b as y from extremes) e order by id`,
+    `select sum(a * b) over (order by id rows 40 preceding) from carries order by id`,
+    `select id, a > 0.1234567890123456789, a in (-1e-30, 1e-18, null), a between -1e-25 and b from extremes order by id`,
   ])('%s', async sql => {
     const expected = await twins.expected(sql)
     expect(expected).toBeInstanceOf(Array)
@@ -73,12 +91,53 @@ test.for([
   `select round(x, 4) from (select price * items from sales union select price from sales) s(x) order by 1`,
   `select array_agg(price * items order by id), array_agg(price * items) @> array[239.88], percentile_disc(0.5) within group (order by price * items) from sales`,
   `select count(*) over (order by discount * tax range between 0.01 preceding and current row) from sales order by id`,
+  `select round(var_pop(a * b) over (order by id rows 40 preceding), 4) from carries order by id`,
   `select (discount * tax) % 0.003, width_bucket(price * items, 0, 1000, 10) from sales order by id`,
   `with recursive r(n, x) as (select 1, 1.5::numeric(38, 24) + 0 union all select n + 1, x * 2 from r where n < 4) select x from r order by n`,
 ])('%s', async sql => {
   const expected = await twins.expected(sql)
   expect(expected).toBeInstanceOf(Array)
   expect(await run(sql)).toEqual(expected)
+})
+
+test('a sum of volatile products adds each once', async () => {
+  const sql = `select sum(case when random() < 0.5 then a * b end) between 1 and 1e5 from carries`
+  expect(await run(sql)).toEqual([['t']])
+})
+
+test('random expressions that repeat their parts are exact', async () => {
+  const dice = new Dice(3)
+  for (let round = 0; round < 12; round++) {
+    const parts = ['x', 'y', '(a * b)', '(1e-18 * 256e-18)', '(0e-18 * 0e-18)']
+    const part = () => dice.one(...parts.slice(dice.one(0, -2)))
+    for (let step = 0; step < 4; step++) {
+      const [p, q] = [part(), part()]
+      const choice = `case when ${p} < ${q} then ${p} else ${q} end`
+      parts.push(
+        dice.one(
+          `(${p} - ${q})`,
+          `(${p} - ${p})`,
+          `(${p} + ${q})`,
+          `(- ${p})`,
+          `abs(${p})`,
+          `(${p} - ${choice})`,
+          `(${p} - greatest(${p}, ${q}))`,
+        ),
+      )
+    }
+    const [p, q] = [parts.at(-1)!, part()]
+    const rows = `(select *, a * b as x, a * a as y from ${dice.one('borders', 'extremes')}) s`
+    const sql = dice.one(
+      `select ${p}, ${q}, ${p} = ${q}, ${p} > ${q}, (${p})::text, x, y from ${rows} order by ${p}, id`,
+      `select ${p}, count(*), sum(${q}), sum(distinct ${q}), max(${q}) - min(${q}) from ${rows} group by 1 order by 1`,
+      `select sum(${p}) - sum(${p}), -sum(${q}) filter (where b > 0), count(distinct ${p}) from ${rows}`,
+      `select ${p} - sum(${p}) over (order by id rows 40 preceding), ${q} - lag(${q}) over (order by id),
+        sum(${q}) over (order by id), ${q} - sum(${q}) over (partition by id % 3) from ${rows} order by id`,
+    )
+    const expected = await twins.expected(sql)
+    expect(expected, sql).toBeInstanceOf(Array)
+    expect(await run(sql, WAYS[dice.one('in place', 'by key', 'by range')]), sql).toEqual(expected)
+  }
 })
 
 test('a quotient of products has 15 digits', async () => {

@@ -141,6 +141,19 @@ describe.for(Object.entries(CASES))('%s', ([name, queries]) => {
 })
 
 test.for([
+  ['subtraction', 'x - x = 0::bignum'],
+  ['negation', '-x = (-x)::varchar::bignum'],
+  ['sum', 'sum(x) over w = list_sum(list(x) over w)'],
+])(
+  'DuckDB still has its fault in the %s of BIGNUMs, or else long-numerics.ts can use it',
+  async ([, check]) => {
+    const rows = `select i, (if(i % 16 < 4, 5, if(i % 64 = 5, 320000, 1300)) || repeat('0', 33))::bignum as x from range(600) r(i)`
+    const checks = `select ${check} as ok from (${rows}) window w as (order by i rows 40 preceding)`
+    expect(await mesh.sql(`select bool_and(ok) as ok from (${checks})`).collect()).toEqual([{ ok: false }])
+  },
+)
+
+test.for([
   `select t.id from t join u on t.n = u.k or (t.n is null and u.k is null) order by 1 limit 5`,
   `select id from t anti join u on t.id = u.id and t.k < u.k`,
   `select id from t where exists (from u where u.id = t.id and s <> 'c')`,
