@@ -14,6 +14,14 @@ const OTHER_DATABASE_OID = 16_384
 /** A statement keeps a lock on each table that it has read, and on the index of its key. */
 const TABLES_READ = `SELECT relname FROM pg_locks JOIN pg_class ON oid = relation WHERE relnamespace = 'public'::regnamespace AND relkind <> 'i'`
 
+/** These views show a constraint only to its table's owner. The user may see all copies, but must not own them. */
+const SHOW_CONSTRAINTS = `DO $$ DECLARE name text; BEGIN
+  FOREACH name IN ARRAY '{constraint_column_usage,constraint_table_usage,check_constraints}'::text[] LOOP
+    name := 'information_schema.' || name;
+    EXECUTE format($sql$CREATE OR REPLACE VIEW %s AS SELECT * FROM (%s) v WHERE constraint_schema = 'public'$sql$, name,
+      replace(rtrim(pg_get_viewdef(name::regclass), ';'), 'pg_has_role(', $sql$pg_has_role('postgres', $sql$));
+  END LOOP; END $$`
+
 /** A PostgreSQL in memory that has an empty copy of each table that one user may see. */
 export class CatalogDatabase {
   readonly #database: PGlite
@@ -32,6 +40,7 @@ export class CatalogDatabase {
     const isReserved = /^(?:pg_|(?:postgres|public|none)$)/.test(user)
     const role = identifier(isReserved ? 'reader' : user)
     await database.exec(`
+      ${SHOW_CONSTRAINTS};
       CREATE ROLE ${role} LOGIN;
       ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO ${role};
       -- It would make the user a superuser again.

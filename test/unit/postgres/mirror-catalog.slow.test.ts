@@ -74,6 +74,28 @@ describe.runIf(testsPostgres)("the catalog of a mirror's types", () => {
       await expect(values(`select 'hidden'::secret from ${table}`)).rejects.toThrow(/does not exist/)
   })
 
+  test('shows a reader the keys of its own tables in all views of information_schema', async () => {
+    await source('create table codes (id int primary key)')
+    await mirror('codes')
+    await server.addReader('keys', 'a long password', ['films'])
+    const { agrees, values } = await connect(server.url('keys', 'a long password'))
+    await agrees(
+      KEY,
+      `select column_name::text from information_schema.constraint_column_usage where constraint_name = 'films_pkey' order by 1`,
+      `select check_clause::text from information_schema.check_constraints join information_schema.table_constraints
+        using (constraint_name) where table_name = 'films' order by 1`,
+    )
+    for (const view of ['constraint_column_usage', 'constraint_table_usage', 'key_column_usage'])
+      expect(
+        await values(
+          `select distinct table_name from information_schema.${view} where table_schema = 'public'`,
+        ),
+      ).toEqual(['films'])
+    expect(
+      await values(`select has_table_privilege('films', 'insert'), pg_has_role('postgres', 'usage')`),
+    ).toEqual(['f', 'f'])
+  })
+
   test('follows a refresh, and gives way to tables of the same names', async () => {
     override(POSTGRES, { tableListMs: 0 })
     const { agrees, values } = await connect()
