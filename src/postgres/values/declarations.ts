@@ -153,7 +153,8 @@ function nameOf(source: SourceColumn): string {
   const end = isCollated ? -1 : tokens.findIndex(({ kind, value }) => kind === 'sign' && value === '(')
   const name =
     tokens.findLast(({ kind }, at) => kind !== 'sign' && (end === -1 || at < end))?.value ?? 'unknown'
-  return isCollated ? `text_collate_${name}` : name
+  const isPadded = /^(?:character\(|bpchar\b)/.test(source.sql)
+  return isCollated ? `${isPadded ? 'char' : 'text'}_collate_${name}` : name
 }
 
 /** Whether all labels of the part occur in the whole, in the same order. */

@@ -5,7 +5,15 @@ import { call } from '../rules/rules.ts'
 import type { NodeOf } from '../tree/nodes.ts'
 import { arrayOf } from '../values/common-shape.ts'
 import { enumOfText, refuseOpaque } from '../values/source-types.ts'
-import { isArray, isOpaque, nullOf, Value } from '../values/value.ts'
+import {
+  COLLATED_TEXT,
+  isArray,
+  isCollated,
+  isOpaque,
+  nullOf,
+  STAND_IN_PREFIX,
+  Value,
+} from '../values/value.ts'
 import { mapItems } from '../values/variables.ts'
 import { print, typeName, type Scope } from './scope.ts'
 
@@ -17,14 +25,27 @@ function isString(type: string): boolean {
 
 /** PostgreSQL's `CoercionForm` of a cast that the query has written. */
 const EXPLICIT_CAST = 1
+/** `default`, `C` and `POSIX`, which all sort by bytes here. */
+const COLLATIONS = new Set([100, 950, 951])
 
 /** A stand-in is a domain over text, so PostgreSQL would apply the operators of text to it. */
 export function relabel({ arg, resulttype, relabelformat }: NodeOf<'RELABELTYPE'>, scope: Scope): Value {
   const value = print(arg, scope)
   const type = typeName(resulttype, scope)
   if (!isOpaque(value) || value.type === type) return relabeled(value, type)
-  const isAllowed = isString(type) && relabelformat === EXPLICIT_CAST
-  return isAllowed ? new Value(value.sql, type) : refuseOpaque('this use of the type', value.type)
+  if (value.type === COLLATED_TEXT && isString(type)) return value
+  if (!isString(type) || relabelformat !== EXPLICIT_CAST) refuseOpaque('this use of the type', value.type)
+  const isPadded = value.type.startsWith(`${STAND_IN_PREFIX}char_collate_`)
+  return new Value(isPadded ? `rtrim(${value}, ' ')` : value.sql, isCollated(value) ? COLLATED_TEXT : type)
+}
+
+export function collate({ arg, collOid }: NodeOf<'COLLATEEXPR'>, scope: Scope): Value {
+  if (!COLLATIONS.has(collOid)) refuse('a collation other than "C"')
+  return bytewise(print(arg, scope))
+}
+
+function bytewise(value: Value): Value {
+  return value.type.endsWith(COLLATED_TEXT) ? new Value(value.sql, isArray(value) ? '_text' : 'text') : value
 }
 
 /** Between types that PostgreSQL stores alike. */
@@ -36,8 +57,10 @@ function relabeled(value: Value, type: string): Value {
 
 /** Writes the value as text, and reads that as the type. */
 export function castThroughText({ arg, resulttype }: NodeOf<'COERCEVIAIO'>, scope: Scope): Value {
-  const value = print(arg, scope)
+  const given = print(arg, scope)
   const type = typeName(resulttype, scope)
+  // Only a string has a collation.
+  const value = isString(type) ? given : bytewise(given)
   if (value.facts.isNull) return nullOf(type)
   const text = isString(value.type) ? relabeled(value, 'text') : exactText({ call }, value)
   if (type === 'anyenum') return enumOfText(scope.statement.ownTypes.find(resulttype)!.type, text)

@@ -4,7 +4,7 @@ import { call } from '../rules/rules.ts'
 import type { NodeOf } from '../tree/nodes.ts'
 import { checked, refuseWhen } from '../values/checks.ts'
 import { shownType } from '../values/source-types.ts'
-import { fieldsOf, STAND_IN_PREFIX, Value } from '../values/value.ts'
+import { fieldsOf, isCollated, STAND_IN_PREFIX, Value } from '../values/value.ts'
 import { mapItems, reusing, withVariables } from '../values/variables.ts'
 import { print, type Scope } from './scope.ts'
 
@@ -28,15 +28,16 @@ export function nullTest({ arg, argisrow, nulltesttype }: NodeOf<'NULLTEST'>, sc
 
 /** A stand-in may be a composite, whose fields PostgreSQL would test. */
 function nullTested(value: Value): string {
-  if (!value.type.startsWith(STAND_IN_PREFIX))
-    return value.facts.spelling?.column ?? value.facts.uncast ?? value.sql
+  const { spelling, intervalText, uncast } = value.facts
+  if (!value.type.startsWith(STAND_IN_PREFIX) || isCollated(value))
+    return spelling?.column ?? intervalText ?? uncast ?? value.sql
   return reusing([value], text =>
     checked(
       text,
       refuseWhen(
         String.raw`regexp_full_match(${text}, '(?s)\((.*,)?(,.*)?\)')`,
         `a test for NULL of a value of the type ${shownType(value.type)} that has an empty field`,
-        'cast the column to text',
+        'cast the column to text, which is NULL only if the whole value is',
       ),
     ),
   )
@@ -71,7 +72,7 @@ export function arrayComparison({ opno, useOr, args }: NodeOf<'SCALARARRAYOPEXPR
         useOr,
       ),
     )
-  if (operator === (useOr ? '=' : '<>') && areSortable([left, items[0]!])) {
+  if (operator === (useOr ? '=' : '<>') && areSortable([left, ...items])) {
     const [first, ...others] = comparedOperands(operator, [left, ...items])
     return `${first!} ${useOr ? '' : 'NOT '}IN (${others.join(', ')})`
   }

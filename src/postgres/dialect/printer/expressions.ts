@@ -7,7 +7,7 @@ import { decodeConstant } from '../values/constants.ts'
 import { cast, fieldsOf, itemShape, recordOf, Value } from '../values/value.ts'
 import { aggregateCall, windowCall } from './aggregate-calls.ts'
 import { functionCall, jsonConstructor, keywordCall, operatorCall, subscript } from './calls.ts'
-import { castArray, castThroughText, castToDomain, relabel } from './casts.ts'
+import { castArray, castThroughText, castToDomain, collate, relabel } from './casts.ts'
 import { columnReference } from './columns.ts'
 import { arrayComparison, isDistinct, nullIf, nullTest, rowComparison } from './conditions.ts'
 import { groupKey } from './keys.ts'
@@ -16,8 +16,6 @@ import { subquery } from './subqueries.ts'
 
 const BOOLEAN_TESTS = ['TRUE', 'NOT TRUE', 'FALSE', 'NOT FALSE', 'NULL', 'NOT NULL']
 const CLIENT_PARAMETER = 0
-/** `default`, `C` and `POSIX`, which all sort by bytes here. */
-const COLLATIONS = new Set([100, 950, 951])
 const EXPRESSION_CHARS_MAX = 4 * 2 ** 20
 
 export function printValue(node: Node, scope: Scope): Value {
@@ -67,7 +65,7 @@ function expression(node: Node, scope: Scope): Value {
     case 'ARRAYCOERCEEXPR':
       return castArray(node, scope)
     case 'COLLATEEXPR':
-      return COLLATIONS.has(node.collOid) ? print(node.arg, scope) : refuse('a collation other than "C"')
+      return collate(node, scope)
 
     case 'BOOLEXPR':
       return condition((node.boolop === 'not' ? 'NOT ' : '') + all(node.args).join(` ${node.boolop} `))

@@ -1,3 +1,4 @@
+import { identifier } from '../../../sql/duckdb/sql-text.ts'
 import type { MirrorColumn, SourceColumn } from '../../../sql/serving.ts'
 import { call } from '../rules/rules.ts'
 import { isoInterval } from '../rules/times/text-casts.ts'
@@ -15,7 +16,8 @@ export function declaredValue(sql: string, column: MirrorColumn, ownTypes: OwnTy
   const stored = columnValue(sql, type)
   if (source?.base === 'numeric') return sourceNumeric(stored, source)
   if (source === undefined || (stored.type !== 'text' && stored.type !== '_text')) return stored
-  const convert = (text: Value): Value => converted(text, source, isAltered, ownTypes)
+  const convert = (text: Value): Value =>
+    source.base === 'interval' ? finiteInterval(text, column) : converted(text, source, isAltered, ownTypes)
   if (!source.isArray) return convert(stored)
   const item = convert(new Value(sql, itemShape(stored.shape)))
   return item.sql === sql ? new Value(sql, arrayShape(item.shape)) : mapItems(stored, convert)
@@ -33,10 +35,6 @@ function converted(text: Value, source: SourceColumn, isAltered: boolean, ownTyp
   }
   if (own !== undefined) return new Value(column, valueType(own))
   if (base === 'bpchar' && modifier >= 0) return padded(column, modifier - 4, isAltered)
-  if (base === 'interval') {
-    const { sql } = isAltered ? call('::interval', [text], base) : finiteInterval(column)
-    return new Value(sql, { type: base, scale: 0, mayMixSigns: true })
-  }
   if (isAltered && ['time', 'uuid', 'json', 'jsonb'].includes(base)) return call(`::${base}`, [text], base)
   if (base === 'time') return new Value(cast(text, base), base)
   if (base !== 'uuid') return new Value(column, base)
@@ -56,9 +54,15 @@ function padded(column: string, width: number, isAltered: boolean): Value {
   return new Value(column, shape, { spelling: { column, of, keepsOrder: false } })
 }
 
-function finiteInterval(column: string): Value {
-  const refusal = refuseWhen(`suffix(${column}, 'infinity')`, 'an infinite interval')
-  return new Value(checked(isoInterval(column), refusal), 'interval')
+function finiteInterval(text: Value, { name, source, isAltered }: MirrorColumn): Value {
+  const column = identifier(name)
+  const refusal = refuseWhen(
+    `suffix(${text}, 'infinity')`,
+    `an infinite interval in the column ${column}`,
+    `${source?.isArray ? '' : `write CASE WHEN isfinite(${column}) THEN ${column} END, or `}read its text in the database "shoal"`,
+  )
+  const sql = checked(isAltered ? call('::interval', [text], 'interval') : isoInterval(text), refusal)
+  return new Value(sql, { type: 'interval', scale: 0, mayMixSigns: true }, { intervalText: text.sql })
 }
 
 function uuidText(hex: string): string {

@@ -17,6 +17,7 @@ export const MIRRORS: readonly Rule[] = [
     (_, a) =>
       `(${a} || CASE WHEN contains(${a}, '/') THEN '' WHEN contains(${a}, ':') THEN '/128' ELSE '/32' END)`,
   ),
+  rule('int8', 'oid', (_, a) => a.sql),
   rule('time', 'timetz', (_, a) => cast(`regexp_replace(${a}, '[+-].*', '')`, 'time')),
   rule('numeric', 'money', (_, a) => numericOfMoney(a)),
 ]

@@ -9,7 +9,8 @@ import {
   rounded,
   significantDigits,
 } from '../values/numerics.ts'
-import { cast, constantOf, FLOATING, Value, type Operand } from '../values/value.ts'
+import { refuseOpaque } from '../values/source-types.ts'
+import { cast, isCollated, constantOf, FLOATING, Value, type Operand } from '../values/value.ts'
 import { reusing, withVariables } from '../values/variables.ts'
 import { directRule, rule, type Call, type Rule } from './rule.ts'
 
@@ -66,6 +67,8 @@ export const NUMBER_CASTS: readonly Rule[] = [
 export function exactText({ call }: Pick<Call, 'call'>, value: Value): Value {
   if (value.shape.hasVaryingScale)
     refuse('the text of a numeric with a varying number of decimals', 'round it first, as in round(x, 2)')
+  // The text would inherit the collation.
+  if (isCollated(value)) refuseOpaque('this use of the type', value.type)
   return call('output', [value], 'text')
 }
 

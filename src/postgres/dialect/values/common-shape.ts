@@ -2,7 +2,17 @@ import { isDeepStrictEqual } from 'node:util'
 import { refuse } from '../refusal.ts'
 import { lengthened } from './long-numerics.ts'
 import { doubleOf, fixed, numericConstant } from './numerics.ts'
-import { arrayShape, cast, FLOATING, isArray, itemShape, nullOf, Value, type Shape } from './value.ts'
+import {
+  arrayShape,
+  cast,
+  FLOATING,
+  isArray,
+  isCollated,
+  itemShape,
+  nullOf,
+  Value,
+  type Shape,
+} from './value.ts'
 import { mapItems } from './variables.ts'
 
 /** Gives the branches of CASE, UNION and the like one scale. DuckDB's own choice can drop decimals. */
@@ -15,7 +25,7 @@ export function commonShape(values: readonly Value[]): Shape {
     refuse('mixing records of different fields')
   const scale = shapes.reduce((widest, each) => Math.max(widest, each.scale), first.scale)
   return {
-    ...first,
+    ...(shapes.find(isCollated) ?? first),
     scale,
     isLong: scale !== FLOATING && shapes.some(each => each.isLong),
     mayMixSigns: shapes.some(each => each.mayMixSigns),

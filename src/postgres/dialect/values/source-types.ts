@@ -3,7 +3,7 @@ import { failure } from '../../errors.ts'
 import type { OwnType } from '../../values/declarations.ts'
 import { refuse } from '../refusal.ts'
 import { checked, failWhen } from './checks.ts'
-import { cast, STAND_IN_PREFIX, Value, type Operand } from './value.ts'
+import { cast, isCollated, STAND_IN_PREFIX, Value, type Operand } from './value.ts'
 import { reusing } from './variables.ts'
 
 /**
@@ -16,8 +16,10 @@ export const POSITION_DIGITS = 6
 
 const REMEDIES: Readonly<Record<string, string>> = {
   money: 'cast the column to numeric',
-  timetz: 'cast the column to time or text',
-  [`${STAND_IN_PREFIX}citext`]: 'write lower(column::text) to ignore case, or cast the column to text',
+  oid: 'cast the column to bigint',
+  timetz: 'cast the column to time, which drops its zone',
+  [`${STAND_IN_PREFIX}citext`]:
+    'write lower(column::text) to ignore case, or cast the column to text to respect it',
 }
 
 /** @throws PostgresError if the enum lacks the label */
@@ -61,7 +63,10 @@ export function storedOperands(operator: string, values: readonly Value[]): stri
 
 /** What to write instead of an operation on a type whose operators are missing, or on its array. */
 export function opaqueRemedy(type: string): string {
-  return REMEDIES[type] ?? `cast the column to ${type.startsWith('_') ? 'text[]' : 'text'}`
+  const text = type.startsWith('_') ? 'text[]' : 'text'
+  if (isCollated({ type }))
+    return `write column::${text} COLLATE "default", which is equal only to the same bytes`
+  return REMEDIES[type] ?? `cast the column to ${text}, whose order and equality may differ from the type's`
 }
 
 export function refuseOpaque(what: string, type: string): never {

@@ -9,6 +9,9 @@ export const FLOATING = Infinity
 /** Precedes the name of a type that is neither built in nor an enum, such as `citext`. */
 export const STAND_IN_PREFIX = 'public.'
 
+/** The type of a mirror's column after a cast to text, which keeps the column's collation. It has no operators either. */
+export const COLLATED_TEXT = `${STAND_IN_PREFIX}text with a nondeterministic collation`
+
 /** PostgreSQL's type of an expression, and how DuckDB holds it. For an array, all but `type` describe its items. */
 export interface Shape {
   /** As in `pg_type`, where `_int4` is an array of `int4`. */
@@ -58,6 +61,8 @@ export interface Facts {
   rawJson?: string
   /** The column of a mirror that this is, if equal values have one text there. `of` gives that text for a constant. */
   spelling?: { column: string; of: (constant: string) => string; keepsOrder: boolean }
+  /** The stored text of a mirror's interval, which may be infinite. */
+  intervalText?: string
   /** The column of a table that this is, if its type has more digits than calculations can hold. */
   stored?: { column: string; type: DataType }
 }
@@ -130,6 +135,11 @@ export function isArray({ type }: Pick<Shape, 'type'>): boolean {
 /** A mirror's type whose operators are missing. It is held as PostgreSQL's text. */
 export function isOpaque({ type }: Pick<Shape, 'type'>): boolean {
   return OPAQUE_TYPES.has(type) || type.startsWith(STAND_IN_PREFIX)
+}
+
+/** A text, or an array of texts, that may equal one with other bytes. */
+export function isCollated({ type }: Pick<Shape, 'type'>): boolean {
+  return type.endsWith(COLLATED_TEXT) || /^_?public\.(?:text|char)_collate_/.test(type)
 }
 
 export function itemShape(array: Shape): Shape {

@@ -215,6 +215,66 @@ describe.runIf(testsPostgres)('in shoal_pg, a mirror with sourceTypes', () => {
     )
   })
 
+  test('sorts an oid as a bigint, and says that the text of an address has another order', async () => {
+    await column('objects', 'oid', ['10', '9', '4000000000'])
+    await column('hosts', 'inet', ['10.0.0.1', '9.0.0.1'])
+    const { agrees, values } = await connect()
+    await expect(values('select id from objects order by v')).rejects.toThrow('cast the column to bigint')
+    await expect(values('select id from hosts order by v')).rejects.toThrow('order and equality may differ')
+    await agrees('select v::bigint from objects order by 1')
+  })
+
+  test.for(['text', 'char(4)'])('keeps the nondeterministic collation of a %s through casts', async type => {
+    const table = `loose_${type.slice(0, 4)}`
+    await source(`create collation if not exists nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+      create table ${table} (id int, v ${type} collate nocase, list ${type}[] collate nocase, plain text, code text collate "C");
+      insert into ${table} values (1, 'Ab', '{Ab}', null), (2, 'aB', '{aB}', 'ab'), (3, '()', '{}', ''), (4, null, null, null)`)
+    await mirror(table)
+    const { agrees, values } = await connect()
+    const uses = `X = 'ab'; X::varchar = 'ab'; X in ('ab', 'c'); X || '' = 'ab'; concat(X) = 'ab';
+      format('%s', X) = 'ab'; coalesce(plain, X) = 'ab'; case when id = 2 then plain else X end = 'ab'; nullif(plain, X);
+      plain = any(array['c', X]); array[plain] @> array[X]; array_position(array[plain], X); array[plain] = array[X];
+      'ab' = any(array[plain] || X); 'ab' = any(array[plain] || array[X]); array_remove(array[plain], X); array[X]::text = '{ab}';
+      array_to_string(array[X], '') = 'ab'; lag(plain, 1, X) over (order by id) = 'ab'; (select X) = 'ab'; plain in (select X);
+      (X, 1) = (plain, 1); X is distinct from plain; count(*) over (partition by X); (select count(distinct x) from (values (plain), (X)) u(x));
+      (select count(*) from (select plain union select X) u)`
+    for (const use of uses.split(';')) {
+      const query = (text: string) =>
+        `select ${use.replaceAll('X', text)} as result from ${table} order by id`
+      await expect.soft(values(query('v::text')), use).rejects.toThrow(/column::text\S* COLLATE "default"/)
+      await agrees(query('(v::text collate "default")'))
+    }
+    await expect(values(`select v = 'ab' from ${table}`)).rejects.toThrow('column::text COLLATE "default"')
+    await expect(values(`select 'ab' = any(list::text[]) from ${table}`)).rejects.toThrow('COLLATE "default"')
+    await agrees(
+      `select v::text, list::text[], v is null, to_json(v), to_json(v::text), lower(v::text collate "default") = 'ab',
+        'Ab' = any(list::text[] collate "default") from ${table} order by id`,
+      `select count(v::text::int) from ${table} where id = 4`,
+    )
+  })
+
+  test('names the column of an infinite interval, and can leave it out', async () => {
+    await column('waits', 'interval', ['1 day', '2 days'])
+    // PostgreSQL has such intervals since version 17.
+    const { rows } = await source(`select current_setting('server_version_num')::int >= 170000 as has`)
+    const update = `update waits set v = '-infinity' where id = 2`
+    await (rows[0].has === true || rows[0].has === 't'
+      ? source(update).then(() => mirror('waits'))
+      : execute(update))
+    const { values } = await connect()
+    const remedy = 'CASE WHEN isfinite("v") THEN "v" END'
+    await expect(values('select * from waits')).rejects.toThrow(
+      new RegExp(`column "v" .*${RegExp.escape(remedy)}`),
+    )
+    expect(await values(`select ${remedy} from waits order by id`)).toEqual(['1 day', null, null])
+    expect(await values(`select id from waits where ${remedy} > '1 hour'`)).toEqual(['1'])
+    expect(await values('select id from waits where v is not null order by id')).toEqual(['1', '2'])
+    expect(await values('select isfinite(v), v is null from waits where id = 1 group by v')).toEqual([
+      't',
+      'f',
+    ])
+  })
+
   test('refuses all but the text of a type that is not built in', async () => {
     await column('names', 'citext', ['North', 'north'])
     await column('maps', 'hstore', ['a=>1'])

@@ -10,6 +10,7 @@ import {
   isArray,
   itemShape,
   recordOf,
+  isCollated,
   STAND_IN_PREFIX,
   Value,
   type Operand,
@@ -76,7 +77,11 @@ function scalarJson({ call, type }: Call, value: Value): Operand {
   if (constant !== undefined) return literal(JSON.stringify(constant))
   if (value.type === 'bool') return cast(value, 'text')
   // A composite or an `hstore` would become an object.
-  if (value.type.startsWith(STAND_IN_PREFIX) && value.type !== `${STAND_IN_PREFIX}citext`)
+  if (
+    value.type.startsWith(STAND_IN_PREFIX) &&
+    value.type !== `${STAND_IN_PREFIX}citext` &&
+    !isCollated(value)
+  )
     refuseOpaque('JSON of the type', value.type)
   const text = call('output', [value], 'text')
   if (isOf('float', value))

@@ -1,6 +1,6 @@
 import { unlessNull } from '../../values/checks.ts'
 import { cast, Value } from '../../values/value.ts'
-import { aggregateRule, infix, rule, type Print, type Rule } from '../rule.ts'
+import { aggregateRule, directRule, infix, rule, type Print, type Rule } from '../rule.ts'
 import {
   age,
   dateBin,
@@ -85,7 +85,10 @@ export const TIMES: readonly Rule[] = [
   rule('age', 'stamp stamp', (_, a, b) => age(a, b)),
   rule('age', 'stamp', ({ call }, a) => age(call(a.type, [TODAY], a.type), a)),
   rule('isfinite', 'date | stamp'),
-  rule('isfinite', 'interval', (_, a) => unlessNull([a], 'true')),
+  directRule('isfinite', 'interval', (_, a) => {
+    const text = a.facts.intervalText
+    return text === undefined ? unlessNull([a], 'true') : `(NOT suffix(${text}, 'infinity'))`
+  }),
   rule('justify_hours', 'interval', (_, a) => justifyHours(a)),
   rule('justify_days', 'interval', (_, a) => justifyDays(a)),
   rule('justify_interval', 'interval', (_, a) => justifyInterval(a)),
