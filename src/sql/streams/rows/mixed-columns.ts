@@ -62,11 +62,16 @@ export function mixedColumns(
   })
   const withTypes = (which: 'inferred' | 'prevailing'): ResultRules => {
     const types = Object.fromEntries(choices.map(choice => [choice.name, typeOfKind(choice[which])]))
+    // Where objects prevail and have given the column its type, a plain save stores a text among them as JSON too.
+    const unquoted = choices.filter(
+      ({ name, prevailing }) =>
+        types[name] === 'JSON' && (which === 'prevailing' || typeOfKind(prevailing) !== 'JSON'),
+    )
     return {
       ...rules,
       types: { ...rules.types, ...types },
       misspelt: [...rules.misspelt, ...misspelt],
-      unquoted: [...rules.unquoted, ...Object.keys(types).filter(name => types[name] === 'JSON')],
+      unquoted: [...rules.unquoted, ...unquoted.map(({ name }) => name)],
     }
   }
   const asText = choices

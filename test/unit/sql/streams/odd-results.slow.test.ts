@@ -63,7 +63,6 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     ['a text for a number', 'score double', { score: 0.5 }, { score: 'high' }, /"score".*high/],
     ['a further field', 'score double', { score: 0.5 }, { score: 1, why: 'polite' }, /"why".*'polite'/],
     ['an object among texts', 'label text', { label: 'a' }, { label: [5] }, /"label".*5/],
-    ['a text among objects', 'label text', { label: [5] }, { label: 'sorry' }, /"label".*sorry/],
     ['a fraction', 'n integer', { n: 1 }, { n: 1.5 }, /"n".*1\.5/],
     ['a number out of range', 'n smallint', { n: 1 }, { n: 32_768 }, /"n".*32768/],
     ['too many places', 'n decimal(4,2)', { n: 1.25 }, { n: 1.255 }, /"n".*1\.255/],
@@ -116,7 +115,6 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     ['an empty struct', 'praise', {}, true],
     ['a Date', '2026-01-02T03:04:05Z', new Date(0), false],
     ['bytes', 'é', new Uint8Array(1), false],
-    ['a text', { a: 1 }, 'sorry', false],
     ['an empty struct in a struct', { a: 'x' }, { a: {} }, true],
     ['an empty struct in a list', ['x'], [{}], true],
   ])('stores the others unchanged wherever %s stands', async (_, sound, odd, nested) => {
@@ -145,6 +143,19 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     const answer = id => ({ id, v: id === first ? [] : id === last ? [1] : ['a'] })
     await run(answer, saving({}, { nested: true }))
     expect(await stored()).toEqual(ALL.filter(id => id !== last))
+  })
+
+  it('stores a text after objects as JSON, like a plain save, and leaves out one before them', async () => {
+    const [first, last] = await firstAndLast()
+    const stores = async (oddId: number) => {
+      mesh.files.clear()
+      await create('id bigint, v text')
+      const { error } = await run(oddly({ v: 'sorry' }, { v: { a: 1 } }, oddId), saving())
+      const rows = await mesh.sql('select distinct v from t order by v').collect()
+      return [error?.code, ...rows.map(({ v }) => v)]
+    }
+    expect(await stores(last)).toEqual([undefined, '"sorry"', '{"a":1}'])
+    expect(await stores(first)).toEqual(['SQL_FAILED', '{"a":1}'])
   })
 
   it('stores numbers beside texts in a text column, as it does each alone', async () => {
