@@ -12,13 +12,12 @@ import { expect, test } from 'vitest'
 const LAYERS: Record<string, Record<string, string>[]> = {
   src: [
     { cli: 'main' },
-    { postgres: 'config listener login scram' },
+    { postgres: 'config index login scram' },
     {
-      web: 'access-token hadoop-token http-address http-server',
+      web: 'access-token hadoop-token http-address index',
     },
     {
-      queries:
-        'config formats messages query-pool query-process query-scope result-cache start-query stored-tables',
+      queries: 'config formats index messages query-pool query-process query-scope start-query stored-tables',
     },
     {
       chaos: 'index',
@@ -431,10 +430,10 @@ test('LAYERS lists every module exactly once, and nothing else', () => {
 
 test('docs/internals/architecture.md lists the modules in the order of LAYERS', () => {
   const page = readFileSync(join(ROOT, 'docs/internals/architecture.md'), 'utf8')
-  const listed = [...page.matchAll(/^\| `((?:dht|gossip|rows|rdd|sql|node)\/[a-z-]+)` \|/gm)].map(
-    ([, module]) => module,
-  )
-  const modules = ['dht', 'gossip', 'rows', 'rdd', 'sql', 'node'].flatMap(folder =>
+  const listed = [
+    ...page.matchAll(/^\| `((?:cli|postgres|web|dht|gossip|rows|rdd|sql|node)\/[a-z-]+)` \|/gm),
+  ].map(([, module]) => module)
+  const modules = ['cli', 'postgres', 'web', 'dht', 'gossip', 'rows', 'rdd', 'sql', 'node'].flatMap(folder =>
     LAYERS[`src/${folder}`]!.flatMap(Object.keys).map(module => `${folder}/${module}`),
   )
   expect(listed).toEqual(modules)

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { ShoalError, toWire, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
-import type { HttpServer, HttpServerOptions } from '../../web/http-server.ts'
+import type { HttpServer, HttpServerOptions } from '../../web/index.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
-import type { QueryService } from '../../queries/start-query.ts'
+import type { QueryService } from '../../queries/index.ts'
 
 /** The HTTP options of `shoal peer`. */
 export interface HttpSettings {
@@ -76,7 +76,7 @@ class PeerHttpServer {
 
   async #open(peer: Peer, data: string, service: QueryService, log: Logger): Promise<HttpServer> {
     // Loaded lazily, so that it does not delay the peer's start.
-    const { startHttpServer } = await import('../../web/http-server.ts')
+    const { startHttpServer } = await import('../../web/index.ts')
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))
     const server = await startHttpServer({
