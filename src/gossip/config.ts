@@ -54,7 +54,7 @@ export const membershipDefaults = {
   retransmitFactor: 4,
   /** Dead and departed members are removed from the table after this. */
   forgetMs: 86_400_000,
-  /** The same for temporary members, of which thousands may come and go in a day. */
+  /** Temporary members are removed sooner, because thousands may come and go in a day. */
   forgetTemporaryMs: 3_600_000,
   /** Size limit of the table. When full, the longest-gone member is evicted, or else the new one is ignored. */
   membersMax: 10_000,

@@ -46,13 +46,13 @@ export const CHANNEL_LIMITS = {
   suspectMs: 3_000,
   /** The silence limit for a peer with no request in flight. It may only be starved of CPU. */
   peerRestLimitMs: 30_000,
-  /** The same for a client, whose program may compute or wait in a debugger. */
+  /** The silence limit for a client with no request in flight, whose program may compute or wait in a debugger. */
   clientRestLimitMs: 120_000,
   /** Silence after which an idle connection is pinged. */
   keepAliveMs: 30_000,
   /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. */
   bulkAfterBytes: 512 * KIB,
-  /** The same for a client, whose bulk connection serves only to move the peer's TLS to a thread. */
+  /** Bytes of large bodies after which a client opens its bulk connection, which serves only to move the peer's TLS to a thread. */
   clientBulkAfterBytes: 16 * MIB,
   /** A bulk connection that could not be opened is tried again after this. */
   bulkRetryMs: 10_000,
@@ -148,7 +148,7 @@ export const TRANSPORT_LIMITS = {
   directRetryMs: 10_000,
   /** A mesh of up to this many peers stays fully connected. In a larger one, a peer keeps six neighbours. */
   fullMeshMax: 10,
-  /** The same without relays, where a peer that cannot be dialled is reached only over its own connections. */
+  /** Without relays, a mesh of up to this many peers stays fully connected, because a peer that cannot be dialled is reached only over its own connections. */
   fullMeshWithoutRelaysMax: 50,
   /** A connection is idle after this long without a request or one-way message. */
   idleAfterMs: 120_000,
@@ -179,7 +179,7 @@ export const GOSSIP_HEARTBEAT = {
 export const MDNS = {
   /** How often a peer checks whether its address has changed or it has lost its mesh. */
   checkMs: 3_000,
-  /** The same while it has lost its mesh. */
+  /** How often a peer that has lost its mesh looks for it. */
   lostCheckMs: 1_000,
   /** The first interval between the queries of a peer that has lost its mesh. It doubles. */
   queryRetryMs: 2_000,

@@ -51,7 +51,7 @@ function growingPercent(memoryBytes: number): number {
 
 /** Growth over the live heap before a major collection. V8 allows the same for large heaps. */
 const GROWING_PERCENT = 300
-/** The same for peers with less than `SMALL_BYTES` of memory. */
+/** The growth on peers with less than `SMALL_BYTES` of memory. */
 const SMALL_GROWING_PERCENT = 100
 const SMALL_BYTES = 2 ** 30
 

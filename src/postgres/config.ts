@@ -32,7 +32,7 @@ export const POSTGRES = {
   rowBytes: 64 * 2 ** 20,
   /** Unfetched rows of one cursor that move to a temporary file, so that its query can end. */
   cursorSpoolBytes: 256 * 2 ** 20,
-  /** The same for all cursors together. */
+  /** Unfetched rows in temporary files, of all cursors together. */
   spoolBytes: 2 * 2 ** 30,
   /** How long a running query waits for its client to take more rows; then it fails. */
   stalledMs: 120_000,

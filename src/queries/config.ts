@@ -8,7 +8,7 @@ export const SQL_API = {
   runningMax: 4,
   /** Queries of one reader, or of all holders of a token, that wait for a slot. Another one gets status 429. */
   waitingMax: 60,
-  /** The same for all users together. */
+  /** Queries of all users together that wait for a slot. */
   allWaitingMax: 180,
   /** How long a query waits for a slot; then it gets status 429. */
   waitMs: 60_000,

@@ -30,7 +30,7 @@ export const SCHEDULER = {
   localityWaitMs: 500,
   /** The fraction of a stage's tasks that must finish before speculation starts (`spark.speculation.quantile`). */
   speculationQuantile: 0.75,
-  /** The same fraction while no task waits, for tasks on an executor that has finished none of the stage in time. */
+  /** While no task waits, speculation starts at this fraction of a stage for tasks on an executor that has finished none of it in time. */
   slowPeerQuantile: 0.5,
   /** A straggler has run for this multiple of the median task duration. */
   speculationMultiplier: 2,
@@ -59,7 +59,7 @@ export const SCHEDULER = {
   earlyReportsMax: 10_000,
   /** The most tasks that one program is assigned per worker, on average. Queueing hides the round trip to the leader for tiny tasks. */
   queueDepthMax: 64,
-  /** The same limit while tasks are not known to be tiny, since others wait behind them. */
+  /** The most tasks that one program is assigned per worker while they are not known to be tiny, since others wait behind them. */
   unknownDepthMax: 16,
   /** The work that may always be queued per worker, estimated from the session's recent tasks. */
   queueMs: 10,
@@ -162,9 +162,9 @@ export const JOB_EVENTS = {
   skewTasksMin: 4,
   /** Below this many records, skew in records is harmless and not reported. */
   skewRecordsMin: 10_000,
-  /** The same threshold for skew in bytes. */
+  /** Below this many bytes, skew in bytes is not reported. */
   skewBytesMin: 1024 * 1024,
-  /** The same threshold for skew in run time. */
+  /** Below this run time, skew in time is not reported. */
   skewTimeMinMs: 1_000,
   /** The most skewed partitions that are reported per stage, worst first. */
   skewReportedMax: 3,
@@ -198,7 +198,7 @@ export const JOBS = {
   planBytesMax: 256 * 1024 * 1024,
   /** Partitions of one RDD. A plan with more is refused, since the leader needs a few hundred bytes per task. */
   partitionsMax: 100_000,
-  /** The same limit for all RDDs of a plan together. */
+  /** Partitions of all RDDs of a plan together. */
   planPartitionsMax: 1_000_000,
   /** The most partitions of an RDD that `explain()` accepts. The planner lists them in a `Set`, which holds no more. */
   explainedPartitionsMax: 2 ** 24,

@@ -49,7 +49,7 @@ export function checkOptionsOf<Methods extends object>(
   return target
 }
 
-/** The same for one method, with a rule for each of its arguments that has options. */
+/** Has one method check its options, with a rule for each of its arguments that has options. */
 export function checkArguments<Methods extends object>(
   target: Methods,
   name: string,

@@ -67,7 +67,7 @@ export interface Analysis {
    * @param after What later filters require of the rows.
    */
   conditionAsFilter(after?: RowCondition): RowCondition | undefined
-  /** The same for a map. @param after What later filters require of its results. */
+  /** For a map, a condition on the rows that it must be called for. @param after What later filters require of its results. */
   conditionAsMap(after: RowCondition): RowCondition | undefined
   /** The parts of each argument that it reads, given the parts of its result that later operators read. */
   demand(result: Need): Demand

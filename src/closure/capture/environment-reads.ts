@@ -77,7 +77,7 @@ export function environmentWarnings(reads: readonly EnvironmentRead[], envVars: 
     })
 }
 
-/** The same for the unvalidated `VariableRead`s that tasks have reported, unless a name has had its warning. */
+/** Warns, once for each name, about variables that tasks have read but were not sent. @param reads Unvalidated `VariableRead`s. */
 export function taskReadWarnings(reads: unknown, envVars: object): string[] {
   return (Array.isArray(reads) ? reads : []).flatMap((read: unknown) => {
     const [name, reader]: unknown[] = Array.isArray(read) ? read : []

@@ -170,7 +170,7 @@ export const filePutOnce = message({
   reply: putReply,
 })
 
-/** The same for `fileAppend`. */
+/** As `fileAppend`, and `fileSettle` can decide its outcome. */
 export const fileAppendOnce = message({
   name: 'dht.file.append.once',
   from: 'everyone',

@@ -1,7 +1,7 @@
 import type { ErrorFields } from '../errors.ts'
 import type { CopyOptions, QueryText } from '../request.ts'
 
-/** A parsed statement. It is JSON, because long texts are parsed in a query process. */
+/** A parsed statement. It has only JSON values, because long texts are parsed in a query process. */
 export type Statement =
   | StateChange
   | { kind: 'empty' }

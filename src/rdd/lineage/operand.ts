@@ -35,7 +35,7 @@ export function operatorFn(
   return user(fn)
 }
 
-/** The same for an action, which runs now: its function is captured this once. */
+/** Wraps the function of an action. That runs now, so the function is captured only this once. */
 export function actionFn(dataset: Operand, fn: UserFunction, action: string): LineageFn {
   return { kind: 'user', fn, captured: captured(dataset, fn, action) }
 }

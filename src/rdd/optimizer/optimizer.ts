@@ -48,7 +48,7 @@ export class Optimizer {
     return pruned
   }
 
-  /** The same, but shuffles stay whole unless the mesh can repeat the pruned ones. */
+  /** Like `optimize`, but shuffles stay whole unless the mesh can repeat the pruned ones. */
   async optimizeJob(plan: Plan, { isHelper, hold }: JobTerms): Promise<Plan> {
     const pruned = this.optimize(plan, isHelper)
     if (pruned.nodes.every((node, id) => node.fingerprint === plan.nodes[id]!.fingerprint)) return pruned

@@ -25,7 +25,7 @@ export const ENGINE = {
    * Open batches are encoded after this many text blocks (16 MiB), because a sliced string keeps its whole block alive.
    */
   releaseTextBlocks: 256,
-  /** The same for decoded batches, which are up to 1 MiB each. */
+  /** Open batches are also encoded after this many decoded batches, which are up to 1 MiB each. */
   releaseRowBlocks: 32,
   /** Fewer keys get a comparison sort, which needs none of the arrays of a radix sort. */
   radixKeysMin: 16_384,
@@ -33,7 +33,7 @@ export const ENGINE = {
   saveChunkChars: 64 * 1024,
   /** A pipeline is compiled anew if its tasks in this worker read more records the last time. */
   reusedCodeRecordsMax: 4_000_000,
-  /** The same for their processor time. */
+  /** A pipeline is also compiled anew if its tasks in this worker took more processor time than this. */
   reusedCodeMsMax: 1_000,
   /** Compiled pipelines cached per job. At the limit, the job's cache is cleared. */
   pipelinesMax: 1024,

@@ -13,7 +13,7 @@ import { identifier, literal } from '../duckdb/sql-text.ts'
 import { instantText, numberText, withoutPointZero } from '../duckdb/value-text.ts'
 import type { PostgresType } from './postgres-types.ts'
 
-/** The way of a saved value: DuckDB prints it, and PostgreSQL parses that text into a temporary table. */
+/** Converts the values of a save to PostgreSQL. DuckDB prints each one, and PostgreSQL parses that text into a temporary table. */
 
 const FIXED_POINT = ['int2', 'int4', 'int8', 'money']
 /** The types whose modifier makes PostgreSQL round. */

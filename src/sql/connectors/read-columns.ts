@@ -17,7 +17,7 @@ import { folded, identifier, literal } from '../duckdb/sql-text.ts'
 import type { ResultField } from './connection/connection.ts'
 import { defaultType, itemType, placesMax, type PostgresType } from './postgres-types.ts'
 
-/** The way of a value: PostgreSQL prints it, and DuckDB parses that text. */
+/** Chooses the types of the columns that are read. PostgreSQL prints each value, and DuckDB parses that text. */
 
 type Types = Readonly<Record<string, string>>
 

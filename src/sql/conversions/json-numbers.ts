@@ -22,7 +22,7 @@ export function withNumbersMarked(json: string): string {
   return marked(json, NUMBER)
 }
 
-/** The same, except that numbers which a DOUBLE holds take their shortest form. @param to The type that the JSON gets. */
+/** Like `withNumbersMarked`, but numbers that a DOUBLE holds take their shortest form. @param to The type that the JSON gets. */
 export function withLongNumbersMarked(json: string, to: DataType): string {
   const tests = [LOSSES.jsonDigits.occurs(conversionOf(json, JSON_TEXT, to))]
   // Marking is slow, and most long numbers are for DOUBLE fields. Keys that may be spelled with escapes cannot be searched.

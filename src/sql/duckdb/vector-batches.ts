@@ -2,7 +2,7 @@ import type * as Bindings from '@duckdb/node-bindings'
 import type { Library } from './library.ts'
 import { ENTRY_BYTES, type Vector } from './vector-values.ts'
 
-/** About the most bytes of a vector's values that are held outside DuckDB at once. */
+/** An approximate limit on the bytes of a vector's values that are held outside DuckDB at once. */
 export const BATCH_BYTES = 4 * 2 ** 20
 
 interface Reader {

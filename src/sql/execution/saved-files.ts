@@ -14,7 +14,7 @@ import { partName } from '../../rdd/plan/detached-job.ts'
 import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { splitFile } from '../../rdd/io/formats/parquet/rewrite/split-file.ts'
 
-/** About the size of a table's largest file, which bounds what a change of one row rewrites. */
+/** The approximate size of a table's largest file, which bounds what a change of one row rewrites. */
 export const TABLE_FILE_BYTES = 128 * 2 ** 20
 
 /**

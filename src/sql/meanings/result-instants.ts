@@ -54,7 +54,7 @@ export async function withInstants(
   }))
 }
 
-/** The same for a query that runs as written, whose tables go by their names in the text. */
+/** Like `withInstants`, for a query that runs as written, whose tables go by their names in the text. */
 export async function withInstantsAsWritten(
   columns: readonly TypedColumn[],
   query: BoundText,

@@ -35,7 +35,7 @@ export async function operandGroups(
   return names.map(column => leavesOf(part).map(leaf => ({ part: leaf, column })))
 }
 
-/** The same among the direct operands of an expression. */
+/** The groups among an expression's direct operands that DuckDB converts to one type. */
 export function groupsIn(expression: Expression): Expression[][] {
   const rows =
     expression.class === 'COMPARISON'

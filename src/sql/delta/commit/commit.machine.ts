@@ -14,7 +14,7 @@ export const COMMIT = {
   firstPauseMs: 50,
   /** A write that has lost this many races for a version reserves the next one. */
   racesMax: 64,
-  /** The same for a write that depends on other rows, whose validation may run a query. */
+  /** A write that depends on other rows reserves a version sooner, because its validation may run a query. */
   dependentRacesMax: 8,
 } as const
 

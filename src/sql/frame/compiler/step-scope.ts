@@ -95,7 +95,7 @@ export class StepScope {
     return isOpen && canInline ? select : this.subquery(select)
   }
 
-  /** The same for a step that repeats rows. The udfs of earlier steps must not run again for each copy. */
+  /** Like `extensible`, for a step that repeats rows. The udfs of earlier steps must not run again for each copy. */
   beforeFanOut(input: Select, nodes: readonly ExpressionNode[]): Select {
     return hasUdf(input) ? this.subquery(input) : this.extensible(input, STAGE.ROWS, nodes)
   }

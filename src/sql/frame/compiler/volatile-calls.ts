@@ -153,7 +153,7 @@ class Hoister {
     return [...tests, ...values, ...operands.slice(2 * count).map(node => this.rewrite(node, remaining))]
   }
 
-  /** The same for `coalesce()`. */
+  /** `coalesce()` must still protect a call from the rows in which an earlier operand has a value. */
   #fallbacks(operands: readonly ExpressionNode[], guard: Guard): ExpressionNode[] {
     if (!this.#hasCall(operands)) return [...operands]
     const first = this.#forGuard(operands[0]!, guard)

@@ -25,7 +25,7 @@ export function fractionOfSql(digits: string, scale: number): Fraction {
   return decimalFraction({ sql: keyword(digits), digits: DECIMAL_DIGITS_MAX }, scale)
 }
 
-/** About the characters of its SQL. */
+/** The approximate length of a fraction's SQL, in characters. */
 export function sizeOfFraction({ numerator, divisor }: Fraction): number {
   return sizeOf(numerator.sql) + sizeOf(divisor.sql)
 }

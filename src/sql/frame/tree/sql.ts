@@ -37,7 +37,7 @@ export interface Variable {
 interface Composite {
   kind: 'composite'
   parts: readonly (string | Sql)[]
-  /** About the number of characters that it prints as. */
+  /** The approximate length of the printed SQL, in characters. */
   size: number
   callsUdf: boolean
   /** A user's template in it calls `random()` or the like. */

@@ -83,7 +83,7 @@ async function treeOf(sql: string, binder: Binder): Promise<Query | undefined> {
   }
 }
 
-/** The tokens in the notations of `Fault.tokens`. */
+/** What a fault's `tokens` can match in a query: each word or sign, each adjacent pair, and `(word)` within parentheses. */
 function formsOf(tokens: readonly Token[]): Set<string> {
   const forms = new Set<string>()
   let previous = ''

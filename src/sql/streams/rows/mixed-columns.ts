@@ -161,7 +161,7 @@ function prevailingKind(name: string, given: readonly Tally[], stored: DataType 
     .reduce<ColumnKind>((known, { kind }) => commonKind(known, structuredClone(kind), name), null)
 }
 
-/** The same for all numbers, for all lists, and so on. */
+/** A coarser kind, which all numbers share, as do all lists and all structs. */
 function sortOf(kind: ColumnKind): string | null {
   if (kind === null || typeof kind === 'string') return isNumber(kind) ? 'number' : kind
   return kind.of

@@ -49,7 +49,7 @@ interface PendingRead {
 export class ChunkBytes {
   /** Fetched, and not yet consumed. */
   available: Uint8Array = new Uint8Array()
-  /** About the most memory that its requests take. */
+  /** An estimate of the most memory that the requests for this chunk take. */
   readonly heldBytes: number
   readonly #file: AsyncBuffer
   readonly #readBytes: number
