@@ -22,7 +22,7 @@ export const writeWatchers = new Set<(write: WatchedWrite) => void>()
 
 /** One call of a save or of `execute`. Create it before the first `await`, and dispose of it when the call ends. */
 export class WatchedWrite implements Disposable {
-  readonly files: DatasetEnvironment['files']
+  readonly environment: DatasetEnvironment
   readonly options: WriteOptions
   /** What is left to do, in order. A statement that writes no rows has no target. */
   pending: (WriteTarget | undefined)[]
@@ -30,12 +30,10 @@ export class WatchedWrite implements Disposable {
   error: unknown
   /** Called when the call has ended, before its caller resumes. */
   readonly onEnd: (() => void)[] = []
-  readonly #runner: DatasetEnvironment['runner']
   readonly #origin: WriteOrigin = { callSite: writeOrigin.getStore()?.callSite ?? actionSite() }
 
-  constructor({ files, runner }: DatasetEnvironment, target: WriteTarget, options: WriteOptions | undefined) {
-    this.files = files
-    this.#runner = runner
+  constructor(environment: DatasetEnvironment, target: WriteTarget, options: WriteOptions | undefined) {
+    this.environment = environment
     this.options = options ?? {}
     this.pending = [target]
     for (const watcher of writeWatchers) watcher(this)
@@ -48,7 +46,7 @@ export class WatchedWrite implements Disposable {
     } catch (error) {
       this.error = error
       const { lastQuery } = this.#origin
-      if (lastQuery !== undefined) this.#runner.endQuery(lastQuery, toWire(error).message, true)
+      if (lastQuery !== undefined) this.environment.runner.endQuery(lastQuery, toWire(error).message, true)
       throw error
     }
   }

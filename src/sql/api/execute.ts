@@ -119,7 +119,7 @@ async function runStatements<Row extends object>(
     ...(tags !== undefined && { tags }),
   }
   const scope = registry.scope(text, sqlOptions)
-  const warnOfMissingTxn = missingTxnWarner(environment.files, given)
+  const warnOfMissingTxn = missingTxnWarner(environment.connection, given)
   const errors: Error[] = []
   const host = queryHost<Row>(environment, scope, action, errors)
   let last: StatementResult<Row> | undefined
@@ -161,7 +161,7 @@ export function queryHost<Row extends object>(
   errors?: Error[],
 ): QueryHost<HostedQuery<Row>> {
   const { signal } = action
-  const fences = currentFences(environment.files)
+  const fences = currentFences(environment.connection)
   const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
     const table = scope.query<Row>(sql, options, origin)
     /** Starts the trace of a query whose rows later queries read. */
@@ -202,7 +202,7 @@ export function queryHost<Row extends object>(
         // A udf that seems deterministic may still read the clock through a package.
         if (nodes.some(node => node.op === 'fragment' && node.fragment.settings.functions !== undefined))
           await (await held.source.get(labelled)).store({ runsJobs: true, options: labelled })
-        return { source: new NamedResult(held, false), reads: tablesReadBy(environment.files, nodes) }
+        return { source: new NamedResult(held, false), reads: tablesReadBy(environment.connection, nodes) }
       },
       isWorthStoring: async ({ trustsUdfs }) => {
         const { isWorthStoring } = await import('./query-engine.ts')
@@ -215,7 +215,7 @@ export function queryHost<Row extends object>(
         const labelled = begin()
         const query = await queryOf(table, labelled)
         const { nodes, ...rows } = await storeRows(query, { runsJobs: true, options: labelled })
-        return { ...rows, reads: tablesReadBy(environment.files, nodes) }
+        return { ...rows, reads: tablesReadBy(environment.connection, nodes) }
       },
       save: (path, saved, mode) => {
         if (saved.format === 'csv') return table.saveAsCsv(path, { ...saved, ...action, mode })
@@ -228,6 +228,7 @@ export function queryHost<Row extends object>(
   }
   return {
     files: environment.files,
+    connection: environment.connection,
     signal,
     warn: environment.onWarning,
     fences,

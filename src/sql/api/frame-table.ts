@@ -44,7 +44,7 @@ export function frameTable<Row extends object = Record<string, unknown>>(
   const newQuery: NewQuery = async ofAction => {
     // The query of `toDF()` passes the rows of its RDD on unchanged.
     const given = step.op === 'source' && step.source.name === 'rdd' ? storingAllColumns(ofAction) : ofAction
-    checkAgain = watchReads(context.environment.files, given)
+    checkAgain = watchReads(context.environment.connection.committed, given)
     const { frameQuery } = await import('./query-engine.ts')
     const accepted = await acceptedDates(step, given)
     const query = await frameQuery(

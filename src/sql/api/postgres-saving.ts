@@ -17,7 +17,7 @@ export async function saveToPostgres(
   const target: WriteTarget = { kind: 'database', name: METHOD }
   const { txnAppId } = options
   using write = new WatchedWrite(environment, target, txnAppId === undefined ? {} : { txnAppId })
-  const warnOfMissingTxn = missingTxnWarner(environment.files, options)
+  const warnOfMissingTxn = missingTxnWarner(environment.connection, options)
   const saved = await write.run(() =>
     withTxn(METHOD, options, async txn => {
       const { PostgresSave } = await import('../connectors/index.ts')

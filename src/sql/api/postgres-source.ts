@@ -19,7 +19,7 @@ export function postgresSource(
     const { warning } = selection.address
     if (warning !== undefined) environment.onWarning(warning)
     return new ReadSource(
-      { environment, discardWith: discardWith.bind(undefined, environment.files) },
+      { environment, discardWith: discardWith.bind(undefined, environment) },
       selection,
       options,
     )

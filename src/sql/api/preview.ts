@@ -9,6 +9,7 @@ import { JOINED } from '../sources/files/joined-files.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { skipsRows, type Column, type Reading, type Scan } from '../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { ConnectionState } from '../sources/connection-state.ts'
 import { filesSource } from '../sources/files-source.ts'
 import { firstRecords } from '../sources/files/text-sample.ts'
 import { fragmentOf } from '../planner/steps/fragment-of.ts'
@@ -39,17 +40,22 @@ const DECODED_ROWS = 4_096
 const SPLITS = { count: 16, bytes: 2 ** 20 } as const
 const MEMORY_BYTES = 512 * 2 ** 20
 
+interface Environment {
+  files: FileResolver
+  connection: ConnectionState
+}
+
 /**
  * The first rows of a file or directory, with the schema that a query would get. No job runs: one task reads the beginning in
  * this process, whereas a query with LIMIT scans every partition.
  */
-export async function preview(path: string, resolver: FileResolver, signal: AbortSignal): Promise<Preview> {
+export async function preview(path: string, environment: Environment, signal: AbortSignal): Promise<Preview> {
   const warnings: string[] = []
-  const table = await tableAt(path, resolver, text => warnings.push(text), signal)
+  const table = await tableAt(path, environment, text => warnings.push(text), signal)
   const { scan } = table
   const columns = table.columns.slice(0, COLUMNS)
   let isTruncated = firstSplits(table).length < startingSplits(table).length
-  const host = hostOf(scan, resolver, () => (isTruncated = true), signal)
+  const host = hostOf(scan, environment.files, () => (isTruncated = true), signal)
   const rows = await firstRows(table, columns, { ...host, firstRows: DECODED_ROWS }, signal).catch(
     async (error: unknown) => {
       // The first rows may have longer lists than the pages that were fetched.
@@ -103,14 +109,17 @@ function plainDelimiter({ headLines, headOptions, options, quoting }: Reading): 
 
 async function tableAt(
   path: string,
-  resolver: FileResolver,
+  { files: resolver, connection }: Environment,
   warn: (text: string) => void,
   signal: AbortSignal,
 ): Promise<StoredTable> {
   await using database = await Database.open({ signal })
   try {
     await database.applySettings(plainSettings())
-    const source = await filesSource({ paths: [escapeGlob(path)] }, { resolver, database, signal, warn })
+    const source = await filesSource(
+      { paths: [escapeGlob(path)] },
+      { resolver, connection, database, signal, warn },
+    )
     const { relation } = await source.relation({ runsJobs: false, options: { signal } })
     invariant(relation.kind === 'stored', 'files are a stored table')
     return relation

@@ -11,6 +11,7 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../frame/stored-tables.ts'
+import type { ConnectionState } from '../sources/connection-state.ts'
 import type { FileBatch, NewFilesOptions } from '../streams/files/options.ts'
 import type { StreamFile } from '../streams/files/stream-files.ts'
 import type { Batch, StreamOptions } from '../streams/batch.ts'
@@ -31,12 +32,19 @@ import {
   type TableOptions,
   type WorkersOf,
 } from './table-registry.ts'
-import { deltaTableSink, queryHosts } from './table-saving.ts'
+import { deltaTableSink, type HostOf } from './table-saving.ts'
 import type { Table } from './table.ts'
 import type { Udf } from './udf.ts'
 
 declare module '../../rdd/dataset/context.ts' {
   interface ExtendedContext extends SqlContext {}
+
+  interface ContextExtension {
+    /** @internal */
+    readonly connection: ConnectionState
+    /** Runs the queries that a save needs, such as those for `replaceWhere` and auto compaction. @internal */
+    readonly hostOf: HostOf
+  }
 }
 
 type AnyColumns = NonNullable<SqlOptions['columns']>
@@ -70,11 +78,22 @@ export class SqlContext extends DatasetContext {
       context: () => this,
       tableSink: deltaTableSink,
       toFrame: (rdd, given) => toFrame(this.#tables.context, rdd, given),
+      hostOf: (text, timeZone, action) =>
+        queryHost(this.#environment, this.#tables.scope(text, { timeZone }), action),
+      connection: {
+        user: { isReader: false },
+        fixedVersions: undefined,
+        inputListener: undefined,
+        tablesOfResults: new Map(),
+        workbooks: undefined,
+        inputCopies: { inUse: new Set(), kept: new Map(), keptBytes: 0 },
+        advisedCompaction: new Set(),
+        fences: new Map(),
+        committed: new Map(),
+        advisedVectors: new Set(),
+      },
     })
     this.#tables = new TableRegistry(this.#environment, options.workers)
-    queryHosts.set(this.#environment, (text, timeZone, action) =>
-      queryHost(this.#environment, this.#tables.scope(text, { timeZone }), action),
-    )
   }
 
   /** Creates DataFrames from tables and files, as in `mesh.read.table('events')`. */
@@ -206,10 +225,10 @@ export class SqlContext extends DatasetContext {
     options: TableChangesOptions = { checkpoint: '' },
   ): AsyncIterable<Batch> {
     const { tableChanges } = await import('./query-engine.ts')
-    const { files, onWarning: warn } = this.#environment
+    const { files, connection, onWarning: warn } = this.#environment
     const frameOf = (sql: string, origin: QueryOrigin): ChangeBatch<object>['rows'] =>
       toFrame(this.#tables.context, this.#tables.scope(sql, {}).query(sql, {}, origin))
-    yield* tableChanges({ files, warn, frameOf }, table, options)
+    yield* tableChanges({ files, connection, warn, frameOf }, table, options)
   }
 
   /**
@@ -224,9 +243,13 @@ export class SqlContext extends DatasetContext {
    */
   async *newFiles(pattern: string, options: NewFilesOptions): AsyncGenerator<FileBatch, void, undefined> {
     const { batchLoop, NewFiles } = await import('./query-engine.ts')
-    const { files, onWarning: warn } = this.#environment
+    const { files, connection, onWarning: warn } = this.#environment
     const given = { ...options }
-    yield* batchLoop({ files, warn }, await NewFiles.create(this.#environment, pattern, given), given)
+    yield* batchLoop(
+      { files, connection, warn },
+      await NewFiles.create(this.#environment, pattern, given),
+      given,
+    )
   }
 
   /**
@@ -272,8 +295,8 @@ export class SqlContext extends DatasetContext {
    */
   async *newRanges(source: string, options: NewRangesOptions): AsyncGenerator<RangeBatch, void, undefined> {
     const { newRanges } = await import('./query-engine.ts')
-    const { files, onWarning: warn } = this.#environment
-    yield* newRanges({ files, warn }, source, { ...options })
+    const { files, connection, onWarning: warn } = this.#environment
+    yield* newRanges({ files, connection, warn }, source, { ...options })
   }
 
   /**
@@ -319,7 +342,8 @@ export class SqlContext extends DatasetContext {
     }[]
   > {
     const { visibleNames } = await import('./query-engine.ts')
-    return await visibleNames(this.#environment.files, options)
+    const { files, connection } = this.#environment
+    return await visibleNames(files, connection.user, options)
   }
 
   /** Lists the checkpoints of all loops of batches, as `shoal streams` does. It runs no job. */
@@ -436,5 +460,5 @@ export class SqlContext extends DatasetContext {
 /** The first rows of a file or directory of the mesh, for the web UI. They are read in this process, without a job. */
 export async function previewOf(context: SqlContext, path: string, signal: AbortSignal): Promise<Preview> {
   const { preview } = await import('./query-engine.ts')
-  return await preview(path, environmentOf(context).files, signal)
+  return await preview(path, environmentOf(context), signal)
 }

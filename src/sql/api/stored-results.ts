@@ -3,12 +3,12 @@ import { origin } from '../../rdd/lineage/builders.ts'
 import { builtin, type Lineage } from '../../rdd/lineage/lineage.ts'
 import { objectSink } from '../../rdd/lineage/saved-lineage.ts'
 import type { TableVersion } from '../../rdd/plan/fragment.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import type { PlanNode } from '../../rdd/plan/plan.ts'
 import type { ActionContext } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { writeParts } from '../../rdd/dataset/saving.ts'
 import { STORED_RESULT } from '../../rdd/dataset/stored-parts.ts'
+import type { ConnectionState } from '../sources/connection-state.ts'
 
 /**
  * Stores nondeterministic results as replicated files of the session. Any lazy query or RDD that the program still
@@ -19,16 +19,14 @@ const COLLECT_AFTER_MS = 1_000
 /** The pause after a forced collection, as a multiple of its duration. */
 const COLLECT_PAUSE_FACTOR = 50
 
-const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; path: string }>(
-  ({ files, path }) => {
+const unreachable = new FinalizationRegistry<{ storedIn: WeakRef<DatasetEnvironment>; path: string }>(
+  ({ storedIn, path }) => {
     storedCount--
-    const resolver = files.deref()
-    resolver?.discard(path)
-    if (resolver !== undefined) tablesOfResults.get(resolver)?.delete(path)
+    const environment = storedIn.deref()
+    environment?.files.discard(path)
+    environment?.connection.tablesOfResults.delete(path)
   },
 )
-/** Maps the path of each stored result to the Delta tables that it was computed from. */
-const tablesOfResults = new WeakMap<FileResolver, Map<string, TableVersion[]>>()
 let storedCount = 0
 let noCollectionBeforeMs = 0
 let nextCollection: NodeJS.Timeout | undefined
@@ -39,7 +37,7 @@ export async function storeResult(
   lineage: Lineage,
   { options }: ActionContext,
 ): Promise<Lineage> {
-  const { files, runner } = environment
+  const { files, connection, runner } = environment
   const { signal, taskTimeoutMs, labels = runner.labels() } = options
   const path = files.newResultPath()
   const sink = { ...objectSink(), name: 'sql: store the result' }
@@ -53,33 +51,36 @@ export async function storeResult(
   }
   let tables: TableVersion[]
   try {
-    tables = tablesReadBy(files, await writeParts({ lineage, environment }, path, sink, saving, { labels }))
+    tables = tablesReadBy(
+      connection,
+      await writeParts({ lineage, environment }, path, sink, saving, { labels }),
+    )
     stored.marks.files = await files.resolveFiles([path], { signal })
   } catch (error) {
     files.discard(path)
     throw error
   }
-  tablesOfResults.set(
-    files,
-    (tablesOfResults.get(files) ?? new Map<string, TableVersion[]>()).set(path, tables),
-  )
+  connection.tablesOfResults.set(path, tables)
   // Lineages, frozen nodes and the plans of running jobs all hold the marks.
-  discardWith(files, stored.marks, path)
+  discardWith(environment, stored.marks, path)
   return stored
 }
 
 /** Removes a file or directory of the session once its owner is unreachable. */
-export function discardWith(files: FileResolver, owner: object, path: string): void {
+export function discardWith(environment: DatasetEnvironment, owner: object, path: string): void {
   // A loop that stores many results fills the peers' disks, but allocates too little here to trigger a collection.
   freeUnreachableResults()
   storedCount++
-  unreachable.register(owner, { files: new WeakRef(files), path })
+  unreachable.register(owner, { storedIn: new WeakRef(environment), path })
 }
 
 /** The distinct Delta table versions that a plan reads, directly or through stored results. */
-export function tablesReadBy(files: FileResolver, nodes: readonly PlanNode[]): TableVersion[] {
+export function tablesReadBy(
+  { tablesOfResults }: ConnectionState,
+  nodes: readonly PlanNode[],
+): TableVersion[] {
   const tables = nodes.flatMap(node => {
-    if (node.op === 'files') return node.table ?? tablesOfResults.get(files)?.get(node.path) ?? []
+    if (node.op === 'files') return node.table ?? tablesOfResults.get(node.path) ?? []
     if (node.op !== 'fragment') return []
     return node.fragment.inputs.flatMap(({ source }) =>
       source.kind === 'files' ? (source.scan.table ?? []) : [],

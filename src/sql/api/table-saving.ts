@@ -41,10 +41,7 @@ export const deltaTableSink: TableSink = {
 
 export type JobOptions = ActionOptions & { replication?: number; destination?: Destination | undefined }
 
-type HostOf = (text: string, timeZone: string, options: JobOptions) => QueryHost
-
-/** Runs the queries for `replaceWhere` and auto compaction in the context that an environment belongs to. */
-export const queryHosts = new WeakMap<DatasetEnvironment, HostOf>()
+export type HostOf = (text: string, timeZone: string, options: JobOptions) => QueryHost
 
 /** Rows with known columns. */
 interface OpenRows extends GivenRows, Disposable {
@@ -136,8 +133,8 @@ export async function saveAsTable(
   for (const flag of ['mergeSchema', 'autoCompact'] as const)
     if (typeof (given[flag] ?? false) !== 'boolean') throw invalid(`saveAsTable(): ${flag} is true or false`)
   const labels = environment.runner.labels(options)
-  const warnOfMissingTxn = missingTxnWarner(environment.files, given)
-  const fences = currentFences(environment.files)
+  const warnOfMissingTxn = missingTxnWarner(environment.connection, given)
+  const fences = currentFences(environment.connection)
   const errors: Error[] = []
   const result = await withTxn('saveAsTable', given, async txn => {
     if (mode === 'ignore' && txn?.admit !== undefined)
@@ -146,7 +143,7 @@ export async function saveAsTable(
       )
     const { maintainAfterSave, rowReplacer, writablePath } = await import('./query-engine.ts')
     const write: TableWrite = { mode, partitionBy: names, txn, properties: propertiesOf(properties) }
-    const hostOf = queryHosts.get(environment)!
+    const { hostOf } = environment
     if (replaceWhere !== undefined && mode === 'overwrite')
       write.replaceWhere = rowReplacer(
         replaceWhere,
@@ -225,8 +222,9 @@ export async function writeToTable(
     ? { ...given, signal: AbortSignal.any(given.signal ? [given.signal, lost] : [lost]) }
     : given
   const { writeRows } = await import('../delta/write/table-write.ts')
-  const widen = widenerOf(() => queryHosts.get(environment)!('', 'UTC', options))
-  const context = { files: environment.files, signal: options.signal, warn: environment.onWarning, fences }
+  const widen = widenerOf(() => environment.hostOf('', 'UTC', options))
+  const { files, connection, onWarning: warn } = environment
+  const context = { files, connection, signal: options.signal, warn, fences }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
   // A rerun takes the same rows, which update their accumulators only once.
@@ -259,7 +257,7 @@ export async function tableRows(
     withText: texts => tableRows(environment, rows.withText(texts), options, labels),
     async compareSpellings(texts, written, stored) {
       const { appendedSpellingWarnings } = await import('./query-engine.ts')
-      const host = queryHosts.get(environment)!('', rows.timeZone, options)
+      const host = environment.hostOf('', rows.timeZone, options)
       return await appendedSpellingWarnings(sessionOf(host), texts, written, stored)
     },
     async save(files, directory, prefix) {
@@ -268,7 +266,7 @@ export async function tableRows(
       const saving = { ...options, mode: 'errorIfExists' } as const
       const nodes = await writeParts(dataset, directory, sink, saving, { labels, isCounted })
       isCounted = true
-      return tablesReadBy(environment.files, nodes)
+      return tablesReadBy(environment.connection, nodes)
     },
     [Symbol.dispose]: () => rows[Symbol.dispose](),
   }

@@ -19,6 +19,7 @@ import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { listingAhead, warnOfTableFormats, type Lister } from '../../rdd/plan/table-formats.ts'
 import { bytesOfSplits, type StoredTable } from '../planner/steps/relation.ts'
 import { withoutWorkbooks } from './workbook/workbook-files.ts'
+import type { ConnectionState } from './connection-state.ts'
 import { checkNotFixed, fixedSnapshot } from './fixed-versions.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
@@ -58,6 +59,7 @@ export interface NamedFiles {
 
 export interface TableLookup extends AbortOptions {
   resolver: FileResolver
+  connection: ConnectionState
   database: Database
   /** The query's time zone is not UTC, so instants are read as TIMESTAMPTZ. */
   isZoned?: boolean
@@ -85,7 +87,7 @@ const tableCache = new LRUCache<string, InspectedTable>({ max: 1_000, maxSize: 1
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
 export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
   const { paths, format, version, atMs, options = new Map<string, string>() } = named
-  const { resolver, signal } = lookup
+  const { resolver, connection, signal } = lookup
   for (const path of paths) refuseScheme(path)
   const expected = format ?? formatByName(shownPath(paths[0] ?? ''))
   const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
@@ -104,13 +106,13 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
       ? await tableOrFiles(resolver, paths, choice, resolve)
       : await resolve())
   if (!Array.isArray(found)) {
-    const snapshot = isLatest ? await fixedSnapshot(resolver, found, lookup) : found
+    const snapshot = isLatest ? await fixedSnapshot(resolver, connection.fixedVersions, found, lookup) : found
     if (named.sourceOf !== undefined) return await named.sourceOf(snapshot)
-    if (isLatest) adviseCompaction(resolver, found, lookup.warn)
+    if (isLatest) adviseCompaction(connection.advisedCompaction, found, lookup.warn)
     const checked = named.known && signal && { revision: named.known.revision, signal }
     return await deltaSource({ snapshot, isLatest, resolver, checked }, options, lookup)
   }
-  for (const path of paths) checkNotFixed(resolver, path)
+  for (const path of paths) checkNotFixed(connection.fixedVersions, path)
   skipped.warn()
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
   const table = await storedTable(found, plain, directories, lookup)
@@ -132,7 +134,7 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
 export async function sessionTable(
   found: FoundFile[],
   shown: string,
-  { resolver, database, signal }: Omit<TableLookup, 'warn'>,
+  { resolver, database, signal }: Omit<TableLookup, 'connection' | 'warn'>,
 ): Promise<TableSource> {
   const options = await readerOptions(new Map(), database)
   const inspection = { ...inspectedFiles(found, resolver, { signal }), database, isZoned: false, options }
@@ -197,7 +199,7 @@ async function storedTable(
   listed: FoundFile[],
   { paths, ...named }: NamedFiles & { format?: Scan['format'] | 'xlsx' },
   directories: Lister | undefined,
-  { resolver, database, signal, warn, isZoned = false, mergesSchema = false }: TableLookup,
+  { resolver, connection, database, signal, warn, isZoned = false, mergesSchema = false }: TableLookup,
 ): Promise<InspectedTable> {
   const shown = paths.map(shownPath)
   const withoutColumns = async (directory: string, error: Error): Promise<StoredTable> => {
@@ -214,6 +216,7 @@ async function storedTable(
   }
   const { found, format, options } = await withoutWorkbooks(listed, named, {
     resolver,
+    connection,
     database,
     signal,
     warn,

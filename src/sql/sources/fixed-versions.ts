@@ -9,20 +9,21 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 
 /** Lets the queries of a transaction read each table and view as the first of them has found it. */
 
-/** It is JSON, because each query may run in another process. */
+/** What a transaction has read in a directory. It is plain data, since each query may run in another process. */
 export type FixedVersion = { type: 'table'; id: string; version: number } | { type: 'view'; sql: string }
 
-/** By the resolver of a context, and then by directory. The queries of other contexts read the latest versions. */
-export const fixedVersions = new WeakMap<FileResolver, Map<string, FixedVersion>>()
+/** By directory. The functions below take undefined outside a transaction, where queries read the latest versions. */
+export type FixedVersions = Map<string, FixedVersion>
 
 /** The version of a table that is read in place of its latest. @throws SQL_INVALID if that version is gone */
 export async function fixedSnapshot(
   files: FileResolver,
+  versions: FixedVersions | undefined,
   latest: Snapshot,
   { signal }: AbortOptions,
 ): Promise<Snapshot> {
   const { path, metadata, version } = latest
-  const fixed = fix(files, path, { type: 'table', id: metadata.id, version })
+  const fixed = fix(versions, path, { type: 'table', id: metadata.id, version })
   if (fixed.type !== 'table') throw gone(path, fixed)
   const snapshot =
     fixed.version === version
@@ -32,21 +33,20 @@ export async function fixedSnapshot(
   return snapshot
 }
 
-/** The same for the query of a view. */
-export function fixedViewSql(files: FileResolver, path: string, latest: string): string {
-  const fixed = fix(files, path, { type: 'view', sql: latest })
+/** The query of a view that is read in place of its latest. @throws SQL_INVALID if a table was read at that path */
+export function fixedViewSql(versions: FixedVersions | undefined, path: string, latest: string): string {
+  const fixed = fix(versions, path, { type: 'view', sql: latest })
   if (fixed.type !== 'view') throw gone(path, fixed)
   return fixed.sql
 }
 
 /** For a path that is neither a table nor a view. @throws SQL_INVALID if the transaction has read one there */
-export function checkNotFixed(files: FileResolver, path: string): void {
-  const fixed = fixedVersions.get(files)?.get(posix.resolve('/', path))
+export function checkNotFixed(versions: FixedVersions | undefined, path: string): void {
+  const fixed = versions?.get(posix.resolve('/', path))
   if (fixed !== undefined) throw gone(path, fixed)
 }
 
-function fix(files: FileResolver, path: string, latest: FixedVersion): FixedVersion {
-  const versions = fixedVersions.get(files)
+function fix(versions: FixedVersions | undefined, path: string, latest: FixedVersion): FixedVersion {
   return versions === undefined ? latest : getOrInsert(versions, posix.resolve('/', path), () => latest)
 }
 

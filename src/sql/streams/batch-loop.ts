@@ -1,6 +1,6 @@
 import { BatchJobs } from '../../rdd/dataset/job-subjects.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
-import type { WriteContext } from '../delta/write/transaction.ts'
+import type { ConnectionContext } from '../delta/write/transaction.ts'
 import { BatchWrites, checkTables, tablesWithBatch } from './batch-writes.ts'
 import type { Batch, StreamOptions } from './batch.ts'
 import type { Step } from './checkpoint-record.ts'
@@ -23,7 +23,7 @@ export function limitsOf({ maxFiles = 1_000, maxBytes = 2 ** 30 }: StreamOptions
  * A `break` or an error in the caller's loop ends the generator at its `yield`, so that batch stays unfinished.
  */
 export async function* batchLoop<Content extends object>(
-  context: Omit<WriteContext, 'signal'>,
+  context: Omit<ConnectionContext, 'signal'>,
   source: StreamSource<Content>,
   { checkpoint: name, follow = false, signal }: StreamOptions,
 ): AsyncGenerator<Content & Batch, void, undefined> {
@@ -58,7 +58,7 @@ export async function* batchLoop<Content extends object>(
       advice: source.adviceOn?.(step),
       needsTxn: source.isReplayable ?? true,
     })
-    using outcomes = new WriteOutcomes(context.files, writes.txn.txnAppId)
+    using outcomes = new WriteOutcomes(context.connection, writes.txn.txnAppId)
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }
     const tables = writes.finish()
     const concluded = (await jobs.run(() => source.conclude?.(step, { ...known, writes: outcomes }))) ?? step

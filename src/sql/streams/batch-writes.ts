@@ -4,8 +4,8 @@ import { invalid } from '../../rdd/lineage/arguments.ts'
 import type { Txn } from '../delta/log/actions.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import type { WriteContext } from '../delta/write/transaction.ts'
-import { openBatches, type OpenBatch, type WriteTxn } from '../delta/write/write-txn.ts'
+import type { ConnectionContext } from '../delta/write/transaction.ts'
+import { openBatches, type OpenBatch, type WriteState, type WriteTxn } from '../delta/write/write-txn.ts'
 import type { Batch } from './batch.ts'
 import type { HeldCheckpoint } from './held-checkpoint.ts'
 import type { Retry } from './outages.ts'
@@ -25,7 +25,7 @@ const TABLES_MAX = 100
 const warnedTables = new WeakMap<HeldCheckpoint, Set<string>>()
 
 /** Compares a checkpoint with the tables that its batches have written. @throws CHECKPOINT_INVALID */
-export async function checkTables(context: WriteContext, checkpoint: HeldCheckpoint): Promise<void> {
+export async function checkTables(context: ConnectionContext, checkpoint: HeldCheckpoint): Promise<void> {
   const { tables, unfinished, batch } = checkpoint.state.head
   for (const { path, partialBatch } of tables) {
     const table = await loadSnapshot(context.files, path, { signal: context.signal })
@@ -38,7 +38,10 @@ export async function checkTables(context: WriteContext, checkpoint: HeldCheckpo
 }
 
 /** The paths of the tables that have committed the unfinished batch or a part of it, or may have. */
-export async function tablesWithBatch(context: WriteContext, checkpoint: HeldCheckpoint): Promise<string[]> {
+export async function tablesWithBatch(
+  context: ConnectionContext,
+  checkpoint: HeldCheckpoint,
+): Promise<string[]> {
   const { head } = checkpoint.state
   if (head.unfinished === undefined) return []
   const txn = { appId: appIdOf(checkpoint.name, head), version: head.batch }
@@ -75,7 +78,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   /** Undefined until a write has committed. */
   writtenRows: number | undefined
   readonly #jobs: BatchJobs
-  readonly #context: WriteContext
+  readonly #context: ConnectionContext
   readonly #checkpoint: HeldCheckpoint
   readonly #isReplay: boolean
   readonly #retry: Retry
@@ -89,7 +92,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   #runningCount = 0
 
   constructor(
-    context: WriteContext,
+    context: ConnectionContext,
     checkpoint: HeldCheckpoint,
     { isReplay, jobs, retry, advice, needsTxn }: BatchSettings,
   ) {
@@ -138,10 +141,10 @@ export class BatchWrites implements OpenBatch, Disposable {
     }
   }
 
-  warnOfMissingTxn(files: WriteContext['files'], path: string): void {
+  warnOfMissingTxn(connection: WriteState, path: string): void {
     if (!this.#needsTxn) return
     const warned = warnedTables.get(this.#checkpoint) ?? new Set<string>()
-    if (files !== this.#context.files || warned.has(path) || warned.size === TABLES_MAX) return
+    if (connection !== this.#context.connection || warned.has(path) || warned.size === TABLES_MAX) return
     warnedTables.set(this.#checkpoint, warned.add(path))
     this.#context.warn(
       `${path} was written without a txn during a batch of the checkpoint ${this.#checkpoint.name}. If the loop's body ` +

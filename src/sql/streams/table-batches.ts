@@ -3,7 +3,7 @@ import type { Txn } from '../delta/log/actions.ts'
 import { ancestry, type Ancestor } from '../delta/log/ancestry.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import type { WriteContext } from '../delta/write/transaction.ts'
+import type { ConnectionContext } from '../delta/write/transaction.ts'
 import type { WrittenTable } from './written-table.ts'
 
 /** Finds out which batches a table has. Each search reads only the commits since the batch that it asks about. */
@@ -34,7 +34,7 @@ export function mayExpire(known: WrittenTable, table: Snapshot | undefined): boo
 
 /** The last batch that the table has recorded, even if that record has expired. */
 export async function lastBatchIn(
-  context: WriteContext,
+  context: ConnectionContext,
   known: WrittenTable,
   table: Snapshot,
   appId: string,
@@ -47,7 +47,7 @@ export async function lastBatchIn(
 
 /** Whether a table has the unfinished batch `txn`. After an overwrite it has, since the new rows may include it. */
 export async function findBatch(
-  context: WriteContext,
+  context: ConnectionContext,
   known: WrittenTable,
   table: Snapshot | undefined,
   txn: Txn,
@@ -77,7 +77,7 @@ function precedes(known: WrittenTable, table: Snapshot, txn: Txn): boolean {
 
 /** Whether the table has lost finished batches since the last of them began to write it. */
 export async function hasLostBatches(
-  context: WriteContext,
+  context: ConnectionContext,
   known: WrittenTable,
   table: Snapshot | undefined,
   appId: string,
@@ -97,7 +97,7 @@ export async function hasLostBatches(
 
 /** An append does not conflict with a RESTORE or TRUNCATE that commits while its job runs. */
 async function lostDuring(
-  context: WriteContext,
+  context: ConnectionContext,
   known: WrittenTable,
   table: Snapshot,
   { version, readVersion }: Ancestor,

@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { Txn } from '../delta/log/actions.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
-import type { WriteContext } from '../delta/write/transaction.ts'
+import type { ConnectionContext } from '../delta/write/transaction.ts'
 import { openBatches } from '../delta/write/write-txn.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import { CHECKPOINTS, decodeRecord, recordName, startOver } from './checkpoint-record.ts'
@@ -21,14 +21,19 @@ import type { WrittenTable } from './written-table.ts'
 
 /** Compares a checkpoint with one version of a table that it writes, and says what to do if they do not fit. */
 export class TableCheck {
-  readonly #context: WriteContext
+  readonly #context: ConnectionContext
   readonly #checkpoint: HeldCheckpoint
   readonly #path: string
   readonly #table: Snapshot | undefined
   /** That of the unfinished batch, or else of the next. */
   readonly #txn: Txn
 
-  constructor(context: WriteContext, checkpoint: HeldCheckpoint, path: string, table: Snapshot | undefined) {
+  constructor(
+    context: ConnectionContext,
+    checkpoint: HeldCheckpoint,
+    path: string,
+    table: Snapshot | undefined,
+  ) {
     const { head } = checkpoint.state
     this.#context = context
     this.#checkpoint = checkpoint
@@ -137,7 +142,7 @@ export function updateTable(
 }
 
 /** Tells whoever has just dropped, emptied or restored a table which running loops have lost batches by that. */
-export async function warnOfRunningLoops(context: WriteContext, path: string): Promise<void> {
+export async function warnOfRunningLoops(context: ConnectionContext, path: string): Promise<void> {
   const { files, signal } = context
   const check = async (name: string): Promise<void> => {
     const latest = (await sequencesOf(files, name, { signal })).at(-1) ?? 0

@@ -2,8 +2,7 @@ import { EventEmitter, once } from 'node:events'
 import { toWire } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { writeWatchers, type WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
-import { openBatches } from '../delta/write/write-txn.ts'
+import { openBatches, type WriteState } from '../delta/write/write-txn.ts'
 import { targetPath } from '../sources/catalog/catalog.ts'
 
 /**
@@ -11,7 +10,7 @@ import { targetPath } from '../sources/catalog/catalog.ts'
  * all open batches of its connection.
  */
 export class WriteOutcomes implements Disposable {
-  readonly #files: FileResolver
+  readonly #connection: WriteState
   readonly #appId: string
   /** The error of each target that lacks its rows. */
   readonly #errors = new Map<string, unknown>()
@@ -26,8 +25,8 @@ export class WriteOutcomes implements Disposable {
   /** Unlike `#hasWritten`, it counts a COPY too. */
   #hasSucceeded = false
 
-  constructor(files: FileResolver, appId: string) {
-    this.#files = files
+  constructor(connection: WriteState, appId: string) {
+    this.#connection = connection
     this.#appId = appId
     writeWatchers.add(this.#watch)
   }
@@ -56,7 +55,9 @@ export class WriteOutcomes implements Disposable {
 
   readonly #watch = (write: WatchedWrite): void => {
     const { txnAppId = '' } = write.options
-    const isOwn = openBatches.has(txnAppId) ? txnAppId === this.#appId : write.files === this.#files
+    const isOwn = openBatches.has(txnAppId)
+      ? txnAppId === this.#appId
+      : write.environment.connection === this.#connection
     if (!isOwn) return
     this.#running.add(write)
     write.onEnd.push(() => {

@@ -7,7 +7,7 @@ import { batchLoop } from '../../../src/sql/streams/batch-loop.ts'
 
 /** A loop with the checkpoint `counting`, which has one batch for each entry of `/in`. */
 export function countingLoop(mesh: Mesh) {
-  const { files } = environmentOf(mesh)
+  const { files, connection } = environmentOf(mesh)
   let token: string | undefined
   const source = {
     origin: { kind: 'files', name: '/in' },
@@ -21,7 +21,7 @@ export function countingLoop(mesh: Mesh) {
     open: async () => ({ content: {}, [Symbol.dispose]() {} }),
     changed: async () => void (await files.store.watch('/in', token)),
   }
-  return batchLoop({ files }, source, { checkpoint: 'counting', follow: true })
+  return batchLoop({ files, connection }, source, { checkpoint: 'counting', follow: true })
 }
 
 // As a program, it runs a job in each batch, prints the result, and finishes the batch when it reads a line.

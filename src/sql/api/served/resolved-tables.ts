@@ -36,7 +36,8 @@ export async function resolveTables(
   const columns = new Map<string, MirrorColumn[]>()
   const errors = new Map<string, unknown>()
   await using database = await Database.open({ signal })
-  const lookup = { resolver: environment.files, warn: environment.onWarning, database, signal, isZoned }
+  const { files: resolver, connection, onWarning: warn } = environment
+  const lookup = { resolver, connection, warn, database, signal, isZoned }
   const described = new MirrorColumns(lookup, { runsJobs: false, options: { signal } })
   await inParallel(names, LOOKUPS_AT_ONCE, signal, async name => {
     try {

@@ -8,9 +8,9 @@ import { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import { inferParameterTypes } from '../../parser/parameter-types.ts'
 import type { Query } from '../../parser/tree.ts'
-import { fixedVersions, type FixedVersion } from '../../sources/fixed-versions.ts'
-import { inputListeners, type InputListener } from '../../sources/catalog/query-inputs.ts'
-import { grantTables, viewUsers } from '../../sources/catalog/table-grant.ts'
+import type { FixedVersions } from '../../sources/fixed-versions.ts'
+import type { InputListener } from '../../sources/catalog/query-inputs.ts'
+import { readerOf } from '../../sources/catalog/table-grant.ts'
 import type { BoundQuery } from '../../statements/select/query-run.ts'
 import type { SqlContext } from '../sql-context.ts'
 import { queryOf, textRows, type Table } from '../table.ts'
@@ -32,12 +32,13 @@ export async function preloadSql(signal: AbortSignal): Promise<void> {
 
 /** Makes all queries of a context those of a reader. It does not restrict statements or RDDs. */
 export function restrictToTables(context: SqlContext, patterns: readonly string[]): void {
-  grantTables(environmentOf(context).files, patterns)
+  environmentOf(context).connection.user = readerOf(patterns)
 }
 
 /** Whether a query has named a view since `restrictToTables`. */
 export function hasUsedView(context: SqlContext): boolean {
-  return viewUsers.has(environmentOf(context).files)
+  const { user } = environmentOf(context).connection
+  return user.isReader && user.hasUsedView
 }
 
 /** Applies to all later jobs of a context. */
@@ -47,12 +48,12 @@ export function limitJobs(context: SqlContext, limits: JobLimits): void {
 
 /** Reports the inputs of a context's queries and of their views. Other statements may read more. */
 export function watchInputs(context: SqlContext, listener: InputListener): void {
-  inputListeners.set(environmentOf(context).files, listener)
+  environmentOf(context).connection.inputListener = listener
 }
 
 /** Makes a context's queries read these versions, by directory. They add those of the other tables and views that they read. */
-export function fixVersions(context: SqlContext, versions: Map<string, FixedVersion>): void {
-  fixedVersions.set(environmentOf(context).files, versions)
+export function fixVersions(context: SqlContext, versions: FixedVersions): void {
+  environmentOf(context).connection.fixedVersions = versions
 }
 
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {

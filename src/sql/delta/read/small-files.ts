@@ -1,5 +1,4 @@
 import { literal } from '../../duckdb/sql-text.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, partitionFields, type DataFile } from './data-files.ts'
 import { localTimeOf } from './partition-values.ts'
@@ -21,9 +20,6 @@ const COMPACTION = {
   /** A file with a larger share of deleted rows is rewritten, whatever its size. It is Delta's default. */
   deletedShare: 0.05,
 } as const
-
-/** The ids of the tables that each connection has been advised of. */
-const advised = new WeakMap<FileResolver, Set<string>>()
 
 /** The input of each task of OPTIMIZE, which writes one file for each partition in it. */
 export function compactionBatches(snapshot: Snapshot): DataFile[][] {
@@ -103,17 +99,19 @@ function batchesOf(snapshot: Snapshot, all: readonly DataFile[][]): DataFile[][]
     .map(bins => bins.flat())
 }
 
-/** Warns once for each table of the mesh that has very many small files. */
-export function adviseCompaction(files: FileResolver, table: Snapshot, warn: (text: string) => void): void {
+/**
+ * Warns once for each table of the mesh that has very many small files.
+ * @param advised The ids of the tables that have had this warning.
+ */
+export function adviseCompaction(advised: Set<string>, table: Snapshot, warn: (text: string) => void): void {
   const { path, metadata } = table
-  const ids = advised.get(files) ?? new Set()
-  if (table.files.size <= COMPACTION.advisedFiles || !path.startsWith('/') || ids.has(metadata.id)) return
+  if (table.files.size <= COMPACTION.advisedFiles || !path.startsWith('/') || advised.has(metadata.id)) return
   if (
     binsOf(byPartition(table, isSmall)).reduce((sum, bin) => sum + bin.length - 1, 0) <
     COMPACTION.advisedFiles
   )
     return
-  advised.set(files, ids.add(metadata.id))
+  advised.add(metadata.id)
   warn(`${path} has very many small files, which slow its queries: merge them with OPTIMIZE ${literal(path)}`)
 }
 

@@ -1,12 +1,12 @@
 import { posix } from 'node:path'
 import { getOrInsert } from '../../../base/maps.ts'
-import type { FileResolver, JobLabels } from '../../../rdd/plan/job-runner.ts'
+import type { JobLabels } from '../../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
 /** A source keeps its version of a table, which surprises a program that has written to the table since. */
 
-/** The newest version of each table that each connection has committed. */
-const committed = new WeakMap<FileResolver, Map<string, number>>()
+/** The newest version of each table that a connection has committed. */
+export type CommittedVersions = Map<string, number>
 
 type Check = (versions: ReadonlyMap<string, number> | undefined) => void
 
@@ -25,18 +25,17 @@ interface ActionOptions {
 }
 
 /** Call before an action looks up its sources. @returns a function that checks them again, for later actions */
-export function watchReads(files: FileResolver, action: ActionOptions): () => void {
-  const newWatch = (): Watch => ({ before: new Map(committed.get(files)), checks: new Set() })
+export function watchReads(committed: CommittedVersions, action: ActionOptions): () => void {
+  const newWatch = (): Watch => ({ before: new Map(committed), checks: new Set() })
   const { checks } = getOrInsert(watches, action.labels ?? action, newWatch)
   return () => {
-    for (const check of checks) check(committed.get(files))
+    for (const check of checks) check(committed)
   }
 }
 
-export function recordCommit(files: FileResolver, table: Snapshot, version: number): void {
-  const versions = getOrInsert(committed, files, () => new Map<string, number>())
+export function recordCommit(committed: CommittedVersions, table: Snapshot, version: number): void {
   const key = keyOf(table)
-  versions.set(key, Math.max(version, versions.get(key) ?? 0))
+  committed.set(key, Math.max(version, committed.get(key) ?? 0))
 }
 
 /** Returns a function that warns, at most once, if a watched action follows a commit of a later version. */

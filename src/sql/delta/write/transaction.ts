@@ -39,7 +39,7 @@ import { NarrowTable } from './wider-types.ts'
 import { recordCommit } from '../read/stale-reads.ts'
 import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
 import { locateFiles } from '../read/data-files.ts'
-import type { Fences } from './write-txn.ts'
+import type { Fences, WriteState } from './write-txn.ts'
 import { descriptorsOf, withVector } from './written-vectors.ts'
 
 export interface TableRows extends GivenRows, Disposable {
@@ -62,10 +62,16 @@ export interface TouchedFile {
   deleted: number
 }
 
-export interface WriteContext extends AbortOptions {
+/** The connection in which a write or a loop over batches runs. */
+export interface ConnectionContext extends AbortOptions {
   files: FileResolver
+  connection: WriteState
   warn: (message: string) => void
-  fences?: Fences | undefined
+}
+
+export interface WriteContext extends ConnectionContext {
+  /** The connection's fences at the time when the write began. */
+  fences: Fences
   /** The versions in which this write has widened its table. Each has the same rows as the one before it. */
   widenedVersions?: readonly number[]
 }
@@ -265,7 +271,7 @@ export class Transaction implements Disposable {
     const options = { signal }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
     const fence =
-      this.adds.length > 0 && change.dataChange !== false ? this.#context.fences?.get(path) : undefined
+      this.adds.length > 0 && change.dataChange !== false ? this.#context.fences.get(path) : undefined
     if (base === undefined) await fence?.check(base, options)
     await change.stamp?.check(base)
     const actions = commitActions(this.#withVectors(change), {
@@ -292,7 +298,7 @@ export class Transaction implements Disposable {
     const ofText = this.adds.length > 0 ? this.#textWarnings.values() : []
     for (const warning of [...ofText, ...this.#warnings, ...commitWarnings(change, base)]) warn(warning)
     if (base === undefined) return version
-    if (change.dataChange !== false) recordCommit(files, base, version)
+    if (change.dataChange !== false) recordCommit(this.#context.connection.committed, base, version)
     // The write is committed, so later errors must not fail it.
     await checkpointIfDue(files, base, version, staged.folder, options).catch((error: unknown) =>
       warn(`version ${version} of ${path} was written, but its checkpoint was not: ${String(error)}`),

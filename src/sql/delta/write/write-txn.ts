@@ -1,10 +1,9 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { TableSaveOptions } from '../../../rdd/dataset/table-sink.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Txn } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'
+import type { CommittedVersions } from '../read/stale-reads.ts'
 
 export type TxnOptions = Pick<TableSaveOptions, 'txnAppId' | 'txnVersion'>
 
@@ -32,7 +31,7 @@ export interface OpenBatch {
   /** Runs a call of `saveAsTable` or `execute` that has the batch's `txnAppId`. */
   run<T>(txn: Txn, call: Call<T>): Promise<T>
   /** Warns once for each table, if the loop uses the same connection. */
-  warnOfMissingTxn(files: FileResolver, path: string): void
+  warnOfMissingTxn(connection: WriteState, path: string): void
 }
 
 /** By `txnAppId`, because that is all that a write knows of its batch. It may even use another connection. */
@@ -61,28 +60,35 @@ export interface CommitStamp {
 /** By the path of the table. */
 export type Fences = ReadonlyMap<string, Fence>
 
-const fences = new WeakMap<FileResolver, Map<string, Fence>>()
+/** The part of a connection's state that writes use. `ConnectionState` is the whole. */
+export interface WriteState {
+  /** The fences of the `newRows` batches that are open now, by the path of the table. */
+  readonly fences: Map<string, Fence>
+  readonly committed: CommittedVersions
+  /** The ids of the tables for which a warning has advised deletion vectors. */
+  readonly advisedVectors: Set<string>
+}
 
 /** Fences the writes of a connection that begin from now on. @returns a function that ends that */
-export function useFence(files: FileResolver, path: string, fence: Fence): () => void {
-  const own = getOrInsert(fences, files, () => new Map<string, Fence>()).set(path, fence)
-  return () => void (own.get(path) === fence && own.delete(path))
+export function useFence({ fences }: WriteState, path: string, fence: Fence): () => void {
+  fences.set(path, fence)
+  return () => void (fences.get(path) === fence && fences.delete(path))
 }
 
 /** Call it before the first `await`. A write keeps its fences to the end, even if their batches end first. */
-export function currentFences(files: FileResolver): Fences {
-  return new Map(fences.get(files))
+export function currentFences({ fences }: WriteState): Fences {
+  return new Map(fences)
 }
 
 /**
  * Call it before the first `await`: only a call that begins during a batch can come from a loop's body.
  * @returns a function to call with each table that has been written
  */
-export function missingTxnWarner(files: FileResolver, { txnAppId }: TxnOptions): (path: string) => void {
+export function missingTxnWarner(connection: WriteState, { txnAppId }: TxnOptions): (path: string) => void {
   const batches = txnAppId === undefined ? [...openBatches.values()] : []
   return path => {
     // The loop that fences a table repeats no write to it, even inside the batch of another loop.
-    if (!fences.get(files)?.has(path)) for (const batch of batches) batch.warnOfMissingTxn(files, path)
+    if (!connection.fences.has(path)) for (const batch of batches) batch.warnOfMissingTxn(connection, path)
   }
 }
 

@@ -6,7 +6,7 @@ import { inBatches } from '../../delta/log/table-files.ts'
 import { literal, literalList, nameList, noRows } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { candidateNames, findStored, tablePath } from './catalog.ts'
-import { grantOf } from './table-grant.ts'
+import type { SqlUser } from './table-grant.ts'
 
 const BRIEF = ['name', 'type', 'path'].map(name => ({ name, type: VARCHAR }))
 const DETAILS: TypedColumn[] = [
@@ -35,10 +35,13 @@ export async function storedNames(files: FileResolver, options: AbortOptions): P
   return found.flat()
 }
 
-/** The same, but for a reader only those that it may query. */
-export async function visibleNames(files: FileResolver, options: AbortOptions): Promise<StoredName[]> {
-  const grant = grantOf(files)
-  return (await storedNames(files, options)).filter(({ name }) => grant?.(name) ?? true)
+/** The stored tables and views that a user may query. */
+export async function visibleNames(
+  files: FileResolver,
+  user: SqlUser,
+  options: AbortOptions,
+): Promise<StoredName[]> {
+  return (await storedNames(files, options)).filter(({ name }) => !user.isReader || user.grant(name))
 }
 
 /**

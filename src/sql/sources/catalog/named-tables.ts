@@ -22,9 +22,9 @@ import {
 } from '../../parser/table-names.ts'
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
-import { inputListeners, reportInputs } from './query-inputs.ts'
+import { reportInputs } from './query-inputs.ts'
 import { View } from './views.ts'
-import { checkReaderQuery, grantOf, viewUsers, type TableGrant } from './table-grant.ts'
+import { checkReaderQuery, type TableGrant } from './table-grant.ts'
 
 /** Paths of the mesh, datasets and other queries, by folded name. */
 export type TableNames = ReadonlyMap<string, string | TableSource>
@@ -85,8 +85,8 @@ export class NamedTables {
   }
 
   /** Set for a reader's own query. Its views may read anything. */
-  grantFor({ resolver }: Pick<TableLookup, 'resolver'>): TableGrant | undefined {
-    return this.#views.length === 0 ? grantOf(resolver) : undefined
+  grantFor({ connection: { user } }: TableLookup): TableGrant | undefined {
+    return user.isReader && this.#views.length === 0 ? user.grant : undefined
   }
 
   /** The implicit alias of a table. */
@@ -106,7 +106,13 @@ export class NamedTables {
         ? await this.#candidateNames(statement, lookup)
         : outerTables(copied(tree)).map(nameOf)
     if (this.grantFor(lookup) !== undefined) checkReaderQuery(statement, names)
-    await reportInputs(statement, names, this.grantFor(lookup), lookup)
+    await reportInputs(
+      statement,
+      names,
+      this.grantFor(lookup),
+      lookup.connection.inputListener,
+      lookup.database,
+    )
     const rethrowAt = (name: string) => (error: unknown) => {
       throw isAboutTable(error)
         ? withPosition(error, statement.origin(namePosition(statement.sql, name)))
@@ -128,10 +134,10 @@ export class NamedTables {
   /** Resolves a stored name that the query may turn out to have. */
   async findAhead(name: string, lookup: TableLookup): Promise<TableSource | undefined> {
     if (!isValidName(name) || this.grantFor(lookup)?.(name) === false) return undefined
-    await inputListeners.get(lookup.resolver)?.({ kind: 'candidate', path: tablePath(name) })
+    await lookup.connection.inputListener?.({ kind: 'candidate', path: tablePath(name) })
     const source = await this.#stored(name, undefined, lookup)
     if (source === undefined) return undefined
-    await inputListeners.get(lookup.resolver)?.({ kind: 'directory', path: tablePath(name) })
+    await lookup.connection.inputListener?.({ kind: 'directory', path: tablePath(name) })
     return firstOf(this.#found, folded(name), source)
   }
 
@@ -154,7 +160,7 @@ export class NamedTables {
     lookup: TableLookup,
     action: ActionContext,
   ): Promise<TableSource> {
-    const { resolver, database, signal } = lookup
+    const { connection, database } = lookup
     if (LISTINGS.has(given)) return await this.#listing(LISTINGS.get(given)!, lookup, action)
     const pinned = this.#shared.tables.get(given)
     if (pinned !== undefined) return await pinned(lookup, this.#viewOf)
@@ -183,8 +189,7 @@ export class NamedTables {
       return await this.#files({ paths: [name], ...version }, lookup)
     }
     const source = registered ?? (await this.#stored(name, version, lookup))
-    if (source === undefined)
-      throw noTable(name, await this.#listed({ resolver, signal }), grantOf(resolver) !== undefined)
+    if (source === undefined) throw noTable(name, await this.#listed(lookup), connection.user.isReader)
     if (version !== undefined && (source === registered || (source instanceof View && source.name === name)))
       throw sqlInvalid(`${name} is not a stored table, so it has no versions`)
     return source
@@ -208,11 +213,12 @@ export class NamedTables {
       return await this.#files({ paths: [tablePath(name)], format: 'delta', known }, lookup)
     const { view, isTable } = await findStored(lookup.resolver, name, { signal: lookup.signal })
     if (isTable) return await this.#files({ paths: [tablePath(name)], format: 'delta', ...at }, lookup)
+    const { user, fixedVersions } = lookup.connection
     if (view === undefined) {
-      if (isValidName(name)) checkNotFixed(lookup.resolver, tablePath(name))
+      if (isValidName(name)) checkNotFixed(fixedVersions, tablePath(name))
       return undefined
     }
-    viewUsers.add(lookup.resolver)
+    if (user.isReader) user.hasUsedView = true
     const expanded: Expansion = this.#views.length === 0 ? { count: 0, byName: new Map() } : this.#expanded
     const earlier = expanded.byName.get(name)
     // A view that is not bound yet may be part of a cycle, which would go unnoticed.
@@ -222,8 +228,8 @@ export class NamedTables {
         `a view reads at most ${VIEWS.countMax} other views, nested at most ${VIEWS.depthMax} deep: store one of them with CREATE TABLE AS`,
       )
     const tables = new NamedTables(new Map(), this.#shared, views, expanded)
-    const sql = fixedViewSql(lookup.resolver, tablePath(name), viewSql(name, view))
-    const source = this.#view(name, sql, tables, grantOf(lookup.resolver) !== undefined)
+    const sql = fixedViewSql(fixedVersions, tablePath(name), viewSql(name, view))
+    const source = this.#view(name, sql, tables, user.isReader)
     expanded.byName.set(name, source)
     return source
   }
@@ -259,7 +265,7 @@ export class NamedTables {
     }
   }
 
-  async #listed({ resolver, signal }: Pick<TableLookup, 'resolver' | 'signal'>): Promise<ListedName[]> {
+  async #listed({ resolver, connection, signal }: TableLookup): Promise<ListedName[]> {
     const registered = Array.from(this.#names, ([name, source]): ListedName => {
       return {
         name,
@@ -267,7 +273,7 @@ export class NamedTables {
         path: typeof source === 'string' && source !== '' ? shownPath(source) : null,
       }
     })
-    return [...registered, ...(await visibleNames(resolver, { signal }))]
+    return [...registered, ...(await visibleNames(resolver, connection.user, { signal }))]
   }
 
   async #listing(hasColumns: boolean, lookup: TableLookup, { options }: ActionContext): Promise<View> {

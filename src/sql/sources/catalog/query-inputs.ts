@@ -1,4 +1,3 @@
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { Binder } from '../../parser/binder.ts'
 import { volatilityOf } from '../../parser/determinism.ts'
@@ -19,17 +18,14 @@ export type QueryInput =
 /** The query reads the input only after this has resolved. */
 export type InputListener = (input: QueryInput) => Promise<void>
 
-/** By the resolver of the context whose queries they observe. */
-export const inputListeners = new WeakMap<FileResolver, InputListener>()
-
 /** Reports the inputs of a query or view. @param names Its tables, which must not have been looked up yet. */
 export async function reportInputs(
   { tree, readers, versions }: Statement,
   names: readonly string[],
   grant: TableGrant | undefined,
-  { resolver, database }: { resolver: FileResolver; database: Database },
+  listener: InputListener | undefined,
+  database: Database,
 ): Promise<void> {
-  const listener = inputListeners.get(resolver)
   if (listener === undefined) return
   const mayBeStored = (name: string): boolean =>
     isValidName(name) && !LISTINGS.has(name) && grant?.(name) !== false

@@ -5,31 +5,30 @@ import { calledName, isPlainStar, select, signature } from '../../parser/nodes.t
 import type { Statement } from '../../parser/statement.ts'
 import { isPathName, nameOf } from '../../parser/table-names.ts'
 import { expressionsIn } from '../../parser/tree.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 
 /** What the queries of a *reader* may do: read the latest version of some stored tables and views, and nothing else. */
 
 /** Whether a stored name is granted. */
 export type TableGrant = (name: string) => boolean
 
-const grants = new WeakMap<FileResolver, TableGrant>()
+interface Reader {
+  readonly isReader: true
+  readonly grant: TableGrant
+  /** Whether one of its queries has named a stored view. */
+  hasUsedView: boolean
+}
 
-/** The resolvers of the contexts whose queries have named a stored view. */
-export const viewUsers = new WeakSet<FileResolver>()
+/** Whose queries a connection runs. No grant restricts a user who is not a reader. */
+export type SqlUser = Reader | { readonly isReader: false }
 
 /** These show the text or the inputs of a task, which may come from a view. */
 const INTROSPECTION = /^(?:current_query|json_serialize_plan|stats|write_log|pg_get_\w+)$/
 
-/** From now on, all queries of the context with this resolver are a reader's. @param patterns Names, with `*` and `?`. */
-export function grantTables(resolver: FileResolver, patterns: readonly string[]): void {
+/** @param patterns The names that it may read, with `*` and `?`. */
+export function readerOf(patterns: readonly string[]): SqlUser {
   const matchers = patterns.map(pattern => nameMatcher(folded(pattern)))
-  viewUsers.delete(resolver)
-  grants.set(resolver, name => matchers.some(matches => matches(folded(name))))
-}
-
-/** Undefined unless the context is a reader's. */
-export function grantOf(resolver: FileResolver): TableGrant | undefined {
-  return grants.get(resolver)
+  const grant: TableGrant = name => matchers.some(matches => matches(folded(name)))
+  return { isReader: true, grant, hasUsedView: false }
 }
 
 /** @param names Its tables. @throws ACCESS_DENIED */

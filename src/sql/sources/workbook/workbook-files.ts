@@ -7,7 +7,6 @@ import { detectCompression } from '../../../base/content/compression-formats.ts'
 import { TABLE_OPTIONS } from '../files/reader-flags.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Scan } from '../../../rdd/plan/fragment.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { ConversionContext, Converted } from './conversion.ts'
 import { mebibytes, tooLarge, WORKBOOK_LIMITS } from './limits.ts'
 import { workbookOptions } from './workbook-options.ts'
@@ -24,8 +23,15 @@ const OTHER_ENDING = /\.(?:parquet|pq|[ct]sv|json|jsonl|ndjson|gz|zst)$/i
 const LOCK_FILE = /[/:]~\$[^/]*$/
 const CACHED_FILES_MAX = 10_000
 
-/** Converted files belong to the session, so each session has its own cache. */
-const caches = new WeakMap<FileResolver, LRUCache<string, Converted>>()
+/**
+ * Converted files belong to the session, so each connection has its own cache. This type does not name `LRUCache`,
+ * because the published declarations cannot import a bundled package.
+ */
+export interface WorkbookCache {
+  get(key: string): Converted | undefined
+  set(key: string, converted: Converted, options: { size: number }): void
+  delete(key: string): void
+}
 
 /**
  * Replaces workbooks with Parquet files of the session, so that peers need no reader for them. Other files stay as they are.
@@ -34,7 +40,10 @@ const caches = new WeakMap<FileResolver, LRUCache<string, Converted>>()
 export async function withoutWorkbooks(
   found: FoundFile[],
   { format, options = new Map() }: Named<Scan['format'] | 'xlsx'>,
-  context: ConversionContext & { warn: (message: string) => void },
+  context: ConversionContext & {
+    connection: { workbooks: WorkbookCache | undefined }
+    warn: (message: string) => void
+  },
 ): Promise<Required<Named<Scan['format']>> & { found: FoundFile[] }> {
   if (format !== undefined && format !== 'xlsx') return { found, format, options }
   const unlocked = found.filter(({ path }) => !LOCK_FILE.test(path))
@@ -51,8 +60,9 @@ export async function withoutWorkbooks(
   }
   const own = await workbookOptions(options, context.database)
   checkSize(workbooks)
-  const cache = caches.get(context.resolver) ?? new LRUCache<string, Converted>({ maxSize: CACHED_FILES_MAX })
-  caches.set(context.resolver, cache)
+  const cache = (context.connection.workbooks ??= new LRUCache<string, Converted>({
+    maxSize: CACHED_FILES_MAX,
+  }))
   const versions = workbooks.map(({ path, fileId, blocks }) => [path, fileId, blocks])
   const key = createHash('sha256')
     .update(JSON.stringify([versions, own]))

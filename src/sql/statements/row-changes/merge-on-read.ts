@@ -1,5 +1,4 @@
 import { humanBytes } from '../../../base/units.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { TouchedFile } from '../../delta/write/transaction.ts'
 import { DELETION_VECTORS, isEnabled, VECTORS_CHOSEN } from '../../delta/log/properties.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -15,9 +14,6 @@ const DELETED_SHARE_MAX = 0.5
 const FILE_ROWS_MAX = 2 ** 27
 /** A statement advises vectors if it rewrites more bytes, to change a smaller share of their rows. */
 const ADVISED = { bytes: 64 * 2 ** 20, changedShare: 0.01 } as const
-
-/** The ids of the tables that each connection has been advised of. */
-const advised = new WeakMap<FileResolver, Set<string>>()
 
 /** Some writers enable vectors in every table, whose other readers may work only as long as there is none. */
 export function hasChosenVectors({ metadata, protocol, files, tombstones }: Snapshot): boolean {
@@ -38,7 +34,7 @@ export function takesVector({ add, changed }: TouchedFile): boolean {
 
 /** Warns once for each table in which a few changed rows have cost a large rewrite, unless vectors are turned off. */
 export function adviseVectors(
-  { files, warn }: Pick<Session, 'files' | 'warn'>,
+  { connection, warn }: Pick<Session, 'connection' | 'warn'>,
   table: Snapshot,
   rewritten: readonly TouchedFile[],
 ): void {
@@ -52,9 +48,9 @@ export function adviseVectors(
   )
     return
   const { id, configuration } = table.metadata
-  const ids = advised.get(files) ?? new Set()
+  const ids = connection.advisedVectors
   if (ids.has(id) || hasChosenVectors(table) || configuration[DELETION_VECTORS] === 'false') return
-  advised.set(files, ids.add(id))
+  ids.add(id)
   warn(
     `${humanBytes(bytes)} of ${table.path} were rewritten to change ${changed.toLocaleString('en-US')} of their rows. If its other readers support deletion vectors, ` +
       `ALTER TABLE ${literal(table.path)} SET TBLPROPERTIES (${DELETION_VECTORS} = true) avoids that; false turns this warning off`,

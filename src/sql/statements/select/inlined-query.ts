@@ -29,9 +29,9 @@ export async function inlinedQuery(
       await query.columns(action)
       return parameters.size > 0 ? query : new View('query', text, tables, query)
     }
-    const { files: resolver, onWarning: warn } = environment
+    const { files: resolver, connection, onWarning: warn } = environment
     const { signal, mergesSchema } = action.options
-    const lookup = { resolver, database, signal, warn, isZoned, mergesSchema }
+    const lookup = { resolver, connection, database, signal, warn, isZoned, mergesSchema }
     const [table] = (await tables.findAll(statement, lookup, action)).values()
     return table!
   } catch (error) {

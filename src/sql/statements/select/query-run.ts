@@ -179,10 +179,10 @@ class QueryRun {
   }
 
   get #lookup(): TableLookup {
-    const { files: resolver, onWarning: warn } = this.#spec.environment
+    const { files: resolver, connection, onWarning: warn } = this.#spec.environment
     const { isZoned } = this.#spec
     const { signal, mergesSchema } = this.#action.options
-    return { resolver, database: this.#binder.database, signal, warn, isZoned, mergesSchema }
+    return { resolver, connection, database: this.#binder.database, signal, warn, isZoned, mergesSchema }
   }
 
   async #columnsOf(source: TableSource): Promise<TypedColumn[]> {

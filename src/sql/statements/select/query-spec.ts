@@ -4,6 +4,7 @@ import type { Workers } from '../../planner/steps/locality.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
 import type { NamedTables } from '../../sources/catalog/named-tables.ts'
+import type { ConnectionState } from '../../sources/connection-state.ts'
 import type { TextSources } from '../../sources/text-sources.ts'
 import type { Store } from './computed-source.ts'
 import type { Pins } from './pins.ts'
@@ -30,7 +31,7 @@ export interface QuerySpec {
   days: Pins['days'] | undefined
   /** The time zone of the submitted program, unless it is UTC or the query names its own. */
   runZone: string | undefined
-  environment: FreezeEnvironment & { onWarning: (text: string) => void }
+  environment: FreezeEnvironment & { connection: ConnectionState; onWarning: (text: string) => void }
   workers: (action: ActionContext) => Promise<Workers>
   store: Store
 }

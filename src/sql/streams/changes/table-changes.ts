@@ -3,7 +3,7 @@ import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { noTable } from '../../delta/write/table-write.ts'
-import type { WriteContext } from '../../delta/write/transaction.ts'
+import type { ConnectionContext } from '../../delta/write/transaction.ts'
 import { readablePath } from '../../sources/catalog/catalog.ts'
 import { changesSource, checkChangeNames, checkedKeys, keyColumns } from '../../sources/changes-source.ts'
 import type { ChangeFeed } from '../../sources/table-source.ts'
@@ -27,7 +27,7 @@ type FrameOf<Rows> = (sql: string, binding: Binding) => Rows
 
 /** Implements `mesh.tableChanges`. */
 export async function* tableChanges<Rows extends Countable>(
-  context: Omit<WriteContext, 'signal'> & { frameOf: FrameOf<Rows> },
+  context: Omit<ConnectionContext, 'signal'> & { frameOf: FrameOf<Rows> },
   name: string,
   options: TableChangesOptions,
 ): AsyncGenerator<{ rows: Rows } & Batch, void, undefined> {

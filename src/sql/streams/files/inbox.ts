@@ -1,16 +1,20 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
 import type { FileVersion, FileVersions, ListedFile } from '../../../rdd/plan/job-runner.ts'
+import type { ConnectionState } from '../../sources/connection-state.ts'
 import { outageRetry, type Retry } from '../outages.ts'
 import type { NewFilesOptions } from './options.ts'
 
-export type FileEnvironment = Pick<DatasetEnvironment, 'files' | 'onWarning'>
+export type FileEnvironment = Pick<DatasetEnvironment, 'files' | 'onWarning'> & {
+  connection: ConnectionState
+}
 
 /** The pattern and options of one loop of `newFiles`, with access to its storage. Its requests outlast an outage. */
 export class Inbox {
   readonly pattern: string
   readonly options: NewFilesOptions
   readonly files: FileEnvironment['files']
+  readonly connection: ConnectionState
   readonly warn: (message: string) => void
   readonly versions: FileVersions
   readonly retry: Retry
@@ -26,6 +30,7 @@ export class Inbox {
     this.pattern = pattern
     this.options = options
     this.files = environment.files
+    this.connection = environment.connection
     this.warn = environment.onWarning
     this.versions = versions
     this.retry = outageRetry(options, this.warn)

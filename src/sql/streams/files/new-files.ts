@@ -86,7 +86,7 @@ export class NewFiles implements StreamSource<Content> {
   async recover(unfinished: Step, recovery: Recovery): Promise<void> {
     for await (const { files = [] } of this.#apply(await this.#requests(), recovery.progress))
       await recovery.record({ unfinished }, files)
-    using _copies = useCopies(this.#inbox.files, unfinished.files ?? [])
+    using _copies = useCopies(this.#inbox, unfinished.files ?? [])
     await reviseBatch(this.#inbox, this.#archive, unfinished, recovery)
   }
 
@@ -116,7 +116,7 @@ export class NewFiles implements StreamSource<Content> {
       return this.#checkUnchanged(read, options)
     }
     resolver.guards.add(guard)
-    const copies = useCopies(resolver, files)
+    const copies = useCopies(this.#inbox, files)
     return {
       content: {
         paths: files.map(({ path }) => patternOf(path)),
@@ -213,7 +213,7 @@ export class NewFiles implements StreamSource<Content> {
       if (requests.length > 0) return false
       this.#checkCapacity(progress.files.size + batch.length)
       remaining -= batch.length
-      using _copies = useCopies(this.#inbox.files, batch)
+      using _copies = useCopies(this.#inbox, batch)
       const { good, bad } = await validated(this.#inbox, await this.#completeAmong(batch), fresh)
       if (bad.length > 0) yield entriesStep(bad, remaining + good.length)
       if (good.length === 0) continue

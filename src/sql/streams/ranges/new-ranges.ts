@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
-import type { WriteContext } from '../../delta/write/transaction.ts'
+import type { ConnectionContext } from '../../delta/write/transaction.ts'
 import { batchLoop } from '../batch-loop.ts'
 import type { CheckpointHead, KeyOffset, Step } from '../checkpoint-record.ts'
 import { sequencesOf } from '../checkpoint-store.ts'
@@ -17,7 +17,7 @@ const SHOWN_LOSSES_MAX = 5
 
 /** Implements `mesh.newRanges`. */
 export async function* newRanges(
-  context: Omit<WriteContext, 'signal'>,
+  context: Omit<ConnectionContext, 'signal'>,
   name: string,
   options: NewRangesOptions,
 ): AsyncGenerator<RangeBatch, void, undefined> {

@@ -32,7 +32,7 @@ export async function* newRows<Row extends object>(
   source: Dataset,
   { key, missingIn, maxRows = 1_000, signal }: NewRowsOptions<Row>,
 ): AsyncGenerator<RowBatch<Row>, void, undefined> {
-  const { files, onWarning: warn } = context.environment
+  const { files, connection, onWarning: warn } = context.environment
   const names = typeof key === 'string' ? [key] : key
   if (!Array.isArray(names) || names.length === 0 || names.some(name => typeof name !== 'string'))
     throw invalid(`newRows(): key is the name of a column, or a list of names, such as ['file', 'page']`)
@@ -42,7 +42,10 @@ export async function* newRows<Row extends object>(
     throw invalid('newRows(): maxRows is a whole number from 1 on')
   const path = await writablePath(files, missingIn, { signal })
   const rows = new NewRows<Row>({ ...context, signal }, source, { path, key: [...names], maxRows })
-  for await (const { batch } of batchLoop({ files, warn }, rows, { checkpoint: checkpointOf(path), signal }))
+  for await (const { batch } of batchLoop({ files, connection, warn }, rows, {
+    checkpoint: checkpointOf(path),
+    signal,
+  }))
     yield batch
 }
 
@@ -111,7 +114,7 @@ class NewRows<Row extends object> implements StreamSource<{ batch: RowBatch<Row>
     const spread = repartition(stored, Math.min(size, Math.max(1, workerCount)))
     const rows = new RDD<Row>(environment, spread, this.#source.typeSources)
     fence.batch = { rows: spread, key: this.#settings.key }
-    const endFence = useFence(environment.files, this.#settings.path, fence)
+    const endFence = useFence(environment.connection, this.#settings.path, fence)
     const watch = new AbortController()
     void fence.watchLease(watch.signal)
     return {

@@ -61,9 +61,9 @@ export async function soundRows(
   { operator, inference, columns }: Typing,
   options: Options,
 ): Promise<SoundRows | undefined> {
-  const { files } = dataset.environment
+  const { files, connection } = dataset.environment
   const { signal } = options
-  const fence = currentFences(files).get(destination.path)
+  const fence = currentFences(connection).get(destination.path)
   const batch = fence instanceof ResultFence ? fence.batch : undefined
   if (batch === undefined || !hasResults(dataset.lineage, batch.rows, destination)) return undefined
   if (!(await files.supports('resultChecks', { signal }))) return undefined

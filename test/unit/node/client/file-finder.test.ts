@@ -8,8 +8,10 @@ import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { filesSource } from '../../../../src/sql/sources/files-source.ts'
 import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
+import { newConnection } from '../../../support/sql/new-connection.ts'
 
 const LONG = Buffer.from(Array.from({ length: 60_000 }, (_, line) => `${line}\n`).join(''))
+const connection = newConnection()
 let mesh, database, barriers
 
 beforeAll(async () => {
@@ -50,7 +52,10 @@ function connect() {
 test('a query finds and samples a small file with one request and one read barrier', async () => {
   const { resolver, requests } = connect()
   barriers.mockClear()
-  const source = await filesSource({ paths: ['/tiny.csv'] }, { resolver, database, warn: vi.fn() })
+  const source = await filesSource(
+    { paths: ['/tiny.csv'] },
+    { resolver, connection, database, warn: vi.fn() },
+  )
   const columns = await source.columns({ runsJobs: false, options: {} })
   expect(columns.map(({ name }) => name)).toEqual(['a', 'b'])
   expect(requests).toEqual(['node.files.find'])
@@ -59,7 +64,7 @@ test('a query finds and samples a small file with one request and one read barri
 
 test('resolving a Parquet folder needs no request after the lookup', async () => {
   const { resolver, requests } = connect()
-  const source = await filesSource({ paths: ['/parts'] }, { resolver, database, warn: vi.fn() })
+  const source = await filesSource({ paths: ['/parts'] }, { resolver, connection, database, warn: vi.fn() })
   const { relation } = await source.relation({ runsJobs: false, options: {} })
   expect(relation).toMatchObject({ scan: { files: [{ path: '/parts/a.parquet' }, { path: '/parts/b' }] } })
   expect(requests.slice(requests.indexOf('node.files.find'))).toEqual(['node.files.find'])

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { LocalFiles } from '../../../../src/rdd/local/local-files.ts'
 import type { StoredFile } from '../../../../src/rdd/plan/plan.ts'
 import { preview, type Preview } from '../../../../src/sql/api/preview.ts'
+import { newConnection } from '../../../support/sql/new-connection.ts'
 
 class CountedFiles extends LocalFiles {
   readBytes = 0
@@ -20,7 +21,7 @@ class CountedFiles extends LocalFiles {
 /** With the part of the file that was read. */
 async function previewed(path: string, content: Uint8Array): Promise<Preview & { share: number }> {
   const files = new CountedFiles({ [path]: content })
-  const found = await preview(path, files, new AbortController().signal)
+  const found = await preview(path, { files, connection: newConnection() }, new AbortController().signal)
   return { ...found, share: files.readBytes / content.length }
 }
 
@@ -72,7 +73,9 @@ test('a preview names the line of a malformed record', async () => {
     '/parts/a.csv': 'id,note\n1,x\n',
     '/parts/b.csv': `id,note\n2,x\n3,x,y\n${'4,x\n'.repeat(20_000)}`,
   })
-  await expect(preview('/parts', files, new AbortController().signal)).rejects.toThrow(/b\.csv.*Line: 3\b/)
+  await expect(
+    preview('/parts', { files, connection: newConnection() }, new AbortController().signal),
+  ).rejects.toThrow(/b\.csv.*Line: 3\b/)
 })
 
 test.each([2_000, 100_000])(

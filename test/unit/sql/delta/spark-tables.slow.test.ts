@@ -5,6 +5,7 @@ import { checkpointIfDue } from '../../../../src/sql/delta/write/checkpoint.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { comparable, expectedRows, sparkFiles } from '../../../support/sql/spark-tables.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
+import { newConnection } from '../../../support/sql/new-connection.ts'
 
 const FILES = sparkFiles()
 const NAMES = Object.keys(FILES).flatMap(path => /^\/expected\/([^.]+)\.json$/.exec(path)?.[1] ?? [])
@@ -66,7 +67,11 @@ test('a deletion vector applies to a file that is split among tasks', async () =
 })
 
 test('a preview has no deleted rows', async () => {
-  const { rows } = await preview(GROUPS, start().files, AbortSignal.timeout(60_000))
+  const { rows } = await preview(
+    GROUPS,
+    { files: start().files, connection: newConnection() },
+    AbortSignal.timeout(60_000),
+  )
   expect(rows.length).toBeGreaterThan(10)
   expect(rows.map(([id]) => id)).toEqual(rows.map((_, at) => String(5 + 16 * at)))
 })

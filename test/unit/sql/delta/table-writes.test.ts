@@ -10,6 +10,7 @@ import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import type { TableMode } from '../../../../src/rdd/dataset/table-sink.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { newConnection } from '../../../support/sql/new-connection.ts'
 
 const DAY_MS = 86_400_000
 const T = '/tables/t'
@@ -285,7 +286,12 @@ describe('concurrent writes', () => {
 
 describe('transactions', () => {
   async function commit(base: Snapshot, change: Omit<Change, 'operation'>): Promise<number | undefined> {
-    using transaction = new Transaction({ files, warn: warning => warnings.push(warning) }, T, base)
+    const warn = (warning: string) => warnings.push(warning)
+    using transaction = new Transaction(
+      { files, connection: newConnection(), warn, fences: new Map() },
+      T,
+      base,
+    )
     return await transaction.commit({ operation: 'TEST', ...change })
   }
 

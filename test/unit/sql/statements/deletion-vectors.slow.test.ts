@@ -5,6 +5,7 @@ import { T, useLocalTable } from '../../../support/sql/local-table.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { newConnection } from '../../../support/sql/new-connection.ts'
 
 const { mesh, rows, latest, commit, atPublish, warnings } = useLocalTable()
 const { files } = mesh
@@ -129,7 +130,7 @@ test('a large rewrite for few rows advises vectors once, and the advice works', 
   await create(1_000, '')
   const table = await latest()
   const [[path, add]] = table.files
-  const session = { files, warn: text => warnings.push(text) }
+  const session = { connection: newConnection(), warn: text => warnings.push(text) }
   const advise = (size, changed) =>
     adviseVectors(session, table, [{ path, add: { ...add, size }, changed, deleted: 0 }])
   advise(2 ** 25, 1)

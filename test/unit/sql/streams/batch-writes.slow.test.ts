@@ -37,9 +37,8 @@ async function runUntil(end: number, body: (txn) => unknown): Promise<void> {
     open: async () => ({ content: {}, [Symbol.dispose]() {} }),
     changed: async () => {},
   }
-  for await (const { txn } of batchLoop({ files: environmentOf(mesh).files, warn }, source, {
-    checkpoint: 'load',
-  }))
+  const { files, connection } = environmentOf(mesh)
+  for await (const { txn } of batchLoop({ files, connection, warn }, source, { checkpoint: 'load' }))
     await body(txn)
 }
 

@@ -9,6 +9,7 @@ import { loadCheckpoint } from '../../../../src/sql/streams/checkpoint-store.ts'
 import { CheckpointState } from '../../../../src/sql/streams/checkpoint.machine.ts'
 import { gather } from '../../../support/gather.ts'
 import { runs } from '../../../support/seeds.ts'
+import { newConnection } from '../../../support/sql/new-connection.ts'
 
 const fileOf = (path, stamp = '') => ({ path, sizeBytes: 1, stamp, digest: '' })
 const namesOf = count => Array.from({ length: count }, (_, at) => `f${at}`)
@@ -31,8 +32,9 @@ function sourceOf(names, size = () => 1, name = '/in') {
   }
 }
 
+const connection = newConnection()
 const loopOf = (files, source, options = {}) =>
-  batchLoop({ files, warn() {} }, source, { checkpoint: 'load', ...options })
+  batchLoop({ files, connection, warn() {} }, source, { checkpoint: 'load', ...options })
 
 /** A program's view of shared files. It takes every holder for dead, and calls `around` for each request. */
 function viewOf(files, around = request => request()) {
