@@ -26,7 +26,7 @@ export { edited, errorPosition, withoutLine, type EditedText } from './parser/so
 export { isWord, tokensOf } from './parser/tokens.ts'
 export { ownExpressions, type Expression, type Query } from './parser/tree.ts'
 export type { FixedVersion } from './sources/fixed-versions.ts'
-export type { QueryInput } from './sources/catalog/query-inputs.ts'
+export type { QueryInput } from './sources/connection-state.ts'
 export { failingCondition } from './duckdb/sql-errors.ts'
 export * as exact from './frame/exact/printed-fractions.ts'
 export type { Fraction } from './frame/tree/sql.ts'

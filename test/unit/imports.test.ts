@@ -319,7 +319,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       workbook: 'workbook-files',
     },
     {
-      catalog: 'catalog listing named-tables query-inputs table-grant views',
+      catalog: 'catalog listing named-tables views',
       files: '*',
       inference:
         'common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',

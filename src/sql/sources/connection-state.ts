@@ -1,8 +1,7 @@
 import type { TableVersion } from '../../rdd/plan/fragment.ts'
 import type { FileVersion } from '../../rdd/plan/job-runner.ts'
 import type { WriteState } from '../delta/write/write-txn.ts'
-import type { InputListener } from './catalog/query-inputs.ts'
-import type { SqlUser } from './catalog/table-grant.ts'
+import type { SqlUser } from './table-grant.ts'
 import type { FixedVersions } from './fixed-versions.ts'
 import type { WorkbookCache } from './workbook/workbook-files.ts'
 
@@ -24,6 +23,19 @@ export interface ConnectionState extends WriteState {
   /** The ids of the tables for which a warning has advised OPTIMIZE. */
   readonly advisedCompaction: Set<string>
 }
+
+/** Something besides its text and options that decides a query's result. */
+export type QueryInput =
+  /** The directory of a stored table or view. */
+  | { kind: 'directory'; path: string }
+  /** The same, but it may well be missing. If it is found, it is also reported as a directory. */
+  | { kind: 'candidate'; path: string }
+  | { kind: 'date' }
+  /** Anything whose changes go unnoticed, such as plain files, the time or random values. */
+  | { kind: 'untracked' }
+
+/** The query reads the input only after this has resolved. */
+export type InputListener = (input: QueryInput) => Promise<void>
 
 /** The input files of `newFiles` loops whose copies the session keeps. */
 export interface InputCopies {

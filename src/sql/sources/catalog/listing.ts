@@ -6,7 +6,7 @@ import { inBatches } from '../../delta/log/table-files.ts'
 import { literal, literalList, nameList, noRows } from '../../duckdb/sql-text.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { candidateNames, findStored, tablePath } from './catalog.ts'
-import type { SqlUser } from './table-grant.ts'
+import type { SqlUser } from '../table-grant.ts'
 
 const BRIEF = ['name', 'type', 'path'].map(name => ({ name, type: VARCHAR }))
 const DETAILS: TypedColumn[] = [

@@ -24,7 +24,7 @@ import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
 import { reportInputs } from './query-inputs.ts'
 import { View } from './views.ts'
-import { checkReaderQuery, type TableGrant } from './table-grant.ts'
+import { checkReaderQuery, type TableGrant } from '../table-grant.ts'
 
 /** Paths of the mesh, datasets and other queries, by folded name. */
 export type TableNames = ReadonlyMap<string, string | TableSource>

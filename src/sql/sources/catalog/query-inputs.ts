@@ -2,21 +2,9 @@ import type { Database } from '../../duckdb/database.ts'
 import { Binder } from '../../parser/binder.ts'
 import { volatilityOf } from '../../parser/determinism.ts'
 import { LISTINGS, type Statement } from '../../parser/statement.ts'
+import type { InputListener } from '../connection-state.ts'
 import { isValidName, tablePath } from './catalog.ts'
-import type { TableGrant } from './table-grant.ts'
-
-/** Something besides its text and options that decides a query's result. */
-export type QueryInput =
-  /** The directory of a stored table or view. */
-  | { kind: 'directory'; path: string }
-  /** The same, but it may well be missing. If it is found, it is also reported as a directory. */
-  | { kind: 'candidate'; path: string }
-  | { kind: 'date' }
-  /** Anything whose changes go unnoticed, such as plain files, the time or random values. */
-  | { kind: 'untracked' }
-
-/** The query reads the input only after this has resolved. */
-export type InputListener = (input: QueryInput) => Promise<void>
+import type { TableGrant } from '../table-grant.ts'
 
 /** Reports the inputs of a query or view. @param names Its tables, which must not have been looked up yet. */
 export async function reportInputs(

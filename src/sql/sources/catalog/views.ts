@@ -10,7 +10,7 @@ import { withoutLine } from '../../parser/source-text.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { replaceNode, type Query } from '../../parser/tree.ts'
-import { onlyPicksColumns, withoutViewDetails } from './table-grant.ts'
+import { onlyPicksColumns, withoutViewDetails } from '../table-grant.ts'
 
 /** Further views are materialized instead of inlined, to bound the size of the tree. */
 const INLINED_MAX = 100

@@ -1,10 +1,10 @@
-import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { nameMatcher } from '../../../base/glob.ts'
-import { folded } from '../../duckdb/sql-text.ts'
-import { calledName, isPlainStar, select, signature } from '../../parser/nodes.ts'
-import type { Statement } from '../../parser/statement.ts'
-import { isPathName, nameOf } from '../../parser/table-names.ts'
-import { expressionsIn } from '../../parser/tree.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { nameMatcher } from '../../base/glob.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import { calledName, isPlainStar, select, signature } from '../parser/nodes.ts'
+import type { Statement } from '../parser/statement.ts'
+import { isPathName, nameOf } from '../parser/table-names.ts'
+import { expressionsIn } from '../parser/tree.ts'
 
 /** What the queries of a *reader* may do: read the latest version of some stored tables and views, and nothing else. */
 
