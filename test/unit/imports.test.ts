@@ -344,7 +344,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/web/page': [
     { sql: 'sql-view' },
-    { files: 'files-view', query: 'query-view' },
+    { files: 'files-view', query: 'query-view statement-view' },
     { views: '*' },
     { drawings: '*' },
     { parts: '*' },

@@ -139,7 +139,10 @@ export function warnOfAbsent(
     environment.onWarning(`${name}(): types names the column "${column}", which no row has, so it is null`)
 }
 
-/** Runs a job whose last step summarizes the columns of each partition. */
+/**
+ * Runs a job whose last step summarizes the columns of each partition.
+ * @param isHelper The job only samples the rows. Otherwise it computes all of them.
+ */
 async function gather<Summary>(
   { lineage, environment }: Dataset,
   name: string,
@@ -155,7 +158,9 @@ async function gather<Summary>(
     taskTimeoutMs,
     mergesSchema,
   })
-  const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
+  const statementStep = isHelper ? 'sample columns' : 'compute rows'
+  const names = { name: `${name}: columns`, title: `${name}: ${statementStep}`, statementStep } as const
+  const run = { ...shared, ...names, isHelper, ordered: false }
   await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
     for (const row of rows) take(row as Summary)
   })

@@ -5,8 +5,9 @@ import { isCalling } from '../plan/calls.ts'
 import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import { isLineageNeeded, omitsLineage } from '../plan/omitted-lineage.ts'
 import type { Plan } from '../plan/plan.ts'
-import type { QueryTrace } from '../plan/query-trace.ts'
+import { cut, type QueryTrace } from '../plan/query-trace.ts'
 import { hasAnySideEffects } from '../plan/run-once.ts'
+import type { StatementTrace } from '../plan/statement-trace.ts'
 import { writeOrigin } from '../plan/write-origin.ts'
 import { checkOptimize } from '../lineage/arguments.ts'
 import { markWritten, withWholeLineage } from '../lineage/assemble-plan.ts'
@@ -176,10 +177,10 @@ export class JobGroups implements JobRunner {
   }
 
   async *#runGranted(plan: Plan, options: LabelledOptions): AsyncGenerator<PartialResult> {
-    const { labels, signal } = options
+    const { labels, signal, title } = options
     try {
       const granted = await this.#files.withAccess(plan, false, { signal })
-      const subject = subjectOf(plan, labels.output)
+      const subject = { ...subjectOf(plan, labels.output), ...(title !== undefined && { title: cut(title) }) }
       yield* this.drops.run(withSpeculation(granted, labels), { ...options, subject }, labels)
     } catch (error) {
       throw explainLostPart(error, plan)
@@ -191,8 +192,10 @@ export class JobGroups implements JobRunner {
     const stop = new AbortController()
     const signal = options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal])
     const { description, query, callSite } = labels
-    const name =
-      description === undefined ? options.name : [description, options.name].filter(Boolean).join(': ')
+    const described = (own: string | undefined): string | undefined =>
+      description === undefined ? own : [description, own].filter(Boolean).join(': ')
+    const name = described(options.name)
+    const title = options.title && described(options.title)
     this.#running.set(stop, labels)
     const write = writeOrigin.getStore()
     if (write !== undefined) write.lastQuery = query
@@ -203,7 +206,9 @@ export class JobGroups implements JobRunner {
         labels,
         signal,
         ...(name !== undefined && { name }),
+        ...(title !== undefined && { title }),
         ...(query !== undefined && { query }),
+        ...(write?.statement !== undefined && { statement: write.statement }),
         ...(callSite !== undefined && { callSite }),
       }
       const partials = omitsLineage(plan) ? this.#runOmitting(plan, job) : this.#runGranted(plan, job)
@@ -238,7 +243,7 @@ export class JobGroups implements JobRunner {
     })
   }
 
-  endQuery(query: QueryTrace, reason: string, hasFailed: boolean): void {
+  endQuery(query: QueryTrace | StatementTrace, reason: string, hasFailed: boolean): void {
     this.#runner.endQuery?.(query, reason, hasFailed)
   }
 

@@ -1,6 +1,6 @@
-import { toWire } from '../../base/errors.ts'
 import { actionSite } from '../call-site.ts'
-import { writeOrigin, type WriteOrigin } from '../plan/write-origin.ts'
+import { StatementTrace } from '../plan/statement-trace.ts'
+import { runWrite, writeOrigin, type WriteOrigin } from '../plan/write-origin.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import type { TableSaveOptions } from './table-sink.ts'
 
@@ -30,7 +30,11 @@ export class WatchedWrite implements Disposable {
   error: unknown
   /** Called when the call has ended, before its caller resumes. */
   readonly onEnd: (() => void)[] = []
-  readonly #origin: WriteOrigin = { callSite: writeOrigin.getStore()?.callSite ?? actionSite() }
+  readonly #origin: WriteOrigin = {
+    callSite: writeOrigin.getStore()?.callSite ?? actionSite(),
+    // The save of a COPY belongs to that statement.
+    statement: writeOrigin.getStore()?.statement ?? new StatementTrace(),
+  }
 
   constructor(environment: DatasetEnvironment, target: WriteTarget, options: WriteOptions | undefined) {
     this.environment = environment
@@ -39,14 +43,11 @@ export class WatchedWrite implements Disposable {
     for (const watcher of writeWatchers) watcher(this)
   }
 
-  /** Does the write. It can fail after its jobs have succeeded, as in its commit: the job history then gets the error. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     try {
-      return await writeOrigin.run(this.#origin, work)
+      return await runWrite(this.#origin, this.environment.runner, work)
     } catch (error) {
       this.error = error
-      const { lastQuery } = this.#origin
-      if (lastQuery !== undefined) this.environment.runner.endQuery(lastQuery, toWire(error).message, true)
       throw error
     }
   }
@@ -59,8 +60,6 @@ export class WatchedWrite implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    // Sockets and timers that the write has created keep its origin.
-    this.#origin.callSite = this.#origin.lastQuery = undefined
     for (const listener of this.onEnd) listener()
   }
 }

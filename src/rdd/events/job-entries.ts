@@ -1,7 +1,11 @@
 import type { JobQuery, QueryPlan } from '../plan/query-trace.ts'
+import type { JobStatement } from '../plan/schema/job-subject.ts'
 import type { JobView } from './job-view.ts'
 
-/** Groups the jobs of each query. The web UI runs this in the browser, so it imports only types. */
+/**
+ * Groups the jobs of each query, and the queries and jobs of each statement. The web UI runs this in the browser, so it
+ * imports only types.
+ */
 
 export interface GroupedJob {
   jobId: string
@@ -13,16 +17,25 @@ export interface GroupedJob {
   tasks?: number | undefined
   retried?: number | undefined
   query?: JobQuery | undefined
+  statement?: JobStatement | undefined
+  paths?: string[] | undefined
 }
 
 /** A job, or a query in the shape of one. Only a query has `jobs`. */
 export type JobEntry<Job> = Job & { jobs?: Job[] }
+
+/** A job, a query, or a statement in the shape of a query. Only a statement has `steps`. */
+export type HistoryEntry<Job> = JobEntry<Job> & { steps?: JobEntry<Job>[] }
 
 /** A program that dies between two steps reports nothing. Planning a step takes far less than this. */
 export const STEP_GAP_MS = 60_000
 
 export function isQueryId(id: string): boolean {
   return /\/q\d+$/.test(id)
+}
+
+export function isStatementId(id: string): boolean {
+  return /\/s\d+$/.test(id)
 }
 
 /** The status to show. A run of a submitted program waits while no peer has an attempt of it. */
@@ -41,6 +54,28 @@ export function groupJobs<Job extends GroupedJob>(jobs: readonly Job[], nowMs: n
   return Array.from(
     Map.groupBy(jobs, ({ query, jobId }) => query?.id ?? jobId),
     ([id, own]) => (isQueryId(id) ? queryEntry(own, nowMs) : own[0]!),
+  )
+}
+
+/**
+ * A statement takes the place of its first step. One that is a single query or a plain write stays that entry, whose
+ * page says more. @param entries From `groupJobs`.
+ */
+export function groupStatements<Job extends GroupedJob>(
+  entries: readonly JobEntry<Job>[],
+): HistoryEntry<Job>[] {
+  return Array.from(
+    Map.groupBy(entries, ({ statement, jobId }) => statement?.id ?? jobId).values(),
+    steps => {
+      const first = steps[0]!
+      const { statement, query } = first
+      if (statement === undefined) return first
+      const hidesFailure = first.status === 'done' && statement.failure !== undefined
+      const isSelfExplaining = statement.text === undefined || statement.text === query?.text
+      return steps.length === 1 && isSelfExplaining && !hidesFailure
+        ? first
+        : statementEntry(statement, steps)
+    },
   )
 }
 
@@ -87,13 +122,44 @@ function queryEntry<Job extends GroupedJob>(jobs: Job[], nowMs: number): JobEntr
   }
 }
 
+function statementEntry<Job extends GroupedJob>(
+  { id, text }: JobStatement,
+  steps: JobEntry<Job>[],
+): HistoryEntry<Job> {
+  const jobs = steps.flatMap((step): Job[] => step.jobs ?? [step])
+  // An automatic compaction follows the commit, so the statement has succeeded even if that fails.
+  const last = steps.findLast(({ statement }) => statement?.step !== 'compact') ?? steps.at(-1)!
+  const failure = last.status === 'done' ? failureOf(jobs) : undefined
+  const { status, reason } = failure === undefined ? last : ({ status: 'failed', reason: failure } as const)
+  const outcome: Outcome = steps.some(step => step.status === 'running')
+    ? RUNNING
+    : { status, reason, endedMs: Math.max(...steps.map(step => step.endedMs ?? 0)) }
+  return {
+    ...last,
+    jobId: id,
+    name: text ?? last.name,
+    startedMs: Math.min(...jobs.map(({ startedMs, statement }) => startedMs - (statement?.leadMs ?? 0))),
+    tasks: steps.reduce((sum, { tasks = 0 }) => sum + tasks, 0),
+    retried: steps.reduce((sum, { retried = 0 }) => sum + retried, 0),
+    paths: [...new Set([last, ...steps].flatMap(({ paths = [] }) => paths))],
+    ...outcome,
+    jobs,
+    steps,
+  }
+}
+
+function failureOf(jobs: readonly GroupedJob[]): string | undefined {
+  return jobs.findLast(({ statement }) => statement?.failure !== undefined)?.statement?.failure
+}
+
 type Outcome = Pick<GroupedJob, 'status'> &
   Record<'endedMs', number | undefined> &
   Record<'reason', string | undefined>
 
+const RUNNING: Outcome = { status: 'running', endedMs: undefined, reason: undefined }
+
 function outcomeOf(jobs: readonly GroupedJob[], nowMs: number): Outcome {
-  const running = { status: 'running', endedMs: undefined, reason: undefined } as const
-  if (jobs.some(({ status }) => status === 'running')) return running
+  if (jobs.some(({ status }) => status === 'running')) return RUNNING
   const last = jobs.at(-1)!
   const endedMs = Math.max(...jobs.map(job => job.endedMs ?? 0))
   const end = jobs.find(({ query }) => query?.end !== undefined)?.query?.end
@@ -105,6 +171,6 @@ function outcomeOf(jobs: readonly GroupedJob[], nowMs: number): Outcome {
   // When one step fails, the concurrent ones are cancelled.
   const bad = jobs.findLast(({ status }) => status === 'failed') ?? last
   if (last.status !== 'done') return { status: bad.status, reason: bad.reason, endedMs }
-  if (nowMs - endedMs < STEP_GAP_MS) return running
+  if (nowMs - endedMs < STEP_GAP_MS) return RUNNING
   return { status: 'cancelled', reason: 'its program did not start the next step', endedMs }
 }

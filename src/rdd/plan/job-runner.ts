@@ -9,6 +9,7 @@ import type { Plan, StoredFile, TextSplit } from './plan.ts'
 import type { QueryTrace, TracedStep } from './query-trace.ts'
 import type { JobSubject } from './schema/job-subject.ts'
 import type { StepProfile } from './schema/step-profile.ts'
+import type { StatementStep, StatementTrace } from './statement-trace.ts'
 import type { FilePiece } from './task.ts'
 
 /**
@@ -41,6 +42,8 @@ export interface JobLabels {
 export interface RunOptions extends AbortOptions {
   /** For job lists and progress. */
   name?: string
+  /** Replaces `name` in the web UI. Programs read `name`, so it cannot change. */
+  title?: string
   /** For job lists: where the program called the action. */
   callSite?: string
   /** For job lists: its paths and its batch. */
@@ -57,7 +60,11 @@ export interface RunOptions extends AbortOptions {
   query?: QueryTrace
   /** The step of that query that it runs. @default the last */
   step?: TracedStep
-  /** Gets the profile of that step after the last result. The job then also waits for the reports of its tasks. */
+  /** The statement that the job belongs to. */
+  statement?: StatementTrace
+  /** The step of that statement. @default its current one */
+  statementStep?: StatementStep
+  /** Gets the profile of the query's step after the last result. The job then also waits for the reports of its tasks. */
   onProfile?: ((profile: StepProfile) => void) | undefined
   /** Gets the task counts of each stage while the job runs on a mesh. */
   onProgress?: (stages: readonly { id: number; tasks: number; done: number; running: number }[]) => void
@@ -112,8 +119,11 @@ export interface JobRunner {
   acceptsOmittedLineage?(options: AbortOptions): Promise<boolean>
   /** The number of workers of all live peers. */
   workerCount?(options: AbortOptions): Promise<number>
-  /** Reports that a query was cancelled, or has failed, before its last job; best effort, does not wait. */
-  endQuery?(query: QueryTrace, reason: string, hasFailed: boolean): void
+  /**
+   * Reports that a query was cancelled, or that a query or statement has failed outside of its jobs; best effort, does
+   * not wait.
+   */
+  endQuery?(query: QueryTrace | StatementTrace, reason: string, hasFailed: boolean): void
   /** Forgets cached partitions with these fingerprints, wherever they are; best effort, does not wait. */
   forget(fingerprints: readonly string[]): void
   /** The leader's view of the cache for these fingerprints. Omits those with no cached partition. */

@@ -159,8 +159,7 @@ export class QueryTrace {
       frameSteps,
       frameLines,
     } = typeof this.#text === 'string' ? { text: this.#text } : this.#text()
-    const shown = sql.trim().replaceAll(/(?:https?|s3a?):\/\/[^\s'"]+/gi, withoutSecrets)
-    const text = cut(shown, QUERIES.textChars)
+    const text = cut(shownSql(sql), QUERIES.textChars)
     return {
       query: {
         id,
@@ -224,6 +223,11 @@ function deliversLastStep({ action: { kind }, nodes, only }: Plan): boolean {
   const last = nodes.at(-1)
   if (last?.op !== 'fragment' || (kind !== 'collect' && kind !== 'take')) return false
   return only === undefined || only.length === last.partitions
+}
+
+/** SQL without the secrets of its URLs, for the job history. */
+export function shownSql(sql: string): string {
+  return sql.trim().replaceAll(/(?:https?|s3a?):\/\/[^\s'"]+/gi, withoutSecrets)
 }
 
 /** The URL may be a value in a condition, so an ellipsis shows that the text is no longer the query that ran. */

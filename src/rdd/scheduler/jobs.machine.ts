@@ -184,6 +184,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         const job = this.#jobs.get(command.jobId)
         if (job === undefined) {
           this.#endQuery(command, context)
+          this.#failStatement(command)
           break
         }
         const { type: _, jobId: _jobId, run = 0, agoMs = 0, ...fields } = command
@@ -217,6 +218,13 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     const last = jobs.at(-1)
     if (last?.query === undefined || jobs.some(({ query }) => query?.end !== undefined)) return
     last.query = { ...last.query, end: { status, reason, atMs: timeMs - agoMs } }
+  }
+
+  /** Records the failure on the statement's latest job. */
+  #failStatement({ jobId, status, reason = '' }: JobChange & { type: 'job-end' }): void {
+    if (status !== 'failed') return
+    const last = this.list().findLast(({ statement }) => statement?.id === jobId)
+    if (last?.statement !== undefined) last.statement = { failure: reason, ...last.statement }
   }
 
   #release(job: JobRecord): void {

@@ -1,4 +1,5 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { switchStatement } from '../../rdd/plan/write-origin.ts'
 import { withReruns } from '../delta/commit/conflicts.ts'
 import { asVacuumConflict } from '../delta/commit/vacuum-conflicts.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
@@ -106,9 +107,13 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
+        const isQuery = statement.command === 'SELECT' || statement.command === 'EXPLAIN'
+        switchStatement(isQuery ? undefined : this.#statement)
         const { rows, values, ...report } = await withReruns(() => this.#attempt(statement), this.session)
         if (statement.writes !== undefined && report.version !== undefined && !report.skipped)
           await maintainTable(this.session, { path: statement.writes, version: report.version })
+        // It has succeeded, whatever the listener throws.
+        switchStatement(undefined)
         const bound =
           rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
         await listener.onResult(

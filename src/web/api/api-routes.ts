@@ -24,7 +24,11 @@ export function apiRoutes({ mesh, ticket }: RouteParts, streams: StreamCache): R
         return isRestricted ? placementOf(mesh, paths, signal) : mesh.placement(paths, { signal })
       },
     ),
-    route('jobs', 'The output of `shoal jobs --json`.', ({ signal }) => mesh.jobs({ signal })),
+    route(
+      'jobs',
+      'The output of `shoal jobs --json`. The jobs of one statement or save have the same `statement.id`.',
+      ({ signal }) => mesh.jobs({ signal }),
+    ),
     route('schedules', 'The output of `shoal schedule --json`.', ({ signal }) => mesh.schedules({ signal })),
     route('streams', 'The output of `shoal streams --json`, cached. Needs a leader.', async context =>
       (await streams.read(mesh)).map(stream => (context.isRestricted ? redacted(stream) : stream)),

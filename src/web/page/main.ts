@@ -1,12 +1,12 @@
 import { h, render } from 'preact'
-import { isQueryId } from '../../rdd/events/job-entries.ts'
+import { isQueryId, isStatementId } from '../../rdd/events/job-entries.ts'
 import { currentAddress, followLink } from './data/address.ts'
 import { Connection } from './data/connection.ts'
 import { restoreAfterFailover } from './data/failover.ts'
 import { Uploads } from './data/uploads.ts'
 import { LazySql } from './lazy-sql.ts'
 import { FilesView } from './files/files-view.ts'
-import { entriesOf } from './model/queries.ts'
+import { entriesOf, queriesAndJobs } from './model/queries.ts'
 import { el, type Child } from './parts/el.ts'
 import { loading } from './parts/frames.ts'
 import { HowChoice, HowView } from './views/how-view.ts'
@@ -15,6 +15,7 @@ import { JobsView } from './views/jobs-view.ts'
 import { MeshView } from './views/mesh-view.ts'
 import { Announcer, Banner } from './views/banner.ts'
 import { QueryView } from './query/query-view.ts'
+import { StatementView } from './query/statement-view.ts'
 import { RunView } from './views/run-view.ts'
 import { TopBar, VIEW_NAMES } from './views/top-bar.ts'
 import type { ViewProps } from './views/view-props.ts'
@@ -44,8 +45,9 @@ function draw(): void {
   const address = currentAddress()
   const { view, rest } = address
   const follow = (jobId: string): void => connection.follow(jobId)
-  const listed = isQueryId(rest) ? entriesOf(jobs ?? [], live.nowMs) : jobs
-  const subject = listed?.find(({ jobId }) => jobId === rest)?.name ?? rest
+  const group = isStatementId(rest) ? entriesOf : isQueryId(rest) ? queriesAndJobs : undefined
+  const listed = (group?.(jobs ?? [], live.nowMs) ?? jobs)?.find(({ jobId }) => jobId === rest)
+  const subject = (group === undefined ? listed?.title : undefined) ?? listed?.name ?? rest
   document.title = [subject, VIEW_NAMES.get(view), 'Shoal'].filter(Boolean).join(' · ')
   const page = el(
     'div.app',
@@ -73,6 +75,7 @@ function viewOf(props: ViewProps): Child {
   switch (view) {
     case 'jobs':
       if (isQueryId(rest)) return h(QueryView, props)
+      if (isStatementId(rest)) return h(StatementView, props)
       if (job?.submitted !== undefined) return h(RunView, { ...props, run: job, details: job.submitted })
       return rest === '' ? h(JobsView, props) : h(WithReplay, { ...props, view: JobView })
     case 'streams':

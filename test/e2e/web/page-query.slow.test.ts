@@ -138,7 +138,7 @@ describe.runIf(hasBrowser)('a query in the web UI', () => {
     await (await ui.mesh.textFile('/exported').detached({ name: 'four' }).count()).result()
     const page = await ui.open('jobs')
     for (const [search, expected] of [
-      ['parcels', ['DataFrame two', 'one', 'saveAsTable: columns']],
+      ['parcels', ['DataFrame two', 'one']],
       ['/exported', ['DataFrame two', 'four', 'three']],
     ] as const) {
       await page.getByRole('searchbox').fill(search)

@@ -81,6 +81,7 @@ export class JobClient implements JobRunner {
   readonly #shuffles = new UnreachableShuffles()
   #seq = 0
   #queries = 0
+  #statements = 0
 
   constructor(
     access: MeshAccess,
@@ -180,7 +181,7 @@ export class JobClient implements JobRunner {
       jobId: `${this.session}/${++this.#seq}`,
       name: options.name ?? last.label,
       callSite: options.callSite,
-      subject: options.subject,
+      subject: this.#subjectOf(options),
       report: options.query?.report(this.#idOf(options.query), plan, options.step),
       plan: bytes,
       planHash: createHash('sha256').update(bytes).digest('hex'),
@@ -245,11 +246,17 @@ export class JobClient implements JobRunner {
     if (profile !== undefined) options.onProfile?.(profile)
   }
 
+  #subjectOf({ subject, statement, statementStep }: RunOptions): OpenJob['subject'] {
+    if (statement === undefined) return subject
+    statement.id ??= `${this.session}/s${++this.#statements}`
+    return { ...subject, statement: statement.report(statement.id, statementStep) }
+  }
+
   #idOf(query: QueryTrace): string {
     return (query.id ??= `${this.session}/q${++this.#queries}`)
   }
 
-  endQuery({ id }: QueryTrace, reason: string, hasFailed: boolean): void {
+  endQuery({ id }: Pick<QueryTrace, 'id'>, reason: string, hasFailed: boolean): void {
     if (id !== undefined) this.#closer.endQuery(id, reason, hasFailed)
   }
 

@@ -44,7 +44,7 @@ export class JobCloser {
     this.#lingerTimer ??= setTimeout(() => this.#sendDeferred(), JOB_CLIENT.closeLingerMs)
   }
 
-  /** Reports a query that stopped before its last job, or whose write failed after it. */
+  /** Reports a query that stopped before its last job, or a query or statement whose write failed after it. */
   endQuery(queryId: string, reason: string, hasFailed: boolean): void {
     const ended = { jobId: queryId, reason: reason.slice(0, REASON_MAX), hasFailed }
     this.#track(queryId, this.#access.callLeader(cancelJob, ended))

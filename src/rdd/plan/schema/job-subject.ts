@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { documented } from '../../../base/documented-schema.ts'
-import { JOBS } from '../../config.ts'
+import { JOBS, QUERIES } from '../../config.ts'
 import { count, NAME_MAX } from './fields.ts'
 
 const jobBatch = documented({
@@ -13,11 +13,29 @@ const jobBatch = documented({
 })
 export type JobBatch = z.infer<typeof jobBatch>
 
+const jobStatement = documented({
+  /** The same for all jobs of the statement. */
+  id: z.string().max(NAME_MAX),
+  /** The start of its SQL on one line, or the call that refreshes a mirror. A save has none. */
+  text: z.string().max(QUERIES.nameChars).exactOptional(),
+  /** What the job does for the statement, such as "find rows" or "write". Later releases may use other words. */
+  step: z.string().max(QUERIES.nameChars),
+  /** How long before this job the statement began. */
+  leadMs: count,
+  /** Why the statement failed after this job, unless `query.end` says it. */
+  failure: z.string().exactOptional(),
+})
+export type JobStatement = z.infer<typeof jobStatement>
+
 /** What a job works on, so that the web UI can find it. Clients up to 0.6.0 omit these fields, and so do the records that those releases stored. */
 export const jobSubject = documented({
   /** The path that it saves to, and up to eight in all with those that it reads. Many files are listed by their directories. */
   paths: z.array(z.string().max(JOBS.pathChars)).max(JOBS.pathsMax).exactOptional(),
   /** Set if it belongs to a batch of a stream. */
   batch: jobBatch.exactOptional(),
+  /** Set if it belongs to a SQL statement other than a query, to a save, or to a mirror's refresh. Since 0.8.0. */
+  statement: jobStatement.exactOptional(),
+  /** What the web UI shows in place of a `name` that does not say what the job does. Since 0.8.0. */
+  title: z.string().max(QUERIES.nameChars).exactOptional(),
 })
 export type JobSubject = z.infer<typeof jobSubject>

@@ -1,8 +1,11 @@
 import { z } from 'zod'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { actionSite } from '../../../rdd/call-site.ts'
 import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../../rdd/dataset/run.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
+import { StatementTrace } from '../../../rdd/plan/statement-trace.ts'
+import { beginStep, runWrite } from '../../../rdd/plan/write-origin.ts'
 import { conflict, withReruns } from '../../delta/commit/conflicts.ts'
 import { AUTO_COMPACT, DELETION_VECTORS, MIRROR } from '../../delta/log/properties.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -69,7 +72,7 @@ export async function mirrorPostgres(
   source: PostgresSource,
   options: PostgresMirrorOptions,
 ): Promise<MirroredTable> {
-  const { files, runner } = context.environment
+  const { runner } = context.environment
   const {
     into,
     sourceTypes,
@@ -92,6 +95,21 @@ export async function mirrorPostgres(
   const { warning } = selection.address
   if (warning !== undefined) context.environment.onWarning(warning)
   using copy = new RunningCopy(METHOD, runner, { ...options, labels: runner.labels(action) })
+  const statement = new StatementTrace(`${action.name ?? METHOD} into ${into}`)
+  return await runWrite({ callSite: actionSite(), statement, isOneStatement: true }, runner, () =>
+    refreshTable(context, into, copy, action, refresh => refresh.run(selection, sourceTypes)),
+  )
+}
+
+/** Starts over whenever another write has changed the table. */
+async function refreshTable(
+  context: MirrorContext,
+  into: string,
+  copy: RunningCopy,
+  action: ActionOptions,
+  run: (refresh: Refresh) => Promise<MirroredTable>,
+): Promise<MirroredTable> {
+  const { files } = context.environment
   const { signal } = copy
   const path = await writablePath(files, into, { signal })
   for (let attempt = 0; attempt < CONNECTOR.mirrorAttempts; attempt++) {
@@ -105,7 +123,7 @@ export async function mirrorPostgres(
       )
     using refresh = new Refresh(context, path, table, copy, { name: METHOD, ...action, signal })
     try {
-      return await refresh.run(selection, sourceTypes)
+      return await run(refresh)
     } catch (error) {
       if (!(error instanceof Overtaken)) throw error
     }
@@ -210,6 +228,7 @@ class Refresh implements Disposable {
   }
 
   async #count(from: string, tables: Record<string, TableSource>): Promise<number> {
+    using _step = beginStep('count rows')
     const pins = new Pins()
     pins.bind('mirror', this.#table!)
     const query = this.#context
@@ -262,6 +281,7 @@ class Refresh implements Disposable {
   }
 
   async #replace(rows: TableSource, stamp: CommitStamp): Promise<number> {
+    using _step = beginStep('write all rows')
     const host = this.#context.hostOf({ source: rows }, this.#action)
     const properties = this.#table === undefined ? NEW_TABLE : undefined
     const write = (): Promise<{ version: number }> =>

@@ -1,5 +1,6 @@
 import { hasCode } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/parallel.ts'
+import { beginStep } from '../../../rdd/plan/write-origin.ts'
 import { AttemptMarker } from '../../delta/commit/log-markers.ts'
 import { AUTO_COMPACT, AUTO_VACUUM, isEnabled } from '../../delta/log/properties.ts'
 import { vacuumIntervalMs } from '../../delta/log/retention.ts'
@@ -62,6 +63,7 @@ async function compactIfDue(session: Session, table: Snapshot): Promise<void> {
   const isClaimed = await marker.claim(earlier => earlier <= count && count < 2 * earlier)
   if (!isClaimed) return
   checkWritable(table, false)
+  using _step = beginStep('compact')
   // A backlog is spread over several writes.
   await inParallel(batches.slice(0, REQUESTS_AT_ONCE), REQUESTS_AT_ONCE, undefined, async batch => {
     await compactBatch(session, table, batch, { parameters: { auto: 'true' } })

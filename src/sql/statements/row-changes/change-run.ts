@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
+import { beginStep } from '../../../rdd/plan/write-origin.ts'
 import type { Add } from '../../delta/log/actions.ts'
 import { dataTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -102,6 +103,7 @@ export class ChangeRun {
 
   /** Writes the new files to the transaction. @throws INTERNAL if their rows do not add up */
   async stage(written: RowChange, table: Snapshot): Promise<StagedChange> {
+    using _step = beginStep('find rows')
     const snapshot = await this.#withoutUnmatchedFiles(written, table)
     using decisions = new Decisions(this.#transaction, this.pins, (sql, use, binding) =>
       this.#query(sql, use, binding),
@@ -130,6 +132,7 @@ export class ChangeRun {
 
   /** Whether some files have a row that the change selects or joins. */
   async selectsAny(change: RowChange, files: Snapshot): Promise<boolean> {
+    using _step = beginStep('check conflicts')
     if (++this.#conflictChecks > CONFLICT_CHECKS_MAX) return true
     this.pins.bind(TARGET, files, FILE)
     return (await this.#query(readQuery(change), query => query.rows())).length > 0
@@ -190,6 +193,7 @@ export class ChangeRun {
     files: readonly CountedFile[],
     withUpdated: boolean,
   ): Promise<void> {
+    using _step = beginStep('write changed files')
     // To evaluate a condition again is faster than to look each row up in the decision.
     const mayRepeat = change.join === undefined && sumOf(files, ({ rows }) => rows) >= REPEATING_ROWS_MIN
     const isRepeatable = change.isRepeatable || (mayRepeat && (await this.#isRepeatable(change)))
@@ -203,6 +207,7 @@ export class ChangeRun {
   }
 
   async #mark(change: RowChange, snapshot: Snapshot, files: readonly TouchedFile[]): Promise<void> {
+    using _step = beginStep('write deletion vectors')
     const values = { files: JSON.stringify(pathsOf(snapshot, files)) }
     await this.#query(vectorsQuery(change), query => query.markDeleted(this.#transaction, files), { values })
   }
@@ -214,6 +219,7 @@ export class ChangeRun {
     files: readonly TouchedFile[],
     hasAllFiles: boolean,
   ): Promise<void> {
+    using _step = beginStep('write updated rows')
     const updated = files.filter(({ changed, deleted }) => changed > deleted)
     if (updated.length === 0) return
     this.#bindTouched(snapshot, updated)
@@ -234,6 +240,7 @@ export class ChangeRun {
 
   /** @returns the number of rows */
   async #insert(change: RowChange, snapshot: Snapshot): Promise<number> {
+    using _step = beginStep('write new rows')
     let inserted = 0
     for (const clause of clausesOf(change, 'source')) {
       const sql = insertedQuery(change, clause, this.#source)

@@ -1,3 +1,4 @@
+import { beginStep } from '../../../rdd/plan/write-origin.ts'
 import { fieldNamed, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
@@ -105,6 +106,7 @@ export class RowChangeStatement implements ParsedStatement {
     const context = { ...session, widenedVersions }
     using transaction = new Transaction(context, snapshot.path, snapshot, this.#mergesSchema(session))
     const run = new ChangeRun(session, transaction, this.#clauses.start)
+    using _step = beginStep('read source')
     if (this.#usesPrefix) {
       const readers = [...this.#source, ...this.#clauses.rest]
       const attempt = { session, transaction, pins: run.pins }

@@ -1,14 +1,30 @@
-import { groupJobs, statusOf, tasksDone, type JobEntry } from '../../../rdd/events/job-entries.ts'
+import {
+  groupJobs,
+  groupStatements,
+  statusOf,
+  tasksDone,
+  type HistoryEntry,
+} from '../../../rdd/events/job-entries.ts'
 import type { JobOutline, ListedJob, QueryStep } from '../../api/api-types.ts'
 
-export type ListedEntry = JobEntry<ListedJob>
+export type ListedEntry = HistoryEntry<ListedJob>
 
 /** Lists cut longer names in the middle, which makes SQL unreadable. */
 const NAME_CHARS = 80
 
-/** The list of jobs, with each query as one entry. */
+/** The list of jobs, with each statement and each other query as one entry. */
 export function entriesOf(jobs: readonly ListedJob[], nowMs: number): ListedEntry[] {
-  return groupJobs(jobs, nowMs).map(entry =>
+  return groupStatements<ListedJob>(queriesAndJobs(jobs, nowMs)).map(entry =>
+    entry.steps === undefined
+      ? entry
+      : { ...entry, name: beginningOf(entry.name), outline: statementOutline(entry.steps) },
+  )
+}
+
+/** The list of jobs, with each query as one entry, also within statements. */
+export function queriesAndJobs(jobs: readonly ListedJob[], nowMs: number): ListedEntry[] {
+  const titled = jobs.map(job => ({ ...job, name: job.title ?? job.name }))
+  return groupJobs(titled, nowMs).map(entry =>
     entry.jobs === undefined
       ? entry
       : { ...entry, name: beginningOf(entry.name), outline: outlineOf(entry.jobs, entry.tasks ?? 0) },
@@ -17,7 +33,7 @@ export function entriesOf(jobs: readonly ListedJob[], nowMs: number): ListedEntr
 
 /** Whether the entry has every word of the search, in any case. */
 export function matchesSearch(entry: ListedEntry, search: string): boolean {
-  const { jobId, name, query, callSite, reason, submitted, startedBy, jobs = [entry] } = entry
+  const { jobId, name, query, callSite, reason, submitted, startedBy, jobs = [entry], steps = [] } = entry
   const fields = [
     jobId,
     name,
@@ -28,6 +44,9 @@ export function matchesSearch(entry: ListedEntry, search: string): boolean {
     reason,
     submitted?.program.file,
     startedBy?.runId,
+    entry.statement?.text,
+    ...steps.flatMap(step => [step.jobId, step.name]),
+    ...stepsOf(entry),
     ...jobs.flatMap(({ paths = [], batch }) => [...paths, batch?.checkpoint]),
   ]
   const text = fields.join(' ').toLowerCase()
@@ -50,6 +69,11 @@ export function entriesByBatch(
   return byBatch
 }
 
+/** What the entry's jobs do for their statement, in order. A query may compute an RDD's rows before its own work. */
+export function stepsOf(entry: ListedEntry): string[] {
+  return [...new Set((entry.jobs ?? [entry]).flatMap(({ statement }) => statement?.step ?? []))]
+}
+
 /** Programs before 0.6.0 send no operations. */
 export function stepTitle({ operations, how }: QueryStep, at: number): string {
   return `Step ${at + 1}: ${operations?.join(', ') ?? how}`
@@ -61,7 +85,7 @@ export function queryOfGroup(
   group: string,
   nowMs: number,
 ): ListedEntry | undefined {
-  return entriesOf(jobs, nowMs).findLast(({ query }) => query?.group === group)
+  return queriesAndJobs(jobs, nowMs).findLast(({ query }) => query?.group === group)
 }
 
 /** The finished tasks of the steps that these jobs run. */
@@ -71,6 +95,24 @@ export function doneOf(jobs: readonly ListedJob[]): number {
 
 function beginningOf(text: string): string {
   return text.length <= NAME_CHARS ? text : `${text.slice(0, NAME_CHARS - 1).toWellFormed()}…`
+}
+
+/** Each step is one bar. */
+function statementOutline(steps: readonly ListedEntry[]): JobOutline {
+  const tasksOf = ({ tasks, outline }: ListedEntry): number => tasks ?? outline?.tasks ?? 0
+  return {
+    tasks: steps.reduce((sum, step) => sum + tasksOf(step), 0),
+    done: steps.reduce(
+      (sum, step) => sum + (step.status === 'done' ? tasksOf(step) : (step.outline?.done ?? 0)),
+      0,
+    ),
+    peersLost: Math.max(...steps.map(({ outline }) => outline?.peersLost ?? 0)),
+    stages: steps.map(({ startedMs, endedMs }, id) => ({
+      id,
+      startedMs,
+      ...(endedMs !== undefined && { durationMs: endedMs - startedMs }),
+    })),
+  }
 }
 
 /** Each job is one bar. */

@@ -3,14 +3,14 @@ import { planOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob, QueryPlan } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { queryPlan } from '../drawings/query-plan.ts'
-import { entriesOf, stepTitle, type ListedEntry } from '../model/queries.ts'
+import { queriesAndJobs, stepTitle, type ListedEntry } from '../model/queries.ts'
 import { clock, plural, sentences, took } from '../model/format.ts'
 import { el, percent, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
 import { scrolling } from '../parts/table.ts'
 import { cancelButton } from '../views/cancel-button.ts'
 import { callsPanel } from '../views/job-figures.ts'
-import { jobTable, runCrumb } from '../views/jobs-view.ts'
+import { jobTable, runCrumb, statementCrumb } from '../views/jobs-view.ts'
 import type { ViewProps } from '../views/view-props.ts'
 import { costsPanel, largestCost } from './costs-panel.ts'
 import { useJobTimes } from './job-times.ts'
@@ -22,7 +22,7 @@ const EXPLAIN =
 /** One query: its costs, its text, its plan, and the jobs that ran its steps. */
 export function QueryView(props: ViewProps): Child {
   const { address, nowMs, follow } = props
-  const entry = entriesOf(props.jobs, nowMs).find(({ jobId }) => jobId === address.rest)
+  const entry = queriesAndJobs(props.jobs, nowMs).find(({ jobId }) => jobId === address.rest)
   const jobs = entry?.jobs ?? []
   // The latest job's events have all steps so far.
   const latestId = jobs.at(-1)?.jobId
@@ -105,17 +105,20 @@ function queryHeadline(title: string, entry: ListedEntry, props: ViewProps): Chi
   const word = { running: 'for', done: 'in', failed: 'after', cancelled: 'after' }[status]
   const soFar = status === 'running' ? ' so far' : ''
   const done = outline?.done ?? 0
+  const step = entry.statement?.step
   return headline(
     {
       crumbs: [
         el('a', { href: '/jobs' }, 'Jobs'),
         runCrumb(entry),
+        statementCrumb(entry, props),
         ` / ${jobId}`,
         callSite !== undefined && ` · ${callSite}`,
       ],
       head: [`${title} `, statusPill(status, ` ${word} ${took(Math.max(0, endedMs - startedMs))}`)],
       text: sentences(
         `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
+        step !== undefined && step !== 'write' && `It is the step "${step}" of its statement.`,
         `It began at ${clock(startedMs, nowMs)}.`,
       ),
     },

@@ -50,7 +50,7 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
         el(
           'option',
           { key: job.jobId, value: job.jobId },
-          `${shorten(job.name, 40)}, ${clock(job.startedMs, nowMs)}`,
+          `${shorten(job.title ?? job.name, 40)}, ${clock(job.startedMs, nowMs)}`,
         ),
       )
     return el(

@@ -12,7 +12,7 @@ import { eventList, headline, panel, statusPill, swatch } from '../parts/frames.
 import { useQueryParam } from '../parts/hooks.ts'
 import { usePlayer } from '../parts/player.ts'
 import { cancelButton } from './cancel-button.ts'
-import { runCrumb } from './jobs-view.ts'
+import { runCrumb, statementCrumb } from './jobs-view.ts'
 import { callsPanel, longestStage, longestTasks, stageLines, stageTable, timeSpent } from './job-figures.ts'
 import { TaskOutput } from './job-output.ts'
 import { jobProblems } from './job-problems.ts'
@@ -107,17 +107,19 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
 
 function jobHeadline(replay: Replay, props: ViewProps, fixed: { summary: string; progress: Child }): Child {
   const {
-    view: { jobId, name },
+    view: { jobId, name: ownName },
     status,
     durationMs,
   } = replay
   const word = { running: 'for', done: 'in', failed: 'after', cancelled: 'after' }[status]
   const listed = props.jobs.find(job => job.jobId === jobId)
+  const name = listed?.title ?? ownName
   return headline(
     {
       crumbs: [
         el('a', { href: '/jobs' }, 'Jobs'),
         runCrumb(listed),
+        statementCrumb(listed, props),
         listed?.query !== undefined && [' / ', el('a', { href: linkTo('jobs', listed.query.id) }, 'Query')],
         ` / ${jobId} · `,
         listed?.callSite !== undefined && `${listed.callSite} · `,

@@ -4,7 +4,7 @@ import { statusOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob } from '../../api/api-types.ts'
 import { linkTo, setQueryParam } from '../data/address.ts'
 import type { LiveState } from '../data/connection.ts'
-import { entriesOf, matchesSearch, type ListedEntry } from '../model/queries.ts'
+import { entriesOf, matchesSearch, stepsOf, type ListedEntry } from '../model/queries.ts'
 import { capital, clock, listed, plural, shorten, spelled, took, whole } from '../model/format.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
 import { empty, headline, panel, statusPill } from '../parts/frames.ts'
@@ -61,6 +61,22 @@ export function runCrumb(job: ListedJob | undefined): Child {
   return job?.startedBy && [' / ', el('a', { href: linkTo('jobs', job.startedBy.runId) }, 'Run')]
 }
 
+/** The breadcrumb of the statement that a job or query is a step of, if that has a page. */
+export function statementCrumb(job: ListedJob | undefined, { jobs, nowMs }: ViewProps): Child {
+  const id = job?.statement?.id
+  if (id === undefined) return undefined
+  const own = jobs.filter(({ statement }) => statement?.id === id)
+  const hasPage = entriesOf(own, nowMs).some(({ jobId }) => jobId === id)
+  return hasPage && [' / ', el('a', { href: linkTo('jobs', id) }, 'Statement')]
+}
+
+/** A statement is cancelled through its running step, whose error ends it. */
+export function cancelEntry(entry: ListedEntry, live: LiveState): Child {
+  const { name, submitted, steps = [entry] } = entry
+  const running = steps.findLast(({ status }) => status === 'running')
+  return running && cancelButton({ id: running.jobId, name, kind: submitted ? 'run' : 'job' }, live)
+}
+
 /** All stage bars share one time scale. @param live if given, running jobs can be cancelled */
 export function jobTable(
   jobs: readonly ListedEntry[],
@@ -86,9 +102,10 @@ export function jobTable(
 
 function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
   const { jobId, name, status, reason, outline, callSite, jobs, submitted, startedBy } = entry
-  const { paths = [], batch } = entry
+  const { paths = [], batch, query, statement, steps } = entry
+  const isSql = steps === undefined ? jobs !== undefined : (statement?.text ?? query) !== undefined
   const origin = [
-    jobs !== undefined && `query of ${plural(jobs.length, 'job')}`,
+    steps === undefined ? jobs && `query of ${plural(jobs.length, 'job')}` : stepsOf(entry).join(' → '),
     submitted && `${submitted.isScheduled ? 'scheduled run' : 'run'} of ${submitted.program.file}`,
     callSite !== undefined && !name.endsWith(callSite) && callSite,
     paths.length > 0 && listed(paths.map(path => shorten(path, 60))),
@@ -99,16 +116,10 @@ function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
     .join(' · ')
   const lost = outline?.peersLost ?? 0
   return [
-    el(
-      'a',
-      { href: linkTo('jobs', jobId), class: jobs === undefined ? '' : 'query' },
-      shorten(name || jobId, 80),
-    ),
+    el('a', { href: linkTo('jobs', jobId), class: isSql ? 'query' : '' }, shorten(name || jobId, 80)),
     ' ',
     statusPill(statusOf(entry)),
-    status === 'running' &&
-      live !== undefined &&
-      cancelButton({ id: jobId, name, kind: submitted ? 'run' : 'job' }, live),
+    live && cancelEntry(entry, live),
     origin !== '' && el('small.origin', origin),
     lost > 0 && el('small', `${spelled(lost, 'peer was', 'peers were')} lost meanwhile`),
     reason !== undefined && el('small', { class: status }, shorten(reason, 120)),
