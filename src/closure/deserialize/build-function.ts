@@ -120,7 +120,9 @@ function wrapping(node: FunctionNode, self: string): [string, string] {
   if (node.name === undefined) return ['return[(', ')']
   // An anonymous function is named by the property it is the value of.
   const name = JSON.stringify(node.name).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
-  return [`return[{[${name}]:(`, `)}[${name}]`]
+  // V8's profiler misses a computed name, but a literal `__proto__` would set the prototype.
+  const key = node.name === '__proto__' ? `[${name}]` : name
+  return [`return[{${key}:(`, `)}[${name}]`]
 }
 
 function isSelf({ value }: Capture, id: number): boolean {

@@ -204,6 +204,20 @@ test('run --profile saves CPU profiles of its own tasks only, and reports the ho
   )
 })
 
+test('run --profile begins with the line whose time is spent in a native function', async () => {
+  await writeFile(
+    join(cwd, 'tokens.ts'),
+    `import { pbkdf2Sync } from 'node:crypto'
+    const token = (text: string) => pbkdf2Sync(text, 'salt', 50_000, 8, 'sha256').toString('hex')
+    export default mesh => mesh.range(0, 60, 1, 2)
+      .map(id => 'user ' + id)
+      .map(name => token(name))
+      .reduce((a, b) => (a < b ? a : b), { speculation: false })`,
+  )
+  const { stderr } = await run('run', '--profile', 'profiles/tokens', 'tokens.ts')
+  expect(stderr).toMatch(/YOUR FUNCTION\n.*\(anonymous\)  tokens\.ts:5\n.*token  tokens\.ts:2\n[^]*SELF TIME/)
+})
+
 test('run --profile still reports after a failure, and lists the profiles lost in worker crashes', async () => {
   await writeFile(
     join(cwd, 'dies.ts'),
