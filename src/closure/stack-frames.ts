@@ -33,6 +33,11 @@ export function originalColumn(file: string, line: number, column: number): numb
   return cells.get(file)?.(line, column) ?? column
 }
 
+/** Undefined if no map is registered for the script, or if it lacks the position. */
+export function originalPosition({ file, line, column }: SourceLocation): SourceLocation | undefined {
+  return scripts.get(file)?.(line, column)
+}
+
 /** The script and the position of a line of a stack trace. */
 export function frameLocation(frame: string): SourceLocation | undefined {
   const [, , file, line, column] = FRAME.exec(frame) ?? []
@@ -55,7 +60,7 @@ function correctStacks(): void {
 
 function corrected(frame: string): string {
   const at = frameLocation(frame)
-  const original = at && scripts.get(at.file)?.(at.line, at.column)
+  const original = at && originalPosition(at)
   if (original === undefined) return frame
   return frame.replace(
     FRAME,

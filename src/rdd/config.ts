@@ -244,3 +244,11 @@ export const DETACHED = {
   /** Detached jobs that are running or have a retained result. Each has a record on every peer, so more are refused with BUSY. */
   jobsMax: 1_000,
 } as const
+
+/** What tasks and events report of the sampling of a long stage. */
+export const SAMPLES = {
+  /** The functions with the most time that are kept. */
+  functionsMax: 8,
+  /** Longer names of functions and files are truncated. */
+  nameChars: 80,
+} as const

@@ -1,5 +1,5 @@
 /** The entry point for workers. Every worker loads it at start-up. */
-export { usePackagesOf } from '../closure/index.ts'
+export { usePackagesOf, withOriginalPositions } from '../closure/index.ts'
 export { destroyed } from './shared/broadcast.ts'
 export {
   checkFrame,
@@ -12,6 +12,8 @@ export {
   TaskRunner,
 } from './engine/index.ts'
 export type { Plan } from './plan/plan.ts'
+export { SAMPLES } from './config.ts'
+export type { StageSamples } from './plan/schema/stage-samples.ts'
 export { RateLimit } from './output/rate-limit.ts'
 export { decodeSinkChunks, encodeSinkChunks, type SinkChunk } from './plan/inputs/sink-chunks.ts'
 export { areWholeBatches, BatchCutter, wholeBatchBytes } from '../rows/index.ts'

@@ -66,7 +66,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'capture capture-origins environment-reads function-location link-closures own-properties plain-data refusal',
       deserialize: 'captured-objects deserialize parsing-calls preload',
     },
-    { program: '*' },
+    { program: '*', profiles: '*' },
     { environment: '*' },
     { syntax: '*' },
     { packages: '*' },
@@ -134,6 +134,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'cache-files file-part memory-grants message-pipe partition-cache resident-bytes task-console watchdog-protocol worker-cells worker-protocol',
     },
   ],
+  'src/node/executor/worker': [{ profiling: '*' }],
   'src/node/jobs': [
     { leader: 'deferred-replies job-leader job-service' },
     { detached: '*' },
@@ -216,7 +217,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rdd/plan': [
     {
       inputs: '*',
-      schema: 'detached-schema fields fragment-schema job-subject plan-schema step-profile task-schema',
+      schema:
+        'detached-schema fields fragment-schema job-subject plan-schema stage-samples step-profile task-schema',
     },
   ],
   'src/rdd/scheduler': [{ state: '*' }],

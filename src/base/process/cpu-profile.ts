@@ -3,14 +3,24 @@ import { fileURLToPath } from 'node:url'
 /** A function as V8's profiler names it. Its line and column count from 0. */
 export interface CallFrame {
   functionName: string
+  scriptId?: string
   url: string
   lineNumber: number
   columnNumber: number
 }
 
+export interface ProfileNode {
+  id: number
+  callFrame: CallFrame
+  children?: number[] | undefined
+  /** The number of samples in which it was itself running, in all and by line. These lines count from 1. */
+  hitCount?: number | undefined
+  positionTicks?: { line: number; ticks: number }[] | undefined
+}
+
 /** The call tree and the samples of a `.cpuprofile`. `timeDeltas` has the microseconds before each sample. */
 export interface CpuProfile {
-  nodes: { id: number; callFrame: CallFrame; children?: number[] | undefined }[]
+  nodes: ProfileNode[]
   samples?: number[] | undefined
   timeDeltas?: number[] | undefined
 }

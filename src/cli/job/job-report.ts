@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { attemptOf, type JobEvent, type JobView, type StageView } from '../../node/control.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
+import { sampledLines } from '../../base/process/sampled-lines.ts'
 import { counted, humanBytes, humanCalls, humanMs, humanTime } from '../../base/units.ts'
 import { timeline } from './job-timeline.ts'
 import { mainThreadLines } from './main-thread-lines.ts'
@@ -25,6 +26,8 @@ export function describeJob(view: JobView & { advice?: string }, options: Report
   const parts = [header(view, options) + advice]
   // There are no stages if all events were stored by a leader that is down.
   if (view.stages.length > 0) parts.push(stageTable(view, options))
+  const slow = view.stages.flatMap(slowLines)
+  if (slow.length > 0) parts.push(titled('slowest lines, by share of the sampled time', slow))
   const calls = view.stages.flatMap(stage =>
     stage.calls ? `  stage ${stage.id}: ${humanCalls(stage.calls)}` : [],
   )
@@ -105,6 +108,16 @@ function stageTable(view: JobView, { nowMs }: ReportOptions): string {
     ['TOOK', stage => some(durationOf(stage, nowMs), humanMs), 'right'],
     ['RUNS', stage => stage.label],
   ])
+}
+
+function slowLines({ id, samples, runsSql }: StageView): string[] {
+  const sampled = sampledLines(samples)
+  if (sampled === undefined) return []
+  const texts = sampled.lines.map(({ place, percent }) => `${percent} % in ${place}`)
+  // A profile leaves out DuckDB's threads, where a query spends its other time.
+  if (!sampled.isClear && runsSql !== true)
+    texts.push('no line has half of the samples; shoal run --profile DIR shows more')
+  return texts.map(text => `  stage ${id}: ${text}`)
 }
 
 function taskTimesOf({ taskMsMedian, taskMsMax }: StageView): string {

@@ -4,6 +4,7 @@ import { factories } from '../../rows/codec/factory-cache.ts'
 import type { Capture, FunctionNode } from '../closure-graph.ts'
 import { functionSource } from '../syntax/function-source.ts'
 import { threadPackages } from '../packages/packages.ts'
+import { registerInlinable } from '../profiles/inlined-functions.ts'
 import { registerFunctionMap } from '../source-maps.ts'
 import { isObject } from '../value-shape.ts'
 
@@ -89,6 +90,12 @@ export function buildFunction(
   const [first, ...assigns] = factory(held) as [unknown, ...Assign[]]
   const made = node.form === 'method' ? methodOf(first) : first
   if (typeof made !== 'function') throw new TypeError('text that is not a function')
+  if (step !== undefined && place !== undefined && node.location !== undefined)
+    registerInlinable(step, {
+      name: nameOf(made),
+      source,
+      location: { ...node.location, file: place.filename },
+    })
   return { made, assigns: new Map(assigned.map((capture, i) => [capture, assigns[i]!])) }
 }
 
@@ -123,6 +130,12 @@ function wrapping(node: FunctionNode, self: string): [string, string] {
   // V8's profiler misses a computed name, but a literal `__proto__` would set the prototype.
   const key = node.name === '__proto__' ? `[${name}]` : name
   return [`return[{${key}:(`, `)}[${name}]`]
+}
+
+/** A class may define `name` as a static member, even as a getter, which must not run. */
+function nameOf(made: Function): string {
+  const name: unknown = Object.getOwnPropertyDescriptor(made, 'name')?.value
+  return typeof name === 'string' ? name : ''
 }
 
 function isSelf({ value }: Capture, id: number): boolean {

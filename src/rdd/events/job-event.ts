@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { documented } from '../../base/documented-schema.ts'
 import { queryPlan } from '../plan/query-trace.ts'
 import { printedLine } from '../output/task-output.ts'
+import { stageSamples } from '../plan/schema/stage-samples.ts'
 import { stepProfile } from '../plan/schema/step-profile.ts'
 
 /** Raised when a field changes its meaning. The leader derives the events in `job-tracer.machine.ts`. */
@@ -338,6 +339,8 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     totals: stageTotals.exactOptional(),
     /** The operators and udfs of those tasks, if they ran SQL. */
     profile: stepProfile.exactOptional(),
+    /** Where those tasks spent their time, if the stage ran long enough to be sampled. */
+    samples: stageSamples.exactOptional(),
     /** The skewed partitions, worst first. */
     skew: z.array(skew).exactOptional(),
     /** The calls under this leader, if the stage made any. */

@@ -436,7 +436,7 @@ export class JobTracer {
     const { outputLines: lines = 0, outputSuppressed: suppressed = 0 } = outcome.metrics
     if (lines + suppressed > 0) this.#emitDroppable(job, { type: 'task-output', ...named, lines, suppressed })
     const stage = job.stages[id.stage]!
-    stage.figures.add(id.partition, figures, outcome.metrics.profile)
+    stage.figures.add(id.partition, figures, outcome.metrics.profile, outcome.metrics.samples)
     if (stage.figures.finished === stage.plan.tasks) this.#maybeFinished.push({ job, stage })
   }
 
@@ -572,6 +572,7 @@ export class JobTracer {
     }
     if (figures.finished > 0) ended.totals = figures.totals()
     if (figures.profile !== undefined) ended.profile = figures.profile
+    if (figures.samples !== undefined) ended.samples = figures.samples
     if (stage.calls !== undefined) ended.calls = stage.calls.totals(this.#nowMs)
     const skew = figures.skew()
     if (skew.length > 0) ended.skew = skew

@@ -1,4 +1,5 @@
 import type { QueryPlan } from '../plan/query-trace.ts'
+import type { StageSamples } from '../plan/schema/stage-samples.ts'
 import type {
   JobEvent,
   JobEventOf,
@@ -112,6 +113,8 @@ export interface StageView extends PlannedStage {
   skew: Skew[]
   /** Its calls, if it makes any. After a change of leader, those of tasks that had ended before are missing. */
   calls?: StageCalls
+  /** Where its tasks spent their time, once it has ended, if it ran long enough to be sampled. */
+  samples?: StageSamples
 }
 
 /** The work that one executor did for a job. */

@@ -205,7 +205,7 @@ export class JobViewer {
   }
 
   #onStageEnded(event: JobEventOf<'stage-ended'>): void {
-    const { stage: id, term, outcome, durationMs, totals, skew, calls } = event
+    const { stage: id, term, outcome, durationMs, totals, skew, calls, samples } = event
     const stage = this.#stage(id)
     // A new leader reports a stage that finished under its predecessor as skipped.
     if (outcome !== 'skipped' || stage.started + stage.done === 0) stage.state = outcome
@@ -214,6 +214,8 @@ export class JobViewer {
     this.#since.delete(id)
     if (skew !== undefined) stage.skew = skew
     if (calls !== undefined) stage.calls = calls
+    // Of a stage that ran several times, the longest sampling says most.
+    if (samples && samples.sampledMs > (stage.samples?.sampledMs ?? 0)) stage.samples = samples
     if (totals === undefined) return
     const { taskMsMedian, taskMsMax, ...sums } = totals
     this.#sums.set(`${id} ${term}`, sums)

@@ -1,6 +1,7 @@
 import { JOB_EVENTS } from '../config.ts'
 import type { Skew, StageTotals, TaskFigures } from './job-event.ts'
 import { addToSums, noSums } from './job-viewer.ts'
+import { addSamples, type StageSamples } from '../plan/schema/stage-samples.ts'
 import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
 
 interface Finished {
@@ -21,6 +22,7 @@ export class StageMetrics {
   readonly #sums = noSums()
   /** Each partition counts once. */
   profile: StepProfile | undefined
+  samples: StageSamples | undefined
 
   get finished(): number {
     return this.#finished.size
@@ -31,7 +33,8 @@ export class StageMetrics {
   }
 
   /** A recomputed partition counts twice in the sums. */
-  add(partition: number, figures: TaskFigures, profile?: StepProfile): void {
+  add(partition: number, figures: TaskFigures, profile?: StepProfile, samples?: StageSamples): void {
+    if (samples !== undefined) this.samples = addSamples(this.samples, samples)
     if (profile !== undefined && !this.has(partition)) this.profile = addProfiles(this.profile, profile)
     const { inRecords: records, durationMs: time, largestGroup, largestKey } = figures
     const bytes = figures.inBytes + figures.shuffleReadBytes

@@ -142,9 +142,11 @@ export class TaskReports {
     let bytes = 0
     let count = 0
     for (const { task, kept } of this.#waiting) {
-      // Errors and profiles vary in size, whereas other outcomes are small and uniform.
+      // Errors, profiles and samples vary in size, whereas other outcomes are small and uniform.
       const { outcome } = task
-      const varies = 'error' in outcome || ('metrics' in outcome && outcome.metrics.profile !== undefined)
+      const varies =
+        'error' in outcome ||
+        ('metrics' in outcome && (outcome.metrics.profile ?? outcome.metrics.samples) !== undefined)
       bytes += varies ? pack(outcome).byteLength : REPORT_BYTES
       bytes += kept.length * CACHE_CHANGE_BYTES
       if (count > 0 && bytes > EXECUTOR.reportBytesMax) break
@@ -154,6 +156,6 @@ export class TaskReports {
   }
 }
 
-/** The approximate size of a report without an error or a profile. */
+/** The approximate size of a report without an error, a profile or samples. */
 const REPORT_BYTES = 512
 const CACHE_CHANGE_BYTES = 160

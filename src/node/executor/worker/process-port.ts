@@ -9,6 +9,7 @@ import { raiseOomScore } from '../../child-processes.ts'
 import { growHeaps } from '../../garbage-collection.ts'
 import { HeapShrinker } from './heap-shrinker.ts'
 import { MessagePipe } from './message-pipe.ts'
+import { watchdogRecorder } from './profiling/watchdog-recorder.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { hasMemoryPressure, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
 import type { WorkerMemory, WorkerPort } from './worker-port.ts'
@@ -90,6 +91,7 @@ export async function processPort(): Promise<WorkerPort> {
     settings,
     cells,
     memory: requestedMemory(shareBytes, largestGrantBytes(settings), cells, watchdog),
+    recorder: watchdogRecorder(watchdog),
     copiedBytesMax,
     fileBytesMin: FILE_BYTES_MIN,
     filePrefix: `process-${process.pid}-`,
@@ -112,7 +114,7 @@ function requestedMemory(
   let requests = 0
   const ask = (bytes: number): number => {
     requests = (requests % 2 ** 29) + 1
-    watchdog.postMessage({ request: requests, mib: bytes / MIB })
+    watchdog.postMessage({ type: 'want', request: requests, mib: bytes / MIB })
     return requests
   }
   const shrinker = new HeapShrinker({

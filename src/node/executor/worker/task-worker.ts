@@ -31,9 +31,10 @@ import { PartWriter } from './part-writer.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { SpillFiles } from './spill-files.ts'
 import { UncaughtErrors } from './uncaught-errors.ts'
+import { StageSampler } from './profiling/stage-sampler.ts'
 import { StreamInbox } from './stream-inbox.ts'
 import { TaskConsole } from './task-console.ts'
-import { TaskProfiler } from './task-profiler.ts'
+import { TaskProfiler } from './profiling/task-profiler.ts'
 import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
 import {
@@ -109,6 +110,9 @@ uncaughtErrors.install()
 const profiler = new TaskProfiler(post)
 /** The session of the running task, if it is profiled. */
 let profiledSession: string | undefined
+const sampler = new StageSampler(port.recorder)
+/** A worker inherits its peer's environment. A program's own variables are set later, and so do not count. */
+const maySample = !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_SAMPLING'] ?? '')
 
 function post(message: FromWorker, transfer: TransferListItem[] = []): void {
   port.post(message, transfer)
@@ -159,6 +163,7 @@ const ports: TaskPorts = {
     taskConsole.tick()
     memory.trim?.()
     profiler.follow(profiledSession)
+    port.recorder.tick?.()
     return uncaught !== undefined || isStopped(cells, running.batch, running.number)
   },
   recordCalls: record => callFile.write(record),
@@ -299,10 +304,14 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     const plan = await planOf(jobId)
     profiledSession = plan.profiledSession
     profiler.follow(profiledSession)
+    const isSampled = maySample && plan.closures.length > 0
+    sampler.beginTask(isSampled ? `${jobId} ${input.id.stage}` : undefined)
     taskConsole.begin()
     if (plan.closures.length > 0) warnOfEnvironment(sessionOf(jobId))
     const outcome = await compute(jobId, plan, input)
     const inFlight = callFile.take()
+    const samples = await sampler.take()
+    if (samples !== undefined && 'metrics' in outcome) outcome.metrics.samples = samples
     if (outcome.type !== 'failed') {
       await part?.end()
       await output.drained()
@@ -313,6 +322,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     taskConsole.end()
     post({ type: 'ended', outcome: { type: 'failed', error: toWire(error) } })
   } finally {
+    sampler.endTask()
     part?.close()
     part = undefined
     inbox.closeAll()

@@ -1,6 +1,7 @@
 import { flushCompileCache } from 'node:module'
 import { Socket } from 'node:net'
 import { parentPort, workerData } from 'node:worker_threads'
+import { CpuRecorder, type RecorderCall } from './profiling/cpu-recorder.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { WATCHDOG, watchdogMessage, WatchdogReader } from './watchdog-protocol.ts'
 import {
@@ -56,9 +57,15 @@ pipe.on('data', (chunk: Uint8Array) => {
   }
 })
 
-/** Forwards the memory requests of the main thread. */
-parentPort!.on('message', ({ request, mib }: { request: number; mib: number }) => {
-  pipe.write(watchdogMessage(WATCHDOG.want, request, mib))
+const recorder = new CpuRecorder('main thread')
+
+/** Forwards the memory requests of the main thread, and samples it on request. */
+parentPort!.on('message', (call: { type: 'want'; request: number; mib: number } | RecorderCall) => {
+  if (call.type === 'want') pipe.write(watchdogMessage(WATCHDOG.want, call.request, call.mib))
+  else if (call.type === 'take') {
+    const { request, durationMsMin } = call
+    void recorder.take(durationMsMin).then(profile => parentPort!.postMessage({ request, profile }))
+  } else recorder[call.type]()
 })
 
 // Without the cache, each watchdog would load the type stripper, which takes five times as much memory as the rest.

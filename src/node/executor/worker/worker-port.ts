@@ -1,5 +1,6 @@
 import { parentPort, threadId, workerData, type TransferListItem } from 'node:worker_threads'
 import { useGuardCell } from '../../../base/process/termination-guard.ts'
+import { CpuRecorder, type Recorder } from './profiling/cpu-recorder.ts'
 import { MemoryGrants } from './memory-grants.ts'
 import { guardCell, type WorkerCells } from './worker-cells.ts'
 import type { FromWorker, ThreadSettings, ToWorker, WorkerSettings } from './worker-protocol.ts'
@@ -17,6 +18,7 @@ export interface WorkerPort {
   readonly settings: WorkerSettings
   readonly cells: WorkerCells
   readonly memory: WorkerMemory
+  readonly recorder: Recorder
   /** The limit for copies of cached partitions, in encoded bytes. 0 if the worker shares the peer's memory. */
   readonly copiedBytesMax: number
   /** Map outputs of this size go to files. */
@@ -36,6 +38,7 @@ export function threadPort(): WorkerPort {
     settings,
     cells,
     memory: { resize: totalBytes => grants.resize(worker, totalBytes) },
+    recorder: new CpuRecorder('this thread'),
     copiedBytesMax: 0,
     fileBytesMin: Infinity,
     filePrefix: `thread-${threadId}-`,

@@ -3,6 +3,7 @@ import type { ErrorCode, WireError } from '../../../base/errors.ts'
 import { resourcesSchema } from '../../../base/resources-schema.ts'
 import { JOB_EVENTS } from '../../config.ts'
 import { bytes, count } from './fields.ts'
+import { stageSamples } from './stage-samples.ts'
 import { stepProfile } from './step-profile.ts'
 
 /** Identifies a task attempt. Each leader numbers attempts from 0, so its term is part of the id. */
@@ -113,6 +114,8 @@ export const metrics = z.object({
   calls: callCounts.exactOptional(),
   /** Of a task that runs SQL. */
   profile: stepProfile.exactOptional(),
+  /** Of a task at whose end its worker had sampled the stage. */
+  samples: stageSamples.exactOptional(),
   /** The last other peer that served it file data. */
   readFrom: z.string().max(JOB_EVENTS.messageMax).exactOptional(),
 })

@@ -1,3 +1,4 @@
+import { sampledLines } from '../../../base/process/sampled-lines.ts'
 import { humanCalls } from '../../../base/units.ts'
 import { outcomeOf } from '../drawings/timeline.ts'
 import { doneAt, type Attempt, type Replay, type Stage } from '../model/replay.ts'
@@ -17,15 +18,27 @@ export const PROFILE_HINT: Child = [
   '.',
 ]
 
-/** The stage that ran longest, with the lines of its operators. Queries have a page of their own for that. */
+/** The longest stage, with its slowest line, or else those of its operators. Queries have a page of their own. */
 export function longestStage({ stages, durationMs }: Replay): Child {
   const stage = longestOf(stages, durationMs)
   if (stage?.lines === undefined || stage.runsSql === true) return undefined
+  const { lines = [], isClear = false } = sampledLines(stage.samples) ?? {}
+  const slowest = isClear ? lines[0]?.place : undefined
+  const shares = lines.map(({ place, percent }, at) => [
+    at > 0 && '; ',
+    `${percent} % in `,
+    el('code', place),
+  ])
   return el(
     'section.note.largest-cost',
     { 'aria-label': 'Largest cost' },
-    el('h2', `Largest cost: stage ${stage.id} `, el('code', stage.lines.join(' → '))),
-    el('p', `${took(stage.ms)} of ${took(durationMs)}. `, PROFILE_HINT),
+    el('h2', `Largest cost: stage ${stage.id} `, el('code', slowest ?? stage.lines.join(' → '))),
+    el(
+      'p',
+      `${took(stage.ms)} of ${took(durationMs)}. `,
+      shares.length > 0 && ['Of its sampled time: ', shares, '. '],
+      !isClear && PROFILE_HINT,
+    ),
   )
 }
 

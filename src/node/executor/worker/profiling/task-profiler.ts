@@ -1,7 +1,9 @@
 import { Session } from 'node:inspector'
 import { gzipSync } from 'node:zlib'
-import { PROFILES } from '../../config.ts'
-import type { FromWorker } from './worker-protocol.ts'
+import { orUndefined } from '../../../../base/fallbacks.ts'
+import { withOriginalPositions } from '../../../../rdd/worker.ts'
+import { PROFILES } from '../../../config.ts'
+import type { FromWorker } from '../worker-protocol.ts'
 
 /** Records a worker's CPU profile for one program at a time. It spans tasks, because V8 is slow to start one. */
 export class TaskProfiler {
@@ -34,8 +36,9 @@ export class TaskProfiler {
     this.#running = undefined
     clearTimeout(timer)
     inspector.post('Profiler.stop', (error, result) => {
-      if (error !== null) this.#post({ type: 'profile-ended' })
-      else this.#post({ type: 'profile-ended', gzipped: gzipSync(JSON.stringify(result.profile)) })
+      const profile = error === null ? orUndefined(() => withOriginalPositions(result.profile)) : undefined
+      if (profile === undefined) this.#post({ type: 'profile-ended' })
+      else this.#post({ type: 'profile-ended', gzipped: gzipSync(JSON.stringify(profile)) })
     })
     inspector.disconnect()
   }

@@ -1,0 +1,54 @@
+import { orUndefined } from '../../../../base/fallbacks.ts'
+import { withOriginalPositions, type StageSamples } from '../../../../rdd/worker.ts'
+import { WAIT_MS_MIN, type Recorder } from './cpu-recorder.ts'
+import { samplesOf } from './samples-of.ts'
+
+/** A recording goes on over short tasks until it is this long. A task of this length ends it. */
+const RECORDING_MS = 1_000
+/** Short tasks ask for the recording only this often, because the answer may come from another thread. */
+const ASK_EVERY_MS = 250
+/** Without a task for this long, the stage is over for this worker. */
+const IDLE_MS = 1_000
+
+/** Samples a worker that stays with one stage for some seconds. The task that ends a recording reports it. */
+export class StageSampler {
+  readonly #recorder: Recorder
+  #stage: string | undefined
+  #taskStartedMs = 0
+  #askMs = 0
+  #idle: NodeJS.Timeout | undefined
+
+  constructor(recorder: Recorder) {
+    this.#recorder = recorder
+  }
+
+  /** @param stage Identifies the task's job and stage. Undefined if it is not to be sampled. */
+  beginTask(stage: string | undefined): void {
+    clearTimeout(this.#idle)
+    this.#taskStartedMs = performance.now()
+    this.#follow(stage)
+    this.#recorder.tick?.()
+  }
+
+  endTask(): void {
+    if (this.#stage !== undefined) this.#idle = setTimeout(() => this.#follow(undefined), IDLE_MS).unref()
+  }
+
+  /** What the running task is to report. */
+  async take(): Promise<StageSamples | undefined> {
+    const nowMs = performance.now()
+    if (this.#stage === undefined || nowMs < this.#askMs) return undefined
+    this.#askMs = nowMs + ASK_EVERY_MS
+    const profile = await this.#recorder.take(nowMs - this.#taskStartedMs >= RECORDING_MS ? 0 : RECORDING_MS)
+    // A profile that cannot be read, as for a script with a malformed URL, must not fail the task.
+    return profile && orUndefined(() => samplesOf(withOriginalPositions(profile)))
+  }
+
+  #follow(stage: string | undefined): void {
+    if (stage === this.#stage) return
+    this.#stage = stage
+    this.#askMs = performance.now() + WAIT_MS_MIN
+    if (stage === undefined) this.#recorder.disarm()
+    else this.#recorder.arm()
+  }
+}
