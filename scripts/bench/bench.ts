@@ -10,6 +10,7 @@ import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { analytics, type AnalyticsOptions } from './analytics/analytics.ts'
 import { stopAll } from './bench-mesh.ts'
 import { calls } from './calls.ts'
+import { sampling } from './engine/sampling.ts'
 import { connectors, type ConnectorsOptions } from './connectors/connectors.ts'
 import { iterations } from './engine/iterations.ts'
 import { http, webHdfs } from './http.ts'
@@ -127,6 +128,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'row-change': rowChange,
   'save-commits': saveCommits,
   'save-round-trips': saveRoundTrips,
+  sampling,
   scale,
   'small-files-growth': smallFilesGrowth,
   'sql-memory': sqlMemory,
