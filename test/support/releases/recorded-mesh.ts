@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Recorded } from '../../../scripts/fixture/record.ts'
 import { connect, type Mesh } from '../../../src/index.ts'
 import { startPostgres, testsPostgres } from '../postgres-server.ts'
+import { connectTo } from '../postgres/use-listener.ts'
 import { fixtureText, StoredMesh, upTo } from './stored-mesh.ts'
 
 /** @returns a function that runs a query over HTTP, as that reader */
@@ -24,6 +25,7 @@ export function describeRecordedMesh(version: string): void {
 
 function testRecordedMesh(release: string): void {
   const recorded: Recorded = JSON.parse(fixtureText(`mesh-${release}/recorded.json`))
+  const minor = Number(release.split('.')[1])
   let stored: StoredMesh
   let mesh: Mesh
   const query = (text: string) => mesh.sql(text, { integers: 'number' }).collect()
@@ -31,7 +33,7 @@ function testRecordedMesh(release: string): void {
 
   beforeAll(async () => {
     stored = new StoredMesh(`mesh-${release}`)
-    await stored.open()
+    await stored.open(...(minor >= 8 ? ['--postgres', '127.0.0.1:0'] : []))
     mesh = await connect({ from: stored.cwd })
   })
   afterAll(async () => {
@@ -46,7 +48,37 @@ function testRecordedMesh(release: string): void {
   describe.each(['before', 'after'] as const)('state written %s the Raft snapshot', when => {
     const { txns, jobId, runId, password, timedPassword } = recorded[when]
 
-    if (!['0.5', '0.6'].includes(release)) {
+    if (minor >= 8) {
+      test('a temporary member returns as one, and neither votes nor stores data', async () => {
+        const name = when === 'before' ? 't1' : 't2'
+        const { members } = await mesh.status()
+        expect(members.filter(member => member.name === name)).toMatchObject([
+          { state: 'up', temporary: true, role: 'learner', weight: 0 },
+        ])
+      })
+
+      test('deletion vectors with and without a prefix hide their rows, and REORG purges both', async () => {
+        const table = `${when}_mixed`
+        const vectorsIn = (folder: string) => mesh.fs.glob(`/tables/${table}/${folder}deletion_vector_*.bin`)
+        expect(await vectorsIn('')).toHaveLength(1)
+        expect(await vectorsIn('*/')).toHaveLength(1)
+        const ids = upTo(1_000).filter(id => id !== 10 && id !== 11)
+        expect(await valuesOf(`(select id from ${table})`)).toEqual(ids)
+        await mesh.execute(`reorg table ${table} apply (purge)`)
+        expect(await valuesOf(`(select id from ${table})`)).toEqual(ids)
+      })
+
+      test("a mirror keeps its source's enum, padding and primary key", async () => {
+        const url = await stored.succeed('postgres', 'url', '--dialect', 'postgres')
+        const { client } = await connectTo(url.stdout.trim())
+        const { rows } = await client.query(
+          `select id, rating from ${when}_films where rating < 'PG-13' and language = 'English' group by id`,
+        )
+        expect(rows).toEqual([{ id: '1', rating: 'G' }])
+      })
+    }
+
+    if (minor >= 7) {
       test('a reader keeps its password and its timeout', async () => {
         const name = `${when}_timed`
         expect(await stored.json('reader', 'list')).toContainEqual({
@@ -129,7 +161,7 @@ function testRecordedMesh(release: string): void {
       })
     }
 
-    if (release !== '0.5') {
+    if (minor >= 6) {
       test('a reader logs in, and reads a widened column but no other table', async () => {
         const ask = await logIn(stored, when, password)
         expect(await ask(`from ${when}_widened order by n`)).toMatchObject({

@@ -29,9 +29,10 @@ export class StoredMesh extends CliMesh {
     this.#fixture = fixture
   }
 
-  async open(): Promise<void> {
+  /** @param options Further ones for `shoal up`. */
+  async open(...options: string[]): Promise<void> {
     await unpackFixture(`${this.#fixture}/mesh.tar.zst`, this.cwd)
-    await this.up('--workers', '1', '--http', '127.0.0.1:0')
+    await this.up('--workers', '1', '--http', '127.0.0.1:0', ...options)
   }
 
   /** Runs a command that must succeed. */
