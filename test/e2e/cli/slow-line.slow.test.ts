@@ -25,6 +25,12 @@ const INLINED = `export default mesh => mesh.range(0, 1, 1, 1)
   })
   .map(n => { let x = n; for (let i = 0; i < 1000; i++) x = (x * 31 + i) % 1000003; return x })
   .sum({ speculation: false })`
+/** Sampling begins in line 4 of the first task, or shortly before. */
+const TWO_PHASES = `function spin(ms) { for (const endMs = Date.now() + ms; Date.now() < endMs; ) Buffer.alloc(100_000) }
+  export default mesh => mesh.parallelize([1, 2, 3], 3)
+    .map(n => { spin(3000); return n })
+    .map(n => { spin(800); return n })
+    .sum({ speculation: false })`
 const SLOW_LINES = /slowest lines.*\n +stage 0: \d+ % in job\.ts:8\n +stage 0: \d+ % in job\.ts:2 \(token\)\n/
 
 describe.each(['processes', 'threads'])('with workers that are %s', tasks => {
@@ -60,6 +66,21 @@ describe.each(['processes', 'threads'])('with workers that are %s', tasks => {
 
   test('a short stage is not sampled', async () => {
     const { job } = await reportOf(slowJob({ rows: 2, tasks: 2, rowMs: 1 }))
+    expect(job).toMatch(/done/)
+    expect(job).not.toContain('slowest lines')
+  })
+
+  test("the end of one task does not blame that task's last operator", async () => {
+    const { job } = await reportOf(TWO_PHASES)
+    expect(job).toMatch(
+      /slowest lines.*\n +stage 0: \d+ % in job\.ts:(?:1 \(spin\)\n +stage 0: \d+ % in job\.ts:)?3\n/,
+    )
+  })
+
+  // It comes last, because the worker keeps the addon.
+  test('a worker that has loaded a native addon is not sampled', async () => {
+    const load = `process.getBuiltinModule('node:module').createRequire(${JSON.stringify(import.meta.url)})('zeromq')`
+    const { job } = await reportOf(SHORT_TASKS.replace("'user ' + id", `typeof ${load} + id`))
     expect(job).toMatch(/done/)
     expect(job).not.toContain('slowest lines')
   })

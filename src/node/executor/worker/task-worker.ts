@@ -31,6 +31,7 @@ import { PartWriter } from './part-writer.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { SpillFiles } from './spill-files.ts'
 import { UncaughtErrors } from './uncaught-errors.ts'
+import { onNativeAddon } from './profiling/native-addons.ts'
 import { StageSampler } from './profiling/stage-sampler.ts'
 import { StreamInbox } from './stream-inbox.ts'
 import { TaskConsole } from './task-console.ts'
@@ -111,6 +112,8 @@ const profiler = new TaskProfiler(post)
 /** The session of the running task, if it is profiled. */
 let profiledSession: string | undefined
 const sampler = new StageSampler(port.recorder)
+// The profiler's signal makes a blocking system call fail with EINTR, which an addon may not retry.
+onNativeAddon(() => sampler.stop())
 /** A worker inherits its peer's environment. A program's own variables are set later, and so do not count. */
 const maySample = !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_SAMPLING'] ?? '')
 

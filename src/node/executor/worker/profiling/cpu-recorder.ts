@@ -10,7 +10,7 @@ const WAIT_FACTOR = 75
 export const WAIT_MS_MIN = START_MS * WAIT_FACTOR
 const SAMPLE_EVERY_US = 10_000
 /** Bounds the size of a profile. */
-const RECORDING_MS_MAX = 30_000
+const RECORDING_MS_MAX = 600_000
 const TICK_MS = 200
 
 /** Records CPU profiles of a worker's JavaScript thread, seldom enough to be cheap. */

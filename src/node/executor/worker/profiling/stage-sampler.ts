@@ -3,7 +3,7 @@ import { withOriginalPositions, type StageSamples } from '../../../../rdd/worker
 import { WAIT_MS_MIN, type Recorder } from './cpu-recorder.ts'
 import { samplesOf } from './samples-of.ts'
 
-/** A recording goes on over short tasks until it is this long. A task of this length ends it. */
+/** A recording goes on over short tasks until it is this long. A task of this length ends it, if it covers half of that task. */
 const RECORDING_MS = 1_000
 /** Short tasks ask for the recording only this often, because the answer may come from another thread. */
 const ASK_EVERY_MS = 250
@@ -16,6 +16,7 @@ export class StageSampler {
   #stage: string | undefined
   #taskStartedMs = 0
   #askMs = 0
+  #isStopped = false
   #idle: NodeJS.Timeout | undefined
 
   constructor(recorder: Recorder) {
@@ -26,7 +27,7 @@ export class StageSampler {
   beginTask(stage: string | undefined): void {
     clearTimeout(this.#idle)
     this.#taskStartedMs = performance.now()
-    this.#follow(stage)
+    this.#follow(this.#isStopped ? undefined : stage)
     this.#recorder.tick?.()
   }
 
@@ -34,12 +35,20 @@ export class StageSampler {
     if (this.#stage !== undefined) this.#idle = setTimeout(() => this.#follow(undefined), IDLE_MS).unref()
   }
 
+  /** Discards any recording, and samples no further stage. */
+  stop(): void {
+    this.#isStopped = true
+    this.#follow(undefined)
+  }
+
   /** What the running task is to report. */
   async take(): Promise<StageSamples | undefined> {
     const nowMs = performance.now()
     if (this.#stage === undefined || nowMs < this.#askMs) return undefined
     this.#askMs = nowMs + ASK_EVERY_MS
-    const profile = await this.#recorder.take(nowMs - this.#taskStartedMs >= RECORDING_MS ? 0 : RECORDING_MS)
+    const taskMs = nowMs - this.#taskStartedMs
+    // The end of a task alone would blame its last operator, so a shorter recording goes on over the next task.
+    const profile = await this.#recorder.take(taskMs >= RECORDING_MS ? taskMs / 2 : RECORDING_MS)
     // A profile that cannot be read, as for a script with a malformed URL, must not fail the task.
     return profile && orUndefined(() => samplesOf(withOriginalPositions(profile)))
   }
