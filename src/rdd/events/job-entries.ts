@@ -25,7 +25,11 @@ export interface GroupedJob {
 export type JobEntry<Job> = Job & { jobs?: Job[] }
 
 /** A job, a query, or a statement in the shape of a query. Only a statement has `steps`. */
-export type HistoryEntry<Job> = JobEntry<Job> & { steps?: JobEntry<Job>[] }
+export type HistoryEntry<Job> = JobEntry<Job> & {
+  steps?: JobEntry<Job>[]
+  /** Its steps are done, but its program has reported neither success nor failure. */
+  isOutcomeUnknown?: true
+}
 
 /** A program that dies between two steps reports nothing. Planning a step takes far less than this. */
 export const STEP_GAP_MS = 60_000
@@ -63,6 +67,7 @@ export function groupJobs<Job extends GroupedJob>(jobs: readonly Job[], nowMs: n
  */
 export function groupStatements<Job extends GroupedJob>(
   entries: readonly JobEntry<Job>[],
+  nowMs: number,
 ): HistoryEntry<Job>[] {
   return Array.from(
     Map.groupBy(entries, ({ statement, jobId }) => statement?.id ?? jobId).values(),
@@ -70,11 +75,12 @@ export function groupStatements<Job extends GroupedJob>(
       const first = steps[0]!
       const { statement, query } = first
       if (statement === undefined) return first
-      const hidesFailure = first.status === 'done' && statement.failure !== undefined
+      const hidesOutcome =
+        first.status === 'done' && (statement.failure !== undefined || lacksSuccess(first.jobs ?? [first]))
       const isSelfExplaining = statement.text === undefined || statement.text === query?.text
-      return steps.length === 1 && isSelfExplaining && !hidesFailure
+      return steps.length === 1 && isSelfExplaining && !hidesOutcome
         ? first
-        : statementEntry(statement, steps)
+        : statementEntry(statement, steps, nowMs)
     },
   )
 }
@@ -125,31 +131,53 @@ function queryEntry<Job extends GroupedJob>(jobs: Job[], nowMs: number): JobEntr
 function statementEntry<Job extends GroupedJob>(
   { id, text }: JobStatement,
   steps: JobEntry<Job>[],
+  nowMs: number,
 ): HistoryEntry<Job> {
   const jobs = steps.flatMap((step): Job[] => step.jobs ?? [step])
   // An automatic compaction follows the commit, so the statement has succeeded even if that fails.
   const last = steps.findLast(({ statement }) => statement?.step !== 'compact') ?? steps.at(-1)!
-  const failure = last.status === 'done' ? failureOf(jobs) : undefined
-  const { status, reason } = failure === undefined ? last : ({ status: 'failed', reason: failure } as const)
-  const outcome: Outcome = steps.some(step => step.status === 'running')
-    ? RUNNING
-    : { status, reason, endedMs: Math.max(...steps.map(step => step.endedMs ?? 0)) }
+  // A save has no text. The steps after its write are named by their conditions.
+  const write =
+    text === undefined ? steps.findLast(({ statement }) => statement?.step === 'write') : undefined
+  const main = write ?? last
   return {
-    ...last,
+    ...main,
     jobId: id,
-    name: text ?? last.name,
+    name: text ?? main.name,
     startedMs: Math.min(...jobs.map(({ startedMs, statement }) => startedMs - (statement?.leadMs ?? 0))),
     tasks: steps.reduce((sum, { tasks = 0 }) => sum + tasks, 0),
     retried: steps.reduce((sum, { retried = 0 }) => sum + retried, 0),
     paths: [...new Set([last, ...steps].flatMap(({ paths = [] }) => paths))],
-    ...outcome,
+    ...statementOutcome(jobs, steps, last, nowMs),
     jobs,
     steps,
   }
 }
 
-function failureOf(jobs: readonly GroupedJob[]): string | undefined {
-  return jobs.findLast(({ statement }) => statement?.failure !== undefined)?.statement?.failure
+/** @param last The step that decides, unless the program reports otherwise. */
+function statementOutcome(
+  jobs: readonly GroupedJob[],
+  steps: readonly GroupedJob[],
+  last: GroupedJob,
+  nowMs: number,
+): Outcome & { isOutcomeUnknown?: true } {
+  if (steps.some(({ status }) => status === 'running')) return RUNNING
+  const endedMs = Math.max(...steps.map(step => step.endedMs ?? 0))
+  if (last.status !== 'done') return { status: last.status, reason: last.reason, endedMs }
+  const failure = jobs.findLast(({ statement }) => statement?.failure !== undefined)?.statement?.failure
+  if (failure !== undefined) return { status: 'failed', reason: failure, endedMs }
+  if (!lacksSuccess(jobs)) return { status: 'done', reason: undefined, endedMs }
+  if (nowMs - endedMs < STEP_GAP_MS) return RUNNING
+  const reason = 'its program has not reported its end, so it may not have written anything'
+  return { status: 'done', reason, endedMs, isOutcomeUnknown: true }
+}
+
+/** Whether a statement's program owes the report of its success. A compaction follows the commit, and so proves it too. */
+function lacksSuccess(jobs: readonly GroupedJob[]): boolean {
+  return (
+    jobs.some(({ statement }) => statement?.awaitsSuccess) &&
+    !jobs.some(({ statement }) => statement?.hasSucceeded === true || statement?.step === 'compact')
+  )
 }
 
 type Outcome = Pick<GroupedJob, 'status'> &

@@ -14,6 +14,7 @@ export type StatementStep =
   | 'write updated rows'
   | 'write new rows'
   | 'write all rows'
+  | 'check new rows'
   | 'check conflicts'
   | 'compact'
 
@@ -24,6 +25,8 @@ export type StatementStep =
 export class StatementTrace {
   /** Set by the runner, with the first job. */
   id: string | undefined
+  /** Set by the runner, with the first job that awaits it. */
+  onSuccess: (() => void) | undefined
   step: StatementStep = 'write'
   /** A save has none, and takes the name of its write. */
   readonly text: string | undefined
@@ -39,6 +42,7 @@ export class StatementTrace {
       ...(this.text !== undefined && { text: cut(shownSql(this.text).replaceAll(/\s+/g, ' ')) }),
       step,
       leadMs: Math.round(performance.now() - this.#startedMs),
+      ...(step !== 'write' && step !== 'compact' && { awaitsSuccess: true }),
     }
   }
 }

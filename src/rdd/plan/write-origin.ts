@@ -25,8 +25,11 @@ export async function runWrite<T>(
   runner: Required<Pick<JobRunner, 'endQuery'>>,
   work: () => Promise<T>,
 ): Promise<T> {
+  const outer = writeOrigin.getStore()?.statement
   try {
-    return await writeOrigin.run(origin, work)
+    const result = await writeOrigin.run(origin, work)
+    if (origin.statement !== outer) origin.statement?.onSuccess?.()
+    return result
   } catch (error) {
     // Programs see a query's status, and a mirror's failure has never changed it.
     const failed = origin.isOneStatement ? origin.statement : (origin.lastQuery ?? origin.statement)
@@ -38,10 +41,11 @@ export async function runWrite<T>(
   }
 }
 
-/** The next jobs of the running script belong to the statement with this text, or to none. */
+/** The statement so far has succeeded. The next jobs of the running script belong to the one with this text, or to none. */
 export function switchStatement(text: string | undefined): void {
   const origin = writeOrigin.getStore()
   if (origin === undefined || origin.isOneStatement) return
+  origin.statement?.onSuccess?.()
   origin.statement = text === undefined ? undefined : new StatementTrace(text)
 }
 

@@ -184,7 +184,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         const job = this.#jobs.get(command.jobId)
         if (job === undefined) {
           this.#endQuery(command, context)
-          this.#failStatement(command)
+          this.#endStatement(command)
           break
         }
         const { type: _, jobId: _jobId, run = 0, agoMs = 0, ...fields } = command
@@ -220,11 +220,13 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     last.query = { ...last.query, end: { status, reason, atMs: timeMs - agoMs } }
   }
 
-  /** Records the failure on the statement's latest job. */
-  #failStatement({ jobId, status, reason = '' }: JobChange & { type: 'job-end' }): void {
-    if (status !== 'failed') return
+  /** Records the failure or success on the statement's latest job. */
+  #endStatement({ jobId, status, reason = '' }: JobChange & { type: 'job-end' }): void {
+    if (status === 'cancelled') return
     const last = this.list().findLast(({ statement }) => statement?.id === jobId)
-    if (last?.statement !== undefined) last.statement = { failure: reason, ...last.statement }
+    if (last?.statement === undefined) return
+    const end = status === 'done' ? ({ hasSucceeded: true } as const) : { failure: reason }
+    last.statement = { ...end, ...last.statement }
   }
 
   #release(job: JobRecord): void {

@@ -18,9 +18,10 @@ describe.runIf(hasBrowser)('a statement in the web UI', () => {
     const before = new Set((await ui.mesh.jobs()).map(({ jobId }) => jobId))
     await work()
     const added = async () => (await ui.mesh.jobs()).filter(({ jobId }) => !before.has(jobId))
+    const entries = async () => entriesOf(await added(), Date.now())
     // The end of a job reaches the list after its result has reached the program.
-    await expect.poll(async () => (await added()).map(({ status }) => status)).not.toContain('running')
-    return entriesOf(await added(), Date.now()).map(({ name, status, steps }) => ({
+    await expect.poll(async () => (await entries()).map(({ status }) => status)).not.toContain('running')
+    return (await entries()).map(({ name, status, steps }) => ({
       name,
       status,
       steps: steps?.flatMap(stepsOf),
@@ -123,6 +124,18 @@ describe.runIf(hasBrowser)('a statement in the web UI', () => {
     await expectAccessible(page, 'save')
     await page.getByRole('link', { name: 'compute rows' }).click()
     await page.getByRole('heading', { name: /^saveAsTable: compute rows/ }).waitFor()
+  })
+
+  test('a save with replaceWhere keeps its name', async () => {
+    const save = () =>
+      ui.mesh.sql('select 1::double as id').saveAsTable('slow', { mode: 'overwrite', replaceWhere: 'id = 1' })
+    expect(await entriesAfter(save)).toEqual([
+      {
+        name: 'select 1::double as id',
+        status: 'done',
+        steps: expect.arrayContaining(['write', 'check new rows', 'find rows']),
+      },
+    ])
   })
 
   test('a COPY of an RDD includes the job that computes it', async () => {

@@ -3,7 +3,7 @@ import { QueryTrace } from '../../../src/rdd/plan/query-trace.ts'
 import { StatementTrace } from '../../../src/rdd/plan/statement-trace.ts'
 import { runWrite } from '../../../src/rdd/plan/write-origin.ts'
 import type { ListedJob } from '../../../src/web/api/api-types.ts'
-import { entriesOf, matchesSearch } from '../../../src/web/page/model/queries.ts'
+import { entriesOf, matchesSearch, shownStatus } from '../../../src/web/page/model/queries.ts'
 
 const TEXT = 'delete from t where id = 1'
 
@@ -43,6 +43,19 @@ describe('the entry of a statement', () => {
     expect(entries(step(1, 'write', failed), step(2, 'write'))).toMatchObject([{ status: 'done' }])
     expect(entries(step(1, 'write'), step(2, 'compact', failed))).toMatchObject([{ status: 'done' }])
     expect(entries(step(1, 'find rows'), step(2, 'write', failed))).toMatchObject([failed])
+  })
+
+  test('runs between its steps, and is unknown if its program never reports its success', () => {
+    const found = step(1, 'find rows')
+    found.statement = { ...found.statement!, awaitsSuccess: true }
+    const shown = (nowMs: number, ...jobs: ListedJob[]) => entriesOf(jobs, nowMs).map(shownStatus)
+    expect(shown(10_000, found)).toEqual(['running'])
+    expect(shown(100_000, found)).toEqual(['unknown'])
+    expect(shown(100_000, found, step(2, 'write'))).toEqual(['unknown'])
+    expect(shown(100_000, found, step(2, 'write'), step(3, 'compact'))).toEqual(['done'])
+    expect(shown(10_000, { ...found, statement: { ...found.statement, hasSucceeded: true } })).toEqual([
+      'done',
+    ])
   })
 
   test('does not exist for the records of 0.7.0, whose queries are listed one by one', () => {

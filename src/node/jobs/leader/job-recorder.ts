@@ -77,10 +77,15 @@ export class JobRecorder {
     if (this.#changes.length >= JOBS.changesMax || waitedMs >= JOB_LEADER.shortQueriesLingerMs) return true
     // The log has the start of a job that an earlier leader began.
     const listed = this.#ports.listedAsRunning()
+    const waitingStatements = this.#changes.map(
+      ({ change }) => change.type === 'job-start' && change.statement?.id,
+    )
     return Map.groupBy(this.#changes, ({ change }) => change.jobId)
       .entries()
       .some(([jobId, [start, ...ends]]) => {
-        const hasFailed = ends.some(({ change }) => change.type === 'job-end' && change.status !== 'done')
+        // A statement's success waits with its jobs.
+        if (waitingStatements.includes(jobId)) return hasFailure([start!])
+        const hasFailed = hasFailure(ends)
         return hasFailed || listed.includes(jobId) || !this.#isYoungQuery(start!, ends[0]?.atMs)
       })
   }
@@ -143,4 +148,8 @@ export class JobRecorder {
   #isPending(jobId: string): boolean {
     return [...this.#changes, ...this.#inFlight].some(({ change }) => change.jobId === jobId)
   }
+}
+
+function hasFailure(changes: readonly TimedChange[]): boolean {
+  return changes.some(({ change }) => change.type === 'job-end' && change.status !== 'done')
 }

@@ -248,8 +248,10 @@ export class JobClient implements JobRunner {
 
   #subjectOf({ subject, statement, statementStep }: RunOptions): OpenJob['subject'] {
     if (statement === undefined) return subject
-    statement.id ??= `${this.session}/s${++this.#statements}`
-    return { ...subject, statement: statement.report(statement.id, statementStep) }
+    const id = (statement.id ??= `${this.session}/s${++this.#statements}`)
+    const report = statement.report(id, statementStep)
+    if (report.awaitsSuccess) statement.onSuccess = () => this.#closer.sendClose(id)
+    return { ...subject, statement: report }
   }
 
   #idOf(query: QueryTrace): string {

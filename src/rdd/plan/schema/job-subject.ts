@@ -24,6 +24,10 @@ const jobStatement = documented({
   leadMs: count,
   /** Why the statement failed after this job, unless `query.end` says it. */
   failure: z.string().exactOptional(),
+  /** Set if its program will report its success. A plain write does not, because it ends with its only step. */
+  awaitsSuccess: z.literal(true).exactOptional(),
+  /** Set on its last job, by that report. */
+  hasSucceeded: z.literal(true).exactOptional(),
 })
 export type JobStatement = z.infer<typeof jobStatement>
 

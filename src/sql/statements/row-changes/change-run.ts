@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
+import type { StatementStep } from '../../../rdd/plan/statement-trace.ts'
 import { beginStep } from '../../../rdd/plan/write-origin.ts'
 import type { Add } from '../../delta/log/actions.ts'
 import { dataTypeOf, fieldNamed } from '../../delta/log/schema.ts'
@@ -131,8 +132,12 @@ export class ChangeRun {
   }
 
   /** Whether some files have a row that the change selects or joins. */
-  async selectsAny(change: RowChange, files: Snapshot): Promise<boolean> {
-    using _step = beginStep('check conflicts')
+  async selectsAny(
+    change: RowChange,
+    files: Snapshot,
+    step: StatementStep = 'check conflicts',
+  ): Promise<boolean> {
+    using _step = beginStep(step)
     if (++this.#conflictChecks > CONFLICT_CHECKS_MAX) return true
     this.pins.bind(TARGET, files, FILE)
     return (await this.#query(readQuery(change), query => query.rows())).length > 0

@@ -31,7 +31,7 @@ export async function replaceWhere(
     clauses: [{ side: 'target', guard, action: 'delete' }],
   })
   const run = new ChangeRun(session, transaction, 0)
-  if (await run.selectsAny(deletion(`(${condition}) IS NOT TRUE`), written))
+  if (await run.selectsAny(deletion(`(${condition}) IS NOT TRUE`), written, 'check new rows'))
     throw sqlInvalid(`nothing was written, because a new row does not satisfy replaceWhere: ${condition}`)
   if (base === undefined) return {}
   const change = deletion(`(${condition})`)

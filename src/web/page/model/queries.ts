@@ -14,7 +14,7 @@ const NAME_CHARS = 80
 
 /** The list of jobs, with each statement and each other query as one entry. */
 export function entriesOf(jobs: readonly ListedJob[], nowMs: number): ListedEntry[] {
-  return groupStatements<ListedJob>(queriesAndJobs(jobs, nowMs)).map(entry =>
+  return groupStatements<ListedJob>(queriesAndJobs(jobs, nowMs), nowMs).map(entry =>
     entry.steps === undefined
       ? entry
       : { ...entry, name: beginningOf(entry.name), outline: statementOutline(entry.steps) },
@@ -31,13 +31,18 @@ export function queriesAndJobs(jobs: readonly ListedJob[], nowMs: number): Liste
   )
 }
 
+/** The word on an entry's status pill. */
+export function shownStatus(entry: ListedEntry): ReturnType<typeof statusOf> | 'unknown' {
+  return entry.isOutcomeUnknown ? 'unknown' : statusOf(entry)
+}
+
 /** Whether the entry has every word of the search, in any case. */
 export function matchesSearch(entry: ListedEntry, search: string): boolean {
   const { jobId, name, query, callSite, reason, submitted, startedBy, jobs = [entry], steps = [] } = entry
   const fields = [
     jobId,
     name,
-    statusOf(entry),
+    shownStatus(entry),
     query?.text,
     query?.group,
     callSite,

@@ -51,7 +51,7 @@ export function loading(): Child {
   )
 }
 
-const SIGNS = { waiting: '◌', lost: '↻', running: '◐', done: '●', failed: '✕', cancelled: '○' }
+const SIGNS = { waiting: '◌', lost: '↻', running: '◐', done: '●', failed: '✕', cancelled: '○', unknown: '?' }
 
 export function statusPill(status: keyof typeof SIGNS, more = ''): Child {
   return el('span.pill', { class: status }, sign(SIGNS[status]), `${status}${more}`)

@@ -1,5 +1,5 @@
 import { linkTo } from '../data/address.ts'
-import { entriesOf, stepsOf, type ListedEntry } from '../model/queries.ts'
+import { entriesOf, shownStatus, stepsOf, type ListedEntry } from '../model/queries.ts'
 import { clock, plural, sentences, took, whole } from '../model/format.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
@@ -28,7 +28,8 @@ export function StatementView(props: ViewProps): Child {
       text: [`${address.rest} is not in the job history. `, el('a', { href: '/jobs' }, 'All jobs')],
     })
   const { name, statement, callSite, status, startedMs, endedMs = nowMs, reason, steps } = entry
-  const word = { running: 'for', done: 'in', failed: 'after', cancelled: 'after' }[status]
+  const shown = shownStatus(entry)
+  const word = shown === 'done' ? 'in' : status === 'running' ? 'for' : 'after'
   const totalMs = Math.max(1, endedMs - startedMs)
   const rows = steps.map(step => ({ step, ms: (step.endedMs ?? nowMs) - step.startedMs }))
   const longest = rows.reduce((a, b) => (b.ms > a.ms ? b : a))
@@ -52,7 +53,7 @@ export function StatementView(props: ViewProps): Child {
           runCrumb(entry),
           callSite !== undefined && ` · ${callSite}`,
         ],
-        head: [statement?.text ? 'Statement' : name, ' ', statusPill(status, ` ${word} ${took(totalMs)}`)],
+        head: [statement?.text ? 'Statement' : name, ' ', statusPill(shown, ` ${word} ${took(totalMs)}`)],
         text: sentences(
           `${plural(steps.length, 'step')}${status === 'running' ? ' so far' : ''}.`,
           steps.length > 1 && `The longest is "${stepName(longest.step)}", with ${took(longest.ms)}.`,

@@ -1,10 +1,9 @@
 import { h } from 'preact'
 import { useState } from 'preact/hooks'
-import { statusOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob } from '../../api/api-types.ts'
 import { linkTo, setQueryParam } from '../data/address.ts'
 import type { LiveState } from '../data/connection.ts'
-import { entriesOf, matchesSearch, stepsOf, type ListedEntry } from '../model/queries.ts'
+import { entriesOf, matchesSearch, shownStatus, stepsOf, type ListedEntry } from '../model/queries.ts'
 import { capital, clock, listed, plural, shorten, spelled, took, whole } from '../model/format.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
 import { empty, headline, panel, statusPill } from '../parts/frames.ts'
@@ -101,7 +100,7 @@ export function jobTable(
 }
 
 function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
-  const { jobId, name, status, reason, outline, callSite, jobs, submitted, startedBy } = entry
+  const { jobId, name, reason, outline, callSite, jobs, submitted, startedBy } = entry
   const { paths = [], batch, query, statement, steps } = entry
   const isSql = steps === undefined ? jobs !== undefined : (statement?.text ?? query) !== undefined
   const origin = [
@@ -115,10 +114,11 @@ function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
     .filter(Boolean)
     .join(' · ')
   const lost = outline?.peersLost ?? 0
+  const status = shownStatus(entry)
   return [
     el('a', { href: linkTo('jobs', jobId), class: isSql ? 'query' : '' }, shorten(name || jobId, 80)),
     ' ',
-    statusPill(statusOf(entry)),
+    statusPill(status),
     live && cancelEntry(entry, live),
     origin !== '' && el('small.origin', origin),
     lost > 0 && el('small', `${spelled(lost, 'peer was', 'peers were')} lost meanwhile`),

@@ -1,7 +1,7 @@
 import type { StreamStatus } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { clock, plural, sentences, shorten, took, whole } from '../model/format.ts'
-import { entriesByBatch, entriesOf, type ListedEntry } from '../model/queries.ts'
+import { entriesByBatch, shownStatus, entriesOf, type ListedEntry } from '../model/queries.ts'
 import { el, percent, type Child } from '../parts/el.ts'
 import { headline, loading, panel, statusPill } from '../parts/frames.ts'
 import { useApi } from '../parts/hooks.ts'
@@ -86,7 +86,9 @@ function batchesPanel(
   )
 }
 
-function jobItem({ jobId, name, status, startedMs, endedMs }: ListedEntry): Child {
+function jobItem(entry: ListedEntry): Child {
+  const { jobId, name, startedMs, endedMs } = entry
+  const status = shownStatus(entry)
   return el(
     'li',
     el('a', { href: linkTo('jobs', jobId) }, shorten(name || jobId, 80)),

@@ -5,6 +5,7 @@ import { JobRecorder } from '../../../../src/node/jobs/leader/job-recorder.ts'
 import { JOBS } from '../../../../src/rdd/index.ts'
 
 const QUERY = { id: 's/q1', text: 'select 1', leadMs: 0, tasks: 1 }
+const STATEMENT = { id: 's/s1', step: 'find rows', leadMs: 0 }
 
 /** The job ids of each entry's changes. */
 let entries: string[][]
@@ -23,7 +24,10 @@ beforeEach(() => {
 
 afterEach(() => void vi.useRealTimers())
 
-function start(jobId: string, more: { query?: typeof QUERY } = { query: QUERY }): void {
+function start(
+  jobId: string,
+  more: { query?: typeof QUERY; statement?: typeof STATEMENT } = { query: QUERY },
+): void {
   recorder.add({
     type: 'job-start',
     jobId,
@@ -49,6 +53,17 @@ test('a series of short queries takes only full entries, and one for the rest', 
   expect(entries.map(({ length }) => length)).toEqual(Array(3).fill(JOBS.changesMax))
   await vi.advanceTimersByTimeAsync(JOB_LEADER.shortQueriesLingerMs + JOB_LEADER.lingerMs)
   expect([entries.length, entries.flat().length, vi.getTimerCount()]).toEqual([4, 200, 0])
+})
+
+test.each([
+  ['done', []],
+  ['failed', [['s/1', 's/1', STATEMENT.id]]],
+] as const)('only the success of a statement waits with its short queries: %s', async (status, written) => {
+  start('s/1', { query: QUERY, statement: STATEMENT })
+  end('s/1')
+  end(STATEMENT.id, status)
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
+  expect(entries).toEqual(written)
 })
 
 test.each([
