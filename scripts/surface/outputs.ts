@@ -19,7 +19,7 @@ const JOB = `export default (mesh, [pauseMs]) => mesh.parallelize(['a', 'b', 'a'
 
 /** Fields that are there or not by chance, or only after a while. The types of the library have them. */
 const SOMETIMES =
-  /\b(audit|candidacy|changes|followers|heardLeaderAgoMs|links|oldestAgeMs|pairs|scrubOldestMs|votedFor)\b/
+  /\b(audit|candidacy|changes|followers|heardLeaderAgoMs|links|oldestAgeMs|pairs|scrubOldestMs|statement|title|votedFor)\b/
 
 const lines = new Set<string>()
 

@@ -44,8 +44,11 @@ describe('if no peer has room', () => {
 describe('if a permanent and a temporary peer are full, and a third has room', () => {
   beforeAll(async () => {
     await cluster().add({ temporary: true, workers: 2 })
-    await cluster().add({ diskReserveBytes: 0 })
+    await cluster().add({ diskReserveBytes: 0, resources: { disk: 1 } })
     await cluster().ready()
+    // A member registers its workers with the leader only after it has joined. This job waits for that.
+    await using mesh = await cluster().connect()
+    await mesh.range(1).withResources({ disk: 1 }).count()
   })
 
   test.for(Object.entries(JOBS))('%s succeeds', async ([, run]) => {

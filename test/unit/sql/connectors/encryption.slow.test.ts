@@ -30,6 +30,8 @@ async function watched(url: string): Promise<{ url: string; openings: string[] }
     for (const socket of [client, server]) sockets.push(socket.on('error', () => {}))
     client.once('data', (packet: Buffer) => openings.push(OPENINGS[packet.readInt32BE(4)]!))
     client.pipe(server).pipe(client)
+    // A socket that is closed with unread data is reset, and a pipe does not pass that on.
+    client.once('close', () => server.destroy())
   })
   address.port = String(await freePort())
   await once(proxy.listen(Number(address.port), '127.0.0.1'), 'listening')

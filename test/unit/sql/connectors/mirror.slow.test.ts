@@ -137,6 +137,7 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
     await refresh(mesh)
     expect(await refresh(mesh, { url })).toMatchObject(whole)
     expect(await refresh(mesh, { url, types: { amount: 'VARCHAR' } })).toMatchObject(whole)
+    expect(mesh.warnings.splice(0)).toEqual([expect.stringContaining(`types stores 'amount'`)])
     await refresh(mesh, { columns: ['amount'] })
     expect(await refresh(mesh, { columns: ['amount'] })).toMatchObject(whole)
     await run('alter table orders enable row level security; create policy few on orders using (id < 5)')

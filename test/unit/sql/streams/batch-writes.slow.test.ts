@@ -16,6 +16,8 @@ const mesh = createLocal({ onWarning: warn })
 const { files } = mesh
 const { store } = files
 const origin = { kind: 'files', name: '/in' } as const
+/** Earlier test files in this process may have abandoned a loop. */
+const foreignBatches = openBatches.size
 const CHECKPOINT = `${CHECKPOINTS}/load`
 
 afterAll(() => mesh[Symbol.asyncDispose]())
@@ -23,7 +25,7 @@ afterEach(() => {
   vi.restoreAllMocks()
   files.clear()
   expect(warnings.splice(0)).toEqual([])
-  expect(openBatches.size).toBe(0)
+  expect(openBatches.size).toBe(foreignBatches)
 })
 
 /** Runs the body for the batches below `end` that are not done. */
