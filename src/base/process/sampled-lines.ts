@@ -1,7 +1,7 @@
 import { printable } from '../printable.ts'
 
 /** Fewer than 20 samples give no useful shares. */
-const SAMPLED_MS_MIN = 200
+const SAMPLED_MS_MIN = 500
 const PERCENT_MIN = 10
 const CLEAR_PERCENT_MIN = 50
 const LINES_MAX = 3

@@ -8,7 +8,7 @@ const START_MS_PER_MIB = 0.6
 const WAIT_FACTOR = 75
 /** No recording starts sooner. */
 export const WAIT_MS_MIN = START_MS * WAIT_FACTOR
-const SAMPLE_EVERY_US = 10_000
+const SAMPLE_EVERY_US = 25_000
 /** Bounds the size of a profile. */
 const RECORDING_MS_MAX = 600_000
 const TICK_MS = 200
