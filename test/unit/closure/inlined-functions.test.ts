@@ -6,7 +6,7 @@ function register(pipeline: string, name: string, file: string, line: number, li
   registerInlinable(pipeline, { name, source: '\n'.repeat(lines - 1), location: { file, line, column: 1 } })
 }
 
-/** The milliseconds by function, of a script that has so many samples of 1 ms in each line. */
+/** The milliseconds by function, given the number of 1 ms samples in each line of a script. */
 function timesOf(url: string, ticksByLine: Record<number, number>): Record<string, number> {
   const positionTicks = Object.entries(ticksByLine).map(([line, ticks]) => ({ line: Number(line), ticks }))
   const samples = positionTicks.flatMap(({ ticks }) => Array.from({ length: ticks }, () => 1))
