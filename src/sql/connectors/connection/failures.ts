@@ -6,6 +6,12 @@ const PART_CHARS_MAX = 500
 /** Lost connections, shutdowns, too many connections, deadlocks, and conflicts with a standby's recovery. */
 const TRANSIENT_STATES = /^(?:08(?!P01)|57P0[1-3]|53300|40001|40P01)/
 const NETWORK_CODES = /^(?:ECONN|EPIPE|ETIMEDOUT|EHOST|ENET|EAI_AGAIN)/
+const UNTRUSTED_CERTIFICATES = new Map([
+  ['DEPTH_ZERO_SELF_SIGNED_CERT', 'the server has a self-signed certificate'],
+  ['SELF_SIGNED_CERT_IN_CHAIN', "the server's chain has a self-signed certificate"],
+  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', "the issuer of the server's certificate is unknown"],
+  ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', "the issuer of the server's certificate is unknown"],
+])
 const NOT_ADMITTED = '28000'
 
 export type PostgresError = ShoalError<'POSTGRES_FAILED'>
@@ -30,6 +36,14 @@ export function driverFailure(target: string, error: unknown, isLost: boolean): 
     const reason = ['message', 'detail', 'hint', 'where'].map(field).filter(Boolean).join('\n')
     return postgresFailed(target, reason, { sqlState: code, transient: TRANSIENT_STATES.test(code) })
   }
+  // Node's own message advises --use-system-ca, which has no effect beside a file in sslrootcert.
+  const untrusted = UNTRUSTED_CERTIFICATES.get(code)
+  if (untrusted !== undefined)
+    return postgresFailed(
+      target,
+      `cannot connect: ${untrusted}. If you trust it, set sslrootcert to a file with its root certificate`,
+      { transient: false },
+    )
   // An attempt at several addresses fails without a message.
   const reason = field('message') || code
   if (reason.includes('client password must be'))

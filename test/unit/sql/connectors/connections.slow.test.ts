@@ -83,7 +83,9 @@ describe.runIf(testsPostgres)('connections to PostgreSQL', () => {
       false,
     ])
     expect(await usesTls(`sslmode=verify-ca&sslrootcert=${misnamed}`)).toBe(true)
-    await expect(usesTls('sslmode=verify-full')).rejects.toThrow(/self.signed certificate/)
+    await expect(usesTls('sslmode=verify-full')).rejects.toThrow(
+      /self-signed certificate.*set sslrootcert to a file/,
+    )
     await expect(usesTls(`sslmode=verify-full&sslrootcert=${misnamed}`)).rejects.toThrow(/does not match/)
     await resources.disposeAsync()
 
