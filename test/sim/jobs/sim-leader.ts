@@ -41,6 +41,7 @@ export class SimLeader {
   readonly #heard = new Set<string>()
   /** A fast executor has reported its rates to all present ones, of which there are enough to tell which end is slow. */
   #knowsSlowPeer = false
+  #draining: readonly string[] = []
   /** Jobs with tasks that belong where their input is cached. */
   readonly #readingKept = new Set<string>()
   #wakeMs = Infinity
@@ -195,6 +196,7 @@ export class SimLeader {
         this.#handed.delete(`${delivered.jobId} ${attemptKey(delivered.id)}`)
         if (delivered.id.term !== this.term) this.#heard.add(`${delivered.jobId} ${attemptKey(delivered.id)}`)
       }
+      if (delivered.type === 'executors-draining') this.#draining = delivered.peers
       const effects = this.scheduler.step(delivered, this.#world.time.nowMs)
       this.scheduler.assertInvariants()
       for (const effect of effects) this.#perform(effect)
@@ -233,6 +235,10 @@ export class SimLeader {
     )
   }
 
+  #allOthersDrain(peer: string): boolean {
+    return [...this.#executors].every(({ name }) => name === peer || this.#draining.includes(name))
+  }
+
   #forget(peer: SimPeer): void {
     this.#executors.delete(peer)
     this.#knowsSlowPeer = false
@@ -259,7 +265,7 @@ export class SimLeader {
         const readsBuckets = effect.shuffles.some(({ peers }) => peers.length > 0)
         if (this.#knowsSlowPeer && readsBuckets && !this.#readingKept.has(effect.jobId))
           check(
-            effect.peer !== this.#world.links.slowPeer,
+            effect.peer !== this.#world.links.slowPeer || this.#allOthersDrain(effect.peer),
             `${effect.jobId} reads a shuffle through a slow link`,
           )
         const plan = this.#plans.get(effect.jobId)!

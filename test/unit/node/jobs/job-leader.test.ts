@@ -27,6 +27,7 @@ const WAIT = { timeout: 10_000 }
 const PLAN = encodePlan(SMALLEST_PLAN)
 
 let nowMs: number
+let clockReads = 0
 let meshVersion: number
 let network: MemoryNetwork
 let recorded: JobChange[]
@@ -66,7 +67,12 @@ function leaderOf(transport: MemoryTransport, live: string[], draining: string[]
     answers: new DeferredReplies(),
     events: { append: events => told.push(...events), releaseJobs: () => {} },
     deliver: () => Promise.reject(new ShoalError('UNREACHABLE', { peer: 'client' })),
-    clock: { nowMs: () => nowMs },
+    clock: {
+      nowMs() {
+        clockReads += 1
+        return nowMs
+      },
+    },
     log: silentLogger,
   })
 }
@@ -77,6 +83,13 @@ async function pass(ms: number): Promise<void> {
     nowMs += JOB_LEADER.tickMs
     await vi.advanceTimersByTimeAsync(JOB_LEADER.tickMs)
   }
+}
+
+/** Each tick reads the clock. A count of timers would include those of other test files, which share the process. */
+async function isTicking(): Promise<boolean> {
+  const before = clockReads
+  await pass(JOB_LEADER.tickMs)
+  return clockReads > before
 }
 
 function submit(accepted: number[] = []): void {
@@ -343,16 +356,17 @@ test('an idle leader has no timer, until it gets a job or a member', async () =>
   leader = leaderOf(network.join('second'), live)
   leader.start()
   await pass(JOB_LEADER.tickMs)
-  expect(vi.getTimerCount()).toBe(0)
+  expect(await isTicking()).toBe(false)
   submit()
+  expect(await isTicking()).toBe(true)
   await pass(SCHEDULER.leaseMs + JOB_LEADER.tickMs)
-  expect([leader.list(), vi.getTimerCount()]).toEqual([[], 0])
+  expect([leader.list(), await isTicking()]).toEqual([[], false])
   live.push('late')
   leader.wake()
   await pass(4 * JOB_LEADER.tickMs)
   executor('late', {})
   await pass(4 * JOB_LEADER.tickMs)
-  await vi.waitFor(() => expect([leader.executors.has('late'), vi.getTimerCount()]).toEqual([true, 0]), WAIT)
+  await expect.poll(async () => [leader.executors.has('late'), await isTicking()]).toEqual([true, false])
 })
 
 test('a drain takes effect when it is logged, without waiting for a tick', async () => {
