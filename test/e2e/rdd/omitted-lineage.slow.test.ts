@@ -104,8 +104,9 @@ describe.each([4, 1])('a loop with shuffles on peers with %i workers', workers =
     expect(counted.value).toBe(total + KEYS)
   })
 
-  test('survives the loss of the leader during a job, and repeats no task that has a result', async () => {
-    await using mesh = await cluster().connectWith({ speculation: false })
+  test('survives the loss of the leader during a job, and repeats no task whose result arrived', async () => {
+    // Through the leader, a result that is ready before the client has reattached would not arrive in the first job.
+    await using mesh = await cluster().connectWith({ speculation: false }, ...(await cluster().followers()))
     const record = join(cluster().directory, 'attempts')
     const state = await iteratedWithActions(initialState(mesh), x =>
       x.map(([key, n]) => [key, n + 1] as const).partitionBy(KEYS),
