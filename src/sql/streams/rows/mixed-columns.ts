@@ -53,19 +53,19 @@ export function mixedColumns(
   const choices = mixed.map(([name, inferred]) => {
     const field = fieldNamed(table?.fields ?? [], name)
     const stored = field === undefined || UNTYPED_MARK in field.metadata ? undefined : dataTypeOf(field.type)
-    return {
-      name,
-      inferred,
-      prevailing: prevailingKind(name, tallies.get(name)!, stored),
-      isText: stored?.kind === 'text',
-    }
+    const prevailing = prevailingKind(name, tallies.get(name)!, stored)
+    // A JSON text loses its quotes again on the way into a BLOB column.
+    const dropsQuotes = stored?.kind === 'blob' && prevailing === 'string' && typeOfKind(inferred) === 'JSON'
+    return { name, inferred, prevailing, dropsQuotes, isText: stored?.kind === 'text' }
   })
   const withTypes = (which: 'inferred' | 'prevailing'): ResultRules => {
     const types = Object.fromEntries(choices.map(choice => [choice.name, typeOfKind(choice[which])]))
     // Where objects prevail and have given the column its type, a plain save stores a text among them as JSON too.
     const unquoted = choices.filter(
-      ({ name, prevailing }) =>
-        types[name] === 'JSON' && (which === 'prevailing' || typeOfKind(prevailing) !== 'JSON'),
+      ({ name, prevailing, dropsQuotes }) =>
+        types[name] === 'JSON' &&
+        !dropsQuotes &&
+        (which === 'prevailing' || typeOfKind(prevailing) !== 'JSON'),
     )
     return {
       ...rules,
@@ -79,8 +79,10 @@ export function mixedColumns(
     .map(({ name }) => name)
   // On the way into a text column, these types change no value that they accept.
   const mayInfer = choices.every(
-    ({ inferred, prevailing, isText }) =>
-      keeps(inferred, prevailing) || (isText && (isNumber(inferred) || typeOfKind(inferred) === 'JSON')),
+    ({ inferred, prevailing, dropsQuotes, isText }) =>
+      keeps(inferred, prevailing) ||
+      dropsQuotes ||
+      (isText && (isNumber(inferred) || typeOfKind(inferred) === 'JSON')),
   )
   return {
     inferred: mayInfer && misspelt.length === 0 ? withTypes('inferred') : undefined,

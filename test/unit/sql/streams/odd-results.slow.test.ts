@@ -138,6 +138,15 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     expect(await mesh.sql('select v from t').collect()).toEqual(SOUND.map(() => ({ v: sound })))
   })
 
+  it('stores a first list among texts in a BLOB column, as a plain save does', async () => {
+    const [first] = await firstAndLast()
+    await create('id bigint, v blob')
+    const { error } = await run(oddly({ v: [0.5] }, { v: 'high' }, first), saving())
+    expect(error).toBeUndefined()
+    const rows = await mesh.sql('select decode(v) as v from t order by id').collect()
+    expect(rows).toEqual(ALL.map(id => ({ v: id === first ? '[0.5]' : 'high' })))
+  })
+
   it('does not let an empty first list hide the type of the other lists', async () => {
     const [first, last] = await firstAndLast()
     const answer = id => ({ id, v: id === first ? [] : id === last ? [1] : ['a'] })
