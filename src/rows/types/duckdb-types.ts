@@ -80,6 +80,7 @@ export function parseSqlType(text: string): DataType {
     case 'MAP':
       return { kind: 'map', key: parseSqlType(first), value: parseSqlType(second) }
     case 'STRUCT':
+    case 'TUPLE':
       return { kind: 'struct', fields: parameters.map(parseField) }
     case 'UNION':
       return { kind: 'union', fields: parameters.map(parseField) }

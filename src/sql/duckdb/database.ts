@@ -27,6 +27,7 @@ import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList, TRY_PREFIX } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
+import { DIALECT_SETTINGS } from './version/settings.ts'
 import { FAULTS, faultsWith, WHOLE_OPTIMIZER, type FaultName } from './version/faults.ts'
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
@@ -48,6 +49,10 @@ const UNLOCKED_SETTINGS = [
   'streaming_buffer_size',
   'allocator_bulk_deallocation_flush_threshold',
   'disabled_optimizers',
+  'enable_optimizer',
+  'enable_profiling',
+  'profiling_output',
+  'tracked_metrics',
 ] as const
 /** The subfolder to which DuckDB spills. */
 const SPILL = 'spill'
@@ -254,7 +259,11 @@ export class Database implements AsyncDisposable {
   /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
   async isExpanded(sql: string): Promise<boolean> {
     if (!/pivot/i.test(sql)) return false
-    return await this.#enqueue(async () => (await this.#connection.extractStatements(sql)).count > 1)
+    // Only such a query has no syntax tree.
+    const [row] = await this.rows<[boolean]>(
+      `SELECT (json_serialize_sql(${literal(sql)}) ->> 'error')::BOOLEAN`,
+    )
+    return row![0]
   }
 
   /** Fetches all rows of a small result. `Row` is not validated. @internal */
@@ -295,12 +304,7 @@ export class Database implements AsyncDisposable {
       // The collector does not know the size of a chunk, and would free its strings too late.
       guardSyncCall(() => chunk.reset())
     }
-    if (guardSyncCall(() => result.returnType) !== this.library.ResultReturnType.INVALID)
-      return this.onStatementEnd?.()
-    this.#instance.slots?.rethrow()
-    // A failed stream ends without an error. Running the query again without streaming raises it.
-    await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
-    throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
+    this.onStatementEnd?.()
   }
 
   /** Steps run on this thread, where DuckDB would wait forever for the event loop to call a function. */
@@ -401,7 +405,10 @@ async function lockedInstance(
   const faults: FaultName[] = faultsWith('disable')
   if (functions.keys().some(name => name.startsWith(TRY_PREFIX))) faults.push('repeatedInTry')
   const duckdb = await library.DuckDBInstance.create(':memory:', {
+    ...DIALECT_SETTINGS,
     threads: '1',
+    // Each instance would start eight threads, to read ahead in remote files.
+    async_threads: '0',
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
     temp_directory: join(directory, SPILL),

@@ -4,7 +4,7 @@ import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import { textDecoderOf } from '../../rdd/io/formats/stored-values.ts'
 import { objectBuilder } from '../../rows/codec/row-builder.ts'
-import type { Library } from './library.ts'
+import { libraryVector, type Library } from './library.ts'
 
 /** Reads DuckDB's vectors in the layout of its C API. The library makes a native call for each long string. */
 
@@ -32,6 +32,9 @@ export const INLINED_BYTES_MAX = 12
 const RUN_BYTES_MAX = 2 ** 20
 /** The bytes between two strings are safe to copy while they are fewer than a page: each shares a page with a string. */
 const GAP_BYTES_MAX = 1_024
+
+const runEntry = new Uint32Array(4)
+let runVector: Bindings.Vector | undefined
 
 /** The values at the indices `rows`. Other entries and those of nulls may be uninitialized, so they are never read. */
 export function vectorValues(reader: ColumnReader, vector: Vector, rows: number[]): unknown[] {
@@ -78,7 +81,7 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
       rows,
     )
   }
-  const items = duckdb.DuckDBVector.create(handle, size, type)
+  const items = libraryVector(handle, size, type)
   return rows.map(row => convert(items.getItem(row)))
 }
 
@@ -100,8 +103,6 @@ function lists(words: Uint32Array, rows: number[], itemsAt: (indices: number[]) 
 }
 
 function strings({ api, slicesText }: ColumnReader, words: Uint32Array, rows: number[]): string[] {
-  const { buffer, byteOffset } = words
-  invariant(buffer instanceof ArrayBuffer, 'a vector is not in shared memory')
   const inlined = textDecoderOf(words)
   let run = { text: inlined, start: 0, last: -1 }
   return rows.map((row, index) => {
@@ -110,7 +111,7 @@ function strings({ api, slicesText }: ColumnReader, words: Uint32Array, rows: nu
     if (length <= INLINED_BYTES_MAX) return inlined(at + 4, at + 4 + length)
     if (index > run.last) {
       const { last, sizeBytes } = runFrom(words, rows, index)
-      const bytes = api.get_data_from_pointer(buffer, byteOffset + at + 8, sizeBytes)
+      const bytes = bytesFrom(api, words.subarray(4 * row, 4 * row + 4), sizeBytes)
       const ascii =
         slicesText && last > index && isAscii(bytes) ? textDecoderOf(bytes)(0, sizeBytes) : undefined
       const text =
@@ -120,6 +121,17 @@ function strings({ api, slicesText }: ColumnReader, words: Uint32Array, rows: nu
     const start = words[4 * row + 2]! - run.start
     return run.text(start, start + length)
   })
+}
+
+/** Copies the bytes that begin with a long string. The bindings copy one string in a call, so they get a longer entry. */
+function bytesFrom(api: typeof Bindings, entry: Uint32Array, sizeBytes: number): Uint8Array {
+  runVector ??= api.create_vector(api.create_logical_type(api.Type.BLOB), 1)
+  runEntry.set(entry)
+  runEntry[0] = sizeBytes
+  api.copy_data_to_vector(runVector, 0, runEntry.buffer, 0, ENTRY_BYTES)
+  const bytes = api.vector_get_string_data(runVector, 0)
+  invariant(bytes !== null, 'the entry of a run of strings is valid')
+  return bytes
 }
 
 /** The long strings from `rows[first]` on that follow each other in memory. One call fetches them. */

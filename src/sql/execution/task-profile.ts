@@ -11,11 +11,11 @@ import { literal, literalList } from '../duckdb/sql-text.ts'
 import { EMPTY_FILE_SUFFIX } from './counted-rows.ts'
 
 const METRICS = [
-  'OPERATOR_TYPE',
-  'OPERATOR_TIMING',
-  'OPERATOR_CARDINALITY',
-  'EXTRA_INFO',
-  'SYSTEM_PEAK_TEMP_DIR_SIZE',
+  'operator.type',
+  'operator.timing',
+  'operator.intermediate_rows',
+  'operator.extra_info',
+  'system.peak_temp_dir_size',
 ]
 const DETAIL_CHARS_MAX = 100
 /** Argument lists such as (#0), and the planner's table aliases. They mean nothing to a user. */
@@ -23,17 +23,17 @@ const GENERATED_NAMES = /\((?:#\d+(?:, )?)*\)|\b(?:__q|t\d+)\./g
 
 /** The JSON that DuckDB's profiler writes for `METRICS`. */
 interface StatementProfile {
-  system_peak_temp_dir_size?: number
-  children?: PlanNode[]
+  system?: { peak_temp_dir_size?: number }
+  operator?: PlanNode[]
 }
 
 interface PlanNode {
-  operator_type: string
-  operator_cardinality: number
+  type: string
+  intermediate_rows: number
   /** Seconds. */
-  operator_timing: number
+  timing: number
   extra_info: Partial<Record<string, string | string[]>>
-  children: PlanNode[]
+  children?: PlanNode[]
 }
 
 /** DuckDB's operators under their usual names, each with the entry of `extra_info` that tells two of a kind apart. */
@@ -101,9 +101,9 @@ export class TaskProfile {
     if (!existsSync(path)) return
     const text = readFileSync(path, 'utf8')
     unlinkSync(path)
-    const { children = [], system_peak_temp_dir_size: spilledBytes = 0 } = parsed(text)
-    this.#spilledBytes = Math.max(this.#spilledBytes, spilledBytes)
-    this.#sum = addProfiles(this.#sum, { operators: operatorsOf(children), udfs: [], spilledBytes: 0 })
+    const { operator = [], system } = parsed(text)
+    this.#spilledBytes = Math.max(this.#spilledBytes, system?.peak_temp_dir_size ?? 0)
+    this.#sum = addProfiles(this.#sum, { operators: operatorsOf(operator), udfs: [], spilledBytes: 0 })
   }
 }
 
@@ -119,10 +119,10 @@ function parsed(text: string): StatementProfile {
 function operatorsOf(roots: readonly PlanNode[]): OperatorProfile[] {
   const operators: OperatorProfile[] = []
   const visit = (node: PlanNode): void => {
-    const isUnion = node.operator_type === 'UNION'
-    const children = isUnion ? node.children.filter(child => !carriesCount(child)) : node.children
+    const isUnion = node.type === 'UNION'
+    const children = (node.children ?? []).filter(child => !isUnion || !carriesCount(child))
     for (const child of children) visit(child)
-    if (!isUnion || children.length > 1) operators.push(operatorOf(node))
+    if (isUnion ? children.length > 1 : node.type !== 'RESULT_COLLECTOR') operators.push(operatorOf(node))
   }
   for (const root of roots) visit(root)
   // DuckDB adds many projections of its own. Their times add up, but their rows are the same ones.
@@ -141,17 +141,17 @@ function operatorsOf(roots: readonly PlanNode[]): OperatorProfile[] {
 }
 
 /** Whether this branch of a union only scans the empty file of `countedUnion`. */
-function carriesCount({ children: [child, other], extra_info: info }: PlanNode): boolean {
+function carriesCount({ children: [child, other] = [], extra_info: info }: PlanNode): boolean {
   if (child === undefined) return String(info['Filename(s)']).endsWith(EMPTY_FILE_SUFFIX)
   return other === undefined && carriesCount(child)
 }
 
-function operatorOf({ operator_type: type, extra_info: info, ...node }: PlanNode): OperatorProfile {
+function operatorOf({ type, extra_info: info, ...node }: PlanNode): OperatorProfile {
   const { name = type.toLowerCase().replaceAll('_', ' '), detail = '' } =
     OPERATORS.find(({ types }) => types.test(type)) ?? {}
   // These return a single row with a count.
-  const counted = name === 'write' || name === 'buffer' ? (node.children[0] ?? node) : node
-  const figures = { rows: counted.operator_cardinality, ms: Math.max(0, 1_000 * node.operator_timing) }
+  const counted = name === 'write' || name === 'buffer' ? (node.children?.[0] ?? node) : node
+  const figures = { rows: counted.intermediate_rows, ms: Math.max(0, 1_000 * node.timing) }
   if (info['Table'] !== undefined) return { name: 'read buffer', detail: '', ...figures }
   const whole = [info[detail] ?? []].flat().join(', ')
   const text = cut(name === 'scan' ? whole : withoutConstants(whole), DETAIL_CHARS_MAX)

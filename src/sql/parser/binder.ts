@@ -6,20 +6,10 @@ import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal, noRows } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
-import { calledName, derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
+import { calledName, select, signature } from './nodes.ts'
+import { normalized, withFlatUnions } from './normalized.ts'
 import { located } from './source-text.ts'
-import {
-  copied,
-  expressionsIn,
-  isExpression,
-  isFrom,
-  isQuery,
-  replaceNode,
-  walk,
-  type Expression,
-  type Query,
-  type Select,
-} from './tree.ts'
+import { copied, expressionsIn, type Expression, type Query } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
 import { withReusedCtesMaterialized } from './reused-ctes.ts'
 import { placeholderOf } from '../duckdb/sql-types.ts'
@@ -167,12 +157,16 @@ export class Binder {
   }
 }
 
+/** They would make equal trees differ, or have the value that DuckDB assumes without them. */
+const UNUSED_FIELDS = /,"(?:query_location":\d+|is_implicit":\w+|limit_type":"ROW_COUNT")/g
+
 /** @param json What DuckDB has parsed the text to. @throws SQL_INVALID */
 function treeOf(sql: string, json: string): Query | undefined {
-  // Locations would make equal trees differ, and Infinity (from 1e400) is not valid JSON.
-  const plain = json.replaceAll(/,"query_location":\d+/g, '').replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
+  // Infinity (from 1e400) is not valid JSON.
+  const plain = json.replaceAll(UNUSED_FIELDS, '').replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
   const answer = JSON.parse(plain, INEXACT_NUMBER.test(plain) ? keepingDigits : undefined) as Parsed
-  if (!answer.error) return answer.statements.length === 1 ? printable(answer.statements[0]!.node) : undefined
+  if (!answer.error)
+    return answer.statements.length === 1 ? normalized(answer.statements[0]!.node) : undefined
   if (answer.error_message.startsWith('Only SELECT')) return undefined
   if (answer.error_message.startsWith('Cannot serialize non-constant type parameter'))
     throw sqlInvalid(
@@ -183,15 +177,8 @@ function treeOf(sql: string, json: string): Query | undefined {
 
 /** The SQL expression that prints a tree. */
 function printing(node: Query): string {
-  const json = JSON.stringify({ error: false, statements: [{ node }] })
-  return `json_deserialize_sql(${literal(withQuotedStars(json))})`
-}
-
-/** DuckDB prints the table of `"a-b".*` without its quotes. A replacer would slow the serialization of every tree. */
-function withQuotedStars(json: string): string {
-  return json.replaceAll(/(?<=[{,]"relation_name":)"(?:[^"\\]|\\.)+"/g, name =>
-    JSON.stringify(identifier(JSON.parse(name))),
-  )
+  const json = JSON.stringify({ error: false, statements: [{ node: withFlatUnions(node) }] })
+  return `json_deserialize_sql(${literal(json)})`
 }
 
 /** Matches all numbers that JSON.parse may change. Without a reviver, it is several times faster. */
@@ -204,47 +191,10 @@ function keepingDigits(_key: string, value: unknown, { source }: { source?: stri
     : value
 }
 
-/**
- * Replaces nodes that DuckDB misprints: a cross join (as a comma, with lower precedence), 1e9 (as a decimal), and the
- * constant of IS TRUE (as a literal, which it parses as a cast).
- */
-function printable(query: Query): Query {
-  walk(query, node => {
-    if (isFrom(node) && node.type === 'JOIN' && node.ref_type === 'CROSS') {
-      node.ref_type = 'REGULAR'
-      node.condition = trueLiteral()
-    }
-    if (isExpression(node) && node.class === 'CONSTANT' && node.value.type.id === 'DOUBLE')
-      replaceNode(node, { ...typed(JSON.stringify(node.value.value), 'DOUBLE'), alias: node.alias })
-    if (isExpression(node) && node.class === 'CONSTANT' && node.value.type.id === 'BOOLEAN')
-      replaceNode(node, typed(node.value.value === true ? 't' : 'f', 'BOOLEAN'))
-    if (!isQuery(node) || node.type !== 'SELECT_NODE') return
-    unwrapValues(node)
-    if (node.group_sets.length > 1) sortKeys(node)
-  })
-  return query
-}
-
-/** Each printing wraps VALUES in one more subquery. */
-function unwrapValues(query: Select): void {
-  const { from_table: from } = query
-  const inner = from.type === 'SUBQUERY' && from.alias === 'valueslist' ? from.subquery.node : undefined
-  if (inner?.type !== 'SELECT_NODE' || inner.from_table.type !== 'EXPRESSION_LIST') return
-  if (signature(from) === signature(derivedTable(select([star()], inner.from_table), from.alias)))
-    query.from_table = inner.from_table
-}
-
-/** Grouping sets are printed one by one, so the parser numbers their keys by the first set that has them. */
-function sortKeys(query: Select): void {
-  const order = [...new Set(query.group_sets.flat())]
-  query.group_expressions = order.map(index => query.group_expressions[index]!)
-  query.group_sets = query.group_sets.map(set => set.map(index => order.indexOf(index)).sort((a, b) => a - b))
-}
-
-/** @param place In code points. */
+/** @param place In bytes. */
 function syntaxError(sql: string, reason: string, place: string | undefined): ShoalError {
   if (place === undefined) return new ShoalError('SQL_INVALID', { reason }, reason)
-  const position = Array.from(sql).slice(0, Number(place)).join('').length
+  const position = Buffer.from(sql).toString('utf8', 0, Number(place)).length
   const advice = /\b(?:from|join)\s+[/‘“]/i.test(sql)
     ? `; a path stands in straight quotes, as in FROM '/a.csv'`
     : ''

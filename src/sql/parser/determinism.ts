@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { Functions } from './functions.ts'
@@ -37,6 +38,9 @@ const ORDER_FREE = new Set([
 const SUMS = new Set(['sum', 'avg', 'mean'])
 /** Window functions that give tied rows the same value. */
 const RANKS = new Set(['rank', 'dense_rank', 'rank_dense', 'percent_rank', 'cume_dist'])
+
+/** A call in a bound plan. */
+const boundCall = z.object({ qname: z.object({ path: z.array(z.string()) }), arguments: z.unknown() })
 
 /**
  * Whether a query provably returns the same rows for the same tables, regardless of input order. `pinCurrentTime` must
@@ -112,8 +116,9 @@ async function sumsAreExact(query: Query, binder: Binder): Promise<boolean> {
   let areExact = true
   // NaN and Infinity are not valid JSON.
   walk(JSON.parse(row![0].replaceAll(/\b(?:NaN|Infinity)\b/g, '0')), node => {
-    if ('name' in node && 'arguments' in node && SUMS.has(String(node.name)))
-      areExact &&= !mentionsKind(node.arguments, 'float')
+    const call = 'qname' in node ? boundCall.safeParse(node).data : undefined
+    if (call !== undefined && SUMS.has(call.qname.path.at(-1) ?? ''))
+      areExact &&= !mentionsKind(call.arguments, 'float')
   })
   return areExact
 }

@@ -10,9 +10,12 @@ import {
 } from './tree.ts'
 import { argumentsOf, calledName, isCall } from './nodes.ts'
 
-type Listed = [name: string, type: string, stability: string | null, definition: string | null]
+type Listed = [name: string, type: string, isVolatile: boolean | null, definition: string | null]
 
 const RANDOM_FUNCTIONS = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
+
+/** Of the functions that are constant within a query, those with arguments read only settings that all tasks share. */
+const IS_VOLATILE = `stability = 'VOLATILE' OR (stability = 'CONSISTENT_WITHIN_QUERY' AND len(parameters) = 0)`
 
 let known: Functions | undefined
 
@@ -32,7 +35,7 @@ export class Functions {
     const others = named(([, type]) => !type.startsWith('table'))
     this.tableFunctions = named(([name]) => !others.has(name))
     this.#volatile = withCallers(
-      named(([, , stability]) => stability !== null && stability !== 'CONSISTENT').add('current_timestamp'),
+      named(([, , isVolatile]) => isVolatile === true).add('current_timestamp'),
       macros,
     )
     this.#unnesting = withCallers(new Set(['unnest', 'unlist']), macros)
@@ -46,11 +49,11 @@ export class Functions {
   static async of({ database, udfs }: Binder): Promise<Functions> {
     // DuckDB lists udfs like its own. Names that users chose are checked against this list before they are defined.
     const sql =
-      'SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() ' +
+      `SELECT DISTINCT function_name, function_type, ${IS_VOLATILE}, macro_definition FROM duckdb_functions() ` +
       `WHERE function_type <> 'pragma' AND NOT starts_with(function_name, '__udf')`
     known ??= new Functions(await database.rows<Listed>(sql))
     const added = udfs.flatMap(({ name, isVolatile }): Listed[] =>
-      isVolatile ? [[name, 'scalar', 'VOLATILE', null]] : [],
+      isVolatile ? [[name, 'scalar', true, null]] : [],
     )
     return added.length === 0 ? known : new Functions([...known.#listed, ...added])
   }

@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts'
 import { literalList } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
-import { bareName, derivedTable, select, star } from './nodes.ts'
+import { bareName, constantValue, derivedTable, select, star } from './nodes.ts'
 import { edited, editedAgain, type Edit } from './source-text.ts'
 import type { Statement } from './statement.ts'
 import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
@@ -134,7 +134,7 @@ async function firstUnknown(
         entries,
         pivot_expressions: [value],
       } of node.pivots) {
-        const mark = String(entries[0]?.values[0]?.value)
+        const mark = String(constantValue(entries[0]?.star_expr ?? undefined))
         if (!mark.startsWith(MARK)) continue
         const own = copied(texts!, each => {
           if (isFrom(each)) return node.source

@@ -8,7 +8,7 @@ interface TypeNode {
   type_info: unknown
 }
 
-type ComparisonType =
+export type ComparisonType =
   | `COMPARE_${'EQUAL' | 'NOTEQUAL' | 'DISTINCT_FROM' | 'NOT_DISTINCT_FROM'}`
   | `COMPARE_${'LESSTHAN' | 'GREATERTHAN'}${'' | 'OREQUALTO'}`
 
@@ -121,7 +121,11 @@ export interface Order {
 export type Modifier =
   | { type: 'DISTINCT_MODIFIER'; distinct_on_targets: Expression[] }
   | { type: 'ORDER_MODIFIER'; orders: Order[] }
-  | { type: 'LIMIT_MODIFIER' | 'LIMIT_PERCENT_MODIFIER'; limit: Expression | null; offset: Expression | null }
+  | {
+      type: 'LIMIT_MODIFIER' | 'LEGACY_LIMIT_PERCENT_MODIFIER'
+      limit: Expression | null
+      offset: Expression | null
+    }
 
 export interface Sample {
   sample_size: { value: unknown }

@@ -13,11 +13,13 @@ const operand = z.object({
   return_type: type.optional(),
   value: z.object({ type, value: z.unknown().optional() }).optional(),
 })
-const cast = z.object({ expression_class: z.literal('BOUND_CAST'), child: operand, return_type: type })
+/** A cast is a call too. */
 const call = z.object({
   expression_class: z.literal('BOUND_FUNCTION'),
-  name: z.string(),
+  type: z.string(),
+  qname: z.object({ path: z.array(z.string()) }),
   children: z.array(operand),
+  return_type: type,
 })
 
 /**
@@ -52,12 +54,15 @@ export async function dependsOnZone(
 
 /** Undefined unless the node is a cast from or to TIMESTAMPTZ, or a call with such an argument. */
 function trialOf(node: object): string | undefined {
-  const converted = cast.safeParse(node).data
-  if (converted && (isZoned(converted) || isZoned(converted.child)))
-    return `CAST(${sampleOf(converted.child)} AS ${converted.return_type.id})`
   const called = call.safeParse(node).data
-  if (!called?.children.some(isZoned)) return undefined
-  return `${identifier(called.name)}(${called.children.map(sampleOf).join(', ')})`
+  if (called === undefined) return undefined
+  const { children, return_type: result } = called
+  const operands = children.map(sampleOf).join(', ')
+  if (called.type === 'OPERATOR_CAST')
+    return [{ return_type: result }, ...children].some(isZoned)
+      ? `CAST(${operands} AS ${result.id})`
+      : undefined
+  return children.some(isZoned) ? `${identifier(called.qname.path.at(-1) ?? '')}(${operands})` : undefined
 }
 
 function isZoned({ value, return_type: type = value?.type }: z.infer<typeof operand>): boolean {

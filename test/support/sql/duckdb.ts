@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { DuckDBInstance, type DuckDBConnection } from '@duckdb/node-api'
+import { DIALECT_SETTINGS } from '../../../src/sql/duckdb/version/settings.ts'
 import type { createLocal } from '../../../src/sql/index.ts'
 
 /** A standalone DuckDB, as an oracle and to exchange files with. Its temporary folder is removed on disposal. */
@@ -17,7 +18,7 @@ export class Duck implements AsyncDisposable {
 
   static async open(): Promise<Duck> {
     const folder = await mkdtemp(join(tmpdir(), 'shoal-duckdb-'))
-    const instance = await DuckDBInstance.create(':memory:', { threads: '1' })
+    const instance = await DuckDBInstance.create(':memory:', { ...DIALECT_SETTINGS, threads: '1' })
     const connection = await instance.connect()
     // Results must not depend on the machine's time zone.
     await connection.run(`set timezone = 'UTC'`)

@@ -1,5 +1,5 @@
 /** The version of DuckDB's npm package that `package.json` pins. */
-export const PINNED_PACKAGE_VERSION = '1.5.6-r.1'
+export const PINNED_PACKAGE_VERSION = '2.0.1-r.2'
 
 /** The minor version that Shoal runs on. Others have other syntax trees, which the planner would misread. */
 export const ENGINE_VERSION = minorOf(PINNED_PACKAGE_VERSION)
@@ -8,9 +8,9 @@ export const ENGINE_VERSION = minorOf(PINNED_PACKAGE_VERSION)
  * The minor versions whose plans a peer runs. Stored jobs and older clients have plans of every version that a release
  * has used, so none is ever removed. Their SQL must keep its meaning, and `hash()` its values, which assign rows to buckets.
  */
-export const PLAN_VERSIONS: readonly string[] = ['1.5']
+export const PLAN_VERSIONS: readonly string[] = ['1.5', '2.0']
 
-/** '1.5' for '1.5.6'. */
+/** '2.0' for '2.0.1'. */
 export function minorOf(version: string): string {
   return version.split('.', 2).join('.')
 }

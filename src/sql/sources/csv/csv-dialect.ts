@@ -86,7 +86,7 @@ export async function sniffDialect(
     return await sniffWith({ delim: literal(named), skip: '1' })
   checkColumnCount(path, await leastColumns(sample, passed), 'read it with csv() as an RDD')
   const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
-  const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
+  const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows::INTEGER, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
   const skipped = Number(passed.get('skip')) || 0
   const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
