@@ -240,7 +240,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
-      execution: 'fragment-source negative-zeros row-values run-fragment',
+      execution: 'fragment-source row-values run-fragment',
     },
     { meanings: '*' },
     { sources: '*' },
@@ -304,7 +304,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'first-rows total-window window-aliases window-analysis window-keys window-levels window-over-groups window-over-join',
     },
   ],
-  'src/sql/parser': [{ faults: 'avoid-faults query-block rewrite-faults' }],
+  'src/sql/parser': [{ faults: 'avoid-faults rewrite-faults' }],
   'src/sql/planner': [
     { subqueries: 'branches inner-queries outer-query set-operation' },
     { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },

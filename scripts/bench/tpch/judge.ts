@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { DuckDBInstance, quotedString, type DuckDBConnection } from '@duckdb/node-api'
+import { DIALECT_SETTINGS } from '../../../src/sql/duckdb/version/settings.ts'
 
 /** What a query gives, with each value as DuckDB writes it. */
 export interface Answer {
@@ -24,6 +25,7 @@ export class Judge implements Disposable {
 
   static async open(threads = 1): Promise<Judge> {
     const instance = await DuckDBInstance.create(':memory:', {
+      ...DIALECT_SETTINGS,
       threads: String(threads),
       autoinstall_known_extensions: 'false',
     })

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs'
 import { toWire } from '../../base/errors.ts'
 import { folded, identifier } from '../../sql/duckdb/sql-text.ts'
-import { fitsTable, withLists, type SqlContext } from '../../sql/index.ts'
-import { VARCHAR } from '../../rows/types/data-type.ts'
+import { withLists, type SqlContext } from '../../sql/index.ts'
+import { containsType, isUnnamedStruct, VARCHAR } from '../../rows/types/data-type.ts'
 import { parseSqlType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { attachedToCompute } from '../attached.ts'
 import type { Settings } from '../settings.ts'
@@ -72,7 +72,7 @@ async function columnLines(mesh: SqlContext, name: string, type: string, signal:
   return (await mesh.table(name).columns({ signal })).map(({ name, type: typeName }, at) => {
     const type = parseSqlType(typeName)
     // Rows have fixed arrays as lists, and a column with an unnamed struct as text.
-    const read = sqlName(fitsTable(type) ? withLists('', type).type : VARCHAR)
+    const read = sqlName(containsType(type, isUnnamedStruct) ? VARCHAR : withLists('', type).type)
     return `      ${key(name)}: ${JSON.stringify(rows?.[at]?.['null'] === 'NO' ? `${read} NOT NULL` : read)}`
   })
 }

@@ -9,6 +9,7 @@ import {
   HUGEINT,
   INTEGER,
   isScalar,
+  isUnnamedStruct,
   JSON_TEXT,
   SMALLINT,
   TIME,
@@ -115,6 +116,11 @@ export function sqlName(type: DataType): string {
   return printType(type, scalarName, 'where-needed')
 }
 
+/** The name of a type in a cast or a table, where a struct without names is a TUPLE. */
+export function castName(type: DataType): string {
+  return printType(type, scalarName, 'where-needed', 'TUPLE')
+}
+
 /** Whether two types are the same to DuckDB, whatever their meanings. */
 export function isSameType(left: DataType, right: DataType | undefined): boolean {
   if (left === right) return true
@@ -127,9 +133,10 @@ export function printType(
   type: DataType,
   nameOf: (scalar: ScalarType) => string,
   quotes: 'always' | 'where-needed',
+  unnamedStruct = 'STRUCT',
 ): string {
   if (isScalar(type)) return nameOf(type)
-  const print = (inner: DataType): string => printType(inner, nameOf, quotes)
+  const print = (inner: DataType): string => printType(inner, nameOf, quotes, unnamedStruct)
   const printField = (field: StructField): string => {
     const isBare = field.isUnquoted && (quotes === 'where-needed' || field.name === '')
     return `${isBare ? field.name : quoted(field.name, '"')} ${print(field.type)}`.trimStart()
@@ -141,7 +148,7 @@ export function printType(
       return `MAP(${print(type.key)}, ${print(type.value)})`
     case 'struct':
     case 'union':
-      return `${type.kind.toUpperCase()}(${type.fields.map(printField).join(', ')})`
+      return `${isUnnamedStruct(type) ? unnamedStruct : type.kind.toUpperCase()}(${type.fields.map(printField).join(', ')})`
   }
 }
 

@@ -56,7 +56,7 @@ export class Extract implements Disposable {
   async table(signal: AbortSignal | undefined): Promise<TableSource> {
     await using database = await Database.open({ signal })
     if (this.files.length === 0)
-      await this.#keep((await parquetOf(database, noRows(this.#columns), this.#columns)).content, signal)
+      await this.#keep((await parquetOf(database, noRows(this.#columns))).content, signal)
     return await sessionTable(this.files, this.#target, { resolver: this.#resolver, database, signal })
   }
 

@@ -6,7 +6,6 @@ import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { columnsOption, identifier, literal, reader } from '../duckdb/sql-text.ts'
-import { withNegativeZeros } from '../execution/negative-zeros.ts'
 import { CONNECTOR } from './config.ts'
 import { CsvRows } from './csv-rows.ts'
 import { postgresFailed } from './connection/failures.ts'
@@ -94,7 +93,6 @@ export class PieceWriter implements AsyncDisposable {
     const { rowCount, content } = await parquetOf(
       this.#database,
       `SELECT ${values.join(', ')} FROM ${piece} AS piece`,
-      this.#columns,
     ).catch((error: unknown) => {
       throw error instanceof DuckError ? postgresFailed(this.#target, printable(error.reason)) : error
     })
@@ -148,12 +146,9 @@ export class PieceWriter implements AsyncDisposable {
 export async function parquetOf(
   database: Database,
   query: string,
-  columns: readonly TypedColumn[],
 ): Promise<{ rowCount: number; content: Uint8Array }> {
   const path = database.newPath()
-  const rowCount = await withNegativeZeros(query, columns, (sql, options) =>
-    database.run(`COPY (${sql}) TO ${literal(path)} (${['format parquet', ...options].join(', ')})`),
-  )
+  const rowCount = await database.run(`COPY (${query}) TO ${literal(path)} (format parquet)`)
   const content = await readFile(path)
   await rm(path)
   return { rowCount, content }

@@ -25,10 +25,10 @@ import { FunctionSlots, type VectorFunction } from './function-slots.ts'
 import { loadLibrary, type Library } from './library.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
-import { identifier, literal, literalList, TRY_PREFIX } from './sql-text.ts'
+import { identifier, literal, literalList } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
 import { DIALECT_SETTINGS } from './version/settings.ts'
-import { FAULTS, faultsWith, WHOLE_OPTIMIZER, type FaultName } from './version/faults.ts'
+import { FAULTS, faultsWith, type FaultName } from './version/faults.ts'
 
 /** Idle instances are pooled, because opening one costs more than a small query. */
 const IDLE_MAX = 2
@@ -43,13 +43,11 @@ const UNLOCKED_SETTINGS = [
   'max_temp_directory_size',
   'TimeZone',
   'preserve_insertion_order',
-  'pivot_filter_threshold',
   'partitioned_write_flush_threshold',
   'enable_caching_operators',
   'streaming_buffer_size',
   'allocator_bulk_deallocation_flush_threshold',
   'disabled_optimizers',
-  'enable_optimizer',
   'enable_profiling',
   'profiling_output',
   'tracked_metrics',
@@ -66,8 +64,6 @@ interface Instance {
   /** The only directory that the instance may access. It exists while the instance is in use. */
   directory: string
   settings: Map<string, string>
-  /** Their optimizers are disabled in every use. */
-  faults: readonly FaultName[]
   /** The names and result types of its functions. The instance is reused only for the same ones. */
   signatures: string
   /** The resident set size of the process when the instance was opened. */
@@ -149,10 +145,7 @@ export class Database implements AsyncDisposable {
 
   /** Disables the optimizers that have these faults, and enables those that an earlier use has disabled. */
   async avoid(faults: readonly FaultName[]): Promise<void> {
-    await this.set('disabled_optimizers', optimizersOf([...this.#instance.faults, ...faults]))
-    // This setting ends with the connection.
-    if (faults.some(name => FAULTS[name].optimizer === WHOLE_OPTIMIZER))
-      await this.run('PRAGMA disable_optimizer')
+    await this.set('disabled_optimizers', optimizersOf(faults))
   }
 
   /** Makes the functions that were announced to `open` callable until disposal. @internal */
@@ -392,9 +385,9 @@ function signaturesOf(functions: FunctionTypes): string {
   return JSON.stringify(Array.from(functions, ([name, { returns }]) => [name, returns]))
 }
 
+/** Those of these faults, and those that no query uses. */
 function optimizersOf(faults: readonly FaultName[]): string {
-  const optimizers = faults.map(name => FAULTS[name].optimizer)
-  return optimizers.filter(name => name !== WHOLE_OPTIMIZER).join(',')
+  return [...faultsWith('disable'), ...faults].map(name => FAULTS[name].optimizer).join(',')
 }
 
 async function lockedInstance(
@@ -402,8 +395,6 @@ async function lockedInstance(
   directory: string,
   functions: FunctionTypes,
 ): Promise<Instance> {
-  const faults: FaultName[] = faultsWith('disable')
-  if (functions.keys().some(name => name.startsWith(TRY_PREFIX))) faults.push('repeatedInTry')
   const duckdb = await library.DuckDBInstance.create(':memory:', {
     ...DIALECT_SETTINGS,
     threads: '1',
@@ -412,7 +403,7 @@ async function lockedInstance(
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
     temp_directory: join(directory, SPILL),
-    disabled_optimizers: optimizersOf(faults),
+    disabled_optimizers: optimizersOf([]),
   })
   const connection = await duckdb.connect()
   await connection.run(
@@ -421,7 +412,7 @@ async function lockedInstance(
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
-  const settings = new Map([['disabled_optimizers', optimizersOf(faults)]])
+  const settings = new Map([['disabled_optimizers', optimizersOf([])]])
   const residentBytes = process.memoryUsage.rss()
-  return { duckdb, directory, settings, faults, residentBytes, signatures: signaturesOf(functions) }
+  return { duckdb, directory, settings, residentBytes, signatures: signaturesOf(functions) }
 }

@@ -1,10 +1,4 @@
-import {
-  containsKind,
-  containsType,
-  isUnnamedStruct,
-  type DataType,
-  type TypedColumn,
-} from '../../rows/types/data-type.ts'
+import { containsKind, isUnnamedStruct, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { identifier } from './sql-text.ts'
 
@@ -60,11 +54,6 @@ export function isExchangeable(type: DataType): boolean {
   return encodingOf(type) !== undefined
 }
 
-/** A DuckDB table cannot store unnamed structs, as produced by `(a, b)` and `list_zip`. */
-export function fitsTable(type: DataType): boolean {
-  return !containsType(type, isUnnamedStruct)
-}
-
 /** Whether the values of a column can be arbitrarily large. */
 export function hasVariableSize({ type }: TypedColumn): boolean {
   return containsKind(type, 'text', 'json', 'blob', 'bit', 'bignum', 'list', 'map')
@@ -91,9 +80,4 @@ export function decodedColumn({ name, type }: TypedColumn): string {
   if (encoding === 'interval')
     return `to_months(${it}['m']) + to_days(${it}['d']) + to_microseconds(${it}['us']) AS ${it}`
   return `${it}::${sqlName(type)} AS ${it}`
-}
-
-/** COPY options that preserve −0, which DuckDB's dictionary encoding turns into 0. */
-export function negativeZeroOptions(columns: readonly TypedColumn[]): string[] {
-  return columns.some(({ type }) => containsKind(type, 'float')) ? ['dictionary_size_limit 0'] : []
 }

@@ -15,7 +15,7 @@ export function guessedTraits(sql: string): QueryTraits {
   return {
     readsPartNumber: sql.includes(PART_NUMBER),
     callsMax: /\bmax\b/i.test(sql),
-    hasPivotFilter: /\bpivot(?:_wider)?\b/i.test(sql) && /\bfilter\b/i.test(sql),
+    hasPivotFilter: false,
     hasWindow: /\bover \(/.test(code),
     hasJoin: /\bjoin\b/.test(code),
     holistic: [...new Set(called)].filter(isHolistic),

@@ -1,6 +1,6 @@
 import type { Scan } from '../../rdd/plan/fragment.ts'
 import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
-import { sqlName } from '../../rows/types/duckdb-types.ts'
+import { castName, sqlName } from '../../rows/types/duckdb-types.ts'
 
 /** SQL quoting. Every name or string from a user or a file enters a query through these functions. */
 
@@ -36,11 +36,8 @@ export function renamed(sql: string, columns: readonly TypedColumn[]): string {
 }
 
 /** A query with these columns and no row. @param valueOf Gives an expression of a type. */
-export function noRows(
-  columns: readonly TypedColumn[],
-  valueOf = (type: DataType) => `NULL::${sqlName(type)}`,
-): string {
-  const items = columns.map(({ name, type }) => `${valueOf(type)} AS ${identifier(name)}`)
+export function noRows(columns: readonly TypedColumn[]): string {
+  const items = columns.map(({ name, type }) => `NULL::${castName(type)} AS ${identifier(name)}`)
   return `SELECT ${items.join(', ')} WHERE false`
 }
 

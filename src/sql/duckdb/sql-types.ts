@@ -2,15 +2,11 @@ import type { RowOptions } from '../../rdd/plan/fragment.ts'
 import {
   DOUBLE,
   isDateOrTimestamp,
-  isScalar,
-  isUnnamedStruct,
   transformType,
   VARCHAR,
   type DataType,
 } from '../../rows/types/data-type.ts'
-import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
-import { fitsTable } from './exchange-types.ts'
-import { literal } from './sql-text.ts'
+import { isSameType, castName } from '../../rows/types/duckdb-types.ts'
 
 /** SQL for values of a given type, and the types that SQL's values have once they are rows in JavaScript. */
 
@@ -20,25 +16,7 @@ export const NO_COLUMNS = '(no columns)'
 /** Casts fixed-size arrays to lists, because CASE cannot return arrays. Parquet stores both the same way. */
 export function withLists(value: string, given: DataType): { value: string; type: DataType } {
   const type = transformType(given, part => (part.kind === 'list' ? { kind: 'list', item: part.item } : part))
-  return { value: isSameType(type, given) ? value : `${value}::${sqlName(type)}`, type }
-}
-
-/** An expression of a type, for a query without rows. No cast can name an unnamed struct, so that is constructed. */
-export function placeholderOf(type: DataType): string {
-  if (isScalar(type) || type.kind === 'union' || fitsTable(type)) return `NULL::${sqlName(type)}`
-  switch (type.kind) {
-    case 'map':
-      return `map([${placeholderOf(type.key)}], [${placeholderOf(type.value)}])`
-    case 'list': {
-      const item = placeholderOf(type.item)
-      return type.size === undefined ? `[${item}]` : `array_value(${Array(type.size).fill(item).join(', ')})`
-    }
-    case 'struct': {
-      const values = type.fields.map(field => placeholderOf(field.type))
-      if (isUnnamedStruct(type)) return `row(${values.join(', ')})`
-      return `{${type.fields.map(({ name }, at) => `${literal(name)}: ${values[at]}`).join(', ')}}`
-    }
-  }
+  return { value: isSameType(type, given) ? value : `${value}::${castName(type)}`, type }
 }
 
 /** The type that gives, without options, the JavaScript values that `type` gives with these. */

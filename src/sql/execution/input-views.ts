@@ -28,7 +28,6 @@ import { withTinyDecimals } from '../sources/csv/tiny-decimals.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
-import { placeholderOf } from '../duckdb/sql-types.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { syntaxOf } from '../duckdb/reader-syntax.ts'
 import { countedUnion, unionOf, type Branch } from './counted-rows.ts'
@@ -119,7 +118,7 @@ export class InputViews {
       branches.push({ select: () => noRows(columns), isPlain: false })
     if (rows === undefined || isEmpty) {
       const selects = branches.map(branch => branch.select([]))
-      return unionOf(selects.length > 0 ? selects : [noRows(columns, placeholderOf)], conditions)
+      return unionOf(selects.length > 0 ? selects : [noRows(columns)], conditions)
     }
     // A slice counts as smaller, because it may fit into a hash table where the other side of its join does not.
     const counted = { columns, rows: (rows * fileShare) / (slice?.modulus ?? 1) }

@@ -68,7 +68,7 @@ export async function* runFragment(
         })
     yield* withinMemory({
       database,
-      fragment: { ...fragment, sql: await avoidFaults(fragment, database) },
+      fragment: { ...fragment, sql: await avoidFaults(fragment.sql, database) },
       host: { ...host, awaitMemory: bytes => profile.time('memoryWaitMs', () => host.awaitMemory(bytes)) },
       spillBytes,
       profile,
@@ -104,9 +104,6 @@ function withAdvice(reason: string): string {
   if (LONE_SURROGATE.test(reason)) return `${reason}; ${SURROGATE_ADVICE}`
   if (reason.startsWith('Overflow in HUGEINT addition'))
     return `${reason}. If this is a sum of decimals, cast them to a smaller scale, as in sum(price::DECIMAL(38, 2))`
-  // The query's text does not show that these bounds are nested values, so `nestedBounds` has not been rewritten.
-  if (reason.endsWith('Invalid type for BETWEEN'))
-    return `${reason}. Put one of the two bounds into coalesce(), as in coalesce(x >= low, NULL) AND x < high`
   // A column of JSON files may be inferred as JSON in one batch, and as text in the next.
   if (!reason.startsWith('Malformed JSON at byte')) return reason
   return (

@@ -2,10 +2,8 @@ import { rmSync } from 'node:fs'
 import type { FolderStart, FragmentOutput } from '../../rdd/plan/fragment.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
-import { negativeZeroOptions } from '../duckdb/exchange-types.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { limitedCopy, streamedCopy } from './result-copies.ts'
-import { withNegativeZeros } from './negative-zeros.ts'
 import { fileStatistics } from '../duckdb/parquet/file-statistics.ts'
 import { renamed } from '../duckdb/sql-text.ts'
 import { rowsByFolder } from './rows-by-folder.ts'
@@ -33,22 +31,13 @@ export async function* savedFiles(
   const stored = columns.slice(0, columns.length - partitionBy.length)
   const limited = fileBytesMax === undefined ? undefined : limitedCopy(database, fileBytesMax)
   const copy = sendFilePiece === undefined ? limited : streamedCopy(database, sendFilePiece)
-  const write = (query: string, more: readonly string[]): ReturnType<typeof writeSaved> =>
-    writeSaved(database, query, [...options, ...more], buffers, copy)
-  // A file that is being sent cannot start over at its first negative zero.
-  const writeParquet = (query: string): ReturnType<typeof writeSaved> =>
-    sendFilePiece === undefined
-      ? withNegativeZeros(query, stored, write)
-      : write(query, negativeZeroOptions(stored))
   const files =
     partitionBy.length === 0
       ? [{ sql: `FROM ${renamed(sql, columns)}`, values: [] }]
       : await rowsByFolder(database, sql, stored, partitionBy, buffers)
   let total = 0
   for (const { sql: query, values } of files) {
-    const { path, rows } = await (options.includes(`format 'parquet'`)
-      ? writeParquet(query)
-      : write(query, []))
+    const { path, rows } = await writeSaved(database, query, options, buffers, copy)
     total += rows
     if (statistics) {
       if (rows > 0)

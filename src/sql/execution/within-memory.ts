@@ -30,8 +30,6 @@ const BUFFERS = { exchangeBytes: 32 * MIB, flushRows: 65_536, flushBytes: 16 * M
 const SAVED_GROUP_FRACTION = 1 / 16
 /** For a query that computes long rows from short ones. With narrow rows, the writer would create too many row groups. */
 const LAST_BUFFERS = { exchangeBytes: 4 * MIB, flushRows: 1 } as const
-/** DuckDB's default. Up to this many PIVOT columns, it uses a faster plan that ignores an aggregate's FILTER. */
-const PIVOT_FILTER_THRESHOLD = '20'
 
 export interface FragmentTask {
   database: Database
@@ -119,7 +117,6 @@ async function configure(
   )
   await database.set('max_temp_directory_size', `${way === 'trial' ? 0 : spillBytes}B`)
   await database.set('preserve_insertion_order', 'true')
-  await database.set('pivot_filter_threshold', fragment.traits.hasPivotFilter ? '0' : PIVOT_FILTER_THRESHOLD)
   await database.set('threads', String(threads))
   await database.set('memory_limit', `${bytes}B`)
 }

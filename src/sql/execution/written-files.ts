@@ -8,7 +8,7 @@ import {
   type ExchangeSizes,
 } from '../../rdd/plan/fragment.ts'
 import { containsKind, containsType, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
-import { negativeZeroOptions, encodedColumn, hasVariableSize } from '../duckdb/exchange-types.ts'
+import { encodedColumn, hasVariableSize } from '../duckdb/exchange-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
@@ -251,7 +251,7 @@ export function exchangeFormat(
   isAggregation = false,
 ): string[] {
   // The next step is planned from the size of the files, which a dictionary of long values would hide.
-  const dictionary = buffers?.hasLongRows ? ['dictionary_size_limit 0'] : negativeZeroOptions(columns)
+  const dictionary = buffers?.hasLongRows ? ['dictionary_size_limit 0'] : []
   if (dictionary.length === 0 && isAggregation && !columns.some(hasVariableSize))
     dictionary.push(NUMBERS_DICTIONARY)
   return [...EXCHANGE_FORMAT, `parquet_version ${encodingVersion(columns)}`, ...dictionary]

@@ -94,7 +94,7 @@ export class DayConversion {
       const field = fields[at]
       if (field?.type.kind !== 'timestamptz') continue
       const x = isExpression(part) ? `(${await this.#binder.printExpression(part)})` : identifier(field.name)
-      const sql = (await this.#converted(x, operand, site)) ?? localConstant(x, part, site)
+      const sql = await this.#converted(x, operand, site)
       if (sql === undefined) continue
       const value = await this.#binder.expression(sql)
       replaceNode(
@@ -168,12 +168,6 @@ function isOfDates({ source, from, type, how }: Flow, parameters: DaySettings['p
   if (source.kind === 'column') return from.length === 0 && type !== undefined && holdsDates(type)
   const values = [parameters.get(parameterOf(source.expression))].flat()
   return values.every(value => value === null || isDay(value))
-}
-
-/** DuckDB's optimizer compares a DATE with a constant instant by its time of day in UTC, which misses local midnight. */
-function localConstant(x: string, part: QueryPart, site: QueryPart): string | undefined {
-  const isConstant = isExpression(part) && expressionsIn(part).every(each => each.class !== 'COLUMN_REF')
-  return isConstant && site.type.startsWith('COMPARE_') ? `${x}::TIMESTAMP` : undefined
 }
 
 function isDateOrDateList(type: DataType): boolean {

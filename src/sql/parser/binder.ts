@@ -1,10 +1,10 @@
 import { LRUCache } from 'lru-cache'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
-import { sqlName } from '../../rows/types/duckdb-types.ts'
+import { castName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
-import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier, literal, noRows } from '../duckdb/sql-text.ts'
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { identifier, literal } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { calledName, select, signature } from './nodes.ts'
 import { normalized, withFlatUnions } from './normalized.ts'
@@ -12,8 +12,6 @@ import { located } from './source-text.ts'
 import { copied, expressionsIn, type Expression, type Query } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
 import { withReusedCtesMaterialized } from './reused-ctes.ts'
-import { placeholderOf } from '../duckdb/sql-types.ts'
-import { fitsTable } from '../duckdb/exchange-types.ts'
 
 declare global {
   interface JSON {
@@ -35,7 +33,6 @@ export class Binder {
   readonly udfs: readonly FragmentFunction[]
   readonly #printed = new Map<string, string>()
   readonly #described = new Map<string, TypedColumn[]>()
-  readonly #views = new Set<string>()
 
   constructor(database: Database, udfs: readonly FragmentFunction[] = []) {
     this.database = database
@@ -80,14 +77,15 @@ export class Binder {
     const known = this.#printed.get(wanted)
     if (known !== undefined) return known
     try {
+      const marked = withReusedCtesMaterialized(query)
       // One statement does both, because each has a fixed cost of about half of either.
       const [row] = await this.database.rows<[string, string]>(
-        `SELECT printed, json_serialize_sql(printed) FROM (SELECT ${printing(query)} AS printed)`,
+        `SELECT printed, json_serialize_sql(printed) FROM (SELECT ${printing(marked)} AS printed)`,
       )
-      const [text, json] = row!
-      const sql = withReusedCtesMaterialized(query, text)
-      if (sql === text && !parsed.has(sql)) parsed.set(sql, treeOf(sql, json))
-      if (signature(parsed.get(sql) ?? (await this.parse(sql))) === wanted)
+      const [sql, json] = row!
+      const reread = parsed.get(sql) ?? treeOf(sql, json)
+      parsed.set(sql, reread)
+      if (signature(reread) === (marked === query ? wanted : signature(marked)))
         return this.#printed.set(wanted, sql).get(wanted)!
     } catch (error) {
       if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
@@ -135,19 +133,13 @@ export class Binder {
   }
 
   async declare(name: string, columns: readonly TypedColumn[]): Promise<void> {
-    const fields = columns.map(each => `${identifier(each.name)} ${sqlName(each.type)}`)
-    const isTable = columns.every(({ type }) => fitsTable(type))
-    if (!isTable) this.#views.add(name)
-    await this.database.run(
-      isTable
-        ? `CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`
-        : `CREATE TEMP VIEW ${identifier(name)} AS ${noRows(columns, placeholderOf)}`,
-    )
+    const fields = columns.map(each => `${identifier(each.name)} ${castName(each.type)}`)
+    await this.database.run(`CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`)
   }
 
   /** Gives a declared table other columns. */
   async redeclare(name: string, columns: readonly TypedColumn[]): Promise<void> {
-    await this.database.run(`DROP ${this.#views.delete(name) ? 'VIEW' : 'TABLE'} ${identifier(name)}`)
+    await this.database.run(`DROP TABLE ${identifier(name)}`)
     this.#described.clear()
     await this.declare(name, columns)
   }
@@ -168,10 +160,6 @@ function treeOf(sql: string, json: string): Query | undefined {
   if (!answer.error)
     return answer.statements.length === 1 ? normalized(answer.statements[0]!.node) : undefined
   if (answer.error_message.startsWith('Only SELECT')) return undefined
-  if (answer.error_message.startsWith('Cannot serialize non-constant type parameter'))
-    throw sqlInvalid(
-      `a cast cannot name ENUM inside a list, map or struct: cast the items, as in list_transform(l, lambda v: v::ENUM('a', 'b')), or use VARCHAR`,
-    )
   throw syntaxError(sql, answer.error_message, answer.position)
 }
 

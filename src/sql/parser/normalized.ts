@@ -40,6 +40,7 @@ export function normalized(query: Query): Query {
         replaceNode(node, { ...plain, alias: node.alias })
     } else if (isQuery(node)) normalizeQuery(node)
     else if (isFrom(node) && node.type === 'JOIN' && node.ref_type === 'CROSS') {
+      // So every join has a condition, or names its columns.
       node.ref_type = 'REGULAR'
       node.condition = trueLiteral()
     } else if (isNamedType(node)) {

@@ -198,7 +198,9 @@ export type From =
 
 interface QueryBase {
   modifiers: Modifier[]
-  cte_map: { map: { key: string; value: { aliases: string[]; query: { node: Query } } }[] }
+  cte_map: {
+    map: { key: string; value: { aliases: string[]; query: { node: Query }; materialized?: string } }[]
+  }
 }
 
 export interface Select extends QueryBase {

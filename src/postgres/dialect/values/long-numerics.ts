@@ -6,8 +6,8 @@ import { pairLambda, withVariables } from './variables.ts'
 /**
  * A long numeric is one whose decimals would leave a DECIMAL too few whole digits, such as the product of two
  * DECIMAL(38, 18). It is a BIGNUM of its digits without the point, so 1.5 at a scale of 36 is 15 and 35 zeros.
- * DuckDB can add, compare, sort and group BIGNUMs of any length. All else goes through their text.
- * Its own `-` and `sum` give wrong results for them, so only this file prints those.
+ * DuckDB can add, subtract, compare, sort and group BIGNUMs of any length. All else goes through their text.
+ * Its own `sum` gives wrong results for them, so only this file prints that.
  */
 
 /** The product of two numbers of this many digits fits a HUGEINT. */
@@ -42,11 +42,6 @@ export function longText(number: Value): string {
   )
 }
 
-/** DuckDB's subtraction overwrites its right operand, and a bare negation cannot be compared. Addition has neither fault. */
-export function longDifference(a: Operand, b: Operand): string {
-  return `(${a} + (- ${b}))`
-}
-
 /**
  * DuckDB loses a carry when it merges a partial sum that fills its buffer, whose bytes are a power of two. So each term gets
  * a large bias, which keeps all partial sums far from such a size.
@@ -58,7 +53,7 @@ export function longSum(apply: (callee: string, term: Operand) => string, term: 
   const zeros = BIAS_ZEROS * 2 ** Math.ceil(Math.log2(Math.max(1, term.shape.scale / BIAS_ZEROS)))
   const bias = (count: string): string => cast(`${count} || repeat('0', ${zeros})`, term.shape)
   const biased = `${term} + ${bias(`'1'`)}`
-  return longDifference(apply('sum', biased), bias(apply('count', biased)))
+  return `(${apply('sum', biased)} - ${bias(apply('count', biased))})`
 }
 
 /** The exact product of integers and numerics of fixed scale. */

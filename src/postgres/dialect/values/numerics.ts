@@ -4,7 +4,7 @@ import { refuse } from '../refusal.ts'
 import { checked, failWhen, refuseWhen } from './checks.ts'
 import { combined } from './fractions.ts'
 import { letting } from './lists.ts'
-import { digitsOf, lengthened, longDifference, longProduct, longText } from './long-numerics.ts'
+import { digitsOf, lengthened, longProduct, longText } from './long-numerics.ts'
 import { cast, FLOATING, Value, type Facts, type Operand, type Shape } from './value.ts'
 import { reusing } from './variables.ts'
 
@@ -101,7 +101,6 @@ export function doubleOf(number: Value): Value {
 }
 
 export function negated(a: Value): Value {
-  if (a.shape.isLong) return new Value(longDifference(cast(`'0'`, a.shape), a), a.shape)
   if (!isFloating(a)) return new Value(`(- ${a})`, a.shape)
   return floating(`(- ${doubleOf(a)})`, a.shape, combined([a], exact.negateFraction))
 }
@@ -116,7 +115,7 @@ export function added(a: Value, sign: '+' | '-', b: Value): Value {
   if (scale !== FLOATING && (a.shape.isLong || b.shape.isLong)) {
     const shape = { ...traitsOf(a, b), type: 'numeric', scale, isLong: true }
     const [x, y] = [lengthened(a, scale), lengthened(b, scale)]
-    return new Value(sign === '+' ? `(${x} + ${y})` : longDifference(x, y), shape)
+    return new Value(`(${x} ${sign} ${y})`, shape)
   }
   if (scale !== FLOATING) return decimalOperation(a, sign, b, scale)
   // A small difference of large numbers has fewer than 15 valid digits, so it is rounded at the larger operand's 15th.

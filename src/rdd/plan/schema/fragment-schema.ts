@@ -271,7 +271,7 @@ export const queryTraits = z.object({
   /** It has `PART_NUMBER`. */
   readsPartNumber: z.boolean(),
   callsMax: z.boolean(),
-  /** An aggregate of a PIVOT has a FILTER. */
+  /** Unused, but a leader of 0.8.0 refuses a plan without it. */
   hasPivotFilter: z.boolean(),
   hasWindow: z.boolean(),
   hasJoin: z.boolean(),

@@ -1,24 +1,18 @@
 import { LRUCache } from 'lru-cache'
 import { hasCode } from '../../../base/errors.ts'
-import { containsKind } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { TypedFragment } from '../../duckdb/typed-plan.ts'
 import { FAULTS, faultsWith, type Fault, type FaultName } from '../../duckdb/version/faults.ts'
 import { Binder } from '../binder.ts'
 import { ifDistributable } from '../not-distributable.ts'
-import { isSign, tokensOf, type Token } from '../tokens.ts'
+import { tokensOf, type Token } from '../tokens.ts'
 import type { Query } from '../tree.ts'
 import { DETECTORS } from './detectors.ts'
 import { rewriteFaults } from './rewrite-faults.ts'
 
 /** The tree of a longer query could exhaust a worker's memory. */
 const PARSED_TOKENS_MAX = 10_000
-
-interface TaskQuery extends Pick<TypedFragment, 'sql' | 'inputs'> {
-  settings: Pick<TypedFragment['settings'], 'timeZone' | 'functions'>
-}
 
 interface SafeQuery {
   sql: string
@@ -37,36 +31,28 @@ const known = new LRUCache<string, SafeQuery>({
  * generated, what runs as it was written, and what an earlier release has planned.
  * @returns the query to run
  */
-export async function avoidFaults(fragment: TaskQuery, database: Database): Promise<string> {
-  const volatile = fragment.settings.functions?.filter(({ isVolatile }) => isVolatile) ?? []
-  const key = `${volatile.map(({ name }) => name).join()};${fragment.sql}`
-  const safe = known.get(key) ?? (await safeQueryOf(fragment.sql, new Binder(database, volatile)))
-  known.set(key, safe)
-  await database.avoid(hasDatesOutsideUtc(fragment) ? [...safe.faults, 'zonedDateBounds'] : safe.faults)
+export async function avoidFaults(sql: string, database: Database): Promise<string> {
+  const safe = known.get(sql) ?? (await safeQueryOf(sql, new Binder(database)))
+  known.set(sql, safe)
+  await database.avoid(safe.faults)
   return safe.sql
 }
 
-/** @param binder Its udfs are the volatile ones. */
 async function safeQueryOf(sql: string, binder: Binder): Promise<SafeQuery> {
   const all = tokensOf(sql)
   const present = formsOf(all)
-  // To the optimizer, a volatile udf is like random().
-  if (binder.udfs.length > 0) present.add('random (')
   const isSuspected = (name: FaultName): boolean => {
     const { tokens }: Fault = FAULTS[name]
     return tokens?.every(group => group.some(each => present.has(each))) ?? false
   }
-  const toDetect = faultsWith('detect')
-    .filter(name => name !== 'zonedDateBounds')
-    .filter(isSuspected)
-  // The planner has rewritten such a query, and its IN lists need their joins.
-  if (all.length > PARSED_TOKENS_MAX)
-    return { sql, faults: toDetect.filter(name => name !== 'guardedInList') }
+  const toDetect = faultsWith('detect').filter(isSuspected)
+  // The planner has rewritten such a query.
+  if (all.length > PARSED_TOKENS_MAX) return { sql, faults: toDetect }
   const toRewrite = faultsWith('rewrite').filter(isSuspected)
   const suspected = [...toDetect, ...toRewrite]
   const tree = suspected.length === 0 ? undefined : await treeOf(sql, binder)
   if (tree === undefined) return { sql, faults: suspected }
-  const faults = toDetect.filter(name => DETECTORS[name](tree, binder))
+  const faults = toDetect.filter(name => DETECTORS[name](tree))
   const rewritten = await ifDistributable(async () =>
     (await rewriteFaults(tree, binder, toRewrite)) ? await binder.print(tree) : sql,
   )
@@ -83,23 +69,8 @@ async function treeOf(sql: string, binder: Binder): Promise<Query | undefined> {
   }
 }
 
-/** What a fault's `tokens` can match in a query: each word or sign, each adjacent pair, and `(word)` within parentheses. */
+/** What a fault's `tokens` can match in a query: each word or sign, and each adjacent pair. */
 function formsOf(tokens: readonly Token[]): Set<string> {
-  const forms = new Set<string>()
-  let previous = ''
-  let depth = 0
-  for (const token of tokens) {
-    const value = token.kind === 'text' ? '' : folded(token.value)
-    forms.add(value).add(`${previous} ${value}`)
-    if (depth > 0) forms.add(`(${value})`)
-    if (isSign(token, '(', ')')) depth += value === '(' ? 1 : -1
-    previous = value
-  }
-  return forms
-}
-
-function hasDatesOutsideUtc({ settings, inputs, sql }: TaskQuery): boolean {
-  if (settings.timeZone === 'UTC') return false
-  const columns = inputs.flatMap(input => input.columns)
-  return columns.some(({ type }) => containsKind(type, 'date')) || formsOf(tokensOf(sql)).has('date')
+  const values = tokens.map(token => (token.kind === 'text' ? '' : folded(token.value)))
+  return new Set(values.flatMap((value, at) => [value, `${values[at - 1]} ${value}`]))
 }

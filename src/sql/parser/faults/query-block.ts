@@ -1,24 +1,16 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import { argumentsOf, bareName, calledName, nameParts } from '../nodes.ts'
-import { ownExpressions, type Expression, type From, type Query } from '../tree.ts'
+import { ownExpressions, type Expression, type Query } from '../tree.ts'
 
 /** The expressions of one query without those of its subqueries, as DuckDB's expression rewriter sees them. */
 export class QueryBlock {
   readonly expressions: readonly Expression[]
-  readonly #filters: ReadonlySet<Expression>
   readonly #aliased: ReadonlyMap<string, Expression>
 
   constructor(query: Query) {
     const isSelect = query.type === 'SELECT_NODE'
-    const conditions = isSelect ? [query.where_clause, ...joinConditionsOf(query.from_table)] : []
     this.expressions = ownExpressions(Object.values(query))
-    this.#filters = new Set(conditions.flatMap(each => (each === null ? [] : termsOf(each))))
     this.#aliased = new Map(isSelect ? query.select_list.map(item => [folded(item.alias), item]) : [])
-  }
-
-  /** Whether NULL has the effect of false here: in WHERE or ON, below nothing but AND and OR. */
-  isFilter(expression: Expression): boolean {
-    return this.#filters.has(expression)
   }
 
   /** The item that a name may stand for, which DuckDB inlines. Otherwise the expression itself. */
@@ -39,22 +31,12 @@ export class QueryBlock {
   }
 }
 
-/** A condition and its operands, through all levels of AND and OR. */
-export function termsOf(condition: Expression): Expression[] {
-  return condition.class === 'CONJUNCTION' ? [condition, ...condition.children.flatMap(termsOf)] : [condition]
-}
-
 export function isConstant(expression: Expression): boolean {
   const inputs = ['COLUMN_REF', 'POSITIONAL_REFERENCE', 'STAR', 'SUBQUERY']
   return !ownExpressions(expression).some(each => inputs.includes(each.class))
 }
 
-function joinConditionsOf(from: From): (Expression | null)[] {
-  if (from.type !== 'JOIN') return []
-  return [from.condition, ...joinConditionsOf(from.left), ...joinConditionsOf(from.right)]
-}
-
-export function comparedIn(expression: Expression): Expression[] {
+function comparedIn(expression: Expression): Expression[] {
   if (expression.class === 'COMPARISON') return [expression.left, expression.right]
   if (expression.class === 'BETWEEN') return [expression.input, expression.lower, expression.upper]
   const isIn = expression.type === 'COMPARE_IN' || expression.type === 'COMPARE_NOT_IN'

@@ -4,24 +4,28 @@ import { union } from './folds.ts'
 
 /** Approximate aggregates. Each task sends a sketch of bounded size instead of its values. */
 
+const REGISTER_BITS = 10
+const REGISTERS = 2 ** REGISTER_BITS
+
 /**
- * DuckDB's HyperLogLog has 64 registers. The low bits of a value's hash choose one, which keeps the greatest rank: the place of the
- * lowest 1 among the other bits. A task sends the ranks that it has seen, as `64 * register + rank`: a thousand or so at most.
+ * DuckDB's HyperLogLog. The low bits of a value's hash choose a register, which keeps the greatest rank: the place of the lowest 1
+ * among the other bits. A task sends the ranks that it has seen, as `64 * register + rank`: about twenty for a register at most.
  */
 export function ranksOf(x: string): string {
-  const rest = `((hash(${x}) >> 6) | (1::UBIGINT << 58))`
-  const rank = `(hash(${x}) & 63) * 64 + bit_count(xor(${rest}, ${rest} - 1))`
-  return `list(DISTINCT CASE WHEN ${x} IS NOT NULL THEN (${rank})::SMALLINT END)`
+  const rest = `((hash(${x}) >> ${REGISTER_BITS}) | (1::UBIGINT << ${64 - REGISTER_BITS}))`
+  const rank = `(hash(${x}) & ${REGISTERS - 1}) * 64 + bit_count(xor(${rest}, ${rest} - 1))`
+  return `list(DISTINCT CASE WHEN ${x} IS NOT NULL THEN (${rank})::USMALLINT END)`
 }
 
-/** Ertl's estimator, as in DuckDB. Its series for the empty registers has converged after twelve terms. */
+/** Ertl's estimator, as in DuckDB. Its series for the empty registers has converged after sixteen terms. */
 function estimateOf(ranks: string): string {
   const greatest = 'list_filter(r, lambda k, i: k // 64 IS DISTINCT FROM r[i + 1] // 64)'
   const ofFilled = 'list_sum(list_transform(r, lambda k: pow(0.5, k % 64)))'
-  const ofEmpty =
-    '64 - len(r) + 64 * list_sum(list_transform(range(1, 13), lambda k: pow(1 - len(r) / 64, 1 << k) * (1 << (k - 1))))'
+  const series = `list_transform(range(1, 17), lambda k: pow(1 - len(r) / ${REGISTERS}, 1 << k) * (1 << (k - 1)))`
+  const ofEmpty = `${REGISTERS} - len(r) + ${REGISTERS} * list_sum(${series})`
   const registers = `list_transform([list_sort(${ranks})], lambda r: ${greatest})`
-  return `coalesce(list_transform(${registers}, lambda r: round(64 * 64 / (2 * ln(2)) / (${ofFilled} + ${ofEmpty})))[1], 0)::BIGINT`
+  const estimate = `round(${REGISTERS ** 2} / (2 * ln(2)) / (${ofFilled} + ${ofEmpty}))`
+  return `coalesce(list_transform(${registers}, lambda r: ${estimate})[1], 0)::BIGINT`
 }
 
 /** The registers do not depend on how the rows are divided, so the estimate is the one of a single DuckDB. */

@@ -1,5 +1,4 @@
 import { printColumns } from '../../../rows/types/duckdb-types.ts'
-import { fitsTable } from '../../duckdb/exchange-types.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type {
   FragmentInput,
@@ -47,15 +46,11 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
       },
     }
   })
-  // Slices collect their rows in a table.
-  const canSplit = step.columns.every(({ type }) => fitsTable(type))
   // Only partitioned inputs are sliced: a single task may need all rows, as for LIMIT, and broadcasts must stay whole.
   const splitBy = step.inputs.flatMap(input =>
-    canSplit && input.hash !== undefined && isPartitioned(input)
-      ? [{ input: input.name, hash: input.hash }]
-      : [],
+    input.hash !== undefined && isPartitioned(input) ? [{ input: input.name, hash: input.hash }] : [],
   )
-  const linearInput = canSplit ? linearInputOf(step) : undefined
+  const linearInput = linearInputOf(step)
   const weightBytes = Math.ceil(weightOfAll(step.inputs))
   const peers = plannedPeers(step)
   const fragment = {

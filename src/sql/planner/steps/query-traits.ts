@@ -2,13 +2,12 @@ import type { QueryTraits } from '../../../rdd/plan/fragment.ts'
 import { isHolistic } from '../../duckdb/guessed-traits.ts'
 import { isDynamicSql } from '../../parser/functions.ts'
 import { argumentsOf, calledName, isCall, parameterOf } from '../../parser/nodes.ts'
-import { expressionsIn, fromsIn, type From, type Query } from '../../parser/tree.ts'
+import { expressionsIn, fromsIn, type Query } from '../../parser/tree.ts'
 
 /** What a task must know of its query. Undefined if a part of the query is in a string. */
 export function traitsOf(query: Query): QueryTraits | undefined {
   const calls = expressionsIn(query).filter(isCall)
   if (calls.some(isDynamicSql)) return undefined
-  const froms = fromsIn(query)
   // The lists that merge partial states, such as those of variances, are short.
   const reduced = new Set(
     calls.filter(call => call.function_name === 'list_reduce').map(call => argumentsOf(call)[0]),
@@ -17,16 +16,9 @@ export function traitsOf(query: Query): QueryTraits | undefined {
   return {
     readsPartNumber: calls.some(call => parameterOf(call) === '__part'),
     callsMax: calls.some(call => call.function_name === 'max'),
-    hasPivotFilter: froms.some(isFilteredPivot),
+    hasPivotFilter: false,
     hasWindow: calls.some(call => call.class === 'WINDOW'),
-    hasJoin: froms.some(from => from.type === 'JOIN'),
+    hasJoin: fromsIn(query).some(from => from.type === 'JOIN'),
     holistic: [...new Set(names)].filter(isHolistic),
   }
-}
-
-function isFilteredPivot(from: From): boolean {
-  return (
-    from.type === 'PIVOT' &&
-    expressionsIn(from.aggregates).some(each => each.class === 'FUNCTION' && each.filter !== null)
-  )
 }

@@ -6,7 +6,6 @@ import { ComparedTexts } from '../../meanings/compared-texts.ts'
 import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
 import { keepFormerConversions } from '../../meanings/former-types.ts'
 import { warnOfLoss, warnOfNarrowTypes } from '../../meanings/loss-warnings.ts'
-import { protectNestedConstants } from '../../meanings/nested-constants.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
@@ -52,16 +51,15 @@ export const AFTER_BINDING: readonly BindingPass[] = [
   // It may turn a wall-clock time into an instant, which the later passes have to see.
   keepConversions,
   convertDays,
-  // These four need the final types of operands.
+  // These three need the final types of operands.
   query => new ComparedTexts(query).convert(),
   query => new ComparedColumns(query).convert(),
   warnOfNarrowTypes,
-  protectNestedConstants,
   // It judges the query as it will run.
   ({ tree, tables, dates, clocks, spec, binder }) =>
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
   // It hides the operands of comparisons, also from the other passes.
-  async ({ tree, binder, spec }) => void (await rewriteFaults(tree, binder, undefined, spec.parameters)),
+  async ({ tree, binder }) => void (await rewriteFaults(tree, binder)),
   ({ tree }) => fenceGrowingConditions(tree),
 ]
 

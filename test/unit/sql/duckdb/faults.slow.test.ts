@@ -19,6 +19,22 @@ const TABLES = {
 
 /** Queries that meet each fault. */
 const CASES: Record<FaultName, [string, ...string[]]> = {
+  castInReader: [`select try_cast(s as int) as n from texts`],
+  roundedAverage: [
+    `select avg(id * 123456789123456789::hugeint) = 6111111061611111000::double as same from t`,
+  ],
+  correlatedInequality: [
+    `select id, (select t.ts + u.k from t where t.id = u.id and t.k is distinct from u.k) as v from u`,
+    `select id, (select t.ts + u.k from t where t.id = u.id and t.k <> u.k) as v from u`,
+  ],
+  comparedTruncation: [
+    `select id from t where date_trunc('hour', d) > timestamp '2026-03-04'`,
+    `select date_trunc('minute', d) as m, m = timestamp '2026-03-04' as same from t`,
+  ],
+}
+
+/** Queries whose results the optimizers of other versions of DuckDB have changed. They need no remedy. */
+const CORRECTED = {
   windowInputTwice: [
     `select count(*) = min(c) and sum(i) = min(s) as ok from (select i, count(*) over w as c, sum(i) over w as s
       from (select 1 as g, i from range(2000) r(i) where random() < 0.5) window w as (partition by g))`,
@@ -40,7 +56,6 @@ const CASES: Record<FaultName, [string, ...string[]]> = {
   correlatedInequality: [
     `select id, exists (from t where t.id = u.id and t.k <> u.k) as found from u`,
     `select id from t a where exists (from t b where b.k <> a.k and b.id < a.id)`,
-    `select id, (select t.ts + u.k from t where t.id = u.id and t.k is distinct from u.k) as v from u`,
   ],
   joinOverLimit: [
     `select a.id from (from t limit 20) a join u on a.id = u.k`,
@@ -63,7 +78,6 @@ const CASES: Record<FaultName, [string, ...string[]]> = {
   comparedTruncation: [
     `select id from t where date_trunc('week', d) <> date '2026-03-01'`,
     `select date_trunc('month', d) as m, m = date '2026-03-04' as same from t`,
-    `select id from t where date_trunc('hour', d) > timestamp '2026-03-04'`,
   ],
   comparedTryCast: [
     `select id from t where try_cast(id * 10 as tinyint) > 5`,
@@ -76,6 +90,7 @@ const CASES: Record<FaultName, [string, ...string[]]> = {
     `select id from t where l > '[3]'::bigint[] and '[9]'::bigint[] > l`,
     `select id from t where (k, ts) > (2, 50) and (k, ts) <= (4, 20)`,
     `select id from (select id, {k: k, n: n} as s from t where s > {k: 2, n: 1}) where s < {k: 5, n: 0}`,
+    `select id from t where l >= range(4, 5) and l < range(6, 7)`,
     `select k from t group by k having min(l) > [2] and min(l) < [6]`,
   ],
   streamedWindow: [
@@ -103,6 +118,11 @@ beforeAll(async () => {
     mesh.files.write(`/${name}.parquet`, await readFile(path))
     mesh.registerTable(name, `/${name}.parquet`)
   }
+  await optimized.run(`copy (select s from u) to $1 (format csv)`, [`${folder}/texts.csv`])
+  for (const judge of [optimized, reference])
+    await judge.run(`create view texts as from '${folder}/texts.csv'`)
+  mesh.files.write('/texts.csv', await readFile(`${folder}/texts.csv`))
+  mesh.registerTable('texts', '/texts.csv')
 })
 afterAll(() => stack.disposeAsync())
 
@@ -113,23 +133,24 @@ async function faultOf(answer: Promise<Answer>, sql: string): Promise<string | u
   )
 }
 
-describe.for(Object.entries(CASES))('%s', ([name, queries]) => {
-  const timeZone = name === 'zonedDateBounds' ? 'Europe/Berlin' : 'UTC'
-  const check = async (sql: string, tuning = {}, same = sql): Promise<void> =>
-    expect(
-      await faultOf(answerOf(mesh.sql(sql, { tuning, timeZone, asText: true })), same),
-      sql,
-    ).toBeUndefined()
-  beforeAll(async () => {
-    for (const judge of [optimized, reference]) await judge.run(`set timezone = '${timeZone}'`)
-  })
+async function check(sql: string, options = {}, same = sql): Promise<void> {
+  expect(await faultOf(answerOf(mesh.sql(sql, { ...options, asText: true })), same), sql).toBeUndefined()
+}
 
+test.for(Object.entries(CORRECTED))('the result is right for %s', async ([name, queries]) => {
+  const timeZone = name === 'zonedDateBounds' ? 'Europe/Berlin' : 'UTC'
+  await reference.run(`set timezone = '${timeZone}'`)
+  for (const sql of queries) for (const tuning of [{}, WAYS['by key']]) await check(sql, { tuning, timeZone })
+  await reference.run(`set timezone = 'UTC'`)
+})
+
+describe.for(Object.entries(CASES))('%s', ([, queries]) => {
   test('DuckDB still has the fault, or else its entry can go', async () => {
     for (const sql of queries) expect(await faultOf(optimized.answer(sql), sql), sql).toBeDefined()
   })
 
   test('the result is right in one step and in several', async () => {
-    for (const sql of queries) for (const tuning of [{}, WAYS['by key']]) await check(sql, tuning)
+    for (const sql of queries) for (const tuning of [{}, WAYS['by key']]) await check(sql, { tuning })
   })
 
   test('the result is right in a query without a syntax tree', async () => {
@@ -140,25 +161,18 @@ describe.for(Object.entries(CASES))('%s', ([name, queries]) => {
   })
 })
 
-test.for([
-  ['subtraction', 'x - x = 0::bignum'],
-  ['negation', '-x = (-x)::varchar::bignum'],
-  ['sum', 'sum(x) over w = list_sum(list(x) over w)'],
-])(
-  'DuckDB still has its fault in the %s of BIGNUMs, or else long-numerics.ts can use it',
-  async ([, check]) => {
-    const rows = `select i, (if(i % 16 < 4, 5, if(i % 64 = 5, 320000, 1300)) || repeat('0', 33))::bignum as x from range(600) r(i)`
-    const checks = `select ${check} as ok from (${rows}) window w as (order by i rows 40 preceding)`
-    expect(await mesh.sql(`select bool_and(ok) as ok from (${checks})`).collect()).toEqual([{ ok: false }])
-  },
-)
+test('DuckDB still has its fault in the sum of BIGNUMs, or else long-numerics.ts can use it', async () => {
+  const rows = `select i, (if(i % 16 < 4, 5, if(i % 64 = 5, 320000, 1300)) || repeat('0', 33))::bignum as x from range(600) r(i)`
+  const checks = `select sum(x) over w = list_sum(list(x) over w) as ok from (${rows}) window w as (order by i rows 40 preceding)`
+  expect(await mesh.sql(`select bool_and(ok) as ok from (${checks})`).collect()).toEqual([{ ok: false }])
+})
 
 test.for([
   `select t.id from t join u on t.n = u.k or (t.n is null and u.k is null) order by 1 limit 5`,
   `select id from t anti join u on t.id = u.id and t.k < u.k`,
   `select id from t where exists (from u where u.id = t.id and s <> 'c')`,
   `select t.id from (from t offset 0) t join u using (id) where random() < 2`,
-  `select id from t where date_trunc('week', d) <> date '2026-03-01'`,
+  `select id from t where date_trunc('hour', d) <> date '2026-03-01'`,
 ])('a query that needs no remedy, or has been rewritten, keeps its optimizers: %s', async sql => {
   using avoid = vi.spyOn(Database.prototype, 'avoid')
   await mesh.sql(sql).collect()
@@ -173,20 +187,12 @@ test('nested bounds can be parameters', async () => {
   ])
 })
 
-test('for nested bounds that a query computes, the error has a remedy that works', async () => {
-  const query = (low: string) =>
-    mesh.sql(`select id from t where ${low} and l < range(6, 7) order by id`).collect()
-  await expect(query('l >= range(4, 5)')).rejects.toThrow('as in coalesce(x >= low, NULL) AND x < high')
-  expect(await query('coalesce(l >= range(4, 5), NULL)')).toEqual([{ id: 4 }, { id: 5 }])
-})
-
 describe('a task', () => {
-  const fragmentOf = (sql: string) => ({ sql, inputs: [], settings: { timeZone: 'UTC' } })
-
   test('rewrites the plan of an earlier release', async () => {
     await using database = await Database.open({})
-    const planned = `SELECT a = b OR (a IS NULL AND b IS NULL) FROM (VALUES (1, NULL::INT)) v(a, b)`
-    expect(await database.rows(await avoidFaults(fragmentOf(planned), database))).toEqual([[null]])
+    const planned = `SELECT count(*) FROM (SELECT DATE '2026-03-01' + i::INT AS d FROM range(9) r(i))
+      WHERE date_trunc('hour', d) = TIMESTAMP '2026-03-04'`
+    expect(await database.rows(await avoidFaults(planned, database))).toEqual([[1n]])
   })
 
   test('parses neither a plain query nor a huge one', async () => {
@@ -194,10 +200,10 @@ describe('a task', () => {
     using parse = vi.spyOn(Binder.prototype, 'parse')
     using avoid = vi.spyOn(database, 'avoid')
     const plain = `SELECT k, count(*) FROM t JOIN u USING (k) WHERE n != 3 GROUP BY 1 ORDER BY 2 LIMIT 9`
-    const huge = `SELECT CASE WHEN n IN (${'1,'.repeat(9_000)}2) THEN 1 END FROM t ANTI JOIN u ON n < u.k`
-    for (const sql of [plain, huge]) await avoidFaults(fragmentOf(sql), database)
+    const huge = `SELECT CASE WHEN n IN (${'1,'.repeat(9_000)}2) THEN 1 END FROM t WHERE EXISTS (FROM u WHERE n <> u.k)`
+    for (const sql of [plain, huge]) await avoidFaults(sql, database)
     expect(parse).not.toHaveBeenCalled()
-    expect(avoid.mock.calls).toEqual([[[]], [['emptyAntiJoin']]])
+    expect(avoid.mock.calls).toEqual([[[]], [['correlatedInequality']]])
   })
 })
 
